@@ -6,10 +6,11 @@ import { describeOrigin } from '../core/kinds/service/columns.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { NodeUsageView } from '../core/model/messages/node-use.ts';
-import { DOCKER_RULES_ADVICE, type Summary } from '../core/model/messages/summary.ts';
+import type { Summary } from '../core/model/messages/summary.ts';
 import type { DeviceReport } from '../core/model/spec/devices.ts';
 import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/views/views.ts';
 import { formatScaling } from '../services/autoscaling/cli/scaling-section.ts';
+import { describeCondition } from '../services/conditions/core/conditions.ts';
 import { connectionTable, openPortTable } from '../services/connections/cli/connection-table.ts';
 import { userSections } from '../services/self-organising/cli/user-sections.ts';
 import type { ApiClient } from './api/api-client.ts';
@@ -314,7 +315,7 @@ async function usageOf(client: ApiClient, node: string): Promise<NodeUsageView |
 }
 
 function resourceFields(kind: ChildKind, summary: Summary): Field[] {
-  const { nodes, free, total, load, isDiskFull } = summary;
+  const { nodes, free, total, load, conditions = [] } = summary;
   return [
     ...(kind === 'cluster' ? [['Nodes', String(nodes)] as const] : []),
     [
@@ -322,11 +323,15 @@ function resourceFields(kind: ChildKind, summary: Summary): Field[] {
       `${readableCpu(free.cpuMilli)} free of ${readableCpu(total.cpuMilli)}, ${readablePercent(load)} in use`,
     ],
     ['Memory', `${readableBytes(free.memoryBytes)} free of ${readableBytes(total.memoryBytes)}`],
-    [
-      'Disk',
-      `${readableBytes(free.diskBytes)} free of ${readableBytes(total.diskBytes)}${isDiskFull ? fullDisk(kind) : ''}`,
-    ],
-    ...optional('Firewall', summary.lacksDockerRules ? DOCKER_RULES_ADVICE : ''),
+    ['Disk', `${readableBytes(free.diskBytes)} free of ${readableBytes(total.diskBytes)}`],
+    ...optional(
+      'Conditions',
+      conditions
+        .flatMap((one) =>
+          wrapText(describeCondition(one, kind), LINE_WIDTH - 'Conditions:  '.length),
+        )
+        .join('\n'),
+    ),
     ...optional(
       'Devices',
       Object.entries(total.devices ?? {})
@@ -339,12 +344,6 @@ function resourceFields(kind: ChildKind, summary: Summary): Field[] {
 function deviceTable(devices: readonly DeviceReport[]): string {
   const rows = devices.map(({ kind, model, path, user = '' }) => [kind, path, user, model]);
   return formatTable({ head: ['KIND', 'PATH', 'USED BY', 'MODEL'], rows });
-}
-
-function fullDisk(kind: ChildKind): string {
-  return kind === 'node'
-    ? '; it is full, so no new instance can start'
-    : '; the disk of a node is full';
 }
 
 function position(

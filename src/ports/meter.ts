@@ -3,6 +3,7 @@ import type { DiskCapacity, DiskUse } from '../core/model/messages/disk-use.ts';
 import type { NodeUse } from '../core/model/messages/node-use.ts';
 import type { ResourceUse } from '../core/model/spec/self-organising.ts';
 import type { Position } from '../core/model/spec/service.ts';
+import type { ConditionFindings } from '../services/conditions/core/conditions.ts';
 import type { WritablePlace } from './runtime.ts';
 
 export type GpuVendor = 'nvidia' | 'amd' | 'intel';
@@ -51,6 +52,8 @@ export interface Meter {
    * minute.
    */
   nodeUse(): NodeUse;
+  /** The conditions that the kernel reports. Cheap, and writes nothing: called every 10 s. */
+  inspect?(): ConditionFindings;
   /** Where the machine is now, if it moves. */
   position?(): Position | undefined;
 }

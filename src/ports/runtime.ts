@@ -75,6 +75,8 @@ export interface Detection {
    * A warning for the node's administrator, for example that instances can read tendril's files.
    */
   readonly warning?: string;
+  /** Set if the kernel does not limit the memory of the runtime's instances. */
+  readonly lacksMemoryLimits?: boolean;
   /** Set if the runtime's instances run as the same user as tendril. */
   readonly isUnisolated?: true;
 }
@@ -298,6 +300,8 @@ export interface RuntimeListener {
 export interface Runtime {
   readonly name: RuntimeName;
   detect(): Promise<Detection>;
+  /** For a runtime that depends on a daemon: rejects, or stays pending, while that is down. */
+  ping?(): Promise<void>;
   /** Called once, before all other calls. */
   open(listener: RuntimeListener): Promise<void>;
   /**

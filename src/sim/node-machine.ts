@@ -148,6 +148,7 @@ export function newAgent(
         freeDiskBytes: () => init.total.diskBytes,
         resourceUse: async () => host.use,
         nodeUse: () => host.use,
+        inspect: () => host.findings,
       },
       countConnections: async ({ ports }) => host.usersOf(ports).connected.length,
       movedUsers: new MovedUsers(),

@@ -29,6 +29,7 @@ import type {
   StageRequest,
   StartRequest,
 } from '../ports/runtime.ts';
+import type { ConditionFindings } from '../services/conditions/core/conditions.ts';
 import { checkCapacity } from './capacity.ts';
 import { SimulationFailure } from './kernel/failure.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';
@@ -77,6 +78,10 @@ export class Host {
   unready: ReadonlySet<string> = new Set();
   /** The present use of the machine, in percent. */
   use: ResourceUse = { cpu: 10, memory: 10, disk: 10 };
+  /** What the kernel reports about the machine. */
+  findings: ConditionFindings = {};
+  /** While set, the container engine responds to no request until the promise resolves. */
+  engineHang: Promise<void> | null = null;
   /** The users of the programs on these ports. */
   usersOf: (ports: readonly number[]) => UserConnections = () => ({
     connected: [],
@@ -327,6 +332,10 @@ export class SimulatedRuntime implements Runtime {
     return { available: true, detail: 'simulated' };
   }
 
+  async ping(): Promise<void> {
+    await this.#host.engineHang;
+  }
+
   async open(listener: RuntimeListener): Promise<void> {
     this.#listener = listener;
     this.#host.attach(this);
@@ -351,7 +360,9 @@ export class SimulatedRuntime implements Runtime {
   }
 
   start(request: StartRequest): Promise<readonly Endpoint[]> {
-    return this.#host.start(this, request);
+    const hang = this.name === 'container' ? this.#host.engineHang : null;
+    const start = () => this.#host.start(this, request);
+    return hang === null ? start() : hang.then(start);
   }
 
   async closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]> {

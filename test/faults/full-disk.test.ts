@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { serviceSchema } from '../../src/core/model/spec/service.ts';
+import { hasFullDisk } from '../../src/services/conditions/core/conditions.ts';
 import { Deployment } from '../rig/deployment.ts';
 import { ensureBuilt } from '../rig/tendril-process.ts';
 
@@ -141,7 +142,7 @@ test('of a worker: it is shown, and the program that fills it can be stopped, al
     const view = () => site.api('root').child('node', 'small');
     await site.until(
       'its disk is shown as full',
-      async () => (await view()).summary?.isDiskFull,
+      async () => hasFullDisk((await view()).summary),
       30_000,
     );
     expect((await view()).summary?.free.diskBytes).toBeLessThan(2 ** 20);
@@ -149,7 +150,9 @@ test('of a worker: it is shown, and the program that fills it can be stopped, al
       /small +ready, disk full/,
     );
     const described = await site.cli('--context', 'root', 'describe', 'node', 'small');
-    expect(described.stdout).toMatch(/Disk: .*it is full[\s\S]*Events:[\s\S]*the disk is full/);
+    expect(described.stdout).toMatch(
+      /Conditions: +the disk is full[\s\S]*Events:[\s\S]*the disk is full/,
+    );
 
     // New instances run on other nodes, or wait and give the reason.
     await site.apply('root', 'new', { placement });
@@ -165,13 +168,13 @@ test('of a worker: it is shown, and the program that fills it can be stopped, al
     await worker.start();
     await site.until(
       'it is back, still full',
-      async () => (await view()).state === 'ready' && (await view()).summary?.isDiskFull,
+      async () => (await view()).state === 'ready' && hasFullDisk((await view()).summary),
       20_000,
     );
     await site.remove('root', 'filler');
     expect(worker.instances().filter(({ instance }) => instance.startsWith('filler'))).toEqual([]);
     await site.running('root', 'new', 1, 20_000);
-    expect((await view()).summary).not.toHaveProperty('isDiskFull');
+    expect(hasFullDisk((await view()).summary)).toBe(false);
     expect((await site.running('root', 'steady', 1))[0]?.restarts).toBe(0);
     for (const name of ['steady', 'new']) await site.remove('root', name);
     await worker.stop();

@@ -178,10 +178,15 @@ export class ContainerRuntime implements Runtime {
         missing.length === 0
           ? ''
           : `; the kernel does not enforce limits on ${missing.join(' and ')}`;
-      return { available: true, detail: `${name}, API ${api}${warning}` };
+      const detail = `${name}, API ${api}${warning}`;
+      return { available: true, detail, ...(!memoryLimit && { lacksMemoryLimits: true }) };
     } catch (error) {
       return { available: false, detail: error instanceof Error ? error.message : String(error) };
     }
+  }
+
+  ping(): Promise<void> {
+    return this.#engine.ping();
   }
 
   async open(listener: RuntimeListener): Promise<void> {

@@ -129,7 +129,7 @@ export class NativeRuntime implements Runtime {
   }
 
   async detect(): Promise<Detection> {
-    return detectLauncher(this.#launcher, () => this.#limiter().detail);
+    return detectLauncher(this.#launcher, () => this.#limiter());
   }
 
   async open(listener: RuntimeListener): Promise<void> {
@@ -405,10 +405,7 @@ export class NativeRuntime implements Runtime {
 }
 
 /** Detects whether this machine can run the launcher's instances, and how it confines them. */
-async function detectLauncher(
-  launcher: Launcher,
-  describeLimits: () => string,
-): Promise<Detection> {
+async function detectLauncher(launcher: Launcher, findCgroups: () => Cgroups): Promise<Detection> {
   if (process.platform !== 'linux') return { available: false, detail: 'needs Linux' };
   const missing = launcher.findMissing?.();
   if (missing) return { available: false, detail: missing };
@@ -422,8 +419,13 @@ async function detectLauncher(
   const isIsolated = protection.kind === 'isolated';
   const detection = await launcher.detect(isIsolated ? probeUser() : null);
   if (!detection.available) return detection;
-  const detail = `${detection.detail}; ${describeLimits()}`;
+  const cgroups = findCgroups();
+  const detail = `${detection.detail}; ${cgroups.detail}`;
+  const found = {
+    available: true,
+    ...(!cgroups.limitsMemory && { lacksMemoryLimits: true }),
+  } as const;
   return isIsolated
-    ? { available: true, detail: `${detail}; ${protection.detail}` }
-    : { available: true, detail, warning: protection.detail, isUnisolated: true };
+    ? { ...found, detail: `${detail}; ${protection.detail}` }
+    : { ...found, detail, warning: protection.detail, isUnisolated: true };
 }

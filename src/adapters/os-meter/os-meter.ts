@@ -12,9 +12,11 @@ import type { ResourceUse } from '../../core/model/spec/self-organising.ts';
 import type { Position } from '../../core/model/spec/service.ts';
 import { readField } from '../../formats/proc-fields.ts';
 import type { DiskMeter, MachineInventory, Meter } from '../../ports/meter.ts';
+import type { ConditionFindings } from '../../services/conditions/core/conditions.ts';
 import { findGpu } from './find-gpu.ts';
 import type { GpuMeter } from './gpu-meter.ts';
 import type { LoadFile } from './load-file.ts';
+import { MachineInspector } from './machine-inspector.ts';
 import type { PositionFile } from './position-file.ts';
 
 export interface CpuTimes {
@@ -54,6 +56,7 @@ export class OsMeter implements Meter {
   readonly #weights: LoadWeights;
   readonly #file: LoadFile | undefined;
   readonly #positionFile: PositionFile | undefined;
+  readonly #inspector: MachineInspector;
   #last = readCpuTimes();
   /** Separate previous samples for `resourceUse` and `nodeUse`. */
   #lastResourceUse = this.#last;
@@ -62,6 +65,7 @@ export class OsMeter implements Meter {
 
   constructor({ directory, load = CPU_ONLY, loadFile, positionFile }: OsMeterInit) {
     this.#directory = directory;
+    this.#inspector = new MachineInspector(directory);
     this.#weights = load;
     this.#file = loadFile;
     this.#positionFile = positionFile;
@@ -125,6 +129,10 @@ export class OsMeter implements Meter {
     this.#lastNodeUse = now;
     const load = this.#file?.read().cpu ?? (loadavg()[0] ?? 0) / availableParallelism();
     return { ...use, load: Math.min(LOAD_MAX_PERCENT, Math.round(load * 100)) };
+  }
+
+  inspect(): ConditionFindings {
+    return this.#inspector.inspect(readMemoryUse(), Date.now());
   }
 
   position(): Position | undefined {

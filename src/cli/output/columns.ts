@@ -20,6 +20,7 @@ import type {
   VersionView,
   VolumeView,
 } from '../../core/model/views/views.ts';
+import { problemsIn, ruleOf } from '../../services/conditions/core/conditions.ts';
 import { printable } from '../shell.ts';
 import { formatEndpoint, locateInstance, versionState } from '../texts/services.ts';
 import { formatAge } from './age.ts';
@@ -218,9 +219,8 @@ const childName: readonly Column<ChildView>[] = [
   {
     head: 'STATE',
     cell: (view) => {
-      const { isDiskFull, lacksDockerRules } = view.summary ?? {};
-      const conditions = [isDiskFull && 'disk full', lacksDockerRules && 'containers cut off'];
-      return toned([view.state, ...conditions.filter(Boolean)].join(', '));
+      const labels = new Set(problemsIn(view.summary).map((one) => ruleOf(one).label));
+      return toned([view.state, ...labels].join(', '));
     },
   },
 ];

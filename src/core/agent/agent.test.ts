@@ -225,14 +225,14 @@ describe('an agent', () => {
     };
     expect(measure(15 * 2 ** 30)?.free.diskBytes).toBe(15 * 2 ** 30);
     expect(measure(14.5 * 2 ** 30)).toBeUndefined();
-    expect(measure(13 * 2 ** 30)).not.toHaveProperty('isDiskFull');
+    expect(measure(13 * 2 ** 30)).not.toHaveProperty('conditions');
     expect(measure(0)).toMatchObject({
-      isDiskFull: true,
+      conditions: [{ type: 'DiskFull' }],
       free: { diskBytes: 0 },
       groups: [{ points: [{ free: { cpuMilli: 0 } }] }],
     });
     expect(upMessageSchema.safeParse(node.sentMessages()[0]).error).toBeUndefined();
-    expect(measure(2 ** 30)).not.toHaveProperty('isDiskFull');
+    expect(measure(2 ** 30)).not.toHaveProperty('conditions');
   });
 
   it('reports a new position and round trip only after large changes', () => {

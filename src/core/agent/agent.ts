@@ -222,8 +222,8 @@ export class Agent {
       case 'firewallRestored':
         this.#resources.firewallRestoredAtMs = nowMs;
         return;
-      case 'dockerRulesChecked':
-        this.#resources.lacksDockerRules = input.areMissing;
+      case 'conditionsChanged':
+        this.#resources.findings = input.findings;
         return;
       case 'diskChecked':
         this.#lifecycle.diskVerdict = input.verdict;

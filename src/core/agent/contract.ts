@@ -5,6 +5,7 @@
 
 import type { FeatureStatus } from '../../features/messages.ts';
 import type { LoadSample } from '../../services/autoscaling/core/load-monitor.ts';
+import type { ConditionFindings } from '../../services/conditions/core/conditions.ts';
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';
@@ -164,7 +165,7 @@ export type AgentInput =
   | { readonly type: 'diskMeasured'; readonly freeBytes: number }
   /** Another program removed or changed the node's firewall rules, and they have been restored. */
   | { readonly type: 'firewallRestored' }
-  | { readonly type: 'dockerRulesChecked'; readonly areMissing: boolean }
+  | { readonly type: 'conditionsChanged'; readonly findings: ConditionFindings }
   /**
    * The latest decision on which workloads are warned or stopped for their disk use. It replaces
    * the previous one.

@@ -4,16 +4,18 @@
  * Maintains agent/no-overcommit: an assignment that needs more than is free is refused.
  */
 
+import type { ConditionFindings } from '../../services/conditions/core/conditions.ts';
 import { scopeOfInstance } from '../access/scopes.ts';
 import { hasOtherTenant, OTHER_TENANT, type Tenant } from '../access/tenants.ts';
 import { isEqual } from '../base/equal.ts';
+import { limits } from '../base/limits/limits.ts';
 import { countDevices, findScarceKind } from '../capacity/device-counts.ts';
 import { distanceKm } from '../capacity/geo.ts';
 import { summaryOfNode } from '../capacity/summaries.ts';
 import type { NodePlatform } from '../capacity/variant-choice.ts';
 import { add, fits, requirementOf, subtract, withDevices, ZERO } from '../capacity/vectors.ts';
 import type { Assignment } from '../model/messages/messages.ts';
-import type { ResourceVector, Summary } from '../model/messages/summary.ts';
+import type { NodeCondition, ResourceVector, Summary } from '../model/messages/summary.ts';
 import { isSameExceptLoad } from '../model/messages/summary.ts';
 import type { DeviceReport } from '../model/spec/devices.ts';
 import type { PortSpec, Position, RuntimeName } from '../model/spec/service.ts';
@@ -54,7 +56,7 @@ export class NodeResources {
   taskRoom: ResourceVector = ZERO;
   taskTenants: readonly Tenant[] = [];
   firewallRestoredAtMs: number | undefined;
-  lacksDockerRules = false;
+  findings: ConditionFindings = {};
   // The measured free disk space. It is updated only on large changes, because each update is
   // reported to the parent.
   #freeDiskBytes = Number.POSITIVE_INFINITY;
@@ -184,8 +186,7 @@ export class NodeResources {
       load: this.#load,
       roundTripMs: this.#roundTripMs,
       firewallRestoredAtMs: this.firewallRestoredAtMs,
-      lacksDockerRules: this.lacksDockerRules,
-      isDiskFull: this.isDiskFull,
+      conditions: this.#conditions(),
     });
     const previous = this.#summary;
     if (
@@ -196,6 +197,16 @@ export class NodeResources {
       return previous;
     this.#summary = current;
     return current;
+  }
+
+  #conditions(): NodeCondition[] {
+    const all = Object.entries(this.findings);
+    if (this.isDiskFull) all.push(['DiskFull', 'the disk is full, so nothing new can start']);
+    return all.map(([type, detail]) => ({
+      type,
+      node: this.#node.name,
+      detail: detail.slice(0, limits.conditionLength),
+    }));
   }
 
   /**

@@ -12,7 +12,9 @@
  * `markUnavailable` before they merge it.
  */
 
+import { hasFullDisk, sortConditions } from '../../services/conditions/core/conditions.ts';
 import { limits } from '../base/limits/limits.ts';
+import type { NodeCondition } from '../model/messages/summary.ts';
 import {
   type ResourceVector,
   SUMMARY_MAX,
@@ -44,8 +46,7 @@ export interface NodeCapacity {
   readonly runtimes: readonly string[];
   readonly labels: Readonly<Record<string, string>>;
   readonly position?: Position | undefined;
-  readonly isDiskFull?: boolean;
-  readonly lacksDockerRules?: boolean;
+  readonly conditions?: Summary['conditions'];
   readonly firewallRestoredAtMs?: number | undefined;
   readonly devices?: readonly DeviceReport[];
 }
@@ -66,14 +67,13 @@ export function summaryOfNode(node: NodeCapacity): Summary {
         ...(node.position ? { position: node.position } : {}),
         radiusKm: 0,
         largest: node.total,
-        points: [{ free: node.isDiskFull ? ZERO : node.free, count: 1 }],
+        points: [{ free: hasFullDisk(node) ? ZERO : node.free, count: 1 }],
       },
     ],
     ...(node.devices?.length ? { devices: [...node.devices] } : {}),
     nodeNames: [node.name],
     namesComplete: true,
-    ...(node.isDiskFull ? { isDiskFull: true } : {}),
-    ...(node.lacksDockerRules ? { lacksDockerRules: true } : {}),
+    ...listConditions(node.conditions ?? []),
     ...(node.firewallRestoredAtMs ? { firewallRestoredAtMs: node.firewallRestoredAtMs } : {}),
     ...(node.taskRoom && !fits(node.taskRoom, ZERO) ? { taskRoom: node.taskRoom } : {}),
   };
@@ -118,13 +118,17 @@ export function mergeSummaries(summaries: readonly Summary[]): Summary {
       points: limitPoints(mergePoints([group.points]), pointsPerGroup),
     })),
     ...mergeNames(summaries),
-    ...(summaries.some(({ isDiskFull }) => isDiskFull) ? { isDiskFull: true } : {}),
+    ...listConditions(summaries.flatMap(({ conditions }) => conditions ?? [])),
     ...(summaries.some(({ isIncomplete }) => isIncomplete) ? { isIncomplete: true } : {}),
-    ...(summaries.some((one) => one.lacksDockerRules) ? { lacksDockerRules: true } : {}),
     ...(firewallRestoredAtMs ? { firewallRestoredAtMs } : {}),
     ...(fits(taskRoom, ZERO) ? {} : { taskRoom }),
     ...(unavailable.length > 0 ? { unavailable: mergeUnavailable(unavailable) } : {}),
   };
+}
+
+function listConditions(all: readonly NodeCondition[]): Pick<Summary, 'conditions'> {
+  if (all.length === 0) return {};
+  return { conditions: sortConditions(all).slice(0, limits.summaryConditions) };
 }
 
 const NO_NODES = mergeSummaries([]);

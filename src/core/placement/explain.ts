@@ -1,4 +1,6 @@
 /** Explains to a waiting user why a candidate cannot accept a demand. */
+
+import { hasFullDisk } from '../../services/conditions/core/conditions.ts';
 import { includeUnavailable } from '../capacity/summaries.ts';
 import { fits, ZERO } from '../capacity/vectors.ts';
 import type { SummaryGroup } from '../model/messages/summary.ts';
@@ -92,7 +94,7 @@ function refusalByGroups(
     when === 'ever' ? [group.largest] : group.points.map(({ free }) => free),
   );
   if (room.some((free) => fits(demand.need, free))) return null;
-  if (childKind === 'node' && summary.isDiskFull && when === 'free')
+  if (childKind === 'node' && hasFullDisk(summary) && when === 'free')
     return { kind: 'resources', detail: 'has a full disk' };
   const isAll = matching.length === summary.groups.length;
   const where = childKind === 'node' ? 'here' : isAll ? 'any node' : 'any matching node';

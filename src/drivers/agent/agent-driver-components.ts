@@ -30,6 +30,8 @@ export interface AgentDriverComponents {
   /** All runtimes that this node supports, available or not. This driver opens and closes them. */
   readonly runtimes: readonly Runtime[];
   readonly meter: Omit<Meter, 'inventory'>;
+  /** The names of the runtimes whose memory limits the kernel does not enforce. */
+  readonly unlimitedRuntimes?: readonly string[];
   /**
    * Opens the latency probe when the first self-organising service needs it. Rejects if this
    * machine cannot measure the latency to users.

@@ -23,6 +23,7 @@ import type { LabelChanges } from '../../core/model/labels.ts';
 import type { RuntimeName } from '../../core/model/spec/service.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
 import { sampleLoads } from '../../services/autoscaling/node/sample-loads.ts';
+import { ConditionMonitor } from '../../services/conditions/node/condition-monitor.ts';
 import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import { createNetworkHook } from '../../services/connections/node/network-hook.ts';
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
@@ -80,6 +81,7 @@ export class AgentDriver {
   readonly #devices: NodeDevices;
   readonly volumes: NodeVolumes;
   readonly #disk: DiskGuard;
+  readonly #conditions: ConditionMonitor;
   readonly #inputs = new InputQueue<AgentInput>((input) => {
     for (const effect of this.core.step(this.#components.clock.nowMs(), input))
       this.#perform(effect);
@@ -95,6 +97,7 @@ export class AgentDriver {
   /** Resolves when the latest save has finished. */
   #saving: Promise<void> = Promise.resolve();
   #diskMeasuredMs = 0;
+  #lacksDockerRules = false;
   parentConnected = false;
   parentProblem = '';
 
@@ -155,6 +158,7 @@ export class AgentDriver {
     const { core, workloads } = this;
     const watched = { ...components, core, runtimes: this.#runtimes, workloads };
     this.#disk = new DiskGuard({ ...watched, failed: this.#failed }, (one) => this.#handle(one));
+    this.#conditions = this.#createConditionMonitor();
     this.#parentLink = this.#createParentLink();
   }
 
@@ -180,6 +184,7 @@ export class AgentDriver {
     const restored = { saved, found, diskStops: await this.#disk.start(assigned) };
     this.#handle({ type: 'restored', ...restored, ...this.#starts.restore(stopped, running) });
     this.#runtimes.detectMissing();
+    this.#conditions.start();
     this.#networks.dockerRules.checkNow();
     this.#devices.refresh();
     await this.workloads?.start();
@@ -200,6 +205,7 @@ export class AgentDriver {
     this.#retries.close();
     this.#health.close();
     this.#disk.close();
+    this.#conditions.close();
     this.#networks.close();
     this.#hooks.close();
     this.#starts.close(this.#hasFailed);
@@ -211,6 +217,31 @@ export class AgentDriver {
       () => this.#contents.close(),
       ...this.#components.runtimes.map((runtime) => () => runtime.close()),
     ]);
+  }
+
+  get #hasContainers(): boolean {
+    return this.core.assignments.some(({ id }) => this.core.runtimeOf(id) === 'container');
+  }
+
+  #createConditionMonitor(): ConditionMonitor {
+    const { clock, logger, meter, unlimitedRuntimes = [] } = this.#components;
+    return new ConditionMonitor({
+      clock,
+      logger,
+      inspect: () => ({
+        // After an error, a file system may refuse writes without calling itself read-only.
+        ...(this.#file.failure === 'other' && { DiskUnwritable: 'writes to the disk are failing' }),
+        ...meter.inspect?.(),
+        ...(this.#lacksDockerRules && {
+          DockerRulesMissing: "Docker's firewall rules are missing, so containers have no network",
+        }),
+        ...(unlimitedRuntimes.length > 0 && {
+          LimitsNotEnforced: `memory limits are not enforced for ${unlimitedRuntimes.join(', ')}`,
+        }),
+      }),
+      pingEngine: () => this.#runtimes.ping('container', this.#hasContainers),
+      changed: (findings) => this.#handle({ type: 'conditionsChanged', findings }),
+    });
   }
 
   #createVolumes(): NodeVolumes {
@@ -232,13 +263,12 @@ export class AgentDriver {
       store,
       hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
       containerClient: async (id) => (await this.runtime('container').networkClient?.(id)) ?? null,
-      bridgeInUse: async () => {
-        const isUsed = this.core.assignments.some(
-          ({ id }) => this.core.runtimeOf(id) === 'container',
-        );
-        return (isUsed && (await this.runtime('container').bridge?.())) || null;
+      bridgeInUse: async () =>
+        (this.#hasContainers && (await this.runtime('container').bridge?.())) || null,
+      onDockerRules: (areMissing) => {
+        this.#lacksDockerRules = areMissing;
+        this.#conditions.check();
       },
-      onDockerRules: (areMissing) => this.#handle({ type: 'dockerRulesChecked', areMissing }),
       onRestored: () => this.#handle({ type: 'firewallRestored' }),
     });
   }
@@ -357,7 +387,7 @@ export class AgentDriver {
   #measureDisk(): void {
     const { clock, meter } = this.#components;
     this.#diskMeasuredMs = clock.nowMs();
-    const freeBytes = this.#file.isDiskFull ? 0 : meter.freeDiskBytes();
+    const freeBytes = this.#file.failure === 'disk-full' ? 0 : meter.freeDiskBytes();
     this.#handle({ type: 'diskMeasured', freeBytes });
     if (this.core.isDiskFull) this.workloads?.diskFull();
     void this.volumes.refresh();

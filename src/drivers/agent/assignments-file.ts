@@ -10,25 +10,27 @@ import { type DocumentComponents, readCopy } from './damaged-documents.ts';
 
 const DOCUMENT = 'assignments.json';
 
+type SaveFailure = 'disk-full' | 'other' | null;
+
 export class AssignmentsFile {
   readonly #documents: DocumentComponents;
   readonly #retries: Retries;
-  readonly #diskFullChanged: () => void;
-  #isDiskFull = false;
+  readonly #failureChanged: () => void;
+  #failure: SaveFailure = null;
 
-  /** `diskFullChanged` is called whenever `isDiskFull` has changed. */
+  /** `failureChanged` is called whenever `failure` has changed. */
   constructor(
     components: DocumentComponents & { readonly retries: Retries },
-    diskFullChanged: () => void,
+    failureChanged: () => void,
   ) {
     this.#documents = components;
     this.#retries = components.retries;
-    this.#diskFullChanged = diskFullChanged;
+    this.#failureChanged = failureChanged;
   }
 
-  /** Whether the latest write failed because the disk is full. */
-  get isDiskFull(): boolean {
-    return this.#isDiskFull;
+  /** Why the last attempt to save has failed, or null if it has succeeded. */
+  get failure(): SaveFailure {
+    return this.#failure;
   }
 
   /**
@@ -53,15 +55,16 @@ export class AssignmentsFile {
   }
 
   async #tryWrite(content: Uint8Array): Promise<void> {
-    const wasDiskFull = this.#isDiskFull;
+    const before = this.#failure;
     try {
       await this.#documents.store.write(DOCUMENT, content);
-      this.#isDiskFull = false;
+      this.#failure = null;
     } catch (error) {
-      this.#isDiskFull = error instanceof CodedError && error.code === 'disk_full';
+      const isFull = error instanceof CodedError && error.code === 'disk_full';
+      this.#failure = isFull ? 'disk-full' : 'other';
       throw error;
     } finally {
-      if (this.#isDiskFull !== wasDiskFull) this.#diskFullChanged();
+      if (this.#failure !== before) this.#failureChanged();
     }
   }
 }

@@ -53,6 +53,11 @@ export class NodeRuntimes {
     return must(this.#runtimes.get(name), `runtime ${name}`);
   }
 
+  /** Pings the runtime's daemon, unless it has never been available and `isNeeded` is false. */
+  ping(name: RuntimeName, isNeeded: boolean): Promise<void> | undefined {
+    return isNeeded || this.#available.has(name) ? this.#runtimes.get(name)?.ping?.() : undefined;
+  }
+
   /** Opens all runtimes. Returns the instances of those that `detected` names. */
   async open(detected: readonly RuntimeName[]): Promise<readonly RecoveredInstance[]> {
     const found: RecoveredInstance[] = [];

@@ -216,6 +216,7 @@ async function createDriver(
       store,
       runtimes,
       meter,
+      unlimitedRuntimes: detections.flatMap((one) => (one.lacksMemoryLimits ? one.name : [])),
       onStreamRequest,
       onFailure,
       logger: quietLogger(logger, clock),

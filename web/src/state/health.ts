@@ -3,6 +3,7 @@
  */
 import type { InstanceState } from '../../../src/core/model/instance-state.ts';
 import type { ChildView, InstanceView, ServiceView } from '../../../src/core/model/views/views.ts';
+import { problemsIn, ruleOf } from '../../../src/services/conditions/core/conditions.ts';
 
 /** From best to worst. `busy` means changing as expected, and `idle` means inactive as expected. */
 const HEALTH_LEVELS = ['idle', 'good', 'busy', 'warning', 'bad'] as const;
@@ -41,9 +42,8 @@ const CHILDREN: Readonly<Record<ChildView['state'], HealthLevel>> = {
 };
 
 export function childCondition({ state, summary }: ChildView): HealthCondition {
-  if (state === 'ready' && summary?.isDiskFull) return { health: 'warning', label: 'disk full' };
-  if (state === 'ready' && summary?.lacksDockerRules)
-    return { health: 'warning', label: 'containers cut off' };
+  const [worst] = state === 'ready' ? problemsIn(summary) : [];
+  if (worst) return { health: 'warning', label: ruleOf(worst).label };
   return { health: CHILDREN[state], label: state };
 }
 

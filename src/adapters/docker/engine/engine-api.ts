@@ -123,6 +123,10 @@ export class EngineApi {
     this.#version = null;
   }
 
+  async ping(): Promise<void> {
+    succeeded(await this.#http.call({ method: 'GET', path: '/_ping' }));
+  }
+
   async info(): Promise<EngineInfo> {
     const info = parseReply(
       infoSchema,

@@ -86,10 +86,12 @@ export class Cgroups {
   readonly #sites: readonly CgroupRoot[];
   /** Explains to the operator what is limited, or why nothing is. */
   readonly detail: string;
+  readonly limitsMemory: boolean;
 
   private constructor(sites: readonly CgroupRoot[]) {
     this.#sites = sites;
     const controllers = sites.flatMap((site) => site.controllers).sort();
+    this.limitsMemory = controllers.includes('memory');
     this.detail =
       controllers.length === 0
         ? 'no limits, because no control group is writable'

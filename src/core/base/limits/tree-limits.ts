@@ -23,6 +23,10 @@ export const treeLimits = {
   summaryPoints: 64,
   /** Names of nodes in a summary. Protects the size of reports to the parent. */
   summaryNodes: 512,
+  /** The conditions of nodes that one summary lists. Keeps a cluster's summary small. */
+  summaryConditions: 16,
+  /** The length of a condition's description. Keeps summaries and events small. */
+  conditionLength: 120,
   /**
    * Different amounts of free capacity in all groups of a summary together. Protects the size of
    * reports to the parent. If there are more, amounts are rounded down.

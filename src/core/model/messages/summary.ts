@@ -100,6 +100,15 @@ const unavailableNodesSchema = z.strictObject({
 });
 export type UnavailableNodes = z.output<typeof unavailableNodesSchema>;
 
+/** A fault or a warning that a node reports about itself (ADR 0082). */
+const conditionSchema = z.strictObject({
+  /** Not an enum, so that a newer node can report a type that its parent does not know yet. */
+  type: z.string().check(z.regex(/^[A-Za-z]{1,32}$/)),
+  node: nameSchema,
+  detail: boundedString(limits.conditionLength).check(z.regex(/^\P{Cc}*$/u)),
+});
+export type NodeCondition = z.output<typeof conditionSchema>;
+
 /**
  * The summary of a node's or a cluster's resources. All fields except `unavailable` describe the
  * nodes that can start instances now.
@@ -121,13 +130,8 @@ export const summarySchema = z.strictObject({
   nodeNames: z.array(nameSchema).check(maxItems(limits.summaryNodes)),
   /** Whether `nodeNames` contains all nodes. */
   namesComplete: z.boolean(),
-  /**
-   * Whether the disk of any node is full. Such a node offers no free resources, because it could
-   * not save an assignment.
-   */
-  isDiskFull: z.optional(z.literal(true)),
-  /** Whether Docker has lost its firewall rules on any node, so containers are cut off there. */
-  lacksDockerRules: z.optional(z.literal(true)),
+  /** What is wrong with the nodes, most important first. Absent if nothing is. */
+  conditions: z.optional(z.array(conditionSchema).check(maxItems(limits.summaryConditions))),
   /** When a node last had to restore its firewall rules, by its own clock. */
   firewallRestoredAtMs: z.optional(z.number().check(z.minimum(0))),
   /** The cluster has restarted, and some of its nodes have not connected yet. */
@@ -135,10 +139,6 @@ export const summarySchema = z.strictObject({
   unavailable: z.optional(unavailableNodesSchema),
 });
 export type Summary = z.output<typeof summarySchema>;
-
-/** The message that explains `lacksDockerRules` to an operator, and how to fix it. */
-export const DOCKER_RULES_ADVICE =
-  "Docker's firewall rules are missing, so containers cannot reach the network; run `systemctl restart docker` on the node";
 
 /** Whether two summaries are equal apart from the measured load. */
 export function isSameExceptLoad(a: Summary, b: Summary): boolean {

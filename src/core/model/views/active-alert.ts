@@ -7,7 +7,8 @@ export const ALERT_TYPES = [
   'TaskFailed',
   'SiteOffline',
   'NodeOffline',
-  'DiskFull',
+  'NodeFault', // a condition that keeps instances from running
+  'NodeWarning',
   'Declared', // the condition of an Alert resource
 ] as const;
 export type AlertType = (typeof ALERT_TYPES)[number];

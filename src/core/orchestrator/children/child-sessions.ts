@@ -7,15 +7,16 @@
  */
 
 import {
-  noticeDockerRules,
-  noticeRestoredFirewall,
-} from '../../../services/connections/core/firewall-events.ts';
+  followFault,
+  noticeConditions,
+} from '../../../services/conditions/core/observe-conditions.ts';
+import { noticeRestoredFirewall } from '../../../services/connections/core/firewall-events.ts';
 import { scopeOfInstance } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
 import type { LabelChanges } from '../../model/labels.ts';
 import { type FeatureFields, observedFieldsOf } from '../../model/messages/feature-fields.ts';
 import type { DesiredMessage, Hello, Report, UpMessage } from '../../model/messages/messages.ts';
-import { isSameExceptLoad, type Summary } from '../../model/messages/summary.ts';
+import { isSameExceptLoad } from '../../model/messages/summary.ts';
 import { AccessSender } from '../access/access-sender.ts';
 import type { OrchestratorContext } from '../context.ts';
 import type { FeatureController } from '../feature.ts';
@@ -115,8 +116,7 @@ export class ChildSessions {
     const { feed, nowMs, observations, state } = this.#context;
     const { name, kind } = member.record;
     const isKnown = isKnownVersion(state, member, hello);
-    noticeFullDisk(this.#context, member, link.summary, hello.summary);
-    noticeDockerRules(this.#context, member, link.summary, hello.summary);
+    noticeConditions(this.#context, member, link.summary, hello.summary);
     noticeRestoredFirewall(this.#context, member, link.summary, hello.summary);
     for (const report of hello.instances)
       if (isKnown && state.instances.get(report.id)?.child === name)
@@ -158,8 +158,7 @@ export class ChildSessions {
     if (hasFeatureFields) feed.childChanged(name);
     for (const feature of this.#features) feature.reportReceived?.(name, report);
     if (report.summary) {
-      noticeFullDisk(this.#context, member, summary, report.summary);
-      noticeDockerRules(this.#context, member, summary, report.summary);
+      noticeConditions(this.#context, member, summary, report.summary);
       noticeRestoredFirewall(this.#context, member, summary, report.summary);
       if (summary === null || !isSameExceptLoad(summary, report.summary))
         observations.capacityChanged(name, nowMs);
@@ -358,6 +357,7 @@ export class ChildSessions {
     for (const [child, link] of observations.children) {
       if (withChanges.has(child) && link.session !== null && link.via === null)
         this.#sendDesired(child, link.session, link.sentVersion);
+      followFault(this.#context, child, link);
       // Check a child's instances from its first missed heartbeat on, because a service's timeout
       // may expire before the child counts as silent.
       const late = isLate(link, nowMs);
@@ -478,25 +478,4 @@ function newLabels(
   // the reason.
   context.observations.capacityChanged(record.name, context.nowMs);
   return labels ?? {};
-}
-
-/**
- * Adds an event when a child's disk becomes full or has free space again. `before` and `now` are
- * the child's previous and current summaries.
- */
-function noticeFullDisk(
-  context: Pick<OrchestratorContext, 'addEvent'>,
-  { record }: ChildState,
-  before: Summary | null,
-  now: Summary,
-): void {
-  if (now.isDiskFull === before?.isDiskFull) return;
-  const disk = record.kind === 'cluster' ? 'the disk of a node' : 'the disk';
-  context.addEvent({
-    level: now.isDiskFull ? 'warning' : 'info',
-    subject: `${record.kind}/${record.name}`,
-    message: now.isDiskFull
-      ? `${disk} is full: nothing new can start there`
-      : `${disk} has free space again`,
-  });
 }

@@ -27,6 +27,8 @@ export interface ObservedChild {
   software: string;
   protocol: number;
   summary: Summary | null;
+  /** Since when the summary has listed a fault, or null if it lists none. */
+  faultSinceMs: number | null;
   /** The latest values that the child has reported for features. */
   features: FeatureFields<'observed'>;
   /** Whether the node of this replica has heard by gossip that the child is dead. */
@@ -88,6 +90,7 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
     software: '',
     protocol: FIRST_PROTOCOL_VERSION,
     summary: null,
+    faultSinceMs: null,
     features: {},
     isDeadInGossip: false,
     contents: new Map(),

@@ -1,5 +1,6 @@
 /** What the API shows of the state and the observations. Nothing here changes anything. */
 
+import { explainFault } from '../../../services/conditions/core/steering.ts';
 import type { PublishedPorts } from '../../../services/connections/core/published-ports.ts';
 import {
   describeAwaitedVictims,
@@ -119,14 +120,18 @@ export function stateOf(
     const kind = must(state.children.get(instance.child), 'child').record.kind;
     return {
       state: kind === 'cluster' ? 'SCHEDULED_CLUSTER' : 'SCHEDULED_NODE',
-      reason: link?.session ? '' : `${instance.child} is not connected`,
+      reason: link?.session
+        ? explainFault(context, instance)
+        : `${instance.child} is not connected`,
     };
   }
   if (instance.displaces && report.isStaged)
     return { state: report.state, reason: describeAwaitedVictims(instance.displaces) };
   const own = report.state === 'REQUESTED' ? 'SCHEDULED_CLUSTER' : report.state;
   const successor = own === 'RUNNING' ? state.successorOf(instance.id) : null;
-  if (successor === null) return { state: own, reason: report.reason };
+  const isPending = own === 'SCHEDULED_NODE' || own === 'STARTING';
+  const fault = isPending ? explainFault(context, instance) : '';
+  if (successor === null) return { state: own, reason: fault || report.reason };
   const waits = successor.child === null ? waitingReason(successor, context) : '';
   // An update is not a migration: the successor often starts on the same node.
   const isUpdate = successor.generation !== instance.generation && instance.move === null;

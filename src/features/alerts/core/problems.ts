@@ -46,7 +46,8 @@ export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
   TaskFailed: { kind: 'task', permission: 'tasks.read', severity: 'warning', predicate: 'failed' },
   SiteOffline: { ...machine, kind: 'site', severity: 'critical', predicate: 'is offline' },
   NodeOffline: { ...machine, kind: 'node', severity: 'critical', predicate: 'is offline' },
-  DiskFull: { ...machine, kind: 'node', severity: 'critical', predicate: 'has a full disk' },
+  NodeFault: { ...machine, kind: 'node', severity: 'critical', predicate: 'has a fault' },
+  NodeWarning: { ...machine, kind: 'node', severity: 'warning', predicate: 'needs attention' },
   Declared: { ...machine, kind: 'alert', severity: 'warning', predicate: 'is firing' },
 };
 

@@ -5,11 +5,12 @@
  */
 
 import { scopeOfName } from '../../../core/access/scopes.ts';
-import { ALERT_TYPES, type AlertType } from '../../../core/model/views/active-alert.ts';
+import { ALERT_TYPES } from '../../../core/model/views/active-alert.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { isRemoved } from '../../../services/applications/core/members.ts';
+import { findFault, problemsIn } from '../../../services/conditions/core/conditions.ts';
 import {
   assessHealth,
   describeProblems,
@@ -173,14 +174,18 @@ function findAtChild(child: ChildState, { nowMs, observations }: ViewContext): S
   const link = observations.children.get(name);
   // A free node has no session while it works in a formed cluster, which then watches it.
   if (!link || isFree) return [];
-  const found = (type: AlertType, delayMs: number, sinceMs?: number): Symptom[] => [
-    { type, name, level: 0, source: OWN_SOURCE, reason: '', delayMs, sinceMs },
-  ];
-  if (link.session !== null)
-    return kind === 'node' && link.summary?.isDiskFull ? found('DiskFull', DOWN_MS) : [];
+  const subject = { name, level: 0, source: OWN_SOURCE };
+  if (link.session !== null) {
+    // A site raises the alerts for its own nodes.
+    const [worst] = kind === 'node' ? problemsIn(link.summary) : [];
+    if (!worst) return [];
+    const type = findFault(link.summary) ? 'NodeFault' : 'NodeWarning';
+    return [{ ...subject, type, reason: worst.detail, delayMs: DOWN_MS }];
+  }
   if (child.cordoned || child.draining) return []; // planned maintenance
   const delayMs = nowMs - link.lastHeardMs > OFFLINE_MS ? 0 : Infinity;
-  return found(kind === 'node' ? 'NodeOffline' : 'SiteOffline', delayMs, link.lastHeardMs);
+  const type = kind === 'node' ? 'NodeOffline' : 'SiteOffline';
+  return [{ ...subject, type, reason: '', delayMs, sinceMs: link.lastHeardMs }];
 }
 
 /** The alerts that the child, and the clusters below it, report while they are online. */

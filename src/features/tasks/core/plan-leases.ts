@@ -8,6 +8,7 @@ import { add, fits, loadOf, subtract, ZERO } from '../../../core/capacity/vector
 import { type ResourceVector, UNCLEAR } from '../../../core/model/messages/summary.ts';
 import { type LabelledChild, mayMatch } from '../../../core/orchestrator/children/child-labels.ts';
 import { admits, type Dedication } from '../../../core/placement/dedication.ts';
+import { hasFullDisk } from '../../../services/conditions/core/conditions.ts';
 import { FairShareQueue, type PartLine } from './fair-share.ts';
 import { attemptId, OWN_NODES } from './records.ts';
 import type { TaskStep } from './steps.ts';
@@ -121,7 +122,7 @@ function freeCapacityOf(queue: TaskQueue, child: TaskChild, freed: ResourceVecto
   // Estimates how many of the child's leased parts are still waiting for resources.
   const waiting = parts.size * (1 - 1 / Math.max(1, loadOf(leased, all)));
   const ahead = Math.max(0, child.ahead - waiting);
-  const isUnable = child.kind === 'node' && child.summary.isDiskFull;
+  const isUnable = child.kind === 'node' && hasFullDisk(child.summary);
   return isUnable
     ? { child, all: ZERO, free: ZERO, ahead: 0, attempts: [] }
     : { child, all, free: subtract(all, leased), ahead, attempts: [] };

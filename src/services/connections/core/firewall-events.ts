@@ -1,5 +1,5 @@
 /** The events about the firewall rules of a node (ADR 0055). */
-import { DOCKER_RULES_ADVICE, type Summary } from '../../../core/model/messages/summary.ts';
+import type { Summary } from '../../../core/model/messages/summary.ts';
 import { CLOCK_SKEW_MAX_MS } from '../../../core/orchestrator/children/admission.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ChildState } from '../../../core/orchestrator/state/records.ts';
@@ -27,24 +27,4 @@ export function noticeRestoredFirewall(
   if (mayBeOld && context.hasEvent(event, Math.min(atMs, context.nowMs) - CLOCK_SKEW_MAX_MS))
     return;
   context.addEvent({ level: 'warning', ...event });
-}
-
-/**
- * Records an event if the child's summary shows a firewall change since its previous summary,
- * `before`.
- */
-export function noticeDockerRules(
-  context: Pick<OrchestratorContext, 'addEvent'>,
-  { record }: ChildState,
-  before: Summary | null,
-  { lacksDockerRules }: Summary,
-): void {
-  if (lacksDockerRules === before?.lacksDockerRules) return;
-  context.addEvent({
-    level: lacksDockerRules ? 'warning' : 'info',
-    subject: `${record.kind}/${record.name}`,
-    message: lacksDockerRules
-      ? DOCKER_RULES_ADVICE
-      : "Docker's firewall rules are back in place for all containers",
-  });
 }

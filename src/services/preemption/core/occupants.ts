@@ -21,6 +21,7 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { hostPortsOf } from '../../../core/placement/requirement.ts';
 import { isColocated } from '../../applications/core/members.ts';
+import { hasFullDisk } from '../../conditions/core/conditions.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 
@@ -126,7 +127,7 @@ export function reservedBy(occupants: readonly Occupant[], node: Summary): Resou
 
 /** Adds to the summary of a node what preemption could free there. */
 export function withReclaimable(state: OrchestratorState, node: string, summary: Summary): Summary {
-  const occupants = summary.isDiskFull ? [] : occupantsOf(state, node);
+  const occupants = hasFullDisk(summary) ? [] : occupantsOf(state, node);
   const priorities = new Set(occupants.map(({ priority }) => Math.max(0, priority)));
   const levels = [...priorities].filter(Number.isFinite).map((priority) => {
     const staying = occupants.filter((one) => one.priority > priority);

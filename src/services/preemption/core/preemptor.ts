@@ -17,6 +17,7 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { evaluate } from '../../../core/placement/filter.ts';
 import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
+import { hasFullDisk } from '../../conditions/core/conditions.ts';
 import type { Candidates } from '../../scheduling/core/candidates.ts';
 import { isStaying, mayPreempt, occupantsOf, reservedBy, withReclaimable } from './occupants.ts';
 import { chooseVictims, compareCosts, costOf, type PreemptionCost } from './victims.ts';
@@ -105,7 +106,7 @@ export class Preemptor {
     const { demand, vacated } = urgent;
     const { name, summary } = node;
     const candidate = { ...node, summary: asEmpty(summary), usedHostPorts: undefined };
-    if (summary.isDiskFull || !accepts(demand, candidate)) return null;
+    if (hasFullDisk(summary) || !accepts(demand, candidate)) return null;
     const given = this.#candidates.givenTo(name);
     const holdsPort = ({ hostPorts }: Pick<Demand, 'hostPorts'>) =>
       hostPorts.some((port) => demand.hostPorts.includes(port));

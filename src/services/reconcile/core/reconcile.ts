@@ -53,6 +53,7 @@ import { testAwayFromHome } from '../../applications/core/homes.ts';
 import { awaitsRelease } from '../../applications/core/site-releases.ts';
 import { isRegainingSiblings, stopRemovedMember } from '../../applications/core/switchover.ts';
 import { scaleGroup } from '../../autoscaling/core/scale-group.ts';
+import { isBlockedByFault, replaceBlocked } from '../../conditions/core/steering.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
 import { advancePreemptions } from '../../preemption/core/evictions.ts';
 import { failureOf } from '../../rollouts/core/failures.ts';
@@ -281,6 +282,9 @@ function beginMoves(plan: ServicePlan): void {
     const moves = (move !== null || hasToLeave) && canMove(plan, instance);
     if (moves && !successor && plan.mayPlaceMore)
       plan.create(instance, { target: move?.target ?? null, avoid: instance.child });
+    const isBlocked = !moves && isBlockedByFault(plan, instance) && canMove(plan, instance);
+    if (isBlocked && !successor && plan.mayPlaceMore) replaceBlocked(plan, instance);
+    if (isBlocked) continue;
     // The move was abandoned, or the node is no longer being drained, so a successor that was
     // created for it and is not ready yet is unnecessary. An update creates its own successor, for
     // any place.

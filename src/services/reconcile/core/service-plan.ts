@@ -462,14 +462,15 @@ export class ServicePlan {
   }
 
   /** Creates an instance only if it has a place right now, and returns whether it has. */
-  tryCreate(lost: InstanceRecord | null, generation: number, place: string | undefined): boolean {
+  tryCreate(old: InstanceRecord | null, generation: number, place: string | undefined): boolean {
     const { key: service, specs } = this.service;
-    const { id, number } = this.#nextInstance(lost);
-    const request = { service, instance: id, target: null, avoid: null, place };
+    const { id, number } = this.#nextInstance(old);
+    const avoid = old && this.isHere(old) ? old.child : null;
+    const request = { service, instance: id, target: null, avoid, place };
     const found = this.context.tryPlace(must(specs.get(generation), 'spec'), request);
     if (!found) return false;
-    this.#decideCreation(request, found, { number, generation, replaces: lost?.id ?? null });
-    if (lost) this.replacedNow.add(lost.id);
+    this.#decideCreation(request, found, { number, generation, replaces: old?.id ?? null });
+    if (old) this.replacedNow.add(old.id);
     return true;
   }
 

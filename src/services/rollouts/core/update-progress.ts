@@ -15,6 +15,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { isColocated } from '../../applications/core/members.ts';
 import { releaseSiblings } from '../../applications/core/site-releases.ts';
 import { hasSwitched } from '../../applications/core/switchover.ts';
+import { isBlockedByFault } from '../../conditions/core/steering.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
 import { failureOf, rollbackAtSite } from './failures.ts';
@@ -218,7 +219,8 @@ export function finishReplacements(plan: ServicePlan): void {
 
 function stopReasonOf(plan: ServicePlan, old: InstanceRecord): StopReason {
   if (!plan.hasCurrentVersion(old)) return 'updating';
-  return old.move !== null || plan.isDraining(old) ? 'migrating' : 'replaced';
+  const isMoved = old.move !== null || plan.isDraining(old) || isBlockedByFault(plan, old);
+  return isMoved ? 'migrating' : 'replaced';
 }
 
 /** With `recreate`, no new instance starts while an old one is still there. */

@@ -20,6 +20,7 @@ import type { ChildState, InstanceRecord } from '../../../core/orchestrator/stat
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import { reserveDemand } from '../../../core/placement/scoring.ts';
+import { problemsIn } from '../../conditions/core/conditions.ts';
 import { pathOfChild, specForPlacement } from '../../values/core/child-specs.ts';
 import type { DemandCache, PlacementDemand } from './demands.ts';
 
@@ -51,6 +52,8 @@ export class Candidates {
   readonly #candidates = new Map<string, Candidate>();
   /** The candidates that are not `connected`. This set is usually small, so lookups are fast. */
   readonly #disconnected = new Set<string>();
+  /** The candidates with faults or warnings. */
+  readonly #unhealthy = new Map<string, Candidate>();
   /** The placements of this round by child, in order. They may not be committed. */
   readonly #given = new Map<string, TentativePlacement[]>();
   /** Children that may have changed. Null means all of them. */
@@ -81,6 +84,10 @@ export class Candidates {
     return this.#candidates.values();
   }
 
+  unhealthy(): Iterable<Candidate> {
+    return this.#unhealthy.values();
+  }
+
   /** The placements of this round on the child. */
   givenTo(child: string): readonly TentativePlacement[] {
     return this.#given.get(child) ?? [];
@@ -94,6 +101,7 @@ export class Candidates {
     this.#known.clear();
     this.#candidates.clear();
     this.#disconnected.clear();
+    this.#unhealthy.clear();
     this.#given.clear();
     this.#changes = [];
     this.touchAll(0);
@@ -197,12 +205,15 @@ export class Candidates {
 
   #changed(candidate: Candidate): void {
     this.#candidates.set(candidate.name, candidate);
+    if (problemsIn(candidate.summary).length > 0) this.#unhealthy.set(candidate.name, candidate);
+    else this.#unhealthy.delete(candidate.name);
     this.#changes.push(candidate.name);
   }
 
   #drop(name: string): void {
     this.#candidates.delete(name);
     this.#disconnected.delete(name);
+    this.#unhealthy.delete(name);
     this.#known.delete(name);
     this.#changes.push(name);
   }

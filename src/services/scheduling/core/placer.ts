@@ -31,6 +31,7 @@ import { checkSatisfiable } from '../../../core/placement/satisfiable.ts';
 import { refusalsOf, reserveDemand } from '../../../core/placement/scoring.ts';
 import { ApplicationHomes } from '../../applications/core/homes.ts';
 import { vacate } from '../../applications/core/switch-capacity.ts';
+import { findImpaired } from '../../conditions/core/steering.ts';
 import {
   type NearPlace,
   NearPlaces,
@@ -275,13 +276,17 @@ export class Placer {
 
   #search(search: Search): Found {
     const { request, spec } = search;
-    const found = this.#find(search);
+    const impaired = findImpaired(this.#candidates.unhealthy(), spec);
+    let found = this.#find(search, impaired);
+    // conditions/attempt-anyway, except for a move, which would gain nothing.
+    if (!found.ok && impaired.size > 0 && request.avoid === null && !this.#isPreparing)
+      found = this.#find(search, NO_CHILDREN);
     if (found.ok && this.#volumes.handles(spec, request))
       this.#volumes.notePlace(spec, request, found.value.child);
     return found;
   }
 
-  #find({ near, preemptsExcept, request, spec }: Search): Found {
+  #find({ near, preemptsExcept, request, spec }: Search, impaired: DistantChildren): Found {
     const { child: place = request.place, distant, distantFromUsers } = near;
     const all = () =>
       preemptsExcept ? this.#preemptor.candidatesFor(spec.priority ?? 0) : this.#candidates.all();
@@ -289,7 +294,7 @@ export class Placer {
       this.#state,
       spec,
       place,
-      this.#excludedFor(request, distant),
+      this.#excludedFor(request, impaired.size > 0 ? new Map([...impaired, ...distant]) : distant),
     );
     const allowed = this.#homes.restrict(request, lacking, all());
     if (!allowed.ok) return allowed;

@@ -8,12 +8,13 @@ import { withoutOfflineAges } from '../../../core/orchestrator/children/offline.
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { childState, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { findFault } from '../../conditions/core/conditions.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
 import { describeRollback } from '../../rollouts/core/describe-rollback.ts';
 import { ownRollbackOf, parentVersionOf } from '../../rollouts/core/site-versions.ts';
 import { siteLimits } from './limits.ts';
 import { EMPTY_OVERVIEW, type OverviewService, type SiteOverview } from './overview.ts';
-import { healthOfService, isServiceReady } from './site-health.ts';
+import { healthOfService, isNodeDown, isServiceReady } from './site-health.ts';
 
 export class OwnOverview {
   readonly #nodes = new Map<string, string>();
@@ -68,7 +69,7 @@ export class OwnOverview {
         services: services.length,
         readyServices: services.filter(isServiceReady).length,
       },
-      nodes: listWorst(nodes, ({ state }) => (state === 'offline' ? 0 : 1)),
+      nodes: listWorst(nodes, ({ state }) => (isNodeDown(state) ? 0 : 1)),
       services: listWorst(services, (service) => WORST_FIRST.indexOf(healthOfService(service))),
       failedTasks,
       ...(alerts && { alerts }),
@@ -126,6 +127,8 @@ function stateOfNode(name: string, context: ViewContext): string | undefined {
   const record = context.state.children.get(name)?.record;
   if (record?.kind !== 'node' || record.isFree) return undefined;
   const state = childState(name, context);
+  const summary = context.observations.children.get(name)?.summary;
+  if (state === 'ready' && findFault(summary)) return 'faulty';
   return state === 'ready' || state === 'cordoned' || state === 'draining' ? state : 'offline';
 }
 

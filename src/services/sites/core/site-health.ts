@@ -24,7 +24,11 @@ export function healthOfService(service: ServiceFacts): SiteView['health'] {
   return state === 'REQUESTED' && reason !== '' ? 'degraded' : 'updating';
 }
 
-/** The health of an online site. An offline node is named first, because it explains the rest. */
+export function isNodeDown(state: string): boolean {
+  return state === 'offline' || state === 'faulty';
+}
+
+/** The health of an online site. A failed node is named first, because it explains the rest. */
 export function healthOfSite(site: SiteFacts): Pick<SiteView, 'health' | 'reason'> {
   const { counts, failedTasks, nodes, services, skippedServices = [] } = site;
   if (counts.nodes === 0) return { health: 'unknown', reason: 'has reported no nodes of its own' };
@@ -33,8 +37,8 @@ export function healthOfSite(site: SiteFacts): Pick<SiteView, 'health' | 'reason
   const failed = having('failed');
   const problems = [
     ...nodes
-      .filter(({ state }) => state === 'offline')
-      .map(({ name }) => `node ${name} is offline`),
+      .filter(({ state }) => isNodeDown(state))
+      .map(({ name, state }) => `node ${name} is ${state}`),
     ...failed,
     ...having('degraded'),
     ...skippedServices.map(({ name, reason }) => `${reason} for ${name}`),

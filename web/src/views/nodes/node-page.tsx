@@ -1,6 +1,7 @@
 /** The page for one of this orchestrator's nodes, showing its resources and what it runs. */
 import { isConnected } from '../../../../src/core/model/child-state.ts';
 import type { ChildView } from '../../../../src/core/model/views/views.ts';
+import { describeCondition } from '../../../../src/services/conditions/core/conditions.ts';
 import { DrainButton } from '../../actions/drain-button.tsx';
 import { Usage } from '../../charts/usage.tsx';
 import { Age } from '../../components/age.tsx';
@@ -60,6 +61,7 @@ function factsOf(node: ChildView) {
   const { architecture, runtimes, position } = summary?.groups[0] ?? {};
   const roundTripMs = summary?.roundTripMs;
   return {
+    Conditions: summary?.conditions?.map((one) => describeCondition(one, 'node')).join(' '),
     'CPU reserved': summary && <Reserved of={[node]} resource="cpuMilli" />,
     'Memory reserved': summary && <Reserved of={[node]} resource="memoryBytes" />,
     'Disk reserved': summary && <Reserved of={[node]} resource="diskBytes" />,

@@ -5,6 +5,11 @@ import { scopeOfName } from '../../../../src/core/access/scopes.ts';
 import type { ActiveAlert } from '../../../../src/core/model/views/active-alert.ts';
 import type { ChildView, ServiceView } from '../../../../src/core/model/views/views.ts';
 import type { ApplicationView } from '../../../../src/services/applications/core/schema.ts';
+import {
+  describeCondition,
+  problemsIn,
+  ruleOf,
+} from '../../../../src/services/conditions/core/conditions.ts';
 import { usePolling } from '../../api/use-polling.ts';
 import {
   childCondition,
@@ -152,12 +157,10 @@ function childProblem(child: ChildView): OpenProblem | [] {
   if (!isProblem(health) || findSite(name)?.state === 'offline') return [];
   const isRegion = () => sites.value.some((site) => site.name.startsWith(`${name}/`));
   const noun = kind === 'node' ? 'Node' : isRegion() ? 'Region' : 'Site';
-  const [what, detail] =
-    state !== 'ready'
-      ? [`is ${state}`, 'It is not connected to its orchestrator.']
-      : summary?.isDiskFull
-        ? ['has a full disk', 'Free some disk space.']
-        : ['has containers without a network', "Docker's firewall rules are missing."];
+  const [worst] = state === 'ready' ? problemsIn(summary) : [];
+  const [what, detail] = worst
+    ? [`reports: ${ruleOf(worst).label}`, describeCondition(worst, kind)]
+    : [`is ${state}`, 'It is not connected to its orchestrator.'];
   return {
     subject: `${noun.toLowerCase()}/${name}`,
     health,

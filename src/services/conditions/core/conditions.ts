@@ -1,0 +1,119 @@
+/** The faults and warnings that a node reports about itself (ADR 0082). */
+import type { NodeCondition, Summary } from '../../../core/model/messages/summary.ts';
+
+export interface ConditionRule {
+  /** A fault and a warning raise an alert. A note describes how the machine is set up. */
+  readonly severity: 'fault' | 'warning' | 'note';
+  /** The instances that the node cannot run. */
+  readonly prevents?: 'all' | 'container';
+  /** Whether new instances prefer other nodes although this one can run them. */
+  readonly isAvoided?: true;
+  /** The name of the check in `tendril doctor`. */
+  readonly check: string;
+  readonly label: string;
+  readonly advice: string;
+}
+
+/** Ordered by importance. */
+export const CONDITION_RULES = {
+  DiskUnwritable: {
+    severity: 'fault',
+    prevents: 'all',
+    check: 'disk',
+    label: 'disk not writable',
+    advice: 'Look for disk errors with `dmesg` on the node. The disk may have to be replaced.',
+  },
+  DiskFull: {
+    severity: 'fault',
+    prevents: 'all',
+    check: 'disk',
+    label: 'disk full',
+    advice: 'Delete the service or the volume that fills the disk.',
+  },
+  EngineDown: {
+    severity: 'fault',
+    prevents: 'container',
+    check: 'containers',
+    label: 'engine down',
+    advice: 'Restart Docker or Podman on the node.',
+  },
+  DockerRulesMissing: {
+    severity: 'fault',
+    prevents: 'container',
+    check: 'firewall',
+    label: 'containers cut off',
+    advice: 'Run `systemctl restart docker` on the node.',
+  },
+  MemoryPressure: {
+    severity: 'warning',
+    isAvoided: true,
+    check: 'memory',
+    label: 'low memory',
+    advice: 'Find the largest instances with `tendril top`, and limit or move them.',
+  },
+  UnderVoltage: {
+    severity: 'warning',
+    check: 'power',
+    label: 'under-voltage',
+    advice: 'Replace the power supply or its cable, because low voltage corrupts SD cards.',
+  },
+  Overheated: {
+    severity: 'warning',
+    check: 'temperature',
+    label: 'overheated',
+    advice: 'Improve the cooling, or reduce the load.',
+  },
+  ClockUnset: {
+    severity: 'warning',
+    check: 'clock',
+    label: 'clock not set',
+    advice: 'Check that the node can reach an NTP server.',
+  },
+  LimitsNotEnforced: {
+    severity: 'note',
+    check: 'cgroups',
+    label: 'no memory limits',
+    advice: 'Run tendril as root. On Raspberry Pi OS, add `cgroup_enable=memory` to cmdline.txt.',
+  },
+} as const satisfies Record<string, ConditionRule>;
+
+export type ConditionType = keyof typeof CONDITION_RULES;
+
+/** The result of a node's checks: a description of each condition that is present. */
+export type ConditionFindings = Readonly<Partial<Record<ConditionType, string>>>;
+
+type WithConditions = Pick<Summary, 'conditions'> | null | undefined;
+
+const RULES = new Map<string, ConditionRule>(Object.entries(CONDITION_RULES));
+const TYPES = [...RULES.keys()];
+
+/** A newer node may report a type that this version does not know, which then only warns. */
+export function ruleOf({ type }: Pick<NodeCondition, 'type'>): ConditionRule {
+  return RULES.get(type) ?? { severity: 'warning', check: type, label: type, advice: '' };
+}
+
+export function sortConditions(conditions: readonly NodeCondition[]): NodeCondition[] {
+  const rankOf = ({ type }: NodeCondition) =>
+    RULES.has(type) ? TYPES.indexOf(type) : TYPES.length;
+  return conditions.toSorted((a, b) => rankOf(a) - rankOf(b) || (a.node < b.node ? -1 : 1));
+}
+
+/** The faults and warnings, most important first. */
+export function problemsIn(summary: WithConditions): NodeCondition[] {
+  return summary?.conditions?.filter((one) => ruleOf(one).severity !== 'note') ?? [];
+}
+
+export function findFault(summary: WithConditions): NodeCondition | undefined {
+  return summary?.conditions?.find((one) => ruleOf(one).severity === 'fault');
+}
+
+/** A node with a full disk offers no free resources, because it could not save an assignment. */
+export function hasFullDisk(summary: WithConditions): boolean {
+  return summary?.conditions?.some(({ type }) => type === 'DiskFull') === true;
+}
+
+/** The cause and the remedy. A cluster's condition also names its node. */
+export function describeCondition(condition: NodeCondition, kind: 'node' | 'cluster'): string {
+  const where = kind === 'cluster' ? `node ${condition.node}: ` : '';
+  return `${where}${condition.detail}. ${ruleOf(condition).advice}`.trimEnd();
+}

@@ -1,0 +1,50 @@
+/** Follows the conditions in the summaries of an orchestrator's children. */
+import type { NodeCondition, Summary } from '../../../core/model/messages/summary.ts';
+import type { ObservedChild } from '../../../core/orchestrator/children/observed-child.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { ChildState } from '../../../core/orchestrator/state/records.ts';
+import { describeCondition, findFault, ruleOf } from './conditions.ts';
+
+/** Adds an event for each condition that has begun or ended since the summary `before`. */
+export function noticeConditions(
+  context: Pick<OrchestratorContext, 'addEvent'>,
+  { record: { kind, name } }: ChildState,
+  before: Summary | null,
+  now: Summary,
+): void {
+  const subject = `${kind}/${name}`;
+  for (const begun of difference(now, before)) {
+    const level = ruleOf(begun).severity === 'note' ? 'info' : 'warning';
+    context.addEvent({ level, subject, message: describeCondition(begun, kind) });
+  }
+  for (const ended of difference(before, now)) {
+    // A cluster's summary also drops the conditions of a node that is offline or cordoned.
+    if (!now.nodeNames.includes(ended.node)) continue;
+    const where = kind === 'cluster' ? ` on node ${ended.node}` : '';
+    const message = `resolved${where}: ${ruleOf(ended).label}`;
+    context.addEvent({ level: 'info', subject, message });
+  }
+}
+
+function difference(a: Summary | null, b: Summary | null): NodeCondition[] {
+  const isInB = ({ node, type }: NodeCondition) =>
+    b?.conditions?.some((one) => one.node === node && one.type === type);
+  return a?.conditions?.filter((one) => !isInB(one)) ?? [];
+}
+
+/** Called on each tick. Times the child's fault, and has its unready instances reconsidered. */
+export function followFault(
+  { feed, nowMs, observations, state }: OrchestratorContext,
+  child: string,
+  link: ObservedChild,
+): void {
+  const hasFault = link.session !== null && findFault(link.summary) !== undefined;
+  if (!hasFault && link.faultSinceMs === null) return;
+  const hasChanged = hasFault === (link.faultSinceMs === null);
+  link.faultSinceMs = hasFault ? Math.min(link.faultSinceMs ?? nowMs, nowMs) : null;
+  for (const instance of state.instancesOn(child)) {
+    if (observations.isReady(instance)) continue;
+    feed.serviceDue(instance.service);
+    if (hasChanged) feed.instanceChanged(instance.id);
+  }
+}

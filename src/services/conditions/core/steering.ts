@@ -1,0 +1,90 @@
+/**
+ * Steers instances away from children whose nodes cannot run them (ADR 0082).
+ *
+ * Invariants:
+ *  - conditions/attempt-anyway: An instance that has no healthy place is placed on an impaired
+ *    child, and stays there, because the check may be wrong or the fault may end.
+ *  - conditions/move-only-stateless: A condition never moves an instance that is ready, has data on
+ *    its node, or must not be replaced while its node is unreachable.
+ */
+import type { NodeCondition, Summary } from '../../../core/model/messages/summary.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import type { Candidate } from '../../../core/placement/requirement.ts';
+import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { type ConditionRule, ruleOf } from './conditions.ts';
+
+/** How long a fault may last before instances move. An ordinary restart of Docker is shorter. */
+const FAULT_DEADLINE_MS = 15_000;
+
+type FaultContext = Pick<ViewContext, 'observations' | 'state'>;
+
+function prevents(rule: ConditionRule, spec: ServiceSpec): boolean {
+  return rule.prevents === 'all' || plainSpecsOf(spec).some((one) => one.runtime === rule.prevents);
+}
+
+/** A matching condition, if every node has one. A cluster with a healthy node steers by itself. */
+function findOnAllNodes(
+  { conditions = [], nodes }: Summary,
+  matches: (rule: ConditionRule) => boolean,
+): NodeCondition | undefined {
+  const found = conditions.filter((one) => matches(ruleOf(one)));
+  return new Set(found.map(({ node }) => node)).size >= nodes ? found[0] : undefined;
+}
+
+/** The candidates that a new instance should use only as a last resort, with the reasons. */
+export function findImpaired(
+  candidates: Iterable<Candidate>,
+  spec: ServiceSpec,
+): Map<string, string> {
+  const impaired = new Map<string, string>();
+  for (const { name, summary } of candidates) {
+    const found = findOnAllNodes(summary, (rule) => rule.isAvoided ?? prevents(rule, spec));
+    if (found) impaired.set(name, `is impaired: ${ruleOf(found).label}`);
+  }
+  return impaired;
+}
+
+/** The fault that keeps the instance's child from running it. */
+function findPreventingFault(
+  { observations, state }: FaultContext,
+  instance: InstanceRecord,
+): NodeCondition | undefined {
+  const summary = observations.children.get(instance.child ?? '')?.summary;
+  if (!summary?.conditions) return undefined;
+  return findOnAllNodes(summary, (rule) => prevents(rule, state.specOf(instance)));
+}
+
+/** Why the instance cannot start on its child, or the empty string if no fault is to blame. */
+export function explainFault(context: FaultContext, instance: InstanceRecord): string {
+  const fault = findPreventingFault(context, instance);
+  return fault ? `node ${fault.node}: ${fault.detail}` : '';
+}
+
+/** Whether the instance should be replaced on another child (conditions/move-only-stateless). */
+export function isBlockedByFault(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const { nowMs, observations } = plan.context;
+  const sinceMs = observations.children.get(instance.child ?? '')?.faultSinceMs ?? nowMs;
+  if (nowMs - sinceMs < FAULT_DEADLINE_MS || plan.isReady(instance)) return false;
+  if (observations.isCompleted(instance) || observations.reportOf(instance)?.isFinal) return false;
+  return plan.isReplaceable(instance) && findPreventingFault(plan.context, instance) !== undefined;
+}
+
+/** Replaces a blocked instance if a healthy child has a place (conditions/attempt-anyway). */
+export function replaceBlocked(plan: ServicePlan, instance: InstanceRecord): void {
+  const { child: avoid, generation, id, isStaging, replaces, service, target } = instance;
+  const place = plan.placeOf(instance);
+  const old = plan.find(replaces ?? '');
+  if (!old && !isStaging) {
+    // An update replaces an outdated instance anyway.
+    if (plan.hasCurrentVersion(instance) || plan.isCanaryWaiting)
+      plan.tryCreate(instance, generation, place);
+    return;
+  }
+  // This instance has not taken over yet. Whatever needed it creates another in the next round.
+  const request = { service, instance: id, target, avoid, place };
+  if (plan.context.tryPlace(plan.context.state.specOf(instance), request))
+    plan.stop(instance, 'surplus');
+}

@@ -1,0 +1,105 @@
+/**
+ * Keeps checking what the node depends on. The checks only read, so an idle node writes nothing.
+ *
+ * Invariant:
+ *  - conditions/warnings-linger: A warning ends only after it has been absent for five minutes, so
+ *    a value near its threshold causes one event and one alert.
+ */
+import { isEqual } from '../../../core/base/equal.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import { type ConditionFindings, ruleOf } from '../core/conditions.ts';
+
+const CHECK_INTERVAL_MS = 10_000;
+const WARNING_LINGER_MS = 300_000;
+/** A single slow response is normal while the engine unpacks an image on a small machine. */
+const ENGINE_FAILURES_MIN = 2;
+
+export interface ConditionMonitorComponents {
+  readonly clock: Clock;
+  readonly logger: Pick<Logger, 'info' | 'warn'>;
+  /** The checks that have their result at once. */
+  readonly inspect: () => ConditionFindings;
+  /** Rejects if the container engine is down. Returns undefined if the node does not use one. */
+  readonly pingEngine: () => Promise<void> | undefined;
+  readonly changed: (findings: ConditionFindings) => void;
+}
+
+export class ConditionMonitor {
+  readonly #components: ConditionMonitorComponents;
+  /** The present conditions by type, with the last time at which each was seen. */
+  readonly #present = new Map<string, { readonly detail: string; readonly seenMs: number }>();
+  #reported: ConditionFindings = {};
+  #engineFailures = 0;
+  #isPinging = false;
+  #cancelTimer: (() => void) | null = null;
+
+  constructor(components: ConditionMonitorComponents) {
+    this.#components = components;
+  }
+
+  start(): void {
+    this.#cancelTimer = this.#components.clock.startTimer(CHECK_INTERVAL_MS, () => {
+      this.#pingEngine();
+      this.start();
+    });
+    this.check();
+  }
+
+  close(): void {
+    this.#cancelTimer?.();
+    this.#cancelTimer = null;
+  }
+
+  /** Runs the checks now, because one of their results is known to have changed. */
+  check(): void {
+    if (this.#cancelTimer === null) return;
+    const { changed, clock, inspect, logger } = this.#components;
+    const seenMs = clock.elapsedMs();
+    const found = new Map(Object.entries(inspect()));
+    if (this.#engineFailures >= ENGINE_FAILURES_MIN)
+      found.set('EngineDown', 'the container engine is not responding');
+    for (const [type, detail] of found) {
+      // Keep the first description, because each new reading would send a new summary.
+      const first = this.#present.get(type)?.detail;
+      if (first === undefined) logger.warn({ condition: type }, detail);
+      this.#present.set(type, { detail: first ?? detail, seenMs });
+    }
+    for (const [type, last] of this.#present) {
+      const lingerMs = ruleOf({ type }).severity === 'warning' ? WARNING_LINGER_MS : 0;
+      if (found.has(type) || seenMs - last.seenMs < lingerMs) continue;
+      this.#present.delete(type);
+      logger.info({ condition: type }, 'condition resolved');
+    }
+    const findings = Object.fromEntries(
+      [...this.#present].map(([type, one]) => [type, one.detail]),
+    );
+    if (isEqual(findings, this.#reported)) return;
+    this.#reported = findings;
+    changed(findings);
+  }
+
+  /** A ping that is still pending counts as failed, and a hung engine is sent no further ones. */
+  #pingEngine(): void {
+    if (this.#isPinging) {
+      this.#engineFailures += 1;
+      return;
+    }
+    const ping = this.#components.pingEngine();
+    if (!ping) {
+      this.#engineFailures = 0;
+      return;
+    }
+    this.#isPinging = true;
+    const finish = (hasFailed: boolean) => {
+      const before = this.#engineFailures;
+      this.#isPinging = false;
+      this.#engineFailures = hasFailed ? before + 1 : 0;
+      if (this.#engineFailures !== before) this.check();
+    };
+    ping.then(
+      () => finish(false),
+      () => finish(true),
+    );
+  }
+}
