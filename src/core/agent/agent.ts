@@ -41,6 +41,8 @@
  *    caused itself, as far as this node has seen. After any other exit the program starts again.
  *  - agent/final-exit-lasts: An instance that its policy does not restart stays completed or failed
  *    across restarts of tendril and reboots.
+ *  - agent/current-address: Endpoints are reported with the node's current address, whichever
+ *    address it had when the instance started.
  *  - agent/dependencies-first: An instance starts only after the instances in its `dependsOn`, also
  *    after a reboot without a parent.
  */
@@ -88,6 +90,7 @@ export class Agent {
   readonly #parent: NodeUplink;
   #effects: AgentEffect[] = [];
   #nowMs = 0;
+  #address: string | null = null;
 
   constructor(init: AgentInit) {
     const instances = this.#instances;
@@ -162,6 +165,8 @@ export class Agent {
     this.#effects = [];
     this.#handle(input, nowMs);
     for (const instance of [...this.#instances.values()]) this.#lifecycle.advance(instance, nowMs);
+    if (this.#address !== null)
+      for (const instance of this.#instances.values()) instance.followAddress(this.#address);
     this.#usage.measureWhenDue(nowMs);
     this.#loads.measureWhenDue(nowMs);
     this.#parent.sendWhenDue(nowMs);
@@ -221,6 +226,9 @@ export class Agent {
         return;
       case 'firewallRestored':
         this.#resources.firewallRestoredAtMs = nowMs;
+        return;
+      case 'addressChanged':
+        this.#address = input.address;
         return;
       case 'conditionsChanged':
         this.#resources.findings = input.findings;

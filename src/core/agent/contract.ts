@@ -165,6 +165,8 @@ export type AgentInput =
   | { readonly type: 'diskMeasured'; readonly freeBytes: number }
   /** Another program removed or changed the node's firewall rules, and they have been restored. */
   | { readonly type: 'firewallRestored' }
+  /** The address at which other machines reach this one. */
+  | { readonly type: 'addressChanged'; readonly address: string }
   | { readonly type: 'conditionsChanged'; readonly findings: ConditionFindings }
   /**
    * The latest decision on which workloads are warned or stopped for their disk use. It replaces

@@ -43,7 +43,7 @@ interface RepeatedCheck {
 
 export interface InstanceHealth {
   /** The instance's endpoints, which are reported to the parent once it is ready. */
-  readonly endpoints: readonly Endpoint[];
+  endpoints: readonly Endpoint[];
   checks: readonly RepeatedCheck[];
   /** The number of checks started so far that connect to the instance, as its users do. */
   connectingChecks: number;

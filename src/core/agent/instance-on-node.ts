@@ -169,6 +169,19 @@ export class InstanceOnNode {
     return this.#report.endpoints;
   }
 
+  /** Moves the ports that listen on all addresses to `address` (agent/current-address). */
+  followAddress(address: string): void {
+    const isStale = (endpoint: Endpoint) => {
+      if (endpoint.address === address) return false;
+      const port = this.#assignment.spec.ports.find(({ name }) => name === endpoint.name);
+      return port?.reach === 'network' && (port.hostAddress ?? '0.0.0.0') === '0.0.0.0';
+    };
+    if (!this.endpoints.some(isStale)) return;
+    const endpoints = this.endpoints.map((one) => (isStale(one) ? { ...one, address } : one));
+    this.#report = { ...this.#report, endpoints };
+    if (this.health) this.health.endpoints = endpoints;
+  }
+
   /**
    * The report for the parent. Each change creates a new object, so that changes are cheap to
    * detect.

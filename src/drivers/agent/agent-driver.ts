@@ -52,7 +52,7 @@ import { OutputReader } from './output-reader.ts';
 import { StartTracker } from './start-tracker.ts';
 import type { WorkloadDriver } from './workload-driver.ts';
 
-/** The minimum interval between measurements of the free disk space. */
+/** The minimum interval between checks of the free disk space and of the address. */
 const MEASURE_DISK_MS = 10_000;
 /** The longest sleep, so that a jump of the clock cannot delay anything for long. */
 const WAKE_MAX_MS = 60_000;
@@ -97,6 +97,8 @@ export class AgentDriver {
   /** Resolves when the latest save has finished. */
   #saving: Promise<void> = Promise.resolve();
   #diskMeasuredMs = 0;
+  readonly #findAddress: () => string;
+  #address: string | null = null;
   #lacksDockerRules = false;
   parentConnected = false;
   parentProblem = '';
@@ -109,6 +111,7 @@ export class AgentDriver {
     );
     this.#components = components;
     this.#init = init;
+    this.#findAddress = address;
     this.core = new Agent(init);
     this.#needs = new NeedLog(logger);
     this.#starts = new StartTracker(clock, startNotes);
@@ -134,7 +137,7 @@ export class AgentDriver {
     }));
     this.complete = complete;
     this.#hooks = this.#createHooks();
-    this.#runner = this.#createRunner(output, address);
+    this.#runner = this.#createRunner(output, () => this.#checkAddress());
     this.#health = new HealthChecker({ ...components, runtimes: this.#runtimes, complete, output });
     this.#usage = new UsageMeter({ ...components, runtimes: this.#runtimes });
     this.#readings = new NodeReadings({ ...components, runtimes: this.#runtimes, core: this.core });
@@ -325,6 +328,7 @@ export class AgentDriver {
       opened: (session) => {
         this.#setParentState(true, '');
         this.#disk.quotas.clear();
+        this.#checkAddress(); // a node that has booted before its router has had none
         this.#handle({ type: 'uplinkOpened', session });
       },
       desiredReceived: (message) => {
@@ -378,10 +382,22 @@ export class AgentDriver {
         roundTripMs: parent.roundTripMs?.(),
         position: meter.position?.(),
       });
-      if (Math.abs(clock.nowMs() - this.#diskMeasuredMs) >= MEASURE_DISK_MS) this.#measureDisk();
+      if (Math.abs(clock.nowMs() - this.#diskMeasuredMs) >= MEASURE_DISK_MS) {
+        this.#measureDisk();
+        this.#checkAddress();
+      }
       this.#devices.refresh();
       this.#handle({ type: 'timePassed' });
     });
+  }
+
+  #checkAddress(): string {
+    const address = this.#findAddress();
+    if (address === this.#address) return address;
+    if (this.#address !== null) this.#components.logger.info({ address }, 'address changed');
+    this.#address = address;
+    this.#handle({ type: 'addressChanged', address });
+    return address;
   }
 
   #measureDisk(): void {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { deviceTowards } from './own-address.ts';
+import { chooseAddress, deviceTowards } from './own-address.ts';
 
 /** A machine with Docker, a local network, and two ways to the Internet. */
 const ROUTES = `Iface	Destination	Gateway 	Flags	RefCnt	Use	Metric	Mask		MTU	Window	IRTT
@@ -19,6 +19,18 @@ test.each([
   ['', 'eth0'],
 ])('packets to "%s" leave through %s', (host, device) => {
   expect(deviceTowards(host, ROUTES)).toBe(device);
+});
+
+test.each([
+  ['both families', { eth0: ['fd21::2', '10.0.0.2'], docker0: ['172.17.0.1'] }, '10.0.0.2'],
+  ['only IPv6', { eth0: ['fd21::2', 'fe80::2'], docker0: ['172.17.0.1'] }, 'fd21::2'],
+  ['no lease yet', { eth0: ['169.254.3.4', 'fe80::2'], docker0: ['172.17.0.1'] }, undefined],
+  ['a bridged LAN', { docker0: ['172.17.0.1'], br0: ['10.0.0.2'] }, '10.0.0.2'],
+])('a machine with %s and no route', (_, devices, expected) => {
+  const all = Object.entries(devices).flatMap(([device, addresses]) =>
+    addresses.map((address) => ({ device, address })),
+  );
+  expect(chooseAddress(all, undefined, ({ device }) => device !== 'eth0')).toBe(expected);
 });
 
 test('without a route there is no device', () => {

@@ -6,19 +6,49 @@ import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { addressBytes } from '../../core/base/networks.ts';
 
-/** This machine's IPv4 address as seen from the direction of `host`, or loopback if it has none. */
+interface DeviceAddress {
+  readonly device: string;
+  readonly address: string;
+}
+
+/** Docker's and Podman's bridges, whose addresses no other machine can reach. */
+const CONTAINER_BRIDGE = /^(docker\d|br-[0-9a-f]{12}$|podman\d|cni)/;
+/** A machine assigns these to itself, for example while it waits for DHCP. */
+const LINK_LOCAL = /^(fe[89ab]|169\.254\.)/;
+
+/** This machine's address as seen from the direction of `host`, or loopback if it has none. */
 export function ownAddress(host = ''): string {
   const own = Object.entries(networkInterfaces()).flatMap(([device, addresses = []]) =>
-    addresses.flatMap(({ address, family, internal }) =>
-      family === 'IPv4' && !internal ? { device, address } : [],
-    ),
+    addresses.flatMap(({ address, internal }) => (internal ? [] : { device, address })),
   );
-  const device = deviceTowards(host, readRoutes());
+  const isBridge = ({ device }: DeviceAddress) => existsSync(`/sys/class/net/${device}/bridge`);
+  const routed = deviceTowards(host, readRoutes());
+  return chooseAddress(own, routed, isBridge) ?? '127.0.0.1';
+}
+
+/**
+ * Prefers the IPv4 address of the device `routed`, and then any other IPv4 address, because many
+ * programs do not listen on IPv6.
+ */
+export function chooseAddress(
+  all: readonly DeviceAddress[],
+  routed: string | undefined,
+  isBridge: (one: DeviceAddress) => boolean,
+): string | undefined {
+  const isV4 = ({ address }: DeviceAddress) => !address.includes(':');
+  const direct = all.filter((one) => one.device === routed && isV4(one));
+  const usable = all.filter(
+    ({ address, device }) =>
+      !LINK_LOCAL.test(address) && (device === routed || !CONTAINER_BRIDGE.test(device)),
+  );
   const found =
-    own.find((one) => one.device === device) ??
-    own.find((one) => !existsSync(`/sys/class/net/${one.device}/bridge`)) ??
-    own[0];
-  return found?.address ?? '127.0.0.1';
+    direct.find((one) => usable.includes(one)) ??
+    usable.find((one) => isV4(one) && !isBridge(one)) ??
+    usable.find(isV4) ??
+    // Linux lists the newest IPv6 address first, which is often a temporary one.
+    usable.at(-1) ??
+    direct[0];
+  return found?.address;
 }
 
 function readRoutes(): string {

@@ -28,6 +28,7 @@ import { OsMeter } from '../../adapters/os-meter/os-meter.ts';
 import type { PositionFile } from '../../adapters/os-meter/position-file.ts';
 import { openText } from '../../adapters/tls/child-sealer.ts';
 import { TmpfsSecretFiles } from '../../adapters/tmpfs/secret-files.ts';
+import { withoutBrackets } from '../../core/base/urls.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type Labels, withChanges } from '../../core/model/labels.ts';
 import { MIGRATION } from '../../core/model/messages/live-migration.ts';
@@ -92,7 +93,7 @@ export interface AgentSettings {
   readonly protocol: number;
   /** The private key of this node. */
   readonly keyPem: string;
-  /** Called at each start of an instance, because the parent may move. */
+  /** Called whenever the node's address is checked, because the parent may move. */
   readonly parentHost: () => string;
   readonly dockerHost: string | undefined;
   readonly onStreamRequest: (id: string) => void;
@@ -374,7 +375,7 @@ function createRuntimes(
  */
 function addressOf({ parentHost: hostOf, profile }: AgentSettings): string {
   if (profile.address !== undefined) return profile.address;
-  const parentHost = hostOf();
+  const parentHost = withoutBrackets(hostOf());
   return parentHost === 'localhost' || parentHost.startsWith('127.') || parentHost === '::1'
     ? '127.0.0.1'
     : ownAddress(parentHost);
