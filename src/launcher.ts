@@ -14,6 +14,10 @@ declare const TENDRIL_VERSION: string;
 // connect to.
 process.on('SIGUSR1', () => undefined);
 
+const { WATCHDOG_PID, WATCHDOG_USEC } = process.env;
+if (WATCHDOG_PID === String(process.pid) && Number(WATCHDOG_USEC) > 0)
+  (await import('./adapters/versions/watchdog.ts')).startWatchdog(Number(WATCHDOG_USEC) / 1_000);
+
 const words = process.argv.slice(2);
 const folders = await chooseDataDirectory({
   option: dataDirectoryFlag(words),

@@ -104,6 +104,20 @@ test('the .deb runs in a bare Debian, and no change of it touches an instance', 
   await shell(`${BUILD_NEWER_DEB}; dpkg --install /newer.deb`);
   await runs('10.0.0');
 
+  const dropIn = '/run/systemd/system/tendril.service.d';
+  await shell(`mkdir ${dropIn}; printf '[Service]\\nWatchdogSec=20\\n' >${dropIn}/short.conf`);
+  await shell('systemctl daemon-reload; systemctl restart tendril');
+  const property = async (name: string) =>
+    Number(await shell(`systemctl show tendril --value --property ${name}`));
+  const startedUs = await property('ExecMainStartTimestampMonotonic');
+  const hasOutlivedTimeout = async () =>
+    (await property('WatchdogTimestampMonotonic')) > startedUs + 21e6;
+  await until('the watchdog is notified', hasOutlivedTimeout, LIMIT_MS);
+  expect(await property('NRestarts')).toBe(0);
+  await shell('systemctl kill --kill-whom=main --signal=STOP tendril');
+  await until('it is restarted', async () => (await property('NRestarts')) === 1, LIMIT_MS);
+  await runs('10.0.0');
+
   await shell('dpkg --purge tendril; test -d /var/lib/tendril/log');
   expect(await unitState()).toBe('inactive');
   expect(await instance()).toBe(first);
