@@ -229,6 +229,11 @@ export const nodeColumns: readonly Column<ChildView>[] = [
   ...childName,
   ...childColumns,
   {
+    head: 'TIMEOUT',
+    wide: true,
+    cell: ({ lostAfterMs }) => (lostAfterMs ? `${Math.round(lostAfterMs / 1_000)}s` : ''),
+  },
+  {
     head: 'CPU/MEMORY/DISK USE',
     wide: true,
     cell: ({ use }) => (use ? `${use.cpu}%/${use.memory}%/${use.disk}%` : ''),

@@ -200,6 +200,8 @@ export const childViewSchema = z.strictObject({
   lastHeardMs: z.nullable(z.number()),
   /** The time between the child's heartbeats, if an operator has set one. */
   reportIntervalMs: z.optional(z.number()),
+  /** The silence after which its instances are replaced. It is longer on a flaky link. */
+  lostAfterMs: z.optional(z.number()),
   /** The number of instances assigned to the child. */
   instances: z.int(),
   summary: z.nullable(summarySchema),

@@ -27,6 +27,7 @@ import type { PeerReport } from '../../model/messages/peer-report.ts';
 import type { InstanceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { HEARTBEAT_MS, heartbeatMsFor, heartbeatMsOf } from './failure-detection.ts';
+import { noteDrop } from './flaky-links.ts';
 import { newObservedChild, type ObservedChild } from './observed-child.ts';
 
 /**
@@ -133,6 +134,7 @@ export class Observations {
    * was issued by this log; if not, the child is treated as having version 0.
    */
   helloReceived(link: ObservedChild, hello: Hello, isKnown: boolean, nowMs: number): void {
+    noteDrop(link, hello, nowMs);
     link.via = null;
     link.isMissed = false;
     link.session = hello.session;

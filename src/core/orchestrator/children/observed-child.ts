@@ -8,6 +8,7 @@ import type { VolumeReport } from '../../model/messages/volume-ids.ts';
 import { FIRST_PROTOCOL_VERSION } from '../../model/protocol-version.ts';
 import type { ChildState } from '../state/records.ts';
 import { HEARTBEAT_MS } from './failure-detection.ts';
+import type { LinkDrops } from './flaky-links.ts';
 
 export interface ObservedChild {
   /**
@@ -66,6 +67,8 @@ export interface ObservedChild {
    * has not been heard from since.
    */
   isInOutage: boolean;
+  /** Null if the link has had no drop since this replica began to observe. */
+  drops: LinkDrops | null;
   /** Whether the child has connected since this replica began to observe. */
   hasConnected: boolean;
   /**
@@ -103,6 +106,7 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
     heartbeatMs: HEARTBEAT_MS,
     sentHeartbeatMs: HEARTBEAT_MS,
     isInOutage: false,
+    drops: null,
     hasConnected: false,
     via: null,
     isMissed: false,

@@ -6,6 +6,7 @@
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { HEARTBEAT_MS, isLate, isSilent } from './failure-detection.ts';
+import { dropGraceMs } from './flaky-links.ts';
 import type { Observations } from './observations.ts';
 import type { ObservedChild } from './observed-child.ts';
 
@@ -67,9 +68,10 @@ function isNewlyLate(link: ObservedChild, nowMs: number): boolean {
 }
 
 /**
- * Returns the extra time before a service's instances on this child count as lost during an outage.
- * It is capped at `stopOnNodeAfter`, because by then the node has stopped them anyway.
+ * The extra time before a service's instances on this child count as lost, during an outage or on a
+ * flaky link. It is capped at `stopOnNodeAfter`, because by then the node has stopped them anyway.
  */
-export function outageGraceMs(link: ObservedChild, { disconnect }: ServiceSpec): number {
-  return link.isInOutage ? Math.min(OUTAGE_GRACE_MS, disconnect.stopOnNodeAfter ?? Infinity) : 0;
+export function lossGraceMs(link: ObservedChild, spec: ServiceSpec, nowMs: number): number {
+  const graceMs = Math.max(link.isInOutage ? OUTAGE_GRACE_MS : 0, dropGraceMs(link, nowMs));
+  return Math.min(graceMs, spec.disconnect.stopOnNodeAfter ?? Infinity);
 }

@@ -20,7 +20,8 @@ import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import type { ChildView, InstanceView, RefusalView, TokenView } from '../../model/views/views.ts';
 import { summariseRefusals } from '../../placement/explain.ts';
 import { accessIndexOf } from '../access/access-state.ts';
-import { isSilent } from '../children/failure-detection.ts';
+import { isSilent, lostAfterMs } from '../children/failure-detection.ts';
+import { dropGraceMs } from '../children/flaky-links.ts';
 import { summaryOf } from '../children/node-labels.ts';
 import type { Observations } from '../children/observations.ts';
 import { describeSilence } from '../children/offline.ts';
@@ -290,6 +291,7 @@ export function childView(name: string, context: ViewContext): ChildView {
     instances: context.state.countOn(name),
     summary: link ? summaryOf(member, link) : null,
     ...(reportIntervalMs !== undefined && { reportIntervalMs }),
+    ...(link && { lostAfterMs: lostAfterMs(record.kind, link) + dropGraceMs(link, context.nowMs) }),
     ...(use && { use }),
   };
 }

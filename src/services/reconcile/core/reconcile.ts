@@ -40,7 +40,7 @@ import {
   isSilent,
   lostAfterMs,
 } from '../../../core/orchestrator/children/failure-detection.ts';
-import { outageGraceMs } from '../../../core/orchestrator/children/outages.ts';
+import { lossGraceMs } from '../../../core/orchestrator/children/outages.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import {
   assignedVersion,
@@ -172,7 +172,8 @@ function markLost(plan: ServicePlan): void {
     if (heard && !instance.lost) continue;
     const kind = must(state.children.get(instance.child), 'child').record.kind;
     const spec = state.specOf(instance);
-    const lostMs = spec.disconnect.lostAfter ?? lostAfterMs(kind, link) + outageGraceMs(link, spec);
+    const lostMs =
+      spec.disconnect.lostAfter ?? lostAfterMs(kind, link) + lossGraceMs(link, spec, nowMs);
     // A child notices that the previous leader has crashed only with its next heartbeat.
     const patienceMs = link.hasConnected
       ? lostMs

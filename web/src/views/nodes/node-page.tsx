@@ -74,6 +74,7 @@ function factsOf(node: ChildView) {
     Position: position && `${position.latitude}, ${position.longitude}`,
     'Round trip': roundTripMs !== undefined && `${Math.round(roundTripMs)} ms`,
     'Report interval': node.reportIntervalMs !== undefined && `${node.reportIntervalMs / 1_000} s`,
+    Timeout: node.lostAfterMs !== undefined && `${Math.round(node.lostAfterMs / 1_000)} s`,
     Version: software,
     Age: <Age sinceMs={registeredAtMs} />,
     'Offline for': !isConnected(node) && lastHeardMs !== null && <Age sinceMs={lastHeardMs} />,
