@@ -10,7 +10,7 @@ import type { Summary } from '../core/model/messages/summary.ts';
 import type { DeviceReport } from '../core/model/spec/devices.ts';
 import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/views/views.ts';
 import { formatScaling } from '../services/autoscaling/cli/scaling-section.ts';
-import { describeCondition } from '../services/conditions/core/conditions.ts';
+import { describeCondition } from '../core/model/conditions.ts';
 import { connectionTable, openPortTable } from '../services/connections/cli/connection-table.ts';
 import { userSections } from '../services/self-organising/cli/user-sections.ts';
 import type { ApiClient } from './api/api-client.ts';

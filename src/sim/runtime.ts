@@ -29,7 +29,7 @@ import type {
   StageRequest,
   StartRequest,
 } from '../ports/runtime.ts';
-import type { ConditionFindings } from '../services/conditions/core/conditions.ts';
+import type { ConditionFindings } from '../core/model/conditions.ts';
 import { checkCapacity } from './capacity.ts';
 import { SimulationFailure } from './kernel/failure.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';

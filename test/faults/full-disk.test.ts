@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { serviceSchema } from '../../src/core/model/spec/service.ts';
-import { hasFullDisk } from '../../src/services/conditions/core/conditions.ts';
+import { hasFullDisk } from '../../src/core/model/conditions.ts';
 import { Deployment } from '../rig/deployment.ts';
 import { ensureBuilt } from '../rig/tendril-process.ts';
 

@@ -2,7 +2,7 @@
 import { accessSync, constants } from 'node:fs';
 import { join } from 'node:path';
 import { systemCode } from '../../io/system-code.ts';
-import type { ConditionFindings } from '../../services/conditions/core/conditions.ts';
+import type { ConditionFindings } from '../../core/model/conditions.ts';
 import { namesIn, textOf } from './system-files.ts';
 
 const MEMORY_USE_MAX = 0.95;

@@ -12,7 +12,7 @@ import type { ResourceUse } from '../../core/model/spec/self-organising.ts';
 import type { Position } from '../../core/model/spec/service.ts';
 import { readField } from '../../formats/proc-fields.ts';
 import type { DiskMeter, MachineInventory, Meter } from '../../ports/meter.ts';
-import type { ConditionFindings } from '../../services/conditions/core/conditions.ts';
+import type { ConditionFindings } from '../../core/model/conditions.ts';
 import { findGpu } from './find-gpu.ts';
 import type { GpuMeter } from './gpu-meter.ts';
 import type { LoadFile } from './load-file.ts';

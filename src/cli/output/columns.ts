@@ -20,7 +20,7 @@ import type {
   VersionView,
   VolumeView,
 } from '../../core/model/views/views.ts';
-import { problemsIn, ruleOf } from '../../services/conditions/core/conditions.ts';
+import { problemsIn, ruleOf } from '../../core/model/conditions.ts';
 import { printable } from '../shell.ts';
 import { formatEndpoint, locateInstance, versionState } from '../texts/services.ts';
 import { formatAge } from './age.ts';

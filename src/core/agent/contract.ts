@@ -5,7 +5,7 @@
 
 import type { FeatureStatus } from '../../features/messages.ts';
 import type { LoadSample } from '../../services/autoscaling/core/load-monitor.ts';
-import type { ConditionFindings } from '../../services/conditions/core/conditions.ts';
+import type { ConditionFindings } from '../model/conditions.ts';
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';

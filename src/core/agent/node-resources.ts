@@ -4,7 +4,7 @@
  * Maintains agent/no-overcommit: an assignment that needs more than is free is refused.
  */
 
-import type { ConditionFindings } from '../../services/conditions/core/conditions.ts';
+import type { ConditionFindings } from '../model/conditions.ts';
 import { scopeOfInstance } from '../access/scopes.ts';
 import { hasOtherTenant, OTHER_TENANT, type Tenant } from '../access/tenants.ts';
 import { isEqual } from '../base/equal.ts';

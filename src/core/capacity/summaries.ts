@@ -12,7 +12,7 @@
  * `markUnavailable` before they merge it.
  */
 
-import { hasFullDisk, sortConditions } from '../../services/conditions/core/conditions.ts';
+import { hasFullDisk, sortConditions } from '../model/conditions.ts';
 import { limits } from '../base/limits/limits.ts';
 import type { NodeCondition } from '../model/messages/summary.ts';
 import {

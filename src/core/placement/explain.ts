@@ -1,6 +1,6 @@
 /** Explains to a waiting user why a candidate cannot accept a demand. */
 
-import { hasFullDisk } from '../../services/conditions/core/conditions.ts';
+import { hasFullDisk } from '../model/conditions.ts';
 import { includeUnavailable } from '../capacity/summaries.ts';
 import { fits, ZERO } from '../capacity/vectors.ts';
 import type { SummaryGroup } from '../model/messages/summary.ts';

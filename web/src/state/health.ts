@@ -3,7 +3,7 @@
  */
 import type { InstanceState } from '../../../src/core/model/instance-state.ts';
 import type { ChildView, InstanceView, ServiceView } from '../../../src/core/model/views/views.ts';
-import { problemsIn, ruleOf } from '../../../src/services/conditions/core/conditions.ts';
+import { problemsIn, ruleOf } from '../../../src/core/model/conditions.ts';
 
 /** From best to worst. `busy` means changing as expected, and `idle` means inactive as expected. */
 const HEALTH_LEVELS = ['idle', 'good', 'busy', 'warning', 'bad'] as const;

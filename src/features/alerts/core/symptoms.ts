@@ -10,7 +10,7 @@ import type { OrchestratorContext } from '../../../core/orchestrator/context.ts'
 import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { isRemoved } from '../../../services/applications/core/members.ts';
-import { findFault, problemsIn } from '../../../services/conditions/core/conditions.ts';
+import { findFault, problemsIn } from '../../../core/model/conditions.ts';
 import {
   assessHealth,
   describeProblems,

@@ -14,7 +14,7 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { type ConditionRule, ruleOf } from './conditions.ts';
+import { type ConditionRule, ruleOf } from '../../../core/model/conditions.ts';
 
 /** How long a fault may last before instances move. An ordinary restart of Docker is shorter. */
 const FAULT_DEADLINE_MS = 15_000;

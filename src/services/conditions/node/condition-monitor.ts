@@ -8,7 +8,7 @@
 import { isEqual } from '../../../core/base/equal.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
-import { type ConditionFindings, ruleOf } from '../core/conditions.ts';
+import { type ConditionFindings, ruleOf } from '../../../core/model/conditions.ts';
 
 const CHECK_INTERVAL_MS = 10_000;
 const WARNING_LINGER_MS = 300_000;

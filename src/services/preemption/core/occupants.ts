@@ -21,7 +21,7 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { hostPortsOf } from '../../../core/placement/requirement.ts';
 import { isColocated } from '../../applications/core/members.ts';
-import { hasFullDisk } from '../../conditions/core/conditions.ts';
+import { hasFullDisk } from '../../../core/model/conditions.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 

@@ -17,7 +17,7 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { evaluate } from '../../../core/placement/filter.ts';
 import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
-import { hasFullDisk } from '../../conditions/core/conditions.ts';
+import { hasFullDisk } from '../../../core/model/conditions.ts';
 import type { Candidates } from '../../scheduling/core/candidates.ts';
 import { isStaying, mayPreempt, occupantsOf, reservedBy, withReclaimable } from './occupants.ts';
 import { chooseVictims, compareCosts, costOf, type PreemptionCost } from './victims.ts';

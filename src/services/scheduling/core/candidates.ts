@@ -20,7 +20,7 @@ import type { ChildState, InstanceRecord } from '../../../core/orchestrator/stat
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import { reserveDemand } from '../../../core/placement/scoring.ts';
-import { problemsIn } from '../../conditions/core/conditions.ts';
+import { problemsIn } from '../../../core/model/conditions.ts';
 import { pathOfChild, specForPlacement } from '../../values/core/child-specs.ts';
 import type { DemandCache, PlacementDemand } from './demands.ts';
 

@@ -8,7 +8,7 @@ import { withoutOfflineAges } from '../../../core/orchestrator/children/offline.
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { childState, type ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { findFault } from '../../conditions/core/conditions.ts';
+import { findFault } from '../../../core/model/conditions.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
 import { describeRollback } from '../../rollouts/core/describe-rollback.ts';
 import { ownRollbackOf, parentVersionOf } from '../../rollouts/core/site-versions.ts';

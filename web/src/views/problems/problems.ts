@@ -9,7 +9,7 @@ import {
   describeCondition,
   problemsIn,
   ruleOf,
-} from '../../../../src/services/conditions/core/conditions.ts';
+} from '../../../../src/core/model/conditions.ts';
 import { usePolling } from '../../api/use-polling.ts';
 import {
   childCondition,

@@ -1,5 +1,5 @@
 /** The faults and warnings that a node reports about itself (ADR 0082). */
-import type { NodeCondition, Summary } from '../../../core/model/messages/summary.ts';
+import type { NodeCondition, Summary } from './messages/summary.ts';
 
 export interface ConditionRule {
   /** A fault and a warning raise an alert. A note describes how the machine is set up. */
