@@ -136,6 +136,14 @@ async function checkLatency(shell: Shell): Promise<Check> {
 
 async function checkCgroups(): Promise<Check> {
   const name = 'cgroups';
+  const hasVersion1 = await access(
+    '/sys/fs/cgroup/memory/memory.limit_in_bytes',
+    constants.W_OK,
+  ).then(
+    () => true,
+    () => false,
+  );
+  if (hasVersion1) return { name, result: 'ok', finding: 'version 1, with memory' };
   try {
     const controllers = (await readFile('/sys/fs/cgroup/cgroup.controllers', 'utf8'))
       .trim()
@@ -154,7 +162,9 @@ async function checkCgroups(): Promise<Check> {
     const denied =
       (error as NodeJS.ErrnoException).code === 'EACCES' ||
       (error as NodeJS.ErrnoException).code === 'EROFS';
-    const finding = denied ? 'version 2, not writable by this user' : 'version 2 is not available';
+    const finding = denied
+      ? 'version 2, not writable by this user'
+      : 'no memory controller is writable';
     return {
       name,
       result: 'warn',
