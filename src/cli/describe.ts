@@ -3,6 +3,7 @@
 import { formatDuration } from '../core/base/duration.ts';
 import { formatLabels, type ResourceKind } from '../core/kinds/kind.ts';
 import { describeOrigin } from '../core/kinds/service/columns.ts';
+import { describeCondition } from '../core/model/conditions.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { NodeUsageView } from '../core/model/messages/node-use.ts';
@@ -10,7 +11,6 @@ import type { Summary } from '../core/model/messages/summary.ts';
 import type { DeviceReport } from '../core/model/spec/devices.ts';
 import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/views/views.ts';
 import { formatScaling } from '../services/autoscaling/cli/scaling-section.ts';
-import { describeCondition } from '../core/model/conditions.ts';
 import { connectionTable, openPortTable } from '../services/connections/cli/connection-table.ts';
 import { userSections } from '../services/self-organising/cli/user-sections.ts';
 import type { ApiClient } from './api/api-client.ts';

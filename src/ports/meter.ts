@@ -1,9 +1,10 @@
 /** Measures the capacity and the load of the machine. */
+
+import type { ConditionFindings } from '../core/model/conditions.ts';
 import type { DiskCapacity, DiskUse } from '../core/model/messages/disk-use.ts';
 import type { NodeUse } from '../core/model/messages/node-use.ts';
 import type { ResourceUse } from '../core/model/spec/self-organising.ts';
 import type { Position } from '../core/model/spec/service.ts';
-import type { ConditionFindings } from '../core/model/conditions.ts';
 import type { WritablePlace } from './runtime.ts';
 
 export type GpuVendor = 'nvidia' | 'amd' | 'intel';

@@ -10,6 +10,7 @@ import { MemoryNodeFiles } from '../adapters/memory/node-files.ts';
 import { chance, integerBetween, type Random } from '../core/base/prng.ts';
 import { ok, type Result, refused } from '../core/base/result.ts';
 import { add, requirementOf, ZERO } from '../core/capacity/vectors.ts';
+import type { ConditionFindings } from '../core/model/conditions.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../core/model/messages/messages.ts';
 import type { ResourceVector } from '../core/model/messages/summary.ts';
@@ -29,7 +30,6 @@ import type {
   StageRequest,
   StartRequest,
 } from '../ports/runtime.ts';
-import type { ConditionFindings } from '../core/model/conditions.ts';
 import { checkCapacity } from './capacity.ts';
 import { SimulationFailure } from './kernel/failure.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';

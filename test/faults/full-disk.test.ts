@@ -9,8 +9,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import { hasFullDisk } from '../../src/core/model/conditions.ts';
+import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import { Deployment } from '../rig/deployment.ts';
 import { ensureBuilt } from '../rig/tendril-process.ts';
 

@@ -1,8 +1,8 @@
 /** Finds the conditions of the machine that the kernel reports (ADR 0082). It writes nothing. */
 import { accessSync, constants } from 'node:fs';
 import { join } from 'node:path';
-import { systemCode } from '../../io/system-code.ts';
 import type { ConditionFindings } from '../../core/model/conditions.ts';
+import { systemCode } from '../../io/system-code.ts';
 import { namesIn, textOf } from './system-files.ts';
 
 const MEMORY_USE_MAX = 0.95;

@@ -9,6 +9,7 @@ import {
   type KindColumn,
   type ResourceKind,
 } from '../../core/kinds/kind.ts';
+import { problemsIn, ruleOf } from '../../core/model/conditions.ts';
 import type { ReplicaView } from '../../core/model/views/replicas.ts';
 import type {
   ChildView,
@@ -20,7 +21,6 @@ import type {
   VersionView,
   VolumeView,
 } from '../../core/model/views/views.ts';
-import { problemsIn, ruleOf } from '../../core/model/conditions.ts';
 import { printable } from '../shell.ts';
 import { formatEndpoint, locateInstance, versionState } from '../texts/services.ts';
 import { formatAge } from './age.ts';

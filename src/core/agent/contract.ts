@@ -5,9 +5,9 @@
 
 import type { FeatureStatus } from '../../features/messages.ts';
 import type { LoadSample } from '../../services/autoscaling/core/load-monitor.ts';
-import type { ConditionFindings } from '../model/conditions.ts';
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
+import type { ConditionFindings } from '../model/conditions.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';
 import type { InstanceMoves } from '../model/messages/handover.ts';
 import type { MigrationOrder, MigrationReport } from '../model/messages/live-migration.ts';

@@ -4,7 +4,6 @@
  * Maintains agent/no-overcommit: an assignment that needs more than is free is refused.
  */
 
-import type { ConditionFindings } from '../model/conditions.ts';
 import { scopeOfInstance } from '../access/scopes.ts';
 import { hasOtherTenant, OTHER_TENANT, type Tenant } from '../access/tenants.ts';
 import { isEqual } from '../base/equal.ts';
@@ -14,6 +13,7 @@ import { distanceKm } from '../capacity/geo.ts';
 import { summaryOfNode } from '../capacity/summaries.ts';
 import type { NodePlatform } from '../capacity/variant-choice.ts';
 import { add, fits, requirementOf, subtract, withDevices, ZERO } from '../capacity/vectors.ts';
+import type { ConditionFindings } from '../model/conditions.ts';
 import type { Assignment } from '../model/messages/messages.ts';
 import type { NodeCondition, ResourceVector, Summary } from '../model/messages/summary.ts';
 import { isSameExceptLoad } from '../model/messages/summary.ts';

@@ -12,8 +12,8 @@
  * `markUnavailable` before they merge it.
  */
 
-import { hasFullDisk, sortConditions } from '../model/conditions.ts';
 import { limits } from '../base/limits/limits.ts';
+import { hasFullDisk, sortConditions } from '../model/conditions.ts';
 import type { NodeCondition } from '../model/messages/summary.ts';
 import {
   type ResourceVector,

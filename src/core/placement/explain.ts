@@ -1,8 +1,8 @@
 /** Explains to a waiting user why a candidate cannot accept a demand. */
 
-import { hasFullDisk } from '../model/conditions.ts';
 import { includeUnavailable } from '../capacity/summaries.ts';
 import { fits, ZERO } from '../capacity/vectors.ts';
+import { hasFullDisk } from '../model/conditions.ts';
 import type { SummaryGroup } from '../model/messages/summary.ts';
 import type { RefusalView } from '../model/views/views.ts';
 import { lacking, lackingDevice } from './amounts.ts';

@@ -1,9 +1,10 @@
 /**
  * Maps the states of all resources to one health scale, with a colour and a shape for each level.
  */
+
+import { problemsIn, ruleOf } from '../../../src/core/model/conditions.ts';
 import type { InstanceState } from '../../../src/core/model/instance-state.ts';
 import type { ChildView, InstanceView, ServiceView } from '../../../src/core/model/views/views.ts';
-import { problemsIn, ruleOf } from '../../../src/core/model/conditions.ts';
 
 /** From best to worst. `busy` means changing as expected, and `idle` means inactive as expected. */
 const HEALTH_LEVELS = ['idle', 'good', 'busy', 'warning', 'bad'] as const;

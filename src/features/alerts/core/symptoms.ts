@@ -5,12 +5,12 @@
  */
 
 import { scopeOfName } from '../../../core/access/scopes.ts';
+import { findFault, problemsIn } from '../../../core/model/conditions.ts';
 import { ALERT_TYPES } from '../../../core/model/views/active-alert.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { isRemoved } from '../../../services/applications/core/members.ts';
-import { findFault, problemsIn } from '../../../core/model/conditions.ts';
 import {
   assessHealth,
   describeProblems,

@@ -5,10 +5,10 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { add, fits, loadOf, subtract, ZERO } from '../../../core/capacity/vectors.ts';
+import { hasFullDisk } from '../../../core/model/conditions.ts';
 import { type ResourceVector, UNCLEAR } from '../../../core/model/messages/summary.ts';
 import { type LabelledChild, mayMatch } from '../../../core/orchestrator/children/child-labels.ts';
 import { admits, type Dedication } from '../../../core/placement/dedication.ts';
-import { hasFullDisk } from '../../../core/model/conditions.ts';
 import { FairShareQueue, type PartLine } from './fair-share.ts';
 import { attemptId, OWN_NODES } from './records.ts';
 import type { TaskStep } from './steps.ts';

@@ -1,7 +1,7 @@
 /** `tendril doctor NODE`: the results of the checks that the node repeats every 10 s. */
 import type { Check } from '../../../cli/doctor/check.ts';
-import type { ChildView } from '../../../core/model/views/views.ts';
 import { CONDITION_RULES, ruleOf } from '../../../core/model/conditions.ts';
+import type { ChildView } from '../../../core/model/views/views.ts';
 
 const CONNECTED: readonly ChildView['state'][] = ['ready', 'cordoned', 'draining', 'free'];
 

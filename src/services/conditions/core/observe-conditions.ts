@@ -1,9 +1,10 @@
 /** Follows the conditions in the summaries of an orchestrator's children. */
+
+import { describeCondition, findFault, ruleOf } from '../../../core/model/conditions.ts';
 import type { NodeCondition, Summary } from '../../../core/model/messages/summary.ts';
 import type { ObservedChild } from '../../../core/orchestrator/children/observed-child.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ChildState } from '../../../core/orchestrator/state/records.ts';
-import { describeCondition, findFault, ruleOf } from '../../../core/model/conditions.ts';
 
 /** Adds an event for each condition that has begun or ended since the summary `before`. */
 export function noticeConditions(

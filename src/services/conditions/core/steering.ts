@@ -7,6 +7,8 @@
  *  - conditions/move-only-stateless: A condition never moves an instance that is ready, has data on
  *    its node, or must not be replaced while its node is unreachable.
  */
+
+import { type ConditionRule, ruleOf } from '../../../core/model/conditions.ts';
 import type { NodeCondition, Summary } from '../../../core/model/messages/summary.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
@@ -14,7 +16,6 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { type ConditionRule, ruleOf } from '../../../core/model/conditions.ts';
 
 /** How long a fault may last before instances move. An ordinary restart of Docker is shorter. */
 const FAULT_DEADLINE_MS = 15_000;

@@ -6,9 +6,9 @@
  *    a value near its threshold causes one event and one alert.
  */
 import { isEqual } from '../../../core/base/equal.ts';
+import { type ConditionFindings, ruleOf } from '../../../core/model/conditions.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
-import { type ConditionFindings, ruleOf } from '../../../core/model/conditions.ts';
 
 const CHECK_INTERVAL_MS = 10_000;
 const WARNING_LINGER_MS = 300_000;

@@ -14,6 +14,7 @@ import { must } from '../../../core/base/assert.ts';
 import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';
 import { mergeLevels } from '../../../core/capacity/reclaimable.ts';
 import { add, requirementOf, subtract, ZERO } from '../../../core/capacity/vectors.ts';
+import { hasFullDisk } from '../../../core/model/conditions.ts';
 import type { ResourceVector, Summary } from '../../../core/model/messages/summary.ts';
 import { startDependenciesOf } from '../../../core/model/spec/lifecycle.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -21,7 +22,6 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { hostPortsOf } from '../../../core/placement/requirement.ts';
 import { isColocated } from '../../applications/core/members.ts';
-import { hasFullDisk } from '../../../core/model/conditions.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 

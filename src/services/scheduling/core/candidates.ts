@@ -10,6 +10,7 @@
  *    order and with nothing in between, its candidate is kept and not recomputed.
  */
 import { assert, must } from '../../../core/base/assert.ts';
+import { problemsIn } from '../../../core/model/conditions.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
 import { dedicationOf } from '../../../core/orchestrator/children/dedication.ts';
 import { isSilent } from '../../../core/orchestrator/children/failure-detection.ts';
@@ -20,7 +21,6 @@ import type { ChildState, InstanceRecord } from '../../../core/orchestrator/stat
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import { reserveDemand } from '../../../core/placement/scoring.ts';
-import { problemsIn } from '../../../core/model/conditions.ts';
 import { pathOfChild, specForPlacement } from '../../values/core/child-specs.ts';
 import type { DemandCache, PlacementDemand } from './demands.ts';
 

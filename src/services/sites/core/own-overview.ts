@@ -3,12 +3,12 @@
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { minBy } from '../../../core/base/collections/min-by.ts';
 import { isEqual } from '../../../core/base/equal.ts';
+import { findFault } from '../../../core/model/conditions.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import { withoutOfflineAges } from '../../../core/orchestrator/children/offline.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { childState, type ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { findFault } from '../../../core/model/conditions.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
 import { describeRollback } from '../../rollouts/core/describe-rollback.ts';
 import { ownRollbackOf, parentVersionOf } from '../../rollouts/core/site-versions.ts';

@@ -1,7 +1,7 @@
 /** The page for one of this orchestrator's nodes, showing its resources and what it runs. */
 import { isConnected } from '../../../../src/core/model/child-state.ts';
-import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { describeCondition } from '../../../../src/core/model/conditions.ts';
+import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { DrainButton } from '../../actions/drain-button.tsx';
 import { Usage } from '../../charts/usage.tsx';
 import { Age } from '../../components/age.tsx';

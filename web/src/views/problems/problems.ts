@@ -2,14 +2,10 @@
 import { computed } from '@preact/signals';
 import type { NodeList } from '../../../../src/api/schemas.ts';
 import { scopeOfName } from '../../../../src/core/access/scopes.ts';
+import { describeCondition, problemsIn, ruleOf } from '../../../../src/core/model/conditions.ts';
 import type { ActiveAlert } from '../../../../src/core/model/views/active-alert.ts';
 import type { ChildView, ServiceView } from '../../../../src/core/model/views/views.ts';
 import type { ApplicationView } from '../../../../src/services/applications/core/schema.ts';
-import {
-  describeCondition,
-  problemsIn,
-  ruleOf,
-} from '../../../../src/core/model/conditions.ts';
 import { usePolling } from '../../api/use-polling.ts';
 import {
   childCondition,
