@@ -224,6 +224,7 @@ const NODE_HEALTH: Readonly<Record<string, HealthCondition['health']>> = {
   ready: 'good',
   draining: 'busy',
   offline: 'bad',
+  faulty: 'warning',
 };
 
 function Unlisted({ count }: { readonly count: number }) {
