@@ -124,7 +124,7 @@ test('a follower behind a broken link does not disturb the others, nor when it r
       'it knows that it has no direct link to the leader',
       async () => {
         const view = await group.view(alone);
-        const isRelayed = view.replicas.some(({ relay }) => relay !== undefined);
+        const isRelayed = view.replicas.some(({ relays }) => relays !== undefined);
         return how === 'reaches nobody' ? view.leader === null : isRelayed;
       },
       60_000,

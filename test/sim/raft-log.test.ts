@@ -36,9 +36,17 @@ const FAULTS_BEHIND_RELAYS = RAFT_FAULTS.filter(
 
 it('a replicated log recovers though two of its replicas reach each other only through others', async () => {
   for (let seed = 1; seed <= series(10, 200); seed += 1) {
-    const knobs = { voters: 2 * (seed % 2) + 3, isSevered: true, faults: FAULTS_BEHIND_RELAYS };
+    const severed = [['r1', 'r2']] as const;
+    const knobs = { voters: 2 * (seed % 2) + 3, severed, faults: FAULTS_BEHIND_RELAYS };
     await runFramed(seed, knobs);
   }
+});
+
+it('a replicated log recovers though its replicas form a chain', async () => {
+  const ids = ['r1', 'r2', 'r3', 'r4', 'r5'];
+  const severed = ids.flatMap((a, at) => ids.slice(at + 2).map((b) => [a, b] as const));
+  for (let seed = 1; seed <= series(6, 200); seed += 1)
+    await runFramed(seed, { voters: ids.length, severed, faults: FAULTS_BEHIND_RELAYS });
 });
 
 describe('a replicated log with any faults', () => {

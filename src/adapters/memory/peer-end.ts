@@ -1,9 +1,16 @@
 /** A replica's side of its links in the simulated network (peer-link.ts). */
-import { assert } from '../../core/base/assert.ts';
+import { assert, must } from '../../core/base/assert.ts';
 import { backOffMs } from '../../core/base/back-off.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { DialRoute } from '../../core/raft/dial-route.ts';
 import type { Membership, ReplicaId } from '../../core/raft/membership.ts';
+import {
+  formatRoute,
+  parseRoute,
+  type RelayPath,
+  type RouteAnnouncement,
+  RouteTable,
+} from '../../core/raft/route-table.ts';
 import type { PeerLink, PeerListener } from '../../ports/peer-link.ts';
 import type { PeerNetwork, PeerNetworkConnection } from './peer-link.ts';
 
@@ -24,12 +31,16 @@ export class PeerEnd implements PeerLink {
   readonly #failures = new Map<ReplicaId, number>();
   readonly #dialling = new Set<ReplicaId>();
   readonly #dialRoutes = new Map<ReplicaId, DialRoute>();
+  readonly #routes: RouteTable;
+  /** Cancels the back-off, for each peer whose dial has not begun yet. */
+  readonly #backOffs = new Map<ReplicaId, () => void>();
   /** Connections whose end has not been reported to the listener yet. */
   readonly #unreported = new Map<PeerNetworkConnection, ReplicaId>();
 
   constructor(network: PeerNetwork, id: ReplicaId, isReachable: boolean) {
     this.#network = network;
     this.id = id;
+    this.#routes = new RouteTable(id);
     this.isReachable = isReachable;
   }
 
@@ -74,11 +85,12 @@ export class PeerEnd implements PeerLink {
     this.#listener = null;
   }
 
-  began(connection: PeerNetworkConnection, peer: ReplicaId): void {
+  began(connection: PeerNetworkConnection, peer: ReplicaId, path: RelayPath): void {
     // A new connection means that the peer has closed the previous one without this side noticing,
     // so report the old one as ended.
     for (const [old, other] of [...this.#unreported]) if (other === peer) this.ended(old);
     this.#unreported.set(connection, peer);
+    this.#announce(this.#routes.connected(peer, path));
     this.#listener?.connected(peer);
   }
 
@@ -87,12 +99,30 @@ export class PeerEnd implements PeerLink {
     this.#listener?.received(peer, frame);
   }
 
+  routeArrived(neighbour: ReplicaId, text: string): void {
+    const route = must(parseRoute(text), 'a valid route');
+    const path = this.#routes.receive(neighbour, route);
+    const dialRoute = this.#dialRoutes.get(route.to);
+    if (path === null || dialRoute === undefined) return;
+    this.#failures.delete(route.to);
+    this.#backOffs.get(route.to)?.();
+    if (this.#backOffs.delete(route.to)) this.#dialling.delete(route.to);
+    this.#dial(route.to, dialRoute.pathFound(this.#network.components.clock.elapsedMs(), path));
+  }
+
+  #announce(announcements: readonly RouteAnnouncement[]): void {
+    if (!this.#network.usesRelays) return;
+    for (const { neighbour, route } of announcements)
+      this.#network.send(this, neighbour, formatRoute(route));
+  }
+
   /** Reports the end of a connection once, from a timer (peer-link/no-reentry). */
   ended(connection: PeerNetworkConnection): void {
     const peer = this.#unreported.get(connection);
     if (peer === undefined) return;
     this.#unreported.delete(connection);
     this.#network.hangUp(this, connection);
+    this.#announce(this.#routes.disconnected(peer));
     this.#listener?.disconnected(peer);
     this.#dialRoutes.get(peer)?.lost(this.#network.components.clock.elapsedMs());
     this.#dialAgain(peer);
@@ -118,12 +148,14 @@ export class PeerEnd implements PeerLink {
     const { clock } = this.#network.components;
     const route = this.#dialRoutes.get(peer) ?? new DialRoute(clock.elapsedMs());
     this.#dialRoutes.set(peer, route);
-    clock.startTimer(pauseMs, () => {
-      const via = route.take(clock.elapsedMs(), this.#network.relaysOf(this, peer));
-      this.#network.dial(this, peer, via, (isConnected) => {
+    const cancel = clock.startTimer(pauseMs, () => {
+      this.#backOffs.delete(peer);
+      const paths = this.#network.wire(this.id, peer).isSevered ? this.#routes.pathsTo(peer) : [];
+      this.#network.dial(this, peer, route.take(clock.elapsedMs(), paths), (isConnected) => {
         this.#dialling.delete(peer);
         if (!isConnected) this.#dialAgain(peer);
       });
     });
+    this.#backOffs.set(peer, cancel);
   }
 }

@@ -12,12 +12,13 @@
  *  - `crash`: a process ends, and its machine closes its connections. After a power cut they stay
  *    open on the other side.
  *  - A replica behind a NAT can dial, but cannot be dialled.
- *  - `sever`: two replicas never reach each other. A third one passes their connection on.
+ *  - `sever`: two replicas never reach each other. Other replicas relay their connection.
  */
 import { assert } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { integerBetween, type Random } from '../../core/base/prng.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
+import { isLoopFree, type RelayPath } from '../../core/raft/route-table.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { PeerLink } from '../../ports/peer-link.ts';
 import { PeerEnd } from './peer-end.ts';
@@ -57,18 +58,21 @@ interface Hop {
   readonly from: ReplicaId;
 }
 
+/** A frame, a route announcement, or null for the end of the stream. */
+type FlowItem = Uint8Array | string | null;
+
 /** One direction of a connection. */
 interface Flow {
   readonly from: PeerEnd;
   readonly to: PeerEnd;
   readonly hops: readonly Hop[];
-  /** Frames that were sent but are blocked. Null marks the end of the stream. */
-  held: (Uint8Array | null)[];
+  /** Frames that were sent but are blocked. */
+  held: FlowItem[];
   /**
    * Frames in transit, in the order in which they were sent. The clock's timers may fire in a
    * different order.
    */
-  readonly inTransit: (Uint8Array | null)[];
+  readonly inTransit: FlowItem[];
   /** The size of all frames that are held or in transit. */
   waitingBytes: number;
   lastArrivalMs: number;
@@ -80,8 +84,7 @@ export interface PeerNetworkConnection {
   /** The sides that still use the connection. */
   readonly open: Set<PeerEnd>;
   isSilenceWatched: boolean;
-  /** Null for a direct connection. */
-  readonly relay: PeerEnd | null;
+  readonly relays: RelayPath;
 }
 
 export class PeerNetwork {
@@ -89,6 +92,8 @@ export class PeerNetwork {
   readonly init: PeerNetworkInit;
   readonly #ends = new Map<ReplicaId, PeerEnd>();
   readonly #wires = new Map<string, Wire>();
+  /** Routes are announced only once a pair is severed, because no other pair uses them. */
+  usesRelays = false;
 
   constructor(components: PeerNetworkComponents, init: PeerNetworkInit) {
     this.components = components;
@@ -129,6 +134,7 @@ export class PeerNetwork {
    */
   sever(a: ReplicaId, b: ReplicaId): void {
     this.wire(a, b).isSevered = true;
+    this.usesRelays = true;
   }
 
   block(from: ReplicaId, to: ReplicaId): void {
@@ -150,7 +156,7 @@ export class PeerNetwork {
     end.die();
     for (const wire of this.#wires.values()) {
       const { connection } = wire;
-      if (connection?.relay === end) this.#break(wire, connection);
+      if (connection?.relays.includes(id)) this.#break(wire, connection);
       if (!connection?.open.delete(end)) continue;
       for (const flow of connection.flows) {
         if (flow.from !== end) continue;
@@ -180,12 +186,12 @@ export class PeerNetwork {
     return connection?.open.has(from) ? connection : null;
   }
 
-  send(from: PeerEnd, to: ReplicaId, frame: Uint8Array): void {
+  send(from: PeerEnd, to: ReplicaId, frame: Uint8Array | string): void {
     const connection = this.connectionOf(from, to);
     const flow = connection?.flows.find((candidate) => candidate.from === from);
     if (!connection || !flow || flow.waitingBytes + frame.length > limits.peerOutgoingBytes) return;
     flow.waitingBytes += frame.length;
-    this.#put(connection, flow, new Uint8Array(frame));
+    this.#put(connection, flow, typeof frame === 'string' ? frame : new Uint8Array(frame));
   }
 
   /** Closes the connection on this side immediately. The other side learns of it later. */
@@ -195,23 +201,13 @@ export class PeerNetwork {
     forgetIfOver(connection);
   }
 
-  /** The replicas that can relay a connection from `end`. Empty if no relay is needed. */
-  relaysOf(end: PeerEnd, to: ReplicaId): readonly ReplicaId[] {
-    if (!this.wire(end.id, to).isSevered) return [];
-    return [...this.#ends.keys()].filter((id) => this.#isDirect(end.id, id));
-  }
-
   /**
-   * Simulates a connection attempt, directly or through the relay `via`, and calls `done` with the
+   * Simulates a connection attempt, directly or along the path `via`, and calls `done` with the
    * result.
    */
-  dial(
-    from: PeerEnd,
-    to: ReplicaId,
-    via: ReplicaId | null,
-    done: (isConnected: boolean) => void,
-  ): void {
+  dial(from: PeerEnd, to: ReplicaId, via: RelayPath, done: (isConnected: boolean) => void): void {
     const wire = this.wire(from.id, to);
+    assert(isLoopFree([from.id, ...via, to]), 'routes/no-loops');
     const hops = this.#hops(from.id, to, via);
     this.#later(LATENCIES_PER_DIAL * this.#delayOf(hops), () => {
       const target = this.#ends.get(to);
@@ -220,27 +216,22 @@ export class PeerNetwork {
         target.wants(from.id) &&
         from.wants(to) &&
         hops.every((hop) => !hop.wire.isSevered && hop.wire.blocked.size === 0) &&
-        (via === null || (this.#isDirect(from.id, via) && this.#isDirect(via, to)));
+        (via.length === 0 || hops.every((hop) => hasDirectConnection(hop.wire)));
       if (isPossible && wire.connection?.open.size !== 2) this.#connect(wire, from, target, via);
       done(isPossible === true);
     });
   }
 
-  #isDirect(a: ReplicaId, b: ReplicaId): boolean {
-    const connection = a === b ? null : this.wire(a, b).connection;
-    return connection?.open.size === 2 && connection.relay === null;
+  #hops(from: ReplicaId, to: ReplicaId, via: RelayPath): readonly Hop[] {
+    return [from, ...via].map((id, at) => ({ wire: this.wire(id, via[at] ?? to), from: id }));
   }
 
-  #hops(from: ReplicaId, to: ReplicaId, via: ReplicaId | null): readonly Hop[] {
-    if (via === null) return [{ wire: this.wire(from, to), from }];
-    return [...this.#hops(from, via, null), ...this.#hops(via, to, null)];
-  }
-
-  #connect(wire: Wire, a: PeerEnd, b: PeerEnd, via: ReplicaId | null): void {
-    const flow = (from: PeerEnd, to: PeerEnd): Flow => ({
+  #connect(wire: Wire, a: PeerEnd, b: PeerEnd, via: RelayPath): void {
+    const back = via.toReversed();
+    const flow = (from: PeerEnd, to: PeerEnd, path: RelayPath): Flow => ({
       from,
       to,
-      hops: this.#hops(from.id, to.id, via),
+      hops: this.#hops(from.id, to.id, path),
       held: [],
       inTransit: [],
       waitingBytes: 0,
@@ -248,17 +239,17 @@ export class PeerNetwork {
     });
     const connection: PeerNetworkConnection = {
       wire,
-      flows: [flow(a, b), flow(b, a)],
+      flows: [flow(a, b, via), flow(b, a, back)],
       open: new Set([a, b]),
       isSilenceWatched: false,
-      relay: (via === null ? null : this.#ends.get(via)) ?? null,
+      relays: via,
     };
     wire.connection = connection;
-    b.began(connection, a.id);
-    a.began(connection, b.id);
+    b.began(connection, a.id, back);
+    a.began(connection, b.id, via);
   }
 
-  #put(connection: PeerNetworkConnection, flow: Flow, item: Uint8Array | null): void {
+  #put(connection: PeerNetworkConnection, flow: Flow, item: FlowItem): void {
     flow.held.push(item);
     if (connection.wire.connection === connection) this.#flush(flow, connection);
     const isUnheard = isBlocked(connection) || !flow.to.isAlive;
@@ -270,7 +261,7 @@ export class PeerNetwork {
     for (const item of flow.held.splice(0)) this.#carry(connection, flow, item);
   }
 
-  #carry(connection: PeerNetworkConnection, flow: Flow, item: Uint8Array | null): void {
+  #carry(connection: PeerNetworkConnection, flow: Flow, item: FlowItem): void {
     const nowMs = this.components.clock.elapsedMs();
     flow.lastArrivalMs = Math.max(flow.lastArrivalMs, nowMs + this.#delayOf(flow.hops));
     flow.inTransit.push(item);
@@ -279,7 +270,9 @@ export class PeerNetwork {
       flow.waitingBytes -= arrived?.length ?? 0;
       if (connection.wire.connection !== connection) return; // broken meanwhile
       if (!arrived) flow.to.ended(connection);
-      else if (connection.open.has(flow.to)) flow.to.arrived(flow.from.id, arrived);
+      else if (!connection.open.has(flow.to)) return;
+      else if (typeof arrived === 'string') flow.to.routeArrived(flow.from.id, arrived);
+      else flow.to.arrived(flow.from.id, arrived);
     });
   }
 
@@ -306,6 +299,10 @@ export class PeerNetwork {
   #later(delayMs: number, callback: () => void): void {
     this.components.clock.startTimer(delayMs, callback);
   }
+}
+
+function hasDirectConnection({ connection }: Wire): boolean {
+  return connection?.open.size === 2 && connection.relays.length === 0;
 }
 
 /** Whether the connection is blocked in at least one direction. */

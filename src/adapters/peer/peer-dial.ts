@@ -1,22 +1,19 @@
-/** Opens a WebSocket to another replica, directly or through a relay (peer-relay.ts). */
+/** Opens a WebSocket to another replica, directly or through relays (peer-relay.ts). */
+import type { Duplex } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Replica, ReplicaId } from '../../core/raft/membership.ts';
+import { formatPath, type RelayPath } from '../../core/raft/route-table.ts';
 import { createAgent } from '../../io/http-client.ts';
-import { openRelayed, RelayAgent } from './peer-relay.ts';
+import { RelayAgent } from './peer-relay.ts';
 
 const PATH = '/peer';
 /** Change this name whenever the frame layout changes, so that replicas detect the difference. */
 export const PROTOCOL = 'tendril-peer-1';
 export const DIAL_HEADER = 'tendril-dial';
-/** The header that carries the id of the relaying replica. */
+/** The header that carries the path, in the order in which the dialled replica sees it. */
 export const RELAY_HEADER = 'tendril-relay';
-/**
- * With this header, the dialling replica announces that it can dial back when asked to open a
- * relayed stream.
- */
-export const BACK_HEADER = 'tendril-dials-back';
 export const DIAL_TIMEOUT_MS = 10_000;
 
 /** The certificate and key of this replica, the authority, and the check of a peer's identity. */
@@ -27,30 +24,27 @@ export type PeerTls = Pick<
 
 export interface PeerDialInit {
   readonly to: Replica;
-  /** Null to connect directly. */
-  readonly relay: Replica | null;
+  readonly path: RelayPath;
+  readonly openStream: (hops: readonly ReplicaId[]) => Promise<Duplex>;
   readonly number: number;
   readonly tls: (peer: ReplicaId) => PeerTls;
 }
 
-/**
- * Opens a WebSocket to a peer. Calls `onReached` once the peer's machine, or the relay's, has
- * responded.
- */
+/** Opens a WebSocket to a peer. A direct dial calls `onReached` once the machine has responded. */
 export function openPeerWebSocket(
-  { to, relay, number, tls }: PeerDialInit,
+  { to, path, openStream, number, tls }: PeerDialInit,
   onReached: () => void = () => undefined,
 ): WebSocket {
-  const agent = relay
-    ? new RelayAgent(() => openRelayed({ url: relay.url, tls: tls(relay.id) }, to.id), tls(to.id))
+  const isRelayed = path.length > 0;
+  const agent = isRelayed
+    ? new RelayAgent(() => openStream([...path, to.id]), tls(to.id))
     : createAgent('https:');
   return new WebSocket(`${to.url.replace(/^https:/, 'wss:')}${PATH}`, [PROTOCOL], {
     ...tls(to.id),
     agent,
     headers: {
       [DIAL_HEADER]: String(number),
-      [BACK_HEADER]: 'yes',
-      ...(relay && { [RELAY_HEADER]: relay.id }),
+      ...(isRelayed && { [RELAY_HEADER]: formatPath(path.toReversed()) }),
     },
     perMessageDeflate: false,
     generateMask: noMask,

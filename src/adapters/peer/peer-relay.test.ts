@@ -3,25 +3,29 @@ import { PassThrough } from 'node:stream';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Certificates } from '../../../test/rig/certificates.ts';
 import { PeerSite } from '../../../test/rig/peer-site.ts';
-import { until } from '../../../test/rig/until.ts';
+import { throughout, until } from '../../../test/rig/until.ts';
 import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
+import { systemClock } from '../system-clock/clock.ts';
 import { type ChildIdentity, dialReplicaOptions } from '../tls/dial.ts';
 import { openPeerWebSocket } from './peer-dial.ts';
-import { openRelayed, PeerRelay } from './peer-relay.ts';
+import { PeerRelay, requestStream } from './peer-relay.ts';
 import type { WebSocketPeerLink } from './web-socket-peer-link.ts';
 
 const IDS = ['r1', 'r2', 'r3'];
+/** In the tests of several relays, only adjacent replicas of this list reach each other. */
+const CHAIN = ['r1', 'r3', 'r4', 'r5', 'r2'];
 
-describe('peer links through a relay', () => {
+describe('peer links through relays', () => {
   const identities = new Map<string, ChildIdentity>();
   let site: PeerSite;
   const links: WebSocketPeerLink[] = [];
 
   beforeAll(async () => {
     const certificates = await Certificates.make();
-    for (const id of IDS) identities.set(id, await certificates.replicaIdentity(`node-${id}`, id));
+    for (const id of CHAIN)
+      identities.set(id, await certificates.replicaIdentity(`node-${id}`, id));
   });
   beforeEach(async () => {
     site = await PeerSite.open(identities, 500);
@@ -50,15 +54,15 @@ describe('peer links through a relay', () => {
   /** Asks r3 for a stream to `to`, with the certificate of `from`. */
   const ask = (from: ReplicaId, to: ReplicaId) => {
     const tls = dialReplicaOptions(site.identityOf(from), 'r3');
-    return openRelayed({ url: `https://127.0.0.1:${site.portOf('r3')}`, tls }, to);
+    return requestStream({ url: `https://127.0.0.1:${site.portOf('r3')}`, tls }, to);
   };
 
   it('peer-dial/relay-fallback: connects two replicas until the direct way works again', async () => {
     const [a, b] = [start('r1'), start('r2'), start('r3')];
     await Promise.all([a.until('connected r2'), b.until('connected r1')]);
     expect([...a.link.relays, ...b.link.relays]).toEqual([
-      ['r2', 'r3'],
-      ['r1', 'r3'],
+      ['r2', ['r3']],
+      ['r1', ['r3']],
     ]);
     await converse(a, b, 'hello');
 
@@ -73,6 +77,42 @@ describe('peer links through a relay', () => {
     await converse(must(a, 'r1'), must(b, 'r2'), 'hello');
   });
 
+  it('connects the ends of a chain, whichever side of each hop can dial', async () => {
+    for (const [at, a] of CHAIN.entries())
+      for (const b of CHAIN.slice(at + 2)) for (const wire of site.between(a, b)) wire.refuse();
+    // Neither end can dial its neighbour, and r4 cannot dial either of its neighbours.
+    for (const from of ['r1', 'r4', 'r2'])
+      for (const to of ['r3', 'r5']) site.wire(from, to).refuse();
+    const [a, b] = [start('r1', { peers: CHAIN }), start('r2', { peers: CHAIN })];
+    for (const id of CHAIN.slice(1, -1)) start(id, { peers: CHAIN });
+    await until('r1 reaches r2', () => a.link.relays.has('r2'), 20_000);
+    await converse(a, b, 'hello'.repeat(100_000));
+    expect(a.link.relays.get('r2')).toEqual(['r3', 'r4', 'r5']);
+    expect(b.link.relays.get('r1')).toEqual(['r5', 'r4', 'r3']);
+    (await a.link.openRelayed('r2')).destroy();
+    (await b.link.openRelayed('r1')).destroy();
+
+    a.link.setPeers(site.membership('r1', ['r1', 'r2', 'r3', 'r5']));
+    expect([...a.link.relays], 'links through a removed replica').toEqual([]);
+  }, 30_000);
+
+  it('routes/only-established: an idle full mesh sends nothing', async () => {
+    const peers = ['r3', 'r4', 'r5'];
+    const replicas = peers.map((id) => start(id, { peers }));
+    for (const { heard } of replicas) await heard.until(2, (text) => text.startsWith('connected'));
+    const wires = [site.between('r3', 'r4'), site.between('r3', 'r5'), site.between('r4', 'r5')];
+    const bytes = () => wires.flat().reduce((sum, wire) => sum + wire.bytes, 0);
+    // The last announcement is followed by one ping, so the silence may take a few attempts.
+    const isSilent = () => {
+      const before = bytes();
+      return throughout('silence', () => bytes() === before, 1_100).then(
+        () => true,
+        () => false,
+      );
+    };
+    await until('the links are silent', isSilent, 10_000);
+  });
+
   it('a relay that answers itself is found out', async () => {
     // Only r1 can dial. So it connects to the address of r3, and does not ask r3 to dial back.
     const { link, until: connected } = start('r1', { isReachable: false });
@@ -83,7 +123,8 @@ describe('peer links through a relay', () => {
       .map((one) => ({ ...one, url: `https://127.0.0.1:${site.portOf('r1')}` }));
     link.setPeers([must(to, 'r3'), ...site.membership('r1', ['r2'])]);
     const tls = (peer: ReplicaId) => dialReplicaOptions(site.identityOf('r2'), peer);
-    const init = { to: must(to, 'r3'), relay: must(relay, 'r1'), number: 1, tls };
+    const openStream = () => requestStream({ url: must(relay, 'r1').url, tls: tls('r1') }, 'r3');
+    const init = { to: must(to, 'r3'), path: ['r1'], openStream, number: 1, tls };
     const [error] = await once(openPeerWebSocket(init), 'error');
     expect(String(error)).toContain('the peer is replica r1, but replica r3 was expected');
   });
@@ -92,30 +133,40 @@ describe('peer links through a relay', () => {
     const c = start('r3', { peers: ['r2', 'r3'] });
     await expect(ask('r1', 'r2')).rejects.toThrow('403');
     c.link.setPeers(site.membership('r3', IDS));
-    for (const to of ['r2', 'r3', 'r9']) await expect(ask('r1', to)).rejects.toThrow('502');
+    for (const to of ['r2', 'r2,r4', 'r9', '']) await expect(ask('r1', to)).rejects.toThrow('502');
     start('r2');
     await c.until('connected r2');
     (await ask('r1', 'r2')).destroy();
   });
 
-  it('passes on a limited number of connections', async () => {
-    const relay = new PeerRelay();
+  it('routes/no-loops: refuses a path that visits a replica twice', async () => {
+    start('r3');
+    for (const hops of ['r3', 'r1', 'r2,r3,r4', 'r2,r4,r2', 'R2'])
+      await expect(ask('r1', hops)).rejects.toThrow('400');
+  });
+
+  it('opens a limited number of streams, and takes each only from the replica that was asked', async () => {
+    const findNeighbour = () => ({ url: '', askToDialBack: () => undefined });
+    const components = { clock: systemClock, tls: () => ({}), serve: () => undefined };
+    const relay = new PeerRelay({ ...components, findNeighbour }, 'r3');
     const refused: string[] = [];
-    const ask = () => {
-      const socket = new PassThrough();
-      const refuse = (code: string) => refused.push(code);
-      const request = { path: '', socket, head: Buffer.alloc(0), refuse };
-      relay.waitFor(request, 'r1', 'r2', () => undefined);
-      return socket;
+    const refuse = (code: string) => refused.push(code);
+    const open = (diallers = ['r2']) => {
+      const opened = relay.open(['r2']);
+      for (const from of diallers)
+        relay.handle(
+          { path: '/peer/?back', socket: new PassThrough(), head: Buffer.alloc(0), refuse },
+          from,
+        );
+      return opened;
     };
-    const sockets = Array.from({ length: limits.relayedPeerLinks }, ask);
-    expect(refused).toEqual([]);
-    ask();
-    expect(refused).toEqual(['limit_reached']);
-    const [first] = sockets;
-    first?.destroy();
-    await once(must(first, 'a socket'), 'close');
-    ask();
-    expect(refused).toHaveLength(1);
+    const toOther = relay.open(['r1']);
+    const first = await open(['r2', 'r2']);
+    expect(refused).toEqual(['not_found']);
+    await Promise.all([toOther, open(['r1', 'r2'])]);
+    for (let count = 3; count < limits.relayedPeerStreams; count += 1) await open();
+    await expect(open()).rejects.toMatchObject({ code: 'limit_reached' });
+    await once(first.destroy(), 'close');
+    await open();
   });
 });

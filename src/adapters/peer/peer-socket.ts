@@ -28,7 +28,7 @@ const CLOSE_TIMEOUT_MS = 1_000;
 
 export interface PeerSocketEvents {
   /** Handles a text message. Returns false if it is invalid. */
-  asked(text: string): boolean;
+  receivedText(text: string): boolean;
   received(frame: Uint8Array): void;
   /**
    * Called when the connection has closed. `reason` is for the log, and `silentMs` is how long the
@@ -82,7 +82,7 @@ export class PeerSocket {
       this.#heard();
       if (this.#isEnded) return;
       if (isBinary && data instanceof Uint8Array) events.received(data);
-      else if (isBinary || !events.asked(data.toString()))
+      else if (isBinary || !events.receivedText(data.toString()))
         this.#fail('it sent an invalid frame', 'invalid_request', 0);
     });
     webSocket.on('ping', () => this.#heard());
@@ -95,17 +95,26 @@ export class PeerSocket {
 
   /** Sends a frame, or drops it if too many bytes are already queued (peer-link/bounded-queue). */
   send(frame: Uint8Array): void {
-    const webSocket = this.#webSocket;
-    if (this.#isEnded || webSocket.bufferedAmount + frame.length > limits.peerOutgoingBytes) return;
-    webSocket.send(frame);
-    this.#sentBytes += frame.length;
-    this.#unansweredSinceMs ??= this.#clock.elapsedMs();
-    if (this.#cancelTimer === null) this.#startTimer(this.#patienceMs);
+    if (this.#webSocket.bufferedAmount + frame.length <= limits.peerOutgoingBytes)
+      this.#write(frame);
   }
 
-  /** Sends a text message. Only replicas that have announced support for these understand them. */
-  ask(text: string): void {
-    if (!this.#isEnded) this.#webSocket.send(text);
+  /**
+   * Sends a control message. These are never repeated, so they may exceed the limit for frames by a
+   * margin, beyond which the connection is closed.
+   */
+  sendText(text: string): void {
+    const maxBytes = limits.peerOutgoingBytes + limits.peerFrameBytes;
+    if (this.#webSocket.bufferedAmount > maxBytes) this.#webSocket.terminate();
+    else this.#write(text);
+  }
+
+  #write(message: Uint8Array | string): void {
+    if (this.#isEnded) return;
+    this.#webSocket.send(message);
+    this.#sentBytes += message.length;
+    this.#unansweredSinceMs ??= this.#clock.elapsedMs();
+    if (this.#cancelTimer === null) this.#startTimer(this.#patienceMs);
   }
 
   /** Closes the connection and tells the other end why. `ended` is not called. */

@@ -12,8 +12,8 @@
  *    failure and every short-lived connection, up to a maximum that is short enough for a site
  *    whose link has come back.
  *  - peer-dial/relay-fallback: If two replicas cannot reach each other, their connection goes
- *    through a third one (peer-relay.ts). The direct route is retried, and replaces the relayed
- *    connection.
+ *    through other replicas (route-table.ts, peer-relay.ts). The direct route is retried, and
+ *    replaces the relayed connection.
  */
 import type { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
@@ -24,11 +24,19 @@ import type { Random } from '../../core/base/prng.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import { DialRoute } from '../../core/raft/dial-route.ts';
 import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';
+import {
+  formatRoute,
+  isLoopFree,
+  parsePath,
+  parseRoute,
+  type RelayPath,
+  type RouteAnnouncement,
+  RouteTable,
+} from '../../core/raft/route-table.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { PeerLink, PeerListener } from '../../ports/peer-link.ts';
 import { type DialRank, outranks, parseDialNumber } from './dial-rank.ts';
 import {
-  BACK_HEADER,
   DIAL_HEADER,
   DIAL_TIMEOUT_MS,
   openPeerWebSocket,
@@ -36,15 +44,12 @@ import {
   PROTOCOL,
   RELAY_HEADER,
 } from './peer-dial.ts';
-import { openRelayed, PeerRelay, RELAY_PATH, type RelayRequest } from './peer-relay.ts';
+import { PeerRelay, type RelayNeighbour, type RelayRequest } from './peer-relay.ts';
 import { closeWithError, PeerSocket } from './peer-socket.ts';
 
 const WELCOME = 'welcome';
-/**
- * The prefix of a relay's request to dial back. It is followed by the id of the replica that wants
- * the stream.
- */
-const DIAL_BACK = 'dial back ';
+/** A neighbour's request for a stream to this replica's TLS port. */
+const DIAL_BACK = 'dial back';
 const PAUSES_MS = [100, 200, 400, 1_000, 2_000, 4_000, 8_000] as const;
 /** The replica with the greater id dials this much later, so two connections at once are rare. */
 const HEAD_START_MS = 250;
@@ -84,17 +89,15 @@ export interface WebSocketPeerLinkInit {
 interface Dial {
   readonly rank: DialRank;
   readonly webSocket: WebSocket;
-  readonly relay: ReplicaId | null;
+  readonly path: RelayPath;
+  /** False while a direct dial has had no response from the peer's machine. */
+  isReached: boolean;
 }
 
 /** Another replica and the state of the link to it. */
 interface PeerState {
   replica: Replica;
   socket: PeerSocket | null;
-  /** Null if `socket` is a direct connection. */
-  relay: ReplicaId | null;
-  /** Whether the peer opened `socket` and announced that it can dial back for relayed streams. */
-  dialsBack: boolean;
   connectedAtMs: number;
   readonly dialRoute: DialRoute;
   dial: Dial | null;
@@ -120,12 +123,17 @@ export class WebSocketPeerLink implements PeerLink {
   /** WebSockets that are not closed yet. `close` waits for them. */
   readonly #open = new Set<WebSocket>();
   readonly #rejectedPeers = new Set<ReplicaId>();
-  readonly #relay = new PeerRelay();
+  readonly #routes: RouteTable;
+  readonly #relay: PeerRelay;
   #listener: PeerListener | null = null;
 
   constructor(components: WebSocketPeerLinkComponents, init: WebSocketPeerLinkInit) {
     this.#components = components;
     this.#init = init;
+    this.#routes = new RouteTable(init.id);
+    const { clock, serve } = components;
+    const findNeighbour = (id: ReplicaId) => this.#findNeighbour(id);
+    this.#relay = new PeerRelay({ clock, serve, tls: init.tls, findNeighbour }, init.id);
   }
 
   open(listener: PeerListener): void {
@@ -176,6 +184,7 @@ export class WebSocketPeerLink implements PeerLink {
     this.#server.handleUpgrade(request, socket, head, (webSocket) => {
       this.#track(webSocket);
       const number = parseDialNumber(request.headers[DIAL_HEADER]);
+      const path = parsePath(String(request.headers[RELAY_HEADER] ?? ''));
       const peer = this.#peers.get(id);
       const refuse = (code: ErrorCode, detail = '') =>
         closeWithError(this.#components.clock, webSocket, code, detail);
@@ -183,70 +192,74 @@ export class WebSocketPeerLink implements PeerLink {
       else if (peer === undefined) {
         this.#warnOfNonMember(id);
         refuse('not_a_member');
-      } else if (number === null) refuse('invalid_request');
+      } else if (number === null || path === null || !isLoopFree([this.#init.id, ...path, id]))
+        refuse('invalid_request');
       else {
         const rank = { number, dialler: id };
         if (peer.socket !== null && !outranks(rank, peer.socket.rank))
           refuse('conflict', ` ${peer.socket.rank.number}`);
         else {
           webSocket.send(WELCOME);
-          const relay = request.headers[RELAY_HEADER];
-          const isKnown = typeof relay === 'string' && this.#peers.has(relay);
-          this.#connected(peer, { webSocket, rank, relay: isKnown ? relay : null }, socket);
-          peer.dialsBack = request.headers[BACK_HEADER] !== undefined;
+          this.#connected(peer, { webSocket, rank, path, isReached: true }, socket);
         }
       }
     });
   }
 
-  /**
-   * Accepts an upgrade at `/peer/<id>`, and relays the connection from replica `from` to replica
-   * `<id>`.
-   */
+  /** Accepts an upgrade at `/peer/<path>` from replica `from`, and relays the stream. */
   passOn(request: RelayRequest, from: ReplicaId): void {
-    const [to = '', isBack] = request.path.slice(RELAY_PATH.length).split('?');
-    const target = this.#peers.get(to);
-    if (!this.#peers.has(from)) request.refuse('not_a_member');
-    else if (isBack !== undefined) this.#relay.dialledBack(request, to, from);
-    else if (!target || !this.#isDirect(target)) request.refuse('unreachable');
-    else if (target.dialsBack)
-      this.#relay.waitFor(request, from, to, () => target.socket?.ask(`${DIAL_BACK}${from}`));
-    else this.#relay.passOn(request, target.replica.url);
+    if (this.#peers.has(from)) this.#relay.handle(request, from);
+    else request.refuse('not_a_member');
   }
 
-  /** The relay of each connection that is not direct. */
-  get relays(): ReadonlyMap<ReplicaId, ReplicaId> {
-    const relayed = [...this.#peers].flatMap(([id, { socket, relay }]) =>
-      socket && relay ? [[id, relay] as const] : [],
-    );
-    return new Map(relayed);
+  /** The path of each connection that is not direct. */
+  get relays(): ReadonlyMap<ReplicaId, RelayPath> {
+    return this.#routes.relayed;
   }
 
   get #patienceMs(): number {
     return this.#init.patienceMs ?? PATIENCE_MS;
   }
 
-  /** Opens a stream to the TLS port of a replica that is connected through a relay. */
+  /** Opens a stream to the TLS port of a replica that is connected through relays. */
   openRelayed(to: ReplicaId): Promise<Duplex> {
-    const relay = this.#peers.get(this.#peers.get(to)?.relay ?? '')?.replica;
-    if (!relay) return Promise.reject(new CodedError('unreachable', to));
-    return openRelayed({ url: relay.url, tls: this.#init.tls(relay.id) }, to);
+    const path = this.relays.get(to);
+    if (!path) return Promise.reject(new CodedError('unreachable', to));
+    return this.#relay.open([...path, to]);
   }
 
-  /**
-   * Handles a relay's request for a stream to this replica. Returns false if the message is
-   * invalid.
-   */
-  #asked({ replica }: PeerState, text: string): boolean {
-    if (!text.startsWith(DIAL_BACK)) return false;
-    const from = text.slice(DIAL_BACK.length);
-    const relay = { url: replica.url, tls: this.#init.tls(replica.id) };
-    if (this.#peers.has(from)) this.#relay.dialBack(relay, from, this.#components.serve);
+  #findNeighbour(id: ReplicaId): RelayNeighbour | null {
+    const { replica, socket } = this.#peers.get(id) ?? {};
+    if (!replica || !socket || !this.#routes.isNeighbour(id)) return null;
+    const askToDialBack = socket.rank.dialler === id ? () => socket.sendText(DIAL_BACK) : null;
+    return { url: replica.url, askToDialBack };
+  }
+
+  /** Handles a control message. Returns false if it is invalid. */
+  #receivedText({ replica }: PeerState, text: string): boolean {
+    if (text === DIAL_BACK) {
+      this.#relay.dialBack(replica);
+      return true;
+    }
+    const route = parseRoute(text);
+    if (route === null) return false;
+    const path = this.#routes.receive(replica.id, route);
+    const target = this.#peers.get(route.to);
+    if (path !== null && target !== undefined) this.#pathFound(target, path);
     return true;
   }
 
-  #isDirect({ socket, relay }: PeerState): boolean {
-    return socket !== null && relay === null;
+  /** Ends the back-off for a peer that has become reachable through other replicas. */
+  #pathFound(peer: PeerState, path: RelayPath): void {
+    const delayMs = peer.dialRoute.pathFound(this.#components.clock.elapsedMs(), path);
+    peer.failures = 0;
+    if (delayMs === 0 && peer.dial?.isReached === false) abandonDial(peer);
+    if (peer.dial === null) this.#dialLater(peer, delayMs);
+  }
+
+  #announce(announcements: readonly RouteAnnouncement[]): void {
+    for (const { neighbour, route } of announcements)
+      this.#peers.get(neighbour)?.socket?.sendText(formatRoute(route));
   }
 
   /** Warns only once about a replica that is not a member, because it will keep dialling. */
@@ -264,7 +277,7 @@ export class WebSocketPeerLink implements PeerLink {
     webSocket.on('error', () => undefined);
   }
 
-  #connected(peer: PeerState, { webSocket, rank, relay }: Dial, socket: Duplex | null): void {
+  #connected(peer: PeerState, { webSocket, rank, path }: Dial, socket: Duplex | null): void {
     const { clock } = this.#components;
     const { id } = peer.replica;
     peer.lastDialNumber = Math.max(peer.lastDialNumber, rank.number);
@@ -274,13 +287,13 @@ export class WebSocketPeerLink implements PeerLink {
       this.#notify((listener) => listener.disconnected(id));
     }
     const isOutranked = peer.dial !== null && outranks(rank, peer.dial.rank);
-    if (isOutranked || (peer.dial?.relay && relay === null)) abandonDial(peer);
+    if (isOutranked || (peer.dial?.path.length && path.length === 0)) abandonDial(peer);
     const init = { webSocket, socket: socket instanceof Socket ? socket : null, rank };
     const connection = new PeerSocket(
       clock,
       { ...init, patienceMs: this.#patienceMs },
       {
-        asked: (text) => this.#asked(peer, text),
+        receivedText: (text) => this.#receivedText(peer, text),
         received: (frame) => {
           if (peer.socket === connection) this.#notify((listener) => listener.received(id, frame));
         },
@@ -290,15 +303,14 @@ export class WebSocketPeerLink implements PeerLink {
       },
     );
     peer.socket = connection;
-    peer.relay = relay;
-    peer.dialsBack = false;
+    this.#announce(this.#routes.connected(id, path));
     peer.connectedAtMs = clock.elapsedMs();
     peer.lastWarning = '';
     this.#notify((listener) => listener.connected(id));
-    if (relay === null) return;
-    const { name } = peer.replica;
-    const details = { replica: name, relay: this.#peers.get(relay)?.replica.name ?? relay };
-    this.#components.warn('The link to a replica is relayed by another replica', details);
+    if (path.length === 0) return;
+    const relays = path.map((relay) => this.#peers.get(relay)?.replica.name ?? relay).join(', ');
+    const details = { replica: peer.replica.name, relays };
+    this.#components.warn('The link to a replica is relayed by other replicas', details);
     this.#dialLater(peer, this.#patienceMs);
   }
 
@@ -311,6 +323,7 @@ export class WebSocketPeerLink implements PeerLink {
     const nowMs = this.#components.clock.elapsedMs();
     const lastedMs = nowMs - peer.connectedAtMs;
     peer.socket = null;
+    this.#announce(this.#routes.disconnected(peer.replica.id));
     peer.dialRoute.lost(nowMs - silentMs);
     peer.failures = lastedMs >= LASTING_MS ? 0 : peer.failures;
     this.#notify((listener) => listener.disconnected(peer.replica.id));
@@ -320,7 +333,7 @@ export class WebSocketPeerLink implements PeerLink {
   /** Handles a failed dial or a lost connection. `problem` is for the log. */
   #failed(peer: PeerState, problem: string | null): void {
     if (peer.socket !== null) {
-      if (peer.relay !== null) this.#dialLater(peer, this.#patienceMs);
+      if (!this.#routes.isNeighbour(peer.replica.id)) this.#dialLater(peer, this.#patienceMs);
       return;
     }
     const reason = problem?.includes('not_a_member') ? NOT_A_MEMBER : problem;
@@ -343,18 +356,19 @@ export class WebSocketPeerLink implements PeerLink {
   }
 
   #dial(peer: PeerState): void {
-    if (this.#listener === null || this.#isDirect(peer) || peer.dial !== null) return;
+    const { id } = peer.replica;
+    if (this.#listener === null || this.#routes.isNeighbour(id) || peer.dial !== null) return;
     peer.lastDialNumber += 1;
     const rank = { number: peer.lastDialNumber, dialler: this.#init.id };
-    const relay = peer.socket === null ? this.#nextRelay(peer) : null;
-    const { tls } = this.#init;
-    const init = { to: peer.replica, relay, number: rank.number, tls };
-    let isReached = relay !== null;
+    const paths = peer.socket === null ? this.#routes.pathsTo(id) : [];
+    const path = peer.dialRoute.take(this.#components.clock.elapsedMs(), paths);
+    const openStream = (hops: readonly ReplicaId[]) => this.#relay.open(hops);
+    const init = { to: peer.replica, path, openStream, number: rank.number, tls: this.#init.tls };
     const webSocket = openPeerWebSocket(init, () => {
-      isReached = true;
+      dial.isReached = true;
     });
     this.#track(webSocket);
-    const dial: Dial = { rank, webSocket, relay: relay?.id ?? null };
+    const dial: Dial = { rank, webSocket, path, isReached: path.length > 0 };
     peer.dial = dial;
     let socket: Socket | null = null;
     let problem = 'the host is not responding';
@@ -367,7 +381,7 @@ export class WebSocketPeerLink implements PeerLink {
     };
     const cancelTimer = this.#components.clock.startTimer(DIAL_TIMEOUT_MS, giveUp);
     peer.cancelPause = this.#components.clock.startTimer(REACH_TIMEOUT_MS, () => {
-      if (!isReached && peer.socket === null && this.#relays.length > 0) giveUp();
+      if (!dial.isReached && peer.socket === null && this.#routes.hasNeighbours) giveUp();
     });
     webSocket.once('upgrade', (response) => {
       socket = response.socket;
@@ -394,19 +408,9 @@ export class WebSocketPeerLink implements PeerLink {
       peer.lastDialNumber = Math.max(peer.lastDialNumber, parseDialNumber(seen) ?? 0);
       const text = reason.length > 0 ? `refused: ${code} ${reason}` : problem;
       // Log only failures of the direct route, because a relay is just one of several fallbacks.
-      this.#failed(peer, relay === null ? text : null);
+      this.#failed(peer, path.length === 0 ? text : null);
     };
     webSocket.once('close', failed);
-  }
-
-  #nextRelay(peer: PeerState): Replica | null {
-    const relay = peer.dialRoute.take(this.#components.clock.elapsedMs(), this.#relays);
-    return relay === null ? null : (this.#peers.get(relay)?.replica ?? null);
-  }
-
-  /** The replicas that can act as relays, because they have a direct link to this one. */
-  get #relays(): readonly ReplicaId[] {
-    return [...this.#peers].flatMap(([id, peer]) => (this.#isDirect(peer) ? [id] : []));
   }
 
   #forget(peer: PeerState): void {
@@ -414,6 +418,12 @@ export class WebSocketPeerLink implements PeerLink {
     const { id } = peer.replica;
     if (peer.socket !== null) this.#notify((listener) => listener.disconnected(id));
     this.#drop(peer, 'not_a_member');
+    this.#announce(this.#routes.disconnected(id));
+    // No new stream can pass through a former member, so these links need another path.
+    for (const [to, path] of this.relays) {
+      const behind = this.#peers.get(to);
+      if (behind && path.includes(id)) this.#end(behind, 'unreachable', 'its relay was removed');
+    }
   }
 
   #drop(peer: PeerState, code: ErrorCode): void {
@@ -438,8 +448,6 @@ function newPeer(replica: Replica, nowMs: number): PeerState {
   return {
     replica,
     socket: null,
-    relay: null,
-    dialsBack: false,
     connectedAtMs: 0,
     dialRoute: new DialRoute(nowMs),
     dial: null,

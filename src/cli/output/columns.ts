@@ -251,10 +251,11 @@ export const replicaColumns: readonly Column<ReplicaView>[] = [
   { head: 'ROLE', cell: replicaRole },
   {
     head: 'STATE',
-    cell: ({ connected, relay }) => {
+    cell: ({ connected, relays }, context) => {
       if (connected === null) return '';
       if (!connected) return { text: 'unreachable', tone: 'bad' };
-      return { text: relay === undefined ? 'connected' : `through ${relay}`, tone: 'good' };
+      const text = relays ? reason(`through ${relays.join(', ')}`, context) : 'connected';
+      return { text, tone: 'good' };
     },
   },
   { head: 'BEHIND', cell: (view) => (view.behind === null ? '' : String(view.behind)) },

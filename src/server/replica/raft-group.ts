@@ -125,6 +125,7 @@ export class RaftGroup extends RaftMembers implements ReplicatedGroup {
     const { membership } = this;
     const desired = [...this.#components.core.state.replicas.values()];
     const { relays } = this.#link;
+    const nameOf = (id: ReplicaId) => membership.find((one) => one.id === id)?.name ?? id;
     const joining = desired.filter(({ id }) => !membership.some((replica) => replica.id === id));
     return {
       leadership: this.#init.leadership,
@@ -143,7 +144,7 @@ export class RaftGroup extends RaftMembers implements ReplicatedGroup {
           leads: replica.id === status?.leader,
           self: replica.id === this.#init.id,
           connected: this.isReachable(replica.id),
-          relay: membership.find(({ id }) => id === relays.get(replica.id))?.name,
+          relays: relays.get(replica.id)?.map(nameOf),
           behind: this.#entriesBehind(replica.id),
         })),
         ...joining.map(({ id, name, url, role }) => ({

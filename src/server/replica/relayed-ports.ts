@@ -1,5 +1,5 @@
 /**
- * Opens local ports for the replicas that this one can only reach through a relay. Forwarded
+ * Opens local ports for the replicas that this one can only reach through relays. Forwarded
  * requests, artifact transfers and the in-process node's uplink use these ports, so they need no
  * knowledge of relays, and certificates are checked as on a direct connection.
  */

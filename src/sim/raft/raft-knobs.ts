@@ -17,8 +17,8 @@ export interface RaftKnobs extends WorldKnobs {
   readonly driftPpm: number;
   readonly entriesPerSnapshot: number;
   readonly limits: SmallLimits;
-  /** Whether the first two replicas never reach each other directly. */
-  readonly isSevered: boolean;
+  /** The pairs of replicas that never reach each other directly. */
+  readonly severed: readonly (readonly [string, string])[];
   readonly clients: number;
   readonly requests: number;
   readonly answersLost: number;
@@ -47,7 +47,7 @@ export function raftKnobsOf(seed: number): RaftKnobs {
       raftMessagesInFlight: pick(random, [1, 4, 64]),
       snapshotPieceBytes: pick(random, [200, 1_048_576]),
     },
-    isSevered: false,
+    severed: [],
     clients: integerBetween(random, 2, 5),
     requests: integerBetween(random, 10, 40),
     answersLost: pick(random, [0, 0.05]),

@@ -38,7 +38,7 @@ export class RaftWorld extends SimulatedWorld<RaftKnobs> {
       { clock: this.clock, random: this.random },
       { latencyMs, jitterMs, silenceMs },
     );
-    if (knobs.isSevered) this.network.sever('r1', 'r2');
+    for (const [a, b] of knobs.severed) this.network.sever(a, b);
     this.#founders = Array.from({ length: knobs.voters }, (_, at) =>
       replica(`r${at + 1}`, 'voter'),
     );

@@ -353,10 +353,15 @@ export const limits = {
    */
   peerOutgoingBytes: 24 * 1024 * 1024,
   /**
-   * Links between other replicas that one replica relays. Protects its memory and its network. This
-   * is enough for seven voters, six of which can reach only this replica.
+   * Streams that one replica relays, or opens through relays. Protects its memory. The largest
+   * group fits even if its 465 other pairs are linked through this replica, with two streams each.
    */
-  relayedPeerLinks: 32,
+  relayedPeerStreams: 1_024,
+  /**
+   * Routes that a replica keeps from each directly connected replica. Protects its memory. Twice
+   * `orchestratorReplicas`, because a replica that is catching up knows both old and new members.
+   */
+  routesPerNeighbour: 64,
   /**
    * Size of the report about its children that a replica sends with its vote. Protects the memory
    * of the receiver. A hundred nodes with labels and instances fit.

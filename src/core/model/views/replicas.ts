@@ -72,8 +72,11 @@ export const replicaViewSchema = z.strictObject({
    * etcd, where replicas need no connections to each other.
    */
   connected: z.nullable(z.boolean()),
-  /** The name of the replica that relays this connection. Undefined for a direct connection. */
-  relay: z.optional(z.string()),
+  /**
+   * The names of the replicas that relay this connection, starting next to the responding replica.
+   * Undefined for a direct connection.
+   */
+  relays: z.optional(z.array(z.string())),
   /**
    * How many log entries the replica is behind. Null unless the leader responds, because only the
    * leader knows.
