@@ -110,8 +110,22 @@ export class MembershipReconciler {
   }
 
   async #mustWait(change: MembershipChange): Promise<boolean> {
-    const becomesVoter = change.do === 'setRole' && change.role === 'voter';
-    return becomesVoter && !(await this.#components.prepareVoter(change.id));
+    if (change.do !== 'setRole' || change.role !== 'voter') return false;
+    const prepared = this.#components.prepareVoter(change.id);
+    this.#keepLeading();
+    return !(await prepared.finally(() => this.#cancelTimer()));
+  }
+
+  /**
+   * Keeps a group with leadership on demand from quiescing. Over a slow or relayed link, preparing
+   * a voter can outlast the quiet period every time, and the promotion would never find a leader.
+   */
+  #keepLeading(): void {
+    const { clock, log } = this.#components;
+    this.#cancelTimer = clock.startTimer(PAUSE_MS, () => {
+      if (log.status?.role === 'leader') log.wantLeadership();
+      this.#keepLeading();
+    });
   }
 
   async #handOverTo(to: ReplicaId): Promise<void> {

@@ -8,6 +8,7 @@ import type { Leadership } from '../../core/model/messages/leadership.ts';
 import type { Replica, ReplicaId } from '../../core/raft/membership.ts';
 import type { RaftMessage } from '../../core/raft/messages.ts';
 import type { PeerLink, PeerListener } from '../../ports/peer-link.ts';
+import { MembershipReconciler } from './membership-reconciler.ts';
 import { RaftLog } from './raft-log.ts';
 
 const MEMBERSHIP: readonly Replica[] = ['r1', 'r2', 'r3'].map((id) => ({
@@ -278,4 +279,29 @@ it('numbers reads differently in each process, because responses to the process 
     wire.die('r2');
   }
   expect(asked[1]).not.toBe(asked[0]);
+});
+
+it('promotes a learner on demand although preparing it takes longer than the quiet period', async () => {
+  const wire = new Wire();
+  const { clock } = wire;
+  const [first] = MEMBERSHIP.map(({ id }) => new Running(wire, id, undefined, 'on-demand'));
+  const { log } = first ?? expect.unreachable('a replica');
+  await until(wire, () => log.status?.isQuiesced === true, 'the group is quiesced');
+  const joined = { publicKeyFingerprint: '', joinedAtMs: 0, joinedWith: '' };
+  for (const role of ['learner', 'voter'] as const) {
+    const desired = () =>
+      MEMBERSHIP.map((one) => ({ ...one, ...joined, role: one.id === 'r3' ? role : one.role }));
+    const prepareVoter = () =>
+      new Promise<boolean>((resolve) => clock.startTimer(3_000, () => resolve(true)));
+    const components = { clock, log, desired, prepareVoter, onEvent: () => undefined };
+    const reconciler = new MembershipReconciler(components, 'r1');
+    const hasRole = (): boolean => {
+      if (log.status?.role === 'leader') reconciler.changed();
+      return log.status?.membership.at(-1)?.role === role;
+    };
+    reconciler.changed();
+    await until(wire, hasRole, `r3 is a ${role}`);
+    await until(wire, () => log.status?.isQuiesced === true, 'the group quiesces again');
+    reconciler.close();
+  }
 });
