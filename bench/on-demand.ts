@@ -1,19 +1,23 @@
 /**
  * Messina's experiment (Morabito et al., 2024, section 5.1): six nodes, of which two, four or six
  * are gateways, and two, four or six requests per second. The phases have the names of the paper.
- * The whole decision lasts from the request at the gateway until the chosen node deploys. Its lower
- * bound, three round trips and two syncs, is measured in the same run.
+ * The nodes are real orchestrators. As in the paper (section 4.2), the clock stops when the chosen
+ * node has the deployment request, before the service starts.
  */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { Prng } from '../src/core/base/prng.ts';
+import { buildPatched } from '../test/rig/patched-build.ts';
 import { type Bench, type BenchContext, type Figure, figure, meanFigure, median } from './bench.ts';
-import { BenchGroup } from './group/group.ts';
-import { computeDecisionTimes, type DecisionTimes, PHASES, type Phase } from './group/phases.ts';
-import type { TraceEvent } from './group/trace.ts';
+import { Gateways, type GatewaysInit, type SendDeployment } from './gateways/gateways.ts';
+import { type DecisionTimes, PHASES, type Phase } from './gateways/phases.ts';
+import { PROBE_PATCHES } from './gateways/trace.ts';
 import { DelayedLinks } from './links/delayed-links.ts';
-import type { RequestLoad, RequestLoadResult } from './load/request-load.ts';
 import { type Bar, barPlot } from './plot/plot.ts';
 import { roundUp } from './plot/scale.ts';
 import type { PlotColour } from './plot/svg.ts';
-import { Subprocess } from './subprocess/subprocess.ts';
 import { measureSyncsMs } from './sync-latency.ts';
 
 const NODES = 6;
@@ -21,15 +25,14 @@ const COUNTS = [2, 4, 6] as const;
 const ROUND_TRIP_MS = 1;
 const COMBINATION_MS = 16_000;
 /**
- * With such a short quiet period, there is no leader for nearly all requests, and the gateway has
+ * With such a short quiet period, many requests find no leader, and their gateway has
  * to be elected first, as in the paper.
  */
 const SHORT_QUIET_PERIOD_MS = 50;
 /** The default of the program. */
 const QUIET_PERIOD_MS = 1_000;
-const SATURATION_MS = 4_000;
-const SATURATION_RUNS = 5;
-const OPEN_REQUESTS = 16;
+const BURSTS = 3;
+const BURST_REQUESTS_PER_GATEWAY = 16;
 const TITLE = "Messina's phases: six nodes, a round trip of 1 ms";
 
 interface Combination {
@@ -41,16 +44,21 @@ interface Combination {
 export const onDemand: Bench = {
   async run(context) {
     const links = await DelayedLinks.open(ROUND_TRIP_MS);
-    const load = new Subprocess('request-load');
+    const folder = await mkdtemp(join(tmpdir(), 'tendril-gateways-'));
     try {
-      const experiment = await withGroup(links, SHORT_QUIET_PERIOD_MS, (group) =>
-        runExperiment(group, load, context),
+      const program = await buildPatched(folder, PROBE_PATCHES);
+      const init = { nodes: NODES, program, traceFolder: folder, links };
+      const experiment = await withGroup({ ...init, quietMs: SHORT_QUIET_PERIOD_MS }, (group) =>
+        runExperiment(group, context),
       );
-      const defaultQuietPeriod = await withGroup(links, QUIET_PERIOD_MS, async (group) => {
-        context.logProgress('six gateways, 6 requests/s, default quiet period');
-        const { decisions } = await measureCombination(group, load, NODES, 6);
-        return { decisions, perSecond: await measureSaturation(group, load, context) };
-      });
+      const defaultQuietPeriod = await withGroup(
+        { ...init, quietMs: QUIET_PERIOD_MS },
+        async (group) => {
+          context.logProgress('six gateways, 6 requests/s, default quiet period');
+          const { decisions } = await measureCombination(group, NODES, 6);
+          return { decisions, perSecond: await measureSaturation(group, context) };
+        },
+      );
       const syncMs = median(await measureSyncsMs(1));
       const parallelSyncMs = median(await measureSyncsMs(NODES));
       for (const by of ['gateways', 'perSecond'] as const) savePhasePlot(experiment, by, context);
@@ -69,31 +77,21 @@ export const onDemand: Bench = {
             name: 'decisions at saturation, 6 gateways',
             unit: '1/s',
             goal: { atLeast: 500 },
-            comparison: 'the paper measures up to 6/s',
           },
           defaultQuietPeriod.perSecond,
         ),
       ];
     } finally {
-      await Promise.all([load.kill(), links.close()]);
+      await Promise.all([rm(folder, { recursive: true }), links.close()]);
     }
   },
 };
 
-async function withGroup<T>(
-  links: DelayedLinks,
-  quietMs: number,
-  use: (group: BenchGroup) => Promise<T>,
-): Promise<T> {
-  const group = await BenchGroup.open({
-    voters: NODES,
-    program: 'gateway-replica',
-    leadership: 'on-demand',
-    quietMs,
-    openLink: (port) => links.openLink(port),
-  });
+async function withGroup<T>(init: GatewaysInit, use: (group: Gateways) => Promise<T>): Promise<T> {
+  const group = await Gateways.start(init);
   try {
-    await group.waitUntilQuiet();
+    // The first requests load modules and open connections, so they are not counted.
+    await group.measure((send) => sendBurst(send, 2));
     return await use(group);
   } finally {
     await group.close();
@@ -101,67 +99,48 @@ async function withGroup<T>(
 }
 
 async function runExperiment(
-  group: BenchGroup,
-  load: Subprocess,
+  group: Gateways,
   { logProgress }: BenchContext,
 ): Promise<readonly Combination[]> {
   const combinations: Combination[] = [];
   for (const gateways of COUNTS)
     for (const perSecond of COUNTS) {
       logProgress(`${gateways} gateways, ${perSecond} requests/s`);
-      combinations.push(await measureCombination(group, load, gateways, perSecond));
+      combinations.push(await measureCombination(group, gateways, perSecond));
     }
   return combinations;
 }
 
 async function measureCombination(
-  group: BenchGroup,
-  load: Subprocess,
+  group: Gateways,
   gateways: number,
   perSecond: number,
 ): Promise<Combination> {
-  await group.waitUntilQuiet();
-  const setRecording = (isRecording: boolean) =>
-    Promise.all(
-      group.replicas.map(async (replica) => {
-        const events = await group
-          .subprocessOf(replica)
-          .call<readonly TraceEvent[]>('setRecording', isRecording);
-        return [replica.id, events] as const;
-      }),
-    );
-  await setRecording(true);
-  const request: RequestLoad = {
-    name: `${gateways}-${perSecond}`,
-    ports: group.replicas.slice(0, gateways).map(({ putPort }) => putPort),
-    durationMs: COMBINATION_MS,
-    perSecond,
-  };
-  await load.call<RequestLoadResult>('run', request);
-  await group.waitUntilQuiet();
-  return {
-    gateways,
-    perSecond,
-    decisions: computeDecisionTimes(new Map(await setRecording(false))),
-  };
+  // A Poisson process: for a given number of requests, the arrival times are uniformly distributed.
+  const random = new Prng(perSecond * 100 + gateways);
+  const length = (perSecond * COMBINATION_MS) / 1_000;
+  const arrivalsMs = Array.from({ length }, () => random.next() * COMBINATION_MS);
+  const decisions = await group.measure((send) =>
+    Promise.all(arrivalsMs.map((ms, at) => setTimeout(ms, at % gateways).then(send))),
+  );
+  return { gateways, perSecond, decisions };
+}
+
+function sendBurst(send: SendDeployment, perGateway: number): Promise<unknown> {
+  return Promise.all(Array.from({ length: NODES * perGateway }, (_, at) => send(at % NODES)));
 }
 
 async function measureSaturation(
-  group: BenchGroup,
-  load: Subprocess,
+  group: Gateways,
   { logProgress }: BenchContext,
 ): Promise<readonly number[]> {
   const rates: number[] = [];
-  for (let run = 1; run <= SATURATION_RUNS; run += 1) {
-    logProgress(`saturation: run ${run} of ${SATURATION_RUNS}`);
-    const request: RequestLoad = {
-      name: `all-${run}`,
-      ports: group.replicas.map(({ putPort }) => putPort),
-      durationMs: SATURATION_MS,
-      openRequests: OPEN_REQUESTS,
-    };
-    const { latenciesMs, durationMs } = await load.call<RequestLoadResult>('run', request);
-    rates.push((latenciesMs.length * 1_000) / durationMs);
+  for (let run = 1; run <= BURSTS; run += 1) {
+    logProgress(`saturation: run ${run} of ${BURSTS}`);
+    const decisions = await group.measure((send) => sendBurst(send, BURST_REQUESTS_PER_GATEWAY));
+    const startMs = Math.min(...decisions.map(({ receivedAtMs }) => receivedAtMs));
+    const endMs = Math.max(...decisions.map(({ receivedAtMs, wholeMs }) => receivedAtMs + wholeMs));
+    rates.push((decisions.length * 1_000) / (endMs - startMs));
   }
   return rates;
 }

@@ -3,14 +3,15 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { figure, meanFigure, p95 } from '../bench/bench.ts';
 import { benches } from '../bench/benches.ts';
-import { computeDecisionTimes } from '../bench/group/phases.ts';
-import type { TraceEvent } from '../bench/group/trace.ts';
+import { computeDecisionTimes } from '../bench/gateways/phases.ts';
+import { PROBE_PATCHES, type RequestStep, type TraceEvent } from '../bench/gateways/trace.ts';
 import { withComparison } from '../bench/peers/comparison.ts';
 import { exponentOfGrowth } from '../bench/plot/growth.ts';
 import { scaleOf } from '../bench/plot/scale.ts';
 import { decodePut, encodePut } from '../bench/put/put-message.ts';
 import { readReport } from '../bench/report.ts';
 import { REPOSITORY } from '../bench/repository.ts';
+import { brokenSource } from './sim/broken-program.ts';
 
 describe('the figures of a benchmark', () => {
   it('are medians with their spread', () => {
@@ -82,17 +83,8 @@ describe('a mean', () => {
 });
 
 describe("Messina's phases", () => {
-  const step = (
-    atMs: number,
-    what:
-      | 'received'
-      | 'parsed'
-      | 'leadershipRequested'
-      | 'choosing'
-      | 'chosen'
-      | 'committed'
-      | 'deployed',
-  ) => ({ atMs, what, id: 'one', term: 2, index: 7 }) as const satisfies TraceEvent;
+  const step = (atMs: number, what: RequestStep) =>
+    ({ atMs, what, id: 'one', term: 2, index: 7 }) as const satisfies TraceEvent;
   const message = (
     atMs: number,
     what: 'sent' | 'delivered',
@@ -108,13 +100,25 @@ describe("Messina's phases", () => {
       index: type.startsWith('append') ? 7 : null,
     }) as const satisfies TraceEvent;
 
+  it('come from patches that still apply to the program', () => {
+    for (const patch of PROBE_PATCHES) expect(brokenSource(patch)).toContain('chooseQuietMs');
+  });
+
+  it('include the time that a request spends being forwarded', () => {
+    const gateway = [step(100, 'received')];
+    const leader = [step(110, 'received'), step(120, 'committed'), step(121, 'assigned')];
+    const [decision] = computeDecisionTimes(new Map(Object.entries({ gateway, leader })));
+    expect(decision).toMatchObject({ wholeMs: 21, hadElection: false });
+  });
+
   it('separate the time of the network, the voter and the disk', () => {
     const gateway: TraceEvent[] = [
       step(100, 'received'),
-      step(101, 'parsed'),
       step(101, 'leadershipRequested'),
       message(110, 'sent', 'b', 'voteRequest'),
       message(125, 'delivered', 'b', 'voteResponse'),
+      step(125, 'parsing'),
+      step(126, 'parsed'),
       step(126, 'choosing'),
       step(128, 'chosen'),
       message(130, 'sent', 'b', 'append'),
@@ -128,12 +132,13 @@ describe("Messina's phases", () => {
       message(133, 'delivered', 'a', 'append'),
       { atMs: 144, what: 'written', startedAtMs: 134, from: 6, to: 7 },
       message(145, 'sent', 'a', 'appendResponse'),
-      step(155, 'deployed'),
+      step(155, 'assigned'),
     ];
     expect(computeDecisionTimes(new Map(Object.entries({ a: gateway, b: voter })))).toEqual([
       {
         id: 'one',
         hadElection: true,
+        receivedAtMs: 100,
         wholeMs: 55,
         phases: {
           RequestElab: 1,

@@ -16,8 +16,6 @@ export interface BenchGroupOptions {
   readonly voters: number;
   /** Name of the program that each replica runs. */
   readonly program: string;
-  readonly leadership?: ReplicaLogConfig['leadership'];
-  readonly quietMs?: number;
   /**
    * Opens a link to a port and returns the port of the link. Without it, the replicas connect
    * directly.
@@ -31,7 +29,6 @@ export interface BenchGroupOptions {
 export interface ReplicaStatus {
   readonly leads: boolean;
   readonly leader: string | null;
-  readonly isQuiesced: boolean;
   readonly commit: number;
   readonly lastIndex: number;
 }
@@ -40,8 +37,6 @@ export interface ReplicaStatus {
 export interface ReplicaConfig extends ReplicaLogConfig {
   /** Where this replica accepts values from clients. */
   readonly putPort: number;
-  /** The ports, or links to them, where the other replicas accept forwarded requests. */
-  readonly forwardPorts: Readonly<Record<string, number>>;
 }
 
 export interface GroupReplica {
@@ -59,7 +54,6 @@ export class BenchGroup {
   readonly #directory: string;
   readonly #identities: ReadonlyMap<string, ChildIdentity>;
   readonly #membership: Membership;
-  readonly #forwardPorts: Readonly<Record<string, number>>;
   #closeLocal: () => Promise<void> = () => Promise.resolve();
 
   private constructor(
@@ -68,14 +62,12 @@ export class BenchGroup {
     replicas: readonly GroupReplica[],
     identities: ReadonlyMap<string, ChildIdentity>,
     membership: Membership,
-    forwardPorts: Readonly<Record<string, number>>,
   ) {
     this.#options = options;
     this.#directory = directory;
     this.replicas = replicas;
     this.#identities = identities;
     this.#membership = membership;
-    this.#forwardPorts = forwardPorts;
   }
 
   static async open(options: BenchGroupOptions): Promise<BenchGroup> {
@@ -84,7 +76,6 @@ export class BenchGroup {
     const replicas: GroupReplica[] = [];
     const identities = new Map<string, ChildIdentity>();
     const membership: Membership[number][] = [];
-    const forwardPorts: Record<string, number> = {};
     for (let number = 1; number <= options.voters; number += 1) {
       const id = `r${number}`;
       const replica = {
@@ -101,17 +92,9 @@ export class BenchGroup {
         url: `https://127.0.0.1:${await openLink(replica.peerPort)}`,
         role: 'voter',
       });
-      forwardPorts[id] = await openLink(replica.putPort);
     }
     const directory = await mkdtemp(join(tmpdir(), 'tendril-bench-'));
-    const group = new BenchGroup(
-      options,
-      directory,
-      replicas,
-      identities,
-      membership,
-      forwardPorts,
-    );
+    const group = new BenchGroup(options, directory, replicas, identities, membership);
     try {
       await Promise.all(
         replicas.slice(options.isFirstLocal ? 1 : 0).map((replica) => group.start(replica)),
@@ -131,7 +114,6 @@ export class BenchGroup {
   }
 
   #configOf(replica: GroupReplica): ReplicaConfig {
-    const { leadership = 'standing', quietMs = 1_000 } = this.#options;
     return {
       id: replica.id,
       directory: join(this.#directory, replica.id),
@@ -139,9 +121,6 @@ export class BenchGroup {
       identity: must(this.#identities.get(replica.id), 'a certificate'),
       peerPort: replica.peerPort,
       putPort: replica.putPort,
-      forwardPorts: this.#forwardPorts,
-      leadership,
-      quietMs,
     };
   }
 
@@ -200,22 +179,6 @@ export class BenchGroup {
         statuses
           .map((status, index) => `${this.replicas[index]?.id}: ${JSON.stringify(status)}`)
           .join('\n'),
-    );
-  }
-
-  /** Leadership on demand: resolves when all replicas have the same log and the group is quiet. */
-  async waitUntilQuiet(): Promise<void> {
-    await until(
-      'the group is quiet, and all replicas have the same log',
-      async () => {
-        const statuses = await Promise.all(this.replicas.map((replica) => this.status(replica)));
-        const [first] = statuses;
-        return statuses.every(
-          ({ isQuiesced, commit, lastIndex }) =>
-            isQuiesced && commit === lastIndex && commit === first?.commit,
-        );
-      },
-      ELECTION_TIMEOUT_MS,
     );
   }
 

@@ -11,10 +11,8 @@ import {
   SecureServer,
 } from '../../src/adapters/tls/secure-server.ts';
 import { Prng } from '../../src/core/base/prng.ts';
-import type { RaftInit } from '../../src/core/raft/contract.ts';
 import type { Membership, ReplicaId } from '../../src/core/raft/membership.ts';
 import { RaftLog } from '../../src/drivers/replica/raft-log.ts';
-import type { RaftLogComponents } from '../../src/drivers/replica/raft-log-components.ts';
 
 export interface ReplicaLogConfig {
   readonly id: ReplicaId;
@@ -23,9 +21,6 @@ export interface ReplicaLogConfig {
   readonly membership: Membership;
   readonly identity: ChildIdentity;
   readonly peerPort: number;
-  readonly leadership: RaftInit['leadership'];
-  /** Only used with leadership on demand. */
-  readonly quietMs: number;
 }
 
 export interface ReplicaLog {
@@ -37,12 +32,9 @@ export interface ReplicaLog {
 /** The defaults of the program. */
 const ELECTION_TIMEOUT_MIN_MS = 150;
 const ELECTION_TIMEOUT_MAX_MS = 3_000;
+const QUIET_MS = 1_000;
 
-/** `instrument` can replace components of the log, for example to trace them. */
-export async function startReplicaLog(
-  config: ReplicaLogConfig,
-  instrument: (components: RaftLogComponents) => RaftLogComponents = (components) => components,
-): Promise<ReplicaLog> {
+export async function startReplicaLog(config: ReplicaLogConfig): Promise<ReplicaLog> {
   const { id, identity, membership } = config;
   const random = new Prng(process.pid);
   const link = new WebSocketPeerLink(
@@ -63,7 +55,7 @@ export async function startReplicaLog(
   });
   await server.open();
   const log = new RaftLog(
-    instrument({
+    {
       clock: systemClock,
       random,
       storage: new LevelRaftStorage(config.directory),
@@ -71,14 +63,14 @@ export async function startReplicaLog(
       frames: { encode: encodeFrame, decode: decodeFrame },
       attachment: () => null,
       onMembershipChanged: () => undefined,
-    }),
+    },
     {
       id,
       membership,
-      leadership: config.leadership,
+      leadership: 'standing',
       electionTimeoutMinMs: ELECTION_TIMEOUT_MIN_MS,
       electionTimeoutMaxMs: ELECTION_TIMEOUT_MAX_MS,
-      quietMs: config.quietMs,
+      quietMs: QUIET_MS,
     },
   );
   return { log, closePort: () => server.close() };

@@ -45,8 +45,8 @@ class KeyValueStore {
 
   get status(): ReplicaStatus {
     const { leads, leader } = this.#leadership;
-    const { isQuiesced = false, commit = 0, lastIndex = 0 } = this.#log.status ?? {};
-    return { leads, leader, isQuiesced, commit, lastIndex };
+    const { commit = 0, lastIndex = 0 } = this.#log.status ?? {};
+    return { leads, leader, commit, lastIndex };
   }
 
   async open(putPort: number): Promise<void> {

@@ -2,10 +2,8 @@
 export const programs: Readonly<Record<string, () => Promise<() => void>>> = {
   'delay-proxy': async () => (await import('../links/delay-proxy.ts')).runDelayProxy,
   'store-replica': async () => (await import('../group/store-replica.ts')).runStoreReplica,
-  'gateway-replica': async () => (await import('../group/gateway-replica.ts')).runGatewayReplica,
   'core-replica': async () => (await import('../group/core-replica.ts')).runCoreReplica,
   'log-replica': async () => (await import('../group/core-replica.ts')).runLogReplica,
-  'request-load': async () => (await import('../load/request-load.ts')).runRequestLoad,
   'sync-load': async () => (await import('../load/sync-load.ts')).runSyncLoad,
   'put-load': async () => (await import('../load/put-load.ts')).runPutLoad,
   'connected-users': async () => (await import('../load/connected-users.ts')).runConnectedUsers,

@@ -65,6 +65,8 @@ export interface DeploymentOptions {
   readonly flags?: (name: string) => readonly string[];
   /** What each node runs, by its name; undefined: the program that this repository builds. */
   readonly program?: (name: string) => string | undefined;
+  /** The port of each orchestrator or replica, by its name. Default: any free port. */
+  readonly port?: (name: string) => number;
   readonly env?: NodeJS.ProcessEnv;
   /** Where each process lives, when not on the machine's own network. */
   readonly network?: Pick<Network, 'add'>;
@@ -150,7 +152,7 @@ export class Deployment {
     parent: string | null,
     works: boolean,
   ): Promise<TendrilProcess> {
-    const port = await freePort();
+    const port = this.#options.port?.(name) ?? (await freePort());
     const link = parent === null ? null : await this.#wireTo(parent);
     const joining =
       parent === null
@@ -215,7 +217,7 @@ export class Deployment {
     role: ReplicaRole,
     flags: readonly string[] = [],
   ): Promise<TendrilProcess> {
-    const port = await freePort();
+    const port = this.#options.port?.(name) ?? (await freePort());
     const joining = [
       '--join',
       this.#url(at, null),

@@ -3,6 +3,7 @@
  * at other replicas.
  */
 import { randomUUID } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
 import * as z from 'zod/mini';
 import { applyResponseSchema } from '../../src/api/schemas.ts';
 import { Exchange } from '../../src/cli/api/exchange.ts';
@@ -23,6 +24,7 @@ export class ReplicaClient {
 
   constructor(target: OrchestratorTarget) {
     this.server = target.server;
+    setMaxListeners(0, this.#over.signal); // each open request listens
     this.#exchange = new Exchange(target, this.#over.signal);
   }
 

@@ -7,7 +7,7 @@ import type { RequestStep, TraceEvent } from './trace.ts';
 
 /** The names and the order of the paper, with their meaning here. */
 export const PHASES = {
-  RequestElab: 'the gateway parses the request',
+  RequestElab: 'the leader authenticates, parses and validates the request',
   ElectionNetworkMean: 'network time of the request for a vote and of the vote; mean over voters',
   VoteElectionMean: 'time at the voter, from the request to its vote on disk; mean over voters',
   ChoosingPhase: 'the leader chooses the least loaded node',
@@ -15,7 +15,7 @@ export const PHASES = {
   VoteConsElabMean:
     'time at the voter, from the entry to its acknowledgement, without the write; mean over voters',
   WriteLog: 'the entry is written and synced; mean over replicas',
-  TransfertReq: 'the chosen node learns of the commit, if it is not the gateway',
+  TransfertReq: 'the chosen node receives its assignment, if it is not the leader',
 } as const;
 export type Phase = keyof typeof PHASES;
 type PhaseTimes = Readonly<Partial<Record<Phase, number>>>;
@@ -24,7 +24,8 @@ export interface DecisionTimes {
   readonly id: string;
   /** Only the phases that took place. A forwarded request has no election. */
   readonly phases: PhaseTimes;
-  /** From the request at the gateway to the deployment on the chosen node. */
+  readonly receivedAtMs: number;
+  /** From the request at the gateway until the chosen node has its assignment. */
   readonly wholeMs: number;
   /** Whether the gateway was elected for this request. */
   readonly hadElection: boolean;
@@ -44,20 +45,21 @@ export function computeDecisionTimes(traces: Traces): readonly DecisionTimes[] {
   return [...stepsByRequest(traces)].flatMap(([id, steps]) => {
     const received = steps.get('received');
     const committed = steps.get('committed');
-    const deployed = steps.get('deployed');
-    if (!received || !committed || !deployed) return [];
+    const assigned = steps.get('assigned');
+    if (!received || !committed || !assigned) return [];
     const leader = committed.replica;
-    const hadElection = steps.has('leadershipRequested') && received.replica === leader;
+    const hadElection = steps.get('leadershipRequested')?.replica === leader;
     return {
       id,
       hadElection,
-      wholeMs: deployed.atMs - received.atMs,
+      receivedAtMs: received.atMs,
+      wholeMs: assigned.atMs - received.atMs,
       phases: {
-        ...durationOf('RequestElab', received, steps.get('parsed')),
+        ...durationOf('RequestElab', steps.get('parsing'), steps.get('parsed')),
         ...(hadElection ? electionPhases(traces, committed) : {}),
         ...durationOf('ChoosingPhase', steps.get('choosing'), steps.get('chosen')),
         ...commitPhases(traces, committed),
-        ...(deployed.replica === leader ? {} : durationOf('TransfertReq', committed, deployed)),
+        ...(assigned.replica === leader ? {} : durationOf('TransfertReq', committed, assigned)),
       },
     };
   });
@@ -68,8 +70,12 @@ function stepsByRequest(traces: Traces): ReadonlyMap<string, RequestSteps> {
   for (const [replica, events] of traces)
     for (const event of events.filter(isStep)) {
       const steps = requests.get(event.id) ?? new Map<RequestStep, ReplicaStep>();
-      // A step may be repeated after a failure. Then the last time counts.
-      steps.set(event.what, { ...event, replica });
+      // Forwarding and retries repeat steps. The clock runs from the first arrival to the first
+      // assignment, and the phases in between are taken from the last attempt.
+      const known = steps.get(event.what);
+      const keepsFirst = event.what === 'received' || event.what === 'assigned';
+      if (!known || (keepsFirst ? event.atMs < known.atMs : event.atMs > known.atMs))
+        steps.set(event.what, { ...event, replica });
       requests.set(event.id, steps);
     }
   return requests;

@@ -1,0 +1,149 @@
+/** Real `tendril up` processes with on-demand leadership, each of them a voter and a worker. */
+import { readFile, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { assert, must } from '../../src/core/base/assert.ts';
+import { serviceSchema } from '../../src/core/model/spec/service.ts';
+import { freePort } from '../../test/rig/free-port.ts';
+import { type Group, startGroup } from '../../test/rig/group.ts';
+import type { DelayedLinks } from '../links/delayed-links.ts';
+import { CLEARED_VARIABLES } from '../with-deployment.ts';
+import { computeDecisionTimes, type DecisionTimes } from './phases.ts';
+import { REQUEST_PREFIX, type TraceEvent } from './trace.ts';
+
+const TIMEOUT_MS = 120_000;
+
+export interface GatewaysInit {
+  readonly nodes: number;
+  /** A build with `PROBE_PATCHES`. */
+  readonly program: string;
+  readonly traceFolder: string;
+  readonly links: DelayedLinks;
+  readonly quietMs: number;
+}
+
+/** Asks the gateway with this index to deploy a new service. */
+export type SendDeployment = (gateway: number) => Promise<void>;
+
+export class Gateways {
+  readonly #group: Group;
+  readonly #traceFolder: string;
+  #requests = 0;
+
+  private constructor(group: Group, traceFolder: string) {
+    this.#group = group;
+    this.#traceFolder = traceFolder;
+  }
+
+  static async start({
+    nodes,
+    program,
+    traceFolder,
+    links,
+    quietMs,
+  }: GatewaysInit): Promise<Gateways> {
+    const ports = new Map<string, { readonly own: number; readonly delayed: number }>();
+    for (let number = 1; number <= nodes; number += 1) {
+      const own = await freePort();
+      ports.set(number === 1 ? 'root' : `n${number}`, { own, delayed: await links.openLink(own) });
+    }
+    const portsOf = (name: string) => must(ports.get(name), `the ports of ${name}`);
+    const group = await startGroup({
+      voters: nodes,
+      cpu: '64',
+      memory: '64Gi',
+      program: () => program,
+      port: (name) => portsOf(name).own,
+      flags: (name) => [
+        `--public-url=https://127.0.0.1:${portsOf(name).delayed}`,
+        ...(name === 'root' ? ['--leadership=on-demand'] : []),
+      ],
+      env: { ...CLEARED_VARIABLES, BENCH_TRACES: traceFolder, BENCH_QUIET_MS: String(quietMs) },
+    });
+    return new Gateways(group, traceFolder);
+  }
+
+  /** Runs a load on an empty, quiet group. Fails unless every requested service starts. */
+  async measure(
+    load: (send: SendDeployment) => Promise<unknown>,
+  ): Promise<readonly DecisionTimes[]> {
+    const { site, names } = this.#group;
+    const isQuiet = async () => {
+      const views = await Promise.all(names.map((name) => this.#group.view(name)));
+      return views.every(({ paused }) => paused);
+    };
+    await site.until('the group is quiet', isQuiet, TIMEOUT_MS);
+    await this.#takeTraces();
+    const services: string[] = [];
+    await load((gateway) => {
+      const service = `${REQUEST_PREFIX}${++this.#requests}`;
+      services.push(service);
+      return this.#deploy(must(names[gateway], 'a gateway'), service);
+    });
+    const countRunning = async () => {
+      const instances = await site.api('root').instances();
+      return instances.filter(({ state }) => state === 'RUNNING').length;
+    };
+    // Reads make all replicas report, so they wait until the last decision has been made.
+    await site.until('the group is quiet', isQuiet, TIMEOUT_MS);
+    await site.until(
+      'all services run',
+      async () => (await countRunning()) === services.length,
+      TIMEOUT_MS,
+    );
+    const decisions = computeDecisionTimes(await this.#takeTraces());
+    assert(decisions.length === services.length, 'every request was traced');
+    await Promise.all(services.map((service) => site.api('root').deleteService(service)));
+    await site.until(
+      'no service is left',
+      async () => (await site.api('root').services()).length === 0,
+      TIMEOUT_MS,
+    );
+    return decisions;
+  }
+
+  close(): Promise<void> {
+    return this.#group.close();
+  }
+
+  async #deploy(gateway: string, name: string): Promise<void> {
+    const service = serviceSchema.parse({
+      apiVersion: 'tendril/v1',
+      kind: 'Service',
+      metadata: { name },
+      spec: {
+        runtime: 'process',
+        command: ['sleep', '1000000'],
+        resources: { cpu: 0.1, memory: '32Mi' },
+        placement: { policy: 'least-loaded' },
+        // Recording that a version works is a further decision, which the paper does not have.
+        update: { provenAfter: '1h' },
+      },
+    });
+    // Competing gateways can depose each other. Like the CLI, retry with the same idempotency key.
+    const apply = () => this.#group.replica(gateway).apply(service, name, TIMEOUT_MS);
+    await this.#group.site.until(
+      `${name} is created`,
+      async () => (await apply()) === 'created',
+      TIMEOUT_MS,
+    );
+  }
+
+  /** Returns each replica's events since the previous call. */
+  async #takeTraces(): Promise<ReadonlyMap<string, readonly TraceEvent[]>> {
+    const { site, names } = this.#group;
+    const traces = names.map(async (name) => {
+      const { pid, uid } = site.node(name);
+      const path = join(this.#traceFolder, String(pid));
+      process.kill(pid, 'SIGUSR2');
+      const text = await site.until(
+        `the trace of ${name}`,
+        () => readFile(path, 'utf8'),
+        TIMEOUT_MS,
+      );
+      await rm(path);
+      // Written by probes.ts.
+      return [must(uid, 'a replica id'), JSON.parse(text) as TraceEvent[]] as const;
+    });
+    return new Map(await Promise.all(traces));
+  }
+}
