@@ -34,6 +34,14 @@ function formed(): TestOrchestrator {
   const key = 'f'.repeat(64);
   const found = { type: 'foundCluster', node: 'pi', number, url: 'https://pi:7443' } as const;
   site.request({ ...found, caFingerprint: key, publicKeyFingerprint: key });
+  connect(site);
+  expect(phaseOf(site)).toBe('READY');
+  return site;
+}
+
+function connect(site: TestOrchestrator): void {
+  const { number } =
+    site.core.state.part(Formations).clusters.get(CLUSTER)?.formation ?? expect.fail();
   const hello = { type: 'hello', protocol: 1, session: 's', kind: 'cluster' } as const;
   site.step({
     type: 'childMessageReceived',
@@ -48,8 +56,6 @@ function formed(): TestOrchestrator {
       formation: { number, missing: [], ownServices: 0 },
     },
   });
-  expect(phaseOf(site)).toBe('READY');
-  return site;
 }
 
 function phaseOf(site: TestOrchestrator): string | undefined {
@@ -60,7 +66,15 @@ function phaseOf(site: TestOrchestrator): string | undefined {
 function passHours(site: TestOrchestrator, hours: number): void {
   for (let hour = 0; hour < hours; hour++) {
     site.nowMs += HOUR_MS;
+    connect(site);
     site.pass(500);
+  }
+}
+
+function passOnline(site: TestOrchestrator, ms: number): void {
+  for (let passed = 0; passed < ms && phaseOf(site) !== undefined; passed += 2_000) {
+    connect(site);
+    site.pass(2_000);
   }
 }
 
@@ -95,13 +109,16 @@ test('orphans end after the time of the policy, and not without one', () => {
   const site = formed();
   site.request(orphan);
   passHours(site, 25);
-  site.pass(2 * MINUTE_MS);
+  passOnline(site, 2 * MINUTE_MS);
   expect(phaseOf(site)).toBe('ORPHANED');
   keep(site, { orphans: '2000h' });
-  site.pass(2 * MINUTE_MS);
+  passOnline(site, 2 * MINUTE_MS);
   expect(phaseOf(site)).toBe('ORPHANED');
+  site.step({ type: 'childLinkClosed', child: CLUSTER });
   keep(site, { orphans: '24h' });
   site.pass(2 * MINUTE_MS);
+  expect(phaseOf(site)).toBe('ORPHANED'); // topology/keeps-data
+  passOnline(site, 2 * MINUTE_MS);
   expect(site.core.state.part(Formations).clusters.size).toBe(0);
   expect(phaseOf(site)).toBeUndefined();
 });

@@ -34,6 +34,9 @@ test('a topology has clusters with services of their own users', () => {
     clustersWithOwnServices(clusterThatReports({ ownServices }), 'milan');
   expect(of(2)).toEqual(['milan-north-m1 has 2 of its own']);
   expect(of(0)).toEqual([]);
+  const offline = clusterThatReports({ ownServices: 1 });
+  offline.observations.getOrCreate('milan-north-m1', 0).session = null;
+  expect(clustersWithOwnServices(offline, 'milan')).toHaveLength(1);
 });
 
 test('a node that is cut off from its cluster gets the present address', () => {

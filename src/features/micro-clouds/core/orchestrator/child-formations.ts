@@ -91,7 +91,8 @@ export function clustersWithOwnServices(context: FormationView, topology: string
     .part(Formations)
     .clustersOf(topology)
     .flatMap(({ formation: { cluster } }) => {
-      const count = reportOfCluster(context, cluster)?.ownServices ?? 0;
+      const lastReport = context.observations.children.get(cluster)?.features.formation;
+      const count = lastReport?.ownServices ?? 0;
       return count > 0 ? [`${cluster} has ${count} of its own`] : [];
     });
 }

@@ -4,9 +4,10 @@ import {
   type CleanupStep,
   cleanupPolicyOf,
 } from '../../../../core/orchestrator/children/cleanup.ts';
-import { type FormationView, holdsVolumes } from './child-formations.ts';
+import type { FormationView } from './child-formations.ts';
 import { isOpen } from './formation-records.ts';
 import { Formations } from './formations.ts';
+import { whyNotEmpty } from './kept-data.ts';
 import { beginOperation, type ChangeContext } from './topology-operations.ts';
 
 export type FormationCleanupStep =
@@ -35,19 +36,11 @@ export function decideCleanup(
   return steps;
 }
 
-/**
- * Whether any of the topology's clusters may hold volumes. A cluster that has not reported to this
- * leader yet is assumed to have some.
- */
 function mayHaveVolumes(context: FormationView, topology: string): boolean {
   return context.state
     .part(Formations)
     .clustersOf(topology)
-    .some(
-      ({ formation: { cluster } }) =>
-        holdsVolumes(context, cluster) ||
-        !context.observations.children.get(cluster)?.features.formation,
-    );
+    .some(({ formation }) => whyNotEmpty(context, formation.cluster) !== null);
 }
 
 /** Applies a cleanup step, unless it has become outdated. */
@@ -65,7 +58,7 @@ export function applyCleanupStep(context: ChangeContext, step: CleanupStep): voi
       if (formations.goals.get(topology)?.orphanedAtMs === undefined || !last || isOpen(last))
         return;
       const resource = state.resource('Topology', topology);
-      beginOperation(context, { action: 'dissolve', topology }, resource);
+      beginOperation(context, { action: 'dissolve', topology, isCleanup: true }, resource);
       changes.event(
         `topology/${topology}`,
         'dissolved by the cleanup policy: it was deleted without its clusters',

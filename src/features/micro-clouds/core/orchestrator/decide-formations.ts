@@ -17,12 +17,13 @@ import {
 import type { PlannedCluster } from '../plan-topology.ts';
 import type { TopologySpec } from '../topology.ts';
 import { withVoters } from '../voters.ts';
-import { hasWork, holdsVolumes, reportOfCluster } from './child-formations.ts';
+import { hasWork, holdersIn, holdsVolumes, reportOfCluster } from './child-formations.ts';
 import type { FormationProgress } from './formation-progress.ts';
 import { type FormedCluster, isOpen, type OperationRecord } from './formation-records.ts';
 import type { FormationStep } from './formation-steps.ts';
 import { explainWait } from './formation-waits.ts';
 import { Formations, type NodeHolder } from './formations.ts';
+import { isDataUnknown, whyNotDissolved } from './kept-data.ts';
 import { operationLimitsOf, RETRY_BACK_OFF_MAX_MS, whyInQueue } from './operation-queues.ts';
 import { type PlanContext, planOperation, planWhole } from './plan-operation.ts';
 
@@ -232,6 +233,14 @@ class TopologySteps {
     const members = planned.members.filter(
       ({ node }) => present.has(node) || this.#isAvailable(node),
     );
+    // topology/keeps-data: a node may have got a volume since the plan, or before a rollback.
+    const holders = holdersIn(this.#context, formation.cluster);
+    for (const { isVoter: _, ...member } of formation.members) {
+      if (!holders.includes(member.node)) continue;
+      if (members.some(({ node }) => node === member.node)) continue;
+      const namesake = members.findIndex(({ name }) => name === member.name);
+      members[namesake < 0 ? members.length : namesake] = member;
+    }
     const votes = (node: string) => present.get(node)?.isVoter ?? false;
     return members.length === 0
       ? null
@@ -245,8 +254,7 @@ class TopologySteps {
   #end(cluster: string): void {
     const child = this.#context.state.children.get(cluster);
     const isAtOnce = this.#operation?.stopsWork || !this.#isRolling;
-    const isAutomatic = [undefined, 'replace', 'scale'].includes(this.#operation?.action);
-    if (isAutomatic && holdsVolumes(this.#context, cluster)) return;
+    if (whyNotDissolved(this.#context, this.#topology, cluster) !== null) return;
     if (child && !child.draining) this.#steps.push({ do: 'drainCluster', cluster });
     else if (isAtOnce || !hasWork(this.#context, cluster))
       this.#steps.push({ do: 'endCluster', cluster });
@@ -326,6 +334,7 @@ class TopologySteps {
     for (const cluster of this.#clusters) {
       const target = this.#targetOf(cluster);
       if (!target || !losesNodes(cluster, target)) continue;
+      if (isDataUnknown(this.#context, cluster.formation.cluster)) continue;
       if (this.#isRolling && (this.#steps.length > 0 || this.#clusters.some(isBusy))) return;
       this.#change(cluster, target);
     }
@@ -391,9 +400,11 @@ class TopologySteps {
     const { clusters } = this.#context.state.part(Formations);
     return (
       this.#clusters.every(({ isSettled }) => isSettled) &&
-      [...this.#goal.values()].every(
-        ({ members, name }) => clusters.get(name)?.formation.members.length === members.length,
-      ) &&
+      [...this.#goal.values()].every(({ members, name }) => {
+        const cluster = clusters.get(name);
+        if (!cluster || !isAsPlanned(cluster.formation, this.#targetOf(cluster))) return false;
+        return members.every(({ node }) => memberNamed(cluster.formation, node));
+      }) &&
       this.#clusters.length === this.#goal.size
     );
   }

@@ -66,6 +66,8 @@ export interface OperationRecord {
   readonly id: string;
   readonly topology: string;
   readonly action: OperationAction;
+  /** Whether the cleanup policy dissolves the topology, rather than a user. */
+  readonly isCleanup?: boolean | undefined;
   /** The cluster being scaled. Set only if the action is `scale`. */
   readonly scaled?: ScaledCluster | undefined;
   /** The labels that the topology had when the operation began. */

@@ -4,12 +4,13 @@ import { DEFAULT_NAMESPACE, namespaceOf } from '../../../../core/base/namespaces
 import { type FormationView, hasWork, reportOfCluster } from './child-formations.ts';
 import type { FormedCluster } from './formation-records.ts';
 import { Formations } from './formations.ts';
+import { whyNodesStay, whyNotDissolved } from './kept-data.ts';
 
 /** Explains what the topology is waiting for, or returns an empty string if nothing is missing. */
 export function explainWait(context: FormationView, topology: string): string {
   const formations = context.state.part(Formations);
   for (const cluster of formations.clustersOf(topology)) {
-    const text = explainCluster(context, cluster);
+    const text = explainCluster(context, cluster) || explainKeptData(context, cluster);
     if (text !== '') return text;
   }
   for (const { members, name } of formations.goals.get(topology)?.clusters ?? [])
@@ -18,6 +19,17 @@ export function explainWait(context: FormationView, topology: string): string {
       if (text !== '') return text;
     }
   return '';
+}
+
+function explainKeptData(context: FormationView, { formation, topology }: FormedCluster): string {
+  const { cluster, members } = formation;
+  const { clusters = [] } = context.state.part(Formations).goals.get(topology) ?? {};
+  const planned = clusters.find(({ name }) => name === cluster);
+  if (!planned || context.state.children.get(cluster)?.draining)
+    return whyNotDissolved(context, topology, cluster) ?? '';
+  const kept = new Set(planned.members.map(({ node }) => node));
+  const surplus = members.flatMap(({ node }) => (kept.has(node) ? [] : node));
+  return whyNodesStay(context, cluster, surplus).join('; ');
 }
 
 function explainCluster(

@@ -1,15 +1,10 @@
-/**
- * Which copies of clusters and regions an operation plans, and when it must not.
- *
- *  - topology/copies-keep-data: No plan drops a copy that has volumes or services of its own,
- *    because no user has asked for that by name.
- */
+/** Which copies of clusters and regions an operation plans, and when it must not. */
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
 import { declaredChildNames } from '../../../../services/values/core/reserved-names.ts';
 import { plannedUnits, scaledPathOf } from '../kinds/scaling-policy/copies.ts';
 import type { ScalingPolicySpec } from '../kinds/scaling-policy/schema.ts';
 import type { PlannedCluster } from '../plan-topology.ts';
-import { type FormationView, holdsVolumes } from './child-formations.ts';
+import type { FormationView } from './child-formations.ts';
 import type { OperationRecord } from './formation-records.ts';
 
 /**
@@ -34,22 +29,15 @@ export function chooseCopyCounts(
   return counts;
 }
 
-export function findCopyProblems(
-  context: FormationView,
+/** values/names-need-tokens: a new copy must not get the values and secrets of a declared site. */
+export function findTakenNames(
+  { state }: FormationView,
   present: readonly PlannedCluster[],
   planned: readonly PlannedCluster[],
 ): string[] {
-  const onlyIn = (some: readonly PlannedCluster[], others: readonly PlannedCluster[]) =>
-    some.flatMap(({ copyOf, name }) =>
-      copyOf && !others.some((one) => one.name === name) ? name : [],
-    );
-  const dropped = onlyIn(present, planned).flatMap((name) => {
-    if (holdsVolumes(context, name)) return `${name} holds a volume`;
-    const report = context.observations.children.get(name)?.features.formation;
-    return report?.ownServices ? `${name} has services of its own` : [];
-  });
-  // values/names-need-tokens: the cluster would get the values and secrets of that site.
-  const declared = declaredChildNames(context.state);
-  const taken = onlyIn(planned, present).filter((name) => declared.has(name));
-  return [...dropped, ...taken.map((name) => `${name} is the name of a declared site`)];
+  const declared = declaredChildNames(state);
+  return planned
+    .filter(({ copyOf, name }) => copyOf && declared.has(name))
+    .filter(({ name }) => !present.some((one) => one.name === name))
+    .map(({ name }) => `${name} is the name of a declared site`);
 }

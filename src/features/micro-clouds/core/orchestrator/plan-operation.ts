@@ -23,8 +23,9 @@ import { type FormationView, holdersIn } from './child-formations.ts';
 import type { OperationRecord } from './formation-records.ts';
 import type { FormationStepOf } from './formation-steps.ts';
 import { Formations, type NodeHolder } from './formations.ts';
+import { whyCopyStays, whyNodesStay } from './kept-data.ts';
 import { clustersMovedTo } from './moved-clusters.ts';
-import { chooseCopyCounts, findCopyProblems } from './plan-copies.ts';
+import { chooseCopyCounts, findTakenNames } from './plan-copies.ts';
 import { poolMembers } from './pool.ts';
 
 export interface PlanContext extends FormationView {
@@ -96,16 +97,16 @@ export function planWhole(
   );
   const found = planTopology(toPlan, pool);
   if (!found.ok) return found;
-  const planned = found.value.map((one) => ({ ...one, copyOf: originalOf(copies, one) }));
-  const problems = findCopyProblems(context, own, planned);
-  if (problems.length > 0) return refused(problems);
-  const isAutomatic = action === 'replace' || action === 'scale';
-  const dropped = isAutomatic ? findDropped(context, own, planned) : [];
-  if (dropped.length > 0) return refused(dropped);
-  if (strategy.type === 'recreate' && !isAutomatic)
-    return ok(planned.map((cluster) => asNewCluster(state, cluster)));
-  const renamed = planned.flatMap((cluster) => findRenamed(state, cluster));
-  return renamed.length > 0 ? refused(renamed) : ok(planned);
+  const isRecreated = strategy.type === 'recreate' && action !== 'replace' && action !== 'scale';
+  const planned = found.value
+    .map((one) => ({ ...one, copyOf: originalOf(copies, one) }))
+    .map((one) => (isRecreated ? asNewCluster(state, one) : one));
+  const problems = [
+    ...findLostData(context, [...own, ...moved], planned),
+    ...findTakenNames(context, own, planned),
+    ...(isRecreated ? [] : planned.flatMap((cluster) => findRenamed(state, cluster))),
+  ];
+  return problems.length > 0 ? refused(problems) : ok(planned);
 }
 
 function originalOf(
@@ -115,19 +116,19 @@ function originalOf(
   return copies.find((one) => one.region === region && one.cluster === cluster)?.copyOf;
 }
 
-/** Describes each node that holds a volume and that the plan would remove from its cluster. */
-function findDropped(
+/** Describes the copies and nodes that the plan must not give up (topology/keeps-data). */
+function findLostData(
   context: PlanContext,
   present: readonly PlannedCluster[],
   planned: readonly PlannedCluster[],
 ): readonly string[] {
-  return present.flatMap(({ members, name }) => {
-    const kept = planned.find((cluster) => cluster.name === name)?.members ?? [];
-    const isDropped = (node: string) =>
-      members.some((one) => one.node === node) && !kept.some((one) => one.node === node);
-    return holdersIn(context, name)
-      .filter(isDropped)
-      .map((node) => `${node} holds a volume of ${name}`);
+  return present.flatMap(({ copyOf, leadership, members, name }) => {
+    const next = planned.find((cluster) => cluster.name === name);
+    if (!next || next.replaces !== undefined || next.leadership !== leadership)
+      return copyOf ? (whyCopyStays(context, name) ?? []) : [];
+    const kept = new Set(next.members.map(({ node }) => node));
+    const released = members.flatMap(({ node }) => (kept.has(node) ? [] : node));
+    return whyNodesStay(context, name, released);
   });
 }
 

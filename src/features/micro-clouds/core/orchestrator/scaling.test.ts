@@ -291,7 +291,7 @@ describe.each([
   test.each([
     [{ hasVolumes: true }, 'holds a volume'],
     [{ ownServices: 1 }, 'has services of its own'],
-  ])('keeps a copy with %j, even without the policy (topology/copies-keep-data)', (more, why) => {
+  ])('keeps a copy with %j, even without the policy (topology/keeps-data)', (more, why) => {
     const site = Object.assign(grownSite(), more, { load: 0.1 });
     site.live(40_000);
     expect(site.policy.reason).toBe(`the load is low, but ${copy} ${why}`);

@@ -20,7 +20,12 @@ const NO_CLUSTERS: Omit<TopologyGoal, 'operation'> = { clusters: [], beforeCanar
 /** Creates an operation on a topology. `resource` is the topology as it was before the change. */
 export function beginOperation(
   { atMs, changes, state }: ChangeContext,
-  { action, scaled, topology }: Pick<OperationRecord, 'action' | 'scaled' | 'topology'>,
+  {
+    action,
+    isCleanup,
+    scaled,
+    topology,
+  }: Pick<OperationRecord, 'action' | 'isCleanup' | 'scaled' | 'topology'>,
   resource: ResourceRecord | undefined,
 ): void {
   const formations = state.part(Formations);
@@ -32,6 +37,7 @@ export function beginOperation(
     id,
     topology,
     action,
+    isCleanup,
     scaled,
     labels,
     state: 'PENDING',

@@ -44,7 +44,7 @@ export const topologyRules: ResourceRules<TopologySpec> = {
     if (!present) return refused({ code: 'not_found', what: `topology ${name}`, details: [] });
     const last = state.part(Formations).operationOf(name);
     if (last && isOpen(last)) {
-      if (last.action === 'dissolve') return ok({ effect: 'unchanged', name });
+      if (last.action === 'dissolve' && !last.isCleanup) return ok({ effect: 'unchanged', name });
       endOperation(context, last, { state: 'FAILED', reason: 'the topology was deleted' });
     }
     beginOperation(context, { action: 'dissolve', topology: name }, present);
