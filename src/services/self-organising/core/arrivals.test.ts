@@ -4,6 +4,7 @@ import type { Departure, HandoverOrder } from '../../../core/model/messages/hand
 import type { InstanceUsage } from '../../../core/model/spec/self-organising.ts';
 import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
 import { MUNICH, organised, running } from '../../../core/orchestrator/testing/users.ts';
+import { judgeMove } from './arrivals.ts';
 
 const POTSDAM = { latitude: 52.391, longitude: 13.064 };
 const network = '10.1.0.0/24';
@@ -116,6 +117,31 @@ test('a move counts when the target has its users and the source does not', () =
 test('users who have left both instances are no failure', () => {
   const move = new Move().source('left').pass(100_000);
   expect([move.events, move.view?.moves[0]?.state]).toEqual([[], 'unconfirmed']);
+});
+
+test('users are not blamed for staying while their target is not ready', () => {
+  const move = new Move().source('connected');
+  move.edge.report('munich', [{ ...running('web-2'), ready: false }]);
+  expect(move.pass(100_000).view?.failedMoves).toEqual([]);
+});
+
+test('a move is not judged by the last report of an offline source', () => {
+  const move = new Move().source('connected').arrive().pass(89_000);
+  move.edge.step({ type: 'childLinkClosed', child: 'potsdam' });
+  move.edge.pass(3_000, 'munich');
+  expect(move.events).toEqual([]);
+});
+
+test('an unused connection is no failure if the target is at another site', () => {
+  const { edge } = new Move().source('silent');
+  const move = { network, from: 'web-1', to: 'sibling', atMs: edge.nowMs - 100_000 };
+  expect(judgeMove(move, edge.core.viewContext(edge.nowMs))).toBeNull();
+});
+
+test('users go to the copy to which the target has moved them last, as in DNS', () => {
+  const moves = ['10.9.0.1', '10.9.0.2'].map((address) => ({ network, address, port: 80 }));
+  const { edge } = new Move().target({ moves }).pass(1_000);
+  expect(orderOf(edge, 'web-1')?.redirections).toEqual([moves[1]]);
 });
 
 describe('users who stay', () => {

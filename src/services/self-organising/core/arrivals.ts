@@ -50,6 +50,9 @@ export function judgeMove(move: UserMove, context: ArrivalContext): MoveVerdict 
   if (isSeen && (departure === 'left' || departure === 'silent')) return { outcome: 'arrived' };
   if (move.outcome === 'failed' || isUnderWay(move, context.nowMs)) return null;
   if (departure === undefined || departure === 'left') return null;
+  if (isUnavailable(move.from, context) || isUnavailable(move.to, context)) return null;
+  // An offline site cannot see whether the users of an unused connection have reached its sibling.
+  if (departure === 'silent' && !context.state.instances.has(move.to)) return null;
   const cause = departure === 'reconnecting' ? 'resolver' : 'connection';
   return { outcome: 'failed', cause, isPartial: isSeen };
 }
@@ -67,6 +70,13 @@ export function isRetryPaused(failed: FailedMove, nowMs: number): boolean {
 function departureOf({ from, network }: UserMove, context: ArrivalContext): Departure | undefined {
   if (!context.state.instances.has(from)) return 'left';
   return reportOf(from, context)?.leaving.find((one) => one.network === network)?.departure;
+}
+
+/** Users are right to avoid a target that is down, and the report of an offline child is stale. */
+function isUnavailable(id: string, { observations, state }: ArrivalContext): boolean {
+  const instance = state.instances.get(id);
+  if (!instance) return false;
+  return !observations.isReady(instance) || !observations.hasSession(instance.child ?? '');
 }
 
 function reportOf(id: string, { observations, state }: ArrivalContext) {

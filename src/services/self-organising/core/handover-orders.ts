@@ -130,7 +130,7 @@ export class HandoverOrders {
     // As in DNS, a cluster may have moved the users on to another of its copies.
     const movesInside = target && observations.reportOf(target)?.usage?.moves;
     const destination =
-      movesInside?.find((one) => one.network === network) ??
+      movesInside?.findLast((one) => one.network === network) ??
       nearestTo(network, destinations, users);
     if (!destination || destinations.length === 0) return null;
     return { network, address: destination.address, port: destination.port };
