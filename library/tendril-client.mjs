@@ -10,6 +10,8 @@ const WAIT_TIMEOUT_MS = 35_000;
 const STEP_TIMEOUT_MS = 3_000;
 const RETRY_MIN_MS = 250;
 const RETRY_MAX_MS = 30_000;
+/** Shorter, because requests fail until the client notices that its instance has been replaced. */
+const OUTAGE_RETRY_MAX_MS = 2_000;
 
 export class FollowingClient {
   origin;
@@ -55,15 +57,23 @@ export class FollowingClient {
         failures = 0;
       } catch (error) {
         if (this.#closing.signal.aborted) return;
-        // One broken connection does not mean that the instance is gone, and with it the session.
-        if (!isReachable && isPinned && !(await this.#isAnswering(this.origin))) {
+        if (!isReachable && isPinned && (await this.#isInstanceGone())) {
           this.origin = this.#home;
           isPinned = false;
         }
         this.#options.onError?.(error);
-        await this.#pause(Math.min(RETRY_MIN_MS * 2 ** failures++, RETRY_MAX_MS));
+        const maxMs = !isReachable && isPinned ? OUTAGE_RETRY_MAX_MS : RETRY_MAX_MS;
+        await this.#pause(Math.min(RETRY_MIN_MS * 2 ** failures++, maxMs));
       }
     }
+  }
+
+  /**
+   * Leaving the instance loses the session. If the service's name does not respond either, the
+   * client's own network may be down. The name comes first, in case the network returns in between.
+   */
+  async #isInstanceGone() {
+    return (await this.#isAnswering(this.#home)) && !(await this.#isAnswering(this.origin));
   }
 
   /** The name may resolve to another instance at any time, which would bypass `carry`. */

@@ -18,6 +18,7 @@ export class Moves extends EventEmitter {
   #waiting = new Set();
   #watch = null;
   #retry;
+  #isClosed = false;
 
   constructor(socketPath = process.env.TENDRIL_SOCKET) {
     super();
@@ -44,6 +45,8 @@ export class Moves extends EventEmitter {
         'cache-control': 'no-store',
         // Each instance is another origin to a browser.
         'access-control-allow-origin': '*',
+        // The client would wait again on this connection, and `server.close()` would never finish.
+        ...(this.#isClosed && { connection: 'close' }),
       });
       response.end(JSON.stringify({ instance: this.#instance, target: this.targetOf(user) }));
     };
@@ -60,7 +63,7 @@ export class Moves extends EventEmitter {
   }
 
   close() {
-    this.#socketPath = undefined;
+    this.#isClosed = true;
     clearTimeout(this.#retry);
     this.#watch?.destroy();
     for (const { answer } of this.#waiting) answer();
@@ -77,7 +80,7 @@ export class Moves extends EventEmitter {
     });
     this.#watch.on('error', () => undefined);
     this.#watch.on('close', () => {
-      if (this.#socketPath) this.#retry = setTimeout(() => this.#connect(), RETRY_MS);
+      if (!this.#isClosed) this.#retry = setTimeout(() => this.#connect(), RETRY_MS);
     });
   }
 

@@ -1,7 +1,7 @@
 /** The library, against the real routes of a node's socket, and instances that misbehave. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer, get, type Server } from 'node:http';
+import { Agent, createServer, get, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -122,4 +122,32 @@ test("the client returns to the service's name when its instance is gone", async
   await a.sendTo();
   stop(b.server);
   await client.untilAt('a');
+});
+
+test('the client keeps its instance through an outage of its own network', async () => {
+  const [a, b] = [await startInstance('a'), await startInstance('b')];
+  const client = clientOf(a.instance);
+  await a.sendTo(b.instance);
+  await client.untilAt('b');
+  await a.sendTo();
+  for (const { server } of [a, b]) stop(server);
+  await client.untilError();
+  for (const { instance, server } of [b, a])
+    await once(server.listen(instance.port, instance.address), 'listening');
+  expect(await client.where()).toBe('b');
+});
+
+test('a waiting client does not keep a server from shutting down', async () => {
+  const { instance, moves, server } = await startInstance('a');
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+  const wait = () =>
+    get({ agent, port: instance.port, path: '/.well-known/tendril-move?wait' }, (response) =>
+      response.resume().on('end', wait),
+    ).on('error', () => undefined);
+  wait();
+  await once(server, 'request');
+  let isClosed = false;
+  server.close(() => (isClosed = true));
+  moves.close();
+  await until('the server has closed', () => isClosed, 5_000);
 });
