@@ -13,6 +13,8 @@ test.each([
   ['not ready on n1: the check printed hunter2', 'not ready on n1'],
   ['version 2 failed: hunter2; rolling back to version 1', 'version 2 failed'],
   ['alert: service web is down: hunter2', 'alert: service web is down'],
+  ['exec TOKEN=hunter2, by ann', 'exec, by ann'],
+  ['cp to /keys/hunter2, by x: y, by ann', 'cp to, by ann'],
   ['ended with "hunter2"', 'ended with'],
   ['joined at https://ann:hunter2@host', 'joined at https://ann:***@host'],
 ])('telemetry/no-secrets: %s', (message, headline) => {

@@ -62,6 +62,8 @@ export type OutputRecord = z.output<typeof outputRecordSchema>;
 
 /** The beginnings of events whose next clause is Tendril's own wording, and not a reason. */
 const SAFE_CLAUSE = /^(?:alert|alert resolved|changed|stops): /;
+/** The event of a debug session quotes the program or the path from its request. */
+const DEBUG_ARGUMENT = /^(exec|cp from|cp to) .*(?=, by )/s;
 const EXIT_CODE = /: (exited with code \d+)/;
 
 /**
@@ -70,7 +72,7 @@ const EXIT_CODE = /: (exited with code \d+)/;
  */
 export function headlineOf(message: string): string {
   const [start = ''] = SAFE_CLAUSE.exec(message) ?? [];
-  const rest = message.slice(start.length);
+  const rest = message.slice(start.length).replace(DEBUG_ARGUMENT, '$1');
   const [clause = ''] = rest.split(/: |["`]/, 1);
   const exit = EXIT_CODE.exec(rest);
   const end = exit?.index === clause.length ? `: ${exit[1]}` : '';
