@@ -9,7 +9,7 @@ beforeAll(async () => {
 });
 afterAll(() => tree?.close());
 
-test('reads and stops are traced too', async () => {
+test('reads, copies and stops are traced too', async () => {
   const spec = { runtime: 'process', command: ['sleep', '1000000'], placement: { site: 'eu' } };
   await tree.team.apply('Service', 'till', spec);
   await tree.site.running('root', 'till.retail', 1);
@@ -17,6 +17,8 @@ test('reads and stops are traced too', async () => {
   expect(await tree.exportedPath(await tree.traced('logs', 'retail_till-1'), /logs$/)).toEqual(
     ['root', 'eu', 'eu/shop'].map((at) => `${at}: ${logs}`),
   );
+  const copy = await tree.traced('cp', import.meta.filename, 'till:copy');
+  expect(await tree.exportedPath(copy, /^cp relayed/)).toHaveLength(4);
   expect(await tree.exportedPath(await tree.traced('stop', 'till'), /^received/)).toHaveLength(5);
 });
 

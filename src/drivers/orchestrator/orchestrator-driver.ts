@@ -237,6 +237,10 @@ export class OrchestratorDriver {
     this.#take({ type: 'operatorActed', event });
   }
 
+  recordHop(hop: TraceHop): void {
+    for (const watcher of this.#watchers) watcher.hopped?.(hop);
+  }
+
   watch(watcher: OrchestratorWatcher): () => void {
     this.#watchers.add(watcher);
     return () => this.#watchers.delete(watcher);
@@ -368,7 +372,7 @@ export class OrchestratorDriver {
           for (const watcher of this.#watchers) watcher.happened(effect.event, effect);
           break;
         case 'hopped':
-          for (const watcher of this.#watchers) watcher.hopped?.(effect.hop);
+          this.recordHop(effect.hop);
           break;
         default:
           unreachable(effect);

@@ -29,8 +29,8 @@ const FEATURE_HANDLERS: CommandHandlers<FeatureCommand> = Object.assign(
 );
 
 export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand): AppliedChanges {
-  const actor = command.type === 'request' ? command.actor : undefined;
-  const changes = new Changes(actor);
+  const request = command.type === 'request' ? command : undefined;
+  const changes = new Changes(request?.actor, request?.audit?.sender.trace);
   applyCommand(state, command, atMs, changes);
   shareManualRollback(state, changes.changedServices);
   followTraces(state, command, atMs, changes);

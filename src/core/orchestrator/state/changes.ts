@@ -2,6 +2,7 @@
 
 import type { Result } from '../../base/result.ts';
 import type { RequestOutcome, RequestRefusal } from '../../model/requests.ts';
+import type { TraceContext } from '../../model/trace.ts';
 import type { EventView } from '../../model/views/views.ts';
 import type { TraceHop } from './open-traces.ts';
 
@@ -63,10 +64,13 @@ export class Changes {
   restartingChild: string | null = null;
   readonly events: NewEvent[] = [];
   readonly hops: TraceHop[] = [];
+  /** The trace of the request, if it has one. */
+  readonly trace: TraceContext | undefined;
   readonly #parts = new Map<new () => object, object>();
 
-  constructor(actor?: string) {
+  constructor(actor?: string, trace?: TraceContext) {
     this.actor = actor;
+    this.trace = trace;
   }
 
   /** Returns a feature's record of what the entry has changed. It is created on first use. */

@@ -21,13 +21,16 @@ export interface OpenTrace {
   readonly sinceMs: number;
 }
 
-/** A change has been assigned to a cluster, or has arrived from the parent. */
+/** A span without an event: work has gone to a child, has arrived from the parent, or has ended. */
 export interface TraceHop {
   readonly context: TraceContext;
   readonly parentSpan: string;
   readonly subject: string;
-  /** The cluster, or null for an arrival. */
+  /** The child, or null if the work stays here. */
   readonly to: string | null;
+  /** What has happened, unless it is an assignment or its arrival (telemetry/no-secrets). */
+  readonly name?: string;
+  readonly isWarning?: boolean;
 }
 
 /** Returns the trace to which an event on this subject belongs now. */
@@ -85,7 +88,7 @@ export function passTracesOn(
     if (assignedVersion(instance) <= versionBefore) continue;
     const subject = `instance/${instance.id}`;
     const parent = traceOf(state, subject, atMs)?.context;
-    const context = parent && below(state, parent, `${subject} to ${record.name}`);
+    const context = parent && contextBelow(state, parent, `${subject} to ${record.name}`);
     if (!parent || !context || context.span === instance.trace?.span) continue;
     instance.trace = context;
     changes.hops.push({ context, parentSpan: parent.span, subject, to: record.name });
@@ -115,14 +118,18 @@ function continueFromParent(
     if (!service || !assignment || assignment.parentSpan === sent.span) continue;
     assignment.parentSpan = sent.span;
     const subject = `service/${service.key}`;
-    const context = below(state, contextFromParent(sent), subject);
+    const context = contextBelow(state, contextFromParent(sent), subject);
     open(state, subject, { context, sinceMs: atMs });
     changes.hops.push({ context, parentSpan: sent.span, subject, to: null });
   }
 }
 
 /** Derives the id of a child span, so that all replicas arrive at the same one. */
-function below(state: OrchestratorState, parent: TraceContext, name: string): TraceContext {
+export function contextBelow(
+  state: OrchestratorState,
+  parent: TraceContext,
+  name: string,
+): TraceContext {
   const span = state.hash(`${parent.span} ${name}`).slice(0, 16);
   return { id: parent.id, span, user: parent.user };
 }

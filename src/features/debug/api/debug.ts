@@ -74,7 +74,7 @@ export function debugRoutes(api: Api, context: RouteContext, serve: ServeDebugSe
     request.backend.require('instances.exec', { namespace, level: 0 });
     if (!isUpgrade(request.raw)) throw invalid('Upgrade', 'expected a WebSocket request');
     superviseWebSocket(context, reply);
-    const order = { instance, action, actor: principal.name };
+    const order = { instance, action, actor: principal.name, trace: request.trace?.context };
     await serve(request.raw, order, senderOf(context, request), principal);
     reply.hijack();
   };

@@ -6,6 +6,7 @@
 
 import * as z from 'zod/mini';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { traceContextSchema } from '../../../core/model/trace.ts';
 import type { RecordedAction } from '../../../core/model/views/audit.ts';
 
 /** The only paths at which a user may upgrade a connection. */
@@ -54,6 +55,7 @@ export const debugOrderSchema = z.object({
    * The path to the child from the orchestrator that the user has addressed, such as `south/ulm`.
    */
   path: z.optional(z.string()),
+  trace: z.optional(z.object(traceContextSchema.shape)),
 });
 export type DebugOrder = z.output<typeof debugOrderSchema>;
 

@@ -10,9 +10,11 @@ import { join } from '../../../adapters/streams/join.ts';
 import type { StreamRequest } from '../../../adapters/streams/tunnel.ts';
 import { isAllowed, type Principal, type Scope } from '../../../core/access/principal.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { contextFromParent, type TraceContext } from '../../../core/model/trace.ts';
 import type { Sender } from '../../../core/model/views/audit.ts';
 import { listHostPermissions } from '../../../core/orchestrator/access/host-requests.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+import { contextBelow } from '../../../core/orchestrator/state/open-traces.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import { DebugSocket, SOCKET_OPTIONS } from '../../../formats/debug-socket.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -37,7 +39,7 @@ import {
 export interface DebugRelayComponents {
   readonly clock: Clock;
   readonly core: Pick<Orchestrator, 'viewContext'>;
-  readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'submit'>;
+  readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'recordHop' | 'submit'>;
   readonly relay: Pick<Relay, 'openStream'>;
 }
 
@@ -97,7 +99,11 @@ export class DebugRelay {
       const context = this.#context();
       const target = chooseTarget(context, findForParent(context.state, order.instance), order);
       await writeFrame(parent, chosenFrame(target));
-      const child = await this.#open(target, { ...order, actor: `${order.actor} of the parent` });
+      const child = await this.#open(target, {
+        ...order,
+        actor: `${order.actor} of the parent`,
+        trace: order.trace && contextFromParent(order.trace),
+      });
       if (parent.destroyed) reset(child);
       else join(parent, child);
     } catch (error) {
@@ -109,8 +115,28 @@ export class DebugRelay {
   async #open(target: DebugTarget, order: DebugOrder, sender?: Sender): Promise<Duplex> {
     const { child, instance, path } = target;
     this.#record({ ...order, instance }, sender ?? { name: order.actor });
-    const headers = { [DEBUG_HEADER]: formatOrder({ ...order, instance, path }) };
+    const trace = this.#continueTrace(target, order);
+    const headers = { [DEBUG_HEADER]: formatOrder({ ...order, instance, path, trace }) };
     return (await this.#components.relay.openStream(child, headers)).stream;
+  }
+
+  /** Records this level's span of a traced session, and returns the context for the child. */
+  #continueTrace(
+    { child, instance }: DebugTarget,
+    { action, trace }: DebugOrder,
+  ): TraceContext | undefined {
+    if (!trace) return undefined;
+    const subject = `instance/${instance}`;
+    const context = contextBelow(this.#context().state, trace, subject);
+    const name = `${auditedAs(action).action} relayed to ${child}`;
+    this.#components.driver.recordHop({
+      context,
+      parentSpan: trace.span,
+      subject,
+      to: child,
+      name,
+    });
+    return context;
   }
 
   #record({ action, actor, instance }: DebugOrder, sender: Sender): void {

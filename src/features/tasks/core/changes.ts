@@ -2,7 +2,7 @@
  * The task changes caused by one log entry, from which the messages to children and clients are
  * built.
  */
-import type { PartOfRun } from './records.ts';
+import type { PartOfRun, TaskRun } from './records.ts';
 
 /** The orders to send to one child. */
 export interface OrdersForChild {
@@ -20,6 +20,8 @@ export class TaskChanges {
   readonly revised: string[] = [];
   /** Declared tasks with a run that has succeeded. */
   readonly succeeded: string[] = [];
+  /** Traced runs that have been added or have ended. */
+  readonly traced: { readonly run: TaskRun; readonly hasEnded: boolean }[] = [];
 
   ordersFor(child: string): OrdersForChild {
     const known = this.orders.get(child);

@@ -4,6 +4,7 @@
  */
 
 import { DEFAULT_NAMESPACE, namespaceOf } from '../../../core/base/namespaces.ts';
+import type { TraceContext } from '../../../core/model/trace.ts';
 import type { EndState } from './task.ts';
 import type { TaskReport, TaskWork } from './task-messages.ts';
 
@@ -116,6 +117,8 @@ export interface TaskRun {
    * run of a series at a time, and a new run replaces the parts that have not started.
    */
   readonly series?: string | undefined;
+  /** The span of the traced request that submitted the run, or of the parent's lease. */
+  readonly trace?: TraceContext | undefined;
   /** For a run of the parent: counts its changes, from the first time that a part has to wait. */
   revision?: number | undefined;
   /** The number of the run's work record. */

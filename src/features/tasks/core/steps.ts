@@ -5,6 +5,7 @@
 
 import { unreachable } from '../../../core/base/assert.ts';
 import { backOffMs } from '../../../core/base/back-off.ts';
+import { contextFromParent } from '../../../core/model/trace.ts';
 import type { OrdersForChild, TaskChanges } from './changes.ts';
 import {
   OWN_NODES,
@@ -186,12 +187,13 @@ function applyOrders(
   { atMs, changes, queue }: TaskStepContext,
   { recorded, start, stop, works }: TaskOrders,
 ): void {
-  for (const { env, id, name, series: above, work: number } of start) {
+  for (const { env, id, name, series: above, trace: sent, work: number } of start) {
     const work = works.find((one) => one.number === number);
     // The suffix separates the series of tasks that have the same name at different levels.
     const series = above && `${above}.1`;
+    const trace = sent && contextFromParent(sent);
     if (work && !queue.runs.has(id))
-      queue.add({ id, name, work, env, series, isOfParent: true }, atMs, changes);
+      queue.add({ id, name, work, env, series, trace, isOfParent: true }, atMs, changes);
   }
   for (const id of stop) {
     const run = queue.runs.get(id);

@@ -13,6 +13,7 @@ import { fileBlobSchema } from '../../../core/model/spec/artifact.ts';
 import { durationSchema, filePathSchema } from '../../../core/model/spec/fields.ts';
 import { coverageSchema, type PlainSpec } from '../../../core/model/spec/service.ts';
 import { storedPlainSpecSchema } from '../../../core/model/spec/stored-spec.ts';
+import { traceContextSchema } from '../../../core/model/trace.ts';
 import { taskLimits } from './limits.ts';
 
 /** Where a task runs, how often it is tried, and for how long. */
@@ -118,6 +119,8 @@ const startSchema = z.strictObject({
   env: z.optional(z.record(z.string(), z.string())),
   /** Shared by the runs of a schedule that must not overlap on a node or at a site. */
   series: z.optional(z.string()),
+  /** Sent to a cluster if the run is traced. */
+  trace: z.optional(traceContextSchema),
 });
 
 /** The task orders that a parent sends to its child in the `desired` message. */

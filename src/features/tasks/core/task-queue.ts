@@ -47,6 +47,7 @@ export interface NewRun {
   readonly isOfParent?: true | undefined;
   readonly env?: TaskRun['env'];
   readonly series?: string | undefined;
+  readonly trace?: TaskRun['trace'];
 }
 
 interface KeptAttempt {
@@ -145,7 +146,7 @@ export class TaskQueue implements StatePart {
   }
 
   add(added: NewRun, atMs: number, changes: TaskChanges): void {
-    const { env, id, isDeclared, isOfParent, name, series, work } = added;
+    const { env, id, isDeclared, isOfParent, name, series, trace, work } = added;
     assert(!this.runs.has(id), `run ${id} exists already`);
     if (series !== undefined) this.#replaceSeries(series, atMs, changes);
     const { parallel } = work.rules;
@@ -158,6 +159,7 @@ export class TaskQueue implements StatePart {
       isOfParent,
       env,
       series,
+      trace,
       work: this.#works.keep(work).number,
       createdAtMs: atMs,
       parts: [],
@@ -166,6 +168,7 @@ export class TaskQueue implements StatePart {
     this.runs.set(id, run);
     if (isDeclared) this.#lastRuns.set(name, run);
     changes.runs.add(id);
+    if (trace) changes.traced.push({ run, hasEnded: false });
     // A run leased by the parent gets a single part, because the parent has already split the work.
     if (typeof parallel === 'number')
       this.#addParts(run, isOfParent ? 1 : parallel, { places: [] });
@@ -392,6 +395,7 @@ export class TaskQueue implements StatePart {
 
   #runEnded(run: TaskRun, atMs: number, changes: TaskChanges): void {
     run.endedAtMs = atMs;
+    if (run.trace) changes.traced.push({ run, hasEnded: true });
     this.unplaced.delete(run);
     noteSuccess(run, changes);
     // Reinsert the run so that the map keeps finished runs in completion order, even across a

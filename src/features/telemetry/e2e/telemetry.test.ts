@@ -37,6 +37,27 @@ test('a request is traced through all levels, for its user and for the collector
   expect((await other.cli('get', 'traces', '--no-headers')).stdout).toBe('');
 });
 
+test('a debug session and a run are traced through all levels', async () => {
+  const session = await tree.traced('exec', 'till', '--', 'true');
+  const run = await tree.traced('run', '--parallel', 'per-site', '--', 'true');
+  expect(await tree.exportedPath(session, /^exec relayed/)).toEqual([
+    'root: GET /v1/debug/:name/exec',
+    'root: exec relayed to eu',
+    'eu: exec relayed to shop',
+    'eu/shop: exec relayed to shop',
+  ]);
+  expect(await tree.exportedPath(run, /^SUCCEEDED/)).toEqual([
+    'root: POST /v1/runs',
+    'root: assigned to eu',
+    'eu: assigned to shop',
+    'eu/shop: SUCCEEDED',
+  ]);
+  for (const id of [session, run]) {
+    const trace = await tree.team.api.transport.json('GET', `/v1/traces/${id}`);
+    expect(traceViewSchema.parse(trace).spans?.map(({ site }) => site)).toContain('eu/shop');
+  }
+});
+
 test('telemetry/no-secrets: a secret that a program prints stays out of spans and events', async () => {
   const { collector, site, team } = tree;
   await team.apply('Secret', 'till', { data: { PASSWORD } });

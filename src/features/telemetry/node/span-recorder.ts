@@ -80,19 +80,21 @@ export class SpanRecorder {
     });
   }
 
-  hopped({ context, parentSpan, subject, to }: TraceHop): void {
+  hopped({ context, isWarning, name, parentSpan, subject, to }: TraceHop): void {
+    const kindHere = name === undefined ? 'received' : 'step';
     const nowMs = this.#components.clock.nowMs();
     this.#add({
       trace: context.id,
       id: context.span,
       parent: parentSpan,
-      kind: to === null ? 'received' : 'assigned',
-      name: to === null ? 'received from the parent' : `assigned to ${to}`,
+      kind: to === null ? kindHere : 'assigned',
+      name: name ?? (to === null ? 'received from the parent' : `assigned to ${to}`),
       startMs: nowMs,
       endMs: nowMs,
       user: context.user,
       subject,
       children: to === null ? undefined : [to],
+      error: isWarning ? 'warning' : undefined,
     });
   }
 

@@ -9,6 +9,7 @@ import { TaskQueue } from '../task-queue.ts';
 import { fitResults } from './peer-results.ts';
 import { quotaLookup } from './quota-lookup.ts';
 import { withPrograms } from './requests.ts';
+import { traceRuns } from './run-traces.ts';
 import { TaskController } from './task-controller.ts';
 import { startFollowers, startScheduled } from './task-requests.ts';
 import type { NextStart } from './task-schedules.ts';
@@ -54,6 +55,7 @@ export const tasks: OrchestratorFeature<TaskTypes['command']> = {
         if (step.do === 'begin') startScheduled(state, step.task, changes, atMs);
         else applyTaskStep(context, step);
       startFollowers(state, changes, atMs);
+      traceRuns(state, changes);
     },
   },
   fitPeerReport: fitResults,

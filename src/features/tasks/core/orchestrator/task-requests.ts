@@ -31,6 +31,7 @@ import { type DeclaredTask, workOf } from '../task.ts';
 import type { TaskWork } from '../task-messages.ts';
 import { type NewRun, TaskQueue } from '../task-queue.ts';
 import type { RunRequest } from './requests.ts';
+import { traceRuns } from './run-traces.ts';
 
 type Refusable<T> = Result<T, RequestRefusal>;
 
@@ -49,7 +50,7 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
   for (const request of added) {
     const run = prepareRun(state, request, works);
     if (!run.ok) return run;
-    prepared.push(run.value);
+    prepared.push(changes.trace ? { ...run.value, trace: changes.trace } : run.value);
     const { parallel } = run.value.work.rules;
     parts += typeof parallel === 'number' ? parallel : 1;
   }
@@ -57,6 +58,7 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
     return refuseRequest('limit_reached', `at most ${taskLimits.taskRuns} run parts can be queued`);
   for (const run of prepared) tasks.add(run, atMs, changes.part(TaskChanges));
   noteTasks(prepared, changes);
+  traceRuns(state, changes);
   return ok({ effect: 'created', name });
 };
 
@@ -67,6 +69,7 @@ export const cancelRun: RequestHandler<'cancelRun'> = (state, { id }, changes, a
   if (run.endedAtMs !== undefined && run.parts.every(({ overdue }) => overdue === undefined))
     return ok({ effect: 'unchanged', name: id });
   state.part(TaskQueue).cancel(run, atMs, changes.part(TaskChanges));
+  traceRuns(state, changes);
   return ok({ effect: 'changed', name: id });
 };
 

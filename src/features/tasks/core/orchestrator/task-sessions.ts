@@ -19,6 +19,7 @@ import { filesOf } from '../store-outputs.ts';
 import type { TaskOrders, TaskReport, TaskWork } from '../task-messages.ts';
 import { TaskQueue } from '../task-queue.ts';
 import type { WorkRecord } from '../works.ts';
+import { traceOfLease } from './run-traces.ts';
 
 /**
  * The maximum number of results in one report to another replica. With maximum-length outputs, this
@@ -135,7 +136,7 @@ export class TaskSessions {
     if (!link?.session || link.via !== null) return;
     const message = withoutChanges(context.state, link, link.session);
     const isCluster = context.state.children.get(child)?.record.kind === 'cluster';
-    for (const tasks of this.#messagesOf(orders)) {
+    for (const tasks of this.#messagesOf(orders, isCluster)) {
       const works = tasks.works.map((work) =>
         isCluster ? { ...work, program: specForChild(work.program, child) } : this.#forNode(work),
       );
@@ -157,7 +158,10 @@ export class TaskSessions {
     return { ...work, program: withClusterValues(program, this.#context.placeValues) };
   }
 
-  *#messagesOf({ recorded, start, stop }: OrdersForChild): Iterable<TaskOrders> {
+  *#messagesOf(
+    { recorded, start, stop }: OrdersForChild,
+    isCluster: boolean,
+  ): Iterable<TaskOrders> {
     let rest: readonly PartOfRun[] = start;
     let others = { recorded, stop };
     while (rest.length > 0 || others.recorded.length > 0 || others.stop.length > 0) {
@@ -171,6 +175,7 @@ export class TaskSessions {
           work: one.run.work,
           env: one.run.env,
           series: one.run.series,
+          trace: isCluster ? traceOfLease(this.#context.state, one) : undefined,
         })),
         ...others,
       };
@@ -187,6 +192,7 @@ export class TaskSessions {
     for (const { run } of start.slice(0, taskLimits.taskLeases)) {
       const work = this.#context.state.part(TaskQueue).workOf(run);
       if (run.env) length += JSON.stringify(run.env).length;
+      if (run.trace) length += JSON.stringify(run.trace).length;
       if (!works.has(work)) length += lengthOf(work);
       if (length > limits.desiredBatchLength && count > 0) break;
       works.add(work);
