@@ -20,6 +20,10 @@ it('a request to join that arrives late changes nothing (seed 1802)', async () =
   await runFormationSeed(1802);
 });
 
+it('a moved cluster that is recreated keeps its nodes reserved (seed 310291509)', async () => {
+  await runFormationSeed(310291509);
+});
+
 it('clusters were formed and changed', () => {
   expect(Object.keys(ended)).toEqual(expect.arrayContaining(['form CREATED', 'change CREATED']));
 });

@@ -196,10 +196,14 @@ export class Formations implements StatePart {
         hold(node, { topology, cluster: formation.cluster });
       }
     }
+    // All plans come first, because a cluster may move to another topology of the same request.
+    for (const [topology, goal] of this.#goals)
+      for (const { members, name } of goal.clusters)
+        for (const { node } of members) hold(node, { topology, cluster: name });
     for (const [topology, goal] of this.#goals) {
       const operation = this.#operations.get(goal.operation);
       const before = operation && isOpen(operation) ? (operation.before?.clusters ?? []) : [];
-      for (const { members, name } of [...goal.clusters, ...before])
+      for (const { members, name } of before)
         for (const { node } of members) hold(node, { topology, cluster: name });
     }
     this.#index = { clusters, former, holders };
