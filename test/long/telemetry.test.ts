@@ -1,6 +1,7 @@
 /** The export with real processes, through outages of a site and of the collector. */
 import { readdir } from 'node:fs/promises';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { findAccessibilityProblems, showView, TestBrowser } from '../rig/browser.ts';
 import { TracedTree, WAIT_MS } from '../rig/traced-tree.ts';
 
 let tree: TracedTree;
@@ -57,6 +58,25 @@ test('while the collector is down, the oldest records are dropped, and describe 
   await site.until('the last line arrives', () => tree.linesOf('chatty').includes('2000'), WAIT_MS);
   const dropped = 2_000 - tree.linesOf('chatty').length;
   await tree.untilDescribed('root', new RegExp(`\\(here\\) +output +0 +${dropped} `));
+});
+
+test('the dashboard shows a trace through the levels, and why the export fails', async () => {
+  const { collector, site } = tree;
+  collector.status = 503;
+  await tree.traced('start', 'till');
+  const browser = await TestBrowser.start();
+  onTestFinished(() => browser.close());
+  const page = await browser.open(await site.target('root'));
+  const rowOf = (table: string, name: RegExp) =>
+    page.getByRole('table', { name: table }).getByRole('row', { name }).first();
+  await showView(page, '#/traces');
+  await rowOf('buffers', /events.*status 503/).waitFor();
+  expect(await findAccessibilityProblems(page)).toEqual([]);
+  await rowOf('traces', /apply service\/till/)
+    .getByRole('link')
+    .click();
+  await rowOf('steps', /eu\/shop.*running on shop/).waitFor();
+  expect(await findAccessibilityProblems(page)).toEqual([]);
 });
 
 test('a worker has stored nothing, and deleting the exporter deletes all buffers', async () => {

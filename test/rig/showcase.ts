@@ -162,6 +162,7 @@ async function fill(site: Deployment): Promise<Showcase['views']> {
     'micro-cloud': '#/micro-clouds/festival',
     decisions: '#/decisions',
     decision: `#/decisions/${must(decision, 'a decision').number}`,
+    traces: '#/traces',
     events: '#/events',
   };
 }

@@ -93,6 +93,7 @@ test('a provider sees machines, and nothing of their users', async () => {
     'Nodes',
     'Events',
     'Micro clouds',
+    'Traces',
   ]);
   const views = [
     '#/',
@@ -101,6 +102,7 @@ test('a provider sees machines, and nothing of their users', async () => {
     '#/nodes',
     '#/micro-clouds',
     '#/events',
+    '#/traces',
     '#/@ulm/nodes/ulm-1',
     '#/services',
   ];

@@ -9,6 +9,7 @@ const ICONS = {
   tasks: 'M2 4l1.5 1.5L6 3M2 11l1.5 1.5L6 10M8.5 4.5H14M8.5 11.5H14',
   clouds: 'M4.5 13a3 3 0 0 1-.5-6a4 4 0 0 1 7.8-.5a3.3 3.3 0 0 1-.3 6.5z',
   decisions: 'M8 14V9L3 3M8 9l5-6M3 6.5V3h3.5M13 6.5V3H9.5',
+  traces: 'M2 3.5h8M4.5 8h7M8 12.5h6',
   events: 'M1.5 8h3l2-5l3 10l2-5h3',
   theme: 'M13.5 9.5A6 6 0 1 1 6.5 2.5a5 5 0 0 0 7 7z',
   chevron: 'M6 4l4 4l-4 4',

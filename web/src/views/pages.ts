@@ -19,3 +19,4 @@ export { ServicePage } from './services/service-page.tsx';
 export { SitePage } from './sites/site-page.tsx';
 export { RunPage } from './tasks/run-page.tsx';
 export { TaskList, TaskPage } from './tasks/task-list.tsx';
+export { TraceList, TracePage } from './traces/traces.tsx';

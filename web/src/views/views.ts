@@ -100,6 +100,16 @@ export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, Dashboa
       Detail: lazyPage((pages) => pages.DecisionPage),
     },
   ],
+  [
+    'traces',
+    {
+      title: 'Traces',
+      icon: 'traces',
+      isAdvanced: true,
+      List: lazyPage((pages) => pages.TraceList),
+      Detail: lazyPage((pages) => pages.TracePage),
+    },
+  ],
 ]);
 
 /** The view that the page shows. The first page is Sites, or the overview if there are no sites. */
