@@ -29,7 +29,7 @@ import { applicationKind } from '../../src/services/applications/core/kind.ts';
 import { freePort } from './free-port.ts';
 import { FullClient } from './full-client.ts';
 import { type InstanceProcess, instanceProcesses } from './instance-processes.ts';
-import type { Network } from './network.ts';
+import { type Network, withNetworkGuard } from './network.ts';
 import { TcpProxy } from './tcp-proxy.ts';
 import {
   ensureBuilt,
@@ -104,6 +104,8 @@ export class Deployment {
   readonly env: NodeJS.ProcessEnv;
   readonly processes = new Map<string, TendrilProcess>();
   readonly #options: DeploymentOptions;
+  /** Nodes run inside the network, so they need no guard. */
+  readonly #nodeEnv: NodeJS.ProcessEnv;
   readonly #wires: TcpProxy[] = [];
   readonly #clients = new Map<string, FullClient>();
   readonly #over = new AbortController();
@@ -117,12 +119,13 @@ export class Deployment {
       TENDRIL_TOKEN: _token,
       ...env
     } = process.env;
-    this.env = {
+    this.#nodeEnv = {
       ...env,
       NO_COLOR: '1',
       TENDRIL_CONFIG: join(directory, 'config.yaml'),
       ...options.env,
     };
+    this.env = options.network ? withNetworkGuard(this.#nodeEnv) : this.#nodeEnv;
   }
 
   async open(): Promise<void> {
@@ -258,7 +261,7 @@ export class Deployment {
       place,
       firstFlags: ['--name', name, ...firstFlags],
       flags: [...flags, ...(this.#options.flags?.(name) ?? [])],
-      env: this.env,
+      env: this.#nodeEnv,
     });
     this.processes.set(name, one);
     await one.start();

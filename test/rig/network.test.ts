@@ -1,6 +1,11 @@
 /** Other tests and the benchmarks depend on the delays and cuts of this network. */
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { tmpdir } from 'node:os';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { dial } from '../../src/io/dial.ts';
+import { Deployment } from './deployment.ts';
 import { Network, type NetworkHost } from './network.ts';
 import { until } from './until.ts';
 
@@ -52,4 +57,22 @@ test('a cut link loses all packets until it is healed, and keeps its delay', asy
   expect(await ping(munich, potsdam)).toBeNull();
   await network.heal();
   expect(await ping(munich, potsdam)).toBeGreaterThanOrEqual(10);
+});
+
+test('the process of a test cannot dial a host directly', async () => {
+  for (const host of [munich.address, '192.168.1.253']) {
+    // With this source address, the kernel sends nothing even if the guard is broken.
+    const to = { host, port: 7443, localAddress: '127.0.0.1' };
+    await expect(once(dial(to), 'connect')).rejects.toThrow('is in a test network');
+    await expect(once(dial(to, {}), 'connect')).rejects.toThrow('is in a test network');
+  }
+});
+
+test("a deployment's commands can dial a host only from inside the network", async () => {
+  const { env } = new Deployment(tmpdir(), { network });
+  const node = [process.execPath, '--eval', `tls.connect(7443, '${munich.address}')`];
+  const dialFrom = (...place: string[]) => promisify(execFile)('env', [...place, ...node], { env });
+  // An empty namespace stands for the machine's network, so a broken guard sends nothing.
+  await expect(dialFrom('unshare', '--net')).rejects.toThrow('is in a test network');
+  await expect(dialFrom(...munich.command)).rejects.toThrow('ECONNREFUSED');
 });

@@ -2,12 +2,13 @@
  * A network of its own for each process: network namespaces, connected by a switch (switch.ts). A
  * test can delay the packets between two hosts, or drop them, in one direction or in both. The
  * machine's own network is not changed, and no packet leaves the machine. The test reaches servers
- * inside through a port on loopback.
+ * inside through a port on loopback, and network-guard.cjs refuses its direct connections.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import { type AddressInfo, connect, createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,6 +20,7 @@ import type { SwitchCommand } from './switch.ts';
 const run = promisify(execFile);
 /** Benchmarks bundle this file, so its own folder is not known. */
 const RIG = join(import.meta.dirname, '../../test/rig');
+const GUARD = join(RIG, 'network-guard.cjs');
 
 const ROUTER_ADDRESS = '192.168.1.1';
 /** Without its own address, a bridge takes that of a port, which changes in `plugIn`. */
@@ -45,6 +47,11 @@ interface Link {
   isCut: boolean;
 }
 
+/** The environment for a Node process outside of the network that may learn its addresses. */
+export function withNetworkGuard(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return { ...env, NODE_OPTIONS: `${env.NODE_OPTIONS ?? ''} --require ${JSON.stringify(GUARD)}` };
+}
+
 export class Network {
   readonly #prefix: string;
   readonly #directory: string;
@@ -66,6 +73,7 @@ export class Network {
   }
 
   static async open(): Promise<Network> {
+    createRequire(import.meta.url)(GUARD);
     const program = await buildProgram(join(RIG, 'switch.ts'));
     const prefix = `tdl${process.pid}.${++opened}`;
     await ip('netns', 'add', prefix);
