@@ -24,6 +24,8 @@ export type Goal = { readonly atMost: number } | { readonly atLeast: number };
 export interface BenchContext {
   /** Prints a line on standard error while the benchmark runs. */
   readonly logProgress: (line: string) => void;
+  /** Whether to run a small version, which only shows that the benchmark works. */
+  readonly isQuick: boolean;
   /** How long `footprint` measures idle processes. */
   readonly idleMinutes: number;
   /** Number of replicas of the orchestrator in the second part of `footprint`. */

@@ -25,8 +25,13 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./deploy.ts')).deploy,
   },
   {
+    name: 'handover',
+    summary: 'time until the client library and Chromium follow a move; preemption',
+    load: async () => (await import('./handover.ts')).handover,
+  },
+  {
     name: 'preemption',
-    summary: 'time until an urgent instance runs at a site whose only node is full',
+    summary: 'the part of handover that starts an urgent instance on a full node',
     load: async () => (await import('./preemption.ts')).preemption,
   },
   {

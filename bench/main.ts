@@ -10,6 +10,8 @@ const USAGE = `npm run bench                            list the benchmarks
 npm run bench -- NAME [NAME ...]         run them; "all" runs every benchmark
   --json           print one JSON object for each benchmark
   --record         save the results in bench/results/
+  --quick          a short trial of handover, preemption, cities, two-cities
+                   or trees
   --minutes N      duration of the idle measurement of footprint (default 10)
   --replicas N     replicas of the orchestrator with 1 to 30 workers in footprint (default 1)
   --sites N        sites in upgrade (default 20, which need about 6 GB of memory)
@@ -25,6 +27,7 @@ async function main(): Promise<number> {
     options: {
       json: { type: 'boolean', default: false },
       record: { type: 'boolean', default: false },
+      quick: { type: 'boolean', default: false },
       minutes: { type: 'string', default: '10' },
       replicas: { type: 'string', default: '1' },
       nodes: { type: 'string', default: '100000' },
@@ -34,6 +37,7 @@ async function main(): Promise<number> {
       nomad: { type: 'string' },
     },
   });
+  if (values.quick && values.record) throw new Error('--quick has too few runs for --record');
   const idleMinutes = Number(values.minutes);
   if (!(idleMinutes > 0)) throw new Error('--minutes: expected a number of minutes');
   const replicas = Number(values.replicas);
@@ -62,6 +66,7 @@ async function main(): Promise<number> {
     };
     const figures = await bench.run({
       logProgress,
+      isQuick: values.quick,
       idleMinutes,
       replicas,
       sites,

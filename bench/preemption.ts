@@ -11,7 +11,7 @@ spec: { maxPriority: 1 }
 `;
 
 export const preemption = {
-  run: ({ logProgress }: BenchContext): Promise<readonly Figure[]> =>
+  run: ({ isQuick, logProgress }: BenchContext): Promise<readonly Figure[]> =>
     withDeployment({ clusters: { shop: 1 }, cpu: '1' }, async (deployment) => {
       const allow = ['--context', 'root', 'apply', '-f', '-'];
       const { exitCode, stderr } = await deployment.cliWithInput(NAMESPACE, ...allow);
@@ -21,8 +21,9 @@ export const preemption = {
         await deployment.running('root', name, 1);
       };
       const [free, full]: [number[], number[]] = [[], []];
-      for (let run = 1; run <= RUNS; run += 1) {
-        logProgress(`run ${run} of ${RUNS}`);
+      const runs = isQuick ? 2 : RUNS;
+      for (let run = 1; run <= runs; run += 1) {
+        logProgress(`run ${run} of ${runs}`);
         free.push(await timeOf(() => start('victim', 0)));
         full.push(await timeOf(() => start('urgent', 1)));
         for (const name of ['victim', 'urgent']) await deployment.remove('root', name);
@@ -30,7 +31,7 @@ export const preemption = {
       // The victim exits at once, so the goal of its stop plus one second leaves one second.
       const goal = { atMost: 1_000 };
       return [
-        figure({ name: 'from apply until an urgent instance runs', unit: 'ms', goal }, full),
+        figure({ name: 'preemption: from apply until an urgent instance runs', unit: 'ms', goal }, full),
         figure({ name: 'the same on a free node', unit: 'ms' }, free),
       ];
     }),
