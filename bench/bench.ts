@@ -8,7 +8,7 @@ export interface Figure {
   readonly unit: string;
   /** For example `≤ 60`. Empty if there is no goal. */
   readonly goal: string;
-  /** For example the published figure of another system. */
+  /** Another system's figure for the same work, or a note. Never one for different work. */
   readonly comparison: string;
   /** null if there is no goal. */
   readonly met: boolean | null;

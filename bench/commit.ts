@@ -102,7 +102,6 @@ function figuresOf(
         name: rate,
         unit: '1/s',
         goal: { atLeast: GOAL },
-        comparison: 'Nomad C1M 3,750/s, C2M 1,500/s',
       },
       valuesOf(results, 'placementsPerSecond'),
     ),
@@ -227,11 +226,7 @@ function plotOf(
         return row ? barOf(row.rates) : null;
       }),
     })),
-    levels: [
-      { value: GOAL, text: 'goal' },
-      { value: 3_750, text: 'Nomad C1M' },
-      { value: 1_500, text: 'Nomad C2M' },
-    ],
+    levels: [{ value: GOAL, text: 'goal' }],
     note: 'whiskers: lowest and highest run',
   });
 }

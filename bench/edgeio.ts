@@ -62,12 +62,8 @@ export const edgeio: Bench = {
         });
       const [{ joinsMs, leaveMs }] = await Promise.all([play(), sample()]);
       savePlots(timeline, context);
-      const comparison = 'edgeIO: up to two report intervals';
       return [
-        figure(
-          { name: 'start of a node until the root counts it', unit: 'ms', comparison },
-          joinsMs,
-        ),
+        figure({ name: 'start of a node until the root counts it', unit: 'ms' }, joinsMs),
         figure({ name: 'end of a node until the root misses it', unit: 'ms' }, [leaveMs]),
       ];
     }),

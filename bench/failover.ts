@@ -26,7 +26,6 @@ const STOPS = 40;
 const PAUSE_MAX_MS = 200;
 const TITLE = 'Time from the loss of the leader to the next commit, three voters';
 const GOAL = { medianMs: 250, p99Ms: 500 } as const;
-const COMPARISON = 'etcd elects after 1 s; RODS waits 1–4 s, and 10 s after a split vote';
 
 /** A replicated log whose leader is killed or stopped repeatedly. */
 interface ReplicatedLog {
@@ -153,7 +152,6 @@ function figuresOf(tendril: Outages, etcd: Outages, roundTripMs: number): readon
         name: `${killed}, median`,
         unit: 'ms',
         goal: { atMost: GOAL.medianMs },
-        comparison: COMPARISON,
       },
       tendril.killed,
     ),

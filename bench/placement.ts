@@ -38,7 +38,6 @@ export const placement: Bench = {
       ...figuresOf(
         runs.map(([small]) => small),
         0.5,
-        "Oakestra's LDP 140 ms at 500",
       ),
       ...figuresOf(
         runs.map(([, large]) => large),
@@ -48,11 +47,11 @@ export const placement: Bench = {
   },
 };
 
-function figuresOf(runs: readonly PlacementTimes[], atMost: number, comparison = ''): Figure[] {
+function figuresOf(runs: readonly PlacementTimes[], atMost: number): Figure[] {
   const among = `among ${runs[0]?.children.toLocaleString('en')} children`;
   return [
     figure(
-      { name: `one placement ${among}`, unit: 'ms', goal: { atMost }, comparison },
+      { name: `one placement ${among}`, unit: 'ms', goal: { atMost } },
       runs.map(({ placementMs }) => placementMs),
     ),
     figure(

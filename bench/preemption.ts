@@ -31,7 +31,10 @@ export const preemption = {
       // The victim exits at once, so the goal of its stop plus one second leaves one second.
       const goal = { atMost: 1_000 };
       return [
-        figure({ name: 'preemption: from apply until an urgent instance runs', unit: 'ms', goal }, full),
+        figure(
+          { name: 'preemption: from apply until an urgent instance runs', unit: 'ms', goal },
+          full,
+        ),
         figure({ name: 'the same on a free node', unit: 'ms' }, free),
       ];
     }),

@@ -40,7 +40,6 @@ export const tasks: Bench = {
           name: 'tasks through queue and leases without processes, 3 voters on this machine',
           unit: '1/s',
           goal: { atLeast: 7_000 },
-          comparison: 'Nomad C2M 1,500/s',
         },
         queueRates,
       ),
