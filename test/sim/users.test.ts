@@ -1,5 +1,6 @@
 /** Self-organising services with users, in virtual time. */
 import { describe, expect, it } from 'vitest';
+import { must } from '../../src/core/base/assert.ts';
 import { runUsersSeed } from '../../src/sim/deployment/users-run.ts';
 import { series } from '../rig/series.ts';
 import { Scenario } from './scenario.ts';
@@ -73,6 +74,20 @@ it('users who are too far from a site get an instance at another one', async () 
   const isServedWell = () => user.latencyMs !== null && user.latencyMs < 5;
   await s.world.until(isServedWell, 60_000, 'the user has a short round trip');
   expect(user.destination?.node?.name).toMatch(/^c2/);
+});
+
+it('users leave an overloaded instance if every site refuses a new one', async () => {
+  const s = await twoSites();
+  // All six nodes use the port, which the root cannot see in the summaries of the sites.
+  const selfOrganising = { ...GAME.selfOrganising, max: 100, idleAfter: '1h' };
+  await s.apply('game', { ...GAME, replicas: 6, selfOrganising });
+  await s.settled();
+  const user = s.world.users.add('game', WEST);
+  await s.world.until(() => user.latencyMs !== null, 10_000, 'the user is served');
+  const first = must(user.destination?.node, 'a node');
+  first.host.use = { cpu: 99, memory: 10, disk: 10 };
+  await s.world.until(() => user.destination?.node !== first, 60_000, 'the user has moved');
+  expect(s.views('game').map(({ state }) => state)).toEqual(Array(6).fill('RUNNING'));
 });
 
 it('loads that change cause few messages between sites', async () => {

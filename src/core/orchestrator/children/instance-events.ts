@@ -41,7 +41,7 @@ function stopCause(
   leaving: StopReason,
 ): string {
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
-  if (leaving === 'idle') return 'it had no users';
+  if (leaving === 'idle') return instance.child === null ? 'no node can run it' : 'it had no users';
   if (state.assignmentOf(instance)?.removal) return 'the parent stopped it';
   if (service.deleting) return withActor('the service was deleted', service.deletedBy);
   const child = state.children.get(instance.child ?? '');

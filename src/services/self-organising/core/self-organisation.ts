@@ -103,6 +103,7 @@ class UserPlan {
   decide(): void {
     const { context, kept, service } = this.#plan;
     this.#settleMoves();
+    this.#dropRefusedAdditions();
     for (const instance of kept) {
       if (!this.#plan.isHere(instance) || !this.#plan.isReady(instance)) continue;
       const usage = context.observations.reportOf(instance)?.usage;
@@ -141,6 +142,26 @@ class UserPlan {
     }
     // The service has to be reconciled again when the time to arrive is over.
     this.#hasNeeds ||= this.#awaiting.size > 0;
+  }
+
+  /**
+   * Gives up additions that no child accepts, because users would wait for them instead of moving.
+   * Summaries do not list used ports, so a cluster may look suitable and still refuse.
+   */
+  #dropRefusedAdditions(): void {
+    const { context, decisions, group, kept, mayPlaceMore, stopped } = this.#plan;
+    if (!mayPlaceMore || context.isAwaitingScores()) return;
+    if (group.replicas <= this.#rules.min || stopped.size > 0) return;
+    const refused = kept.find(
+      ({ addition, child, id, replaces }) =>
+        child === null &&
+        replaces === null &&
+        addition !== undefined &&
+        addition.cause !== 'demand' &&
+        !decisions.some((one) => one.do === 'place' && one.instance === id),
+    );
+    // Stopping it as idle also lowers the number of instances again.
+    if (refused) this.#plan.stop(refused, 'idle');
   }
 
   /**
