@@ -437,9 +437,12 @@ export class AgentDriver {
           sampleLoads({ ...this.#components, runtimes: this.#runtimes }, effect.assignments),
         );
         return;
-      case 'redirectUsers':
-        this.#components.movedUsers.set(effect.id, effect.moves);
+      case 'redirectUsers': {
+        const { movedUsers } = this.#components;
+        this.#needs.movesChanged(effect.id, movedUsers.of(effect.id), effect.moves);
+        movedUsers.set(effect.id, effect.moves);
         return;
+      }
       case 'migrateInstance':
       case 'endMigration':
         this.#components.migrate?.(effect, (input) => this.#handle(input)).catch(this.#failed);

@@ -43,3 +43,16 @@ test('each need is logged once, when it begins', () => {
     { instance: 'web-1', networks: ['10.1.1.0/24'] },
   ]);
 });
+
+test('a redirection is logged once, when the node learns of it', () => {
+  const lines: unknown[] = [];
+  const log = new NeedLog({ info: (fields) => void lines.push(fields) });
+  const movesOf = (...networks: string[]) => ({
+    instance: null,
+    moves: networks.map((network) => ({ network, address: '10.2.0.1', port: 80 })),
+  });
+  const [one, two] = [movesOf('10.1.1.0/24'), movesOf('10.1.1.0/24', '10.1.2.0/24')];
+  log.movesChanged('web-1', one, two);
+  log.movesChanged('web-1', two, one);
+  expect(lines).toEqual([{ instance: 'web-1', redirected: ['10.1.2.0/24'] }]);
+});

@@ -1,7 +1,9 @@
 /**
  * Logs what the users of self-organising services need, when the node reports it to its parent: a
- * better instance, because of long round trips, or help for an overloaded machine.
+ * better instance, because of long round trips, or help for an overloaded machine. Also logs when
+ * the parent has found another instance for them.
  */
+import type { InstanceMoves } from '../../../core/model/messages/handover.ts';
 import type { UpMessage } from '../../../core/model/messages/messages.ts';
 import type { InstanceUsage } from '../../../core/model/spec/self-organising.ts';
 import type { Logger } from '../../../ports/logger.ts';
@@ -23,6 +25,13 @@ export class NeedLog {
       else this.#usages.delete(id);
     }
     for (const id of message.gone) this.#usages.delete(id);
+  }
+
+  movesChanged(instance: string, before: InstanceMoves, { moves }: InstanceMoves): void {
+    const known = new Set(before.moves.map(({ network }) => network));
+    const redirected = moves.flatMap(({ network }) => (known.has(network) ? [] : network));
+    if (redirected.length > 0)
+      this.#logger.info({ instance, redirected }, 'users are directed to another instance');
   }
 
   #compare(instance: string, usage: InstanceUsage | undefined): void {
