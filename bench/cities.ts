@@ -3,13 +3,8 @@
  * user gets another instance, an overloaded machine gets help, and without users all instances end.
  */
 import { type Bench, type BenchContext, figure, timeOf } from './bench.ts';
-import {
-  CALM,
-  type Experiment,
-  OVERLOADED,
-  type RequestCounts,
-  withExperiment,
-} from './users/experiment.ts';
+import { CALM, type Experiment, OVERLOADED, ROOT, withExperiment } from './users/experiment.ts';
+import type { RequestCounts } from './users/user.ts';
 
 const CITIES = [
   { name: 'munich', position: { latitude: 48.137, longitude: 11.575 } },
@@ -34,15 +29,12 @@ interface CityTimes {
 export const cities: Bench = {
   async run(context) {
     const runs: CityTimes[] = [];
-    for (const { name } of CITIES) {
+    for (const { name } of context.isQuick ? CITIES.slice(0, 1) : CITIES) {
       context.logProgress(`the user in ${name} gets slow`);
       const users = CITIES.map((city) => ({ ...city, name: userIn(city.name) }));
       const delayMs = () => LINK_DELAY_MS;
-      runs.push(
-        await withExperiment({ machines: CITIES, users, delayMs }, (experiment) =>
-          measure(experiment, name, context),
-        ),
-      );
+      const options = { machines: CITIES, users, delayMs, clusters: [], parentOf: () => ROOT };
+      runs.push(await withExperiment(options, (experiment) => measure(experiment, name, context)));
     }
     return [
       figure(
@@ -102,7 +94,7 @@ async function measure(
   logProgress('the users leave');
   for (const { name } of CITIES) await experiment.user(userIn(name)).stop();
   const endedMs = await until('all instances end', (machines) => machines.length === 0);
-  return { movedMs, relievedMs, endedMs, requests: experiment.requestCounts() };
+  return { movedMs, relievedMs, endedMs, requests: await experiment.requestCounts() };
 }
 
 function userIn(city: string): string {

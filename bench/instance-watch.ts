@@ -14,7 +14,9 @@ interface Waiter {
 
 export class InstanceWatch {
   readonly #instances = new Map<string, InstanceView>();
+  readonly #acceptedAtMs = new Map<string, number>();
   readonly #waiters = new Set<Waiter>();
+  #failure: Error | null = null;
 
   /**
    * Resolves when the watch has received all existing instances. The watch ends with the client.
@@ -22,7 +24,10 @@ export class InstanceWatch {
   static async open(client: ApiClient): Promise<InstanceWatch> {
     const watch = new InstanceWatch();
     await new Promise<void>((resolve, reject) => {
-      watch.#follow(client, resolve).catch(reject);
+      watch.#follow(client, resolve).catch((error: Error) => {
+        watch.#failure = error;
+        reject(error);
+      });
     });
     return watch;
   }
@@ -58,6 +63,12 @@ export class InstanceWatch {
     });
   }
 
+  /** When the watch first showed that a node had accepted the instance, by the wall clock. */
+  acceptedAtMs(id: string): number | undefined {
+    if (this.#failure) throw this.#failure;
+    return this.#acceptedAtMs.get(id);
+  }
+
   untilRunning(service: string, count: number, timeoutMs?: number): Promise<number> {
     const hasEnough: Condition = (instances) =>
       instances.filter(({ state }) => state === 'RUNNING').length >= count;
@@ -66,6 +77,17 @@ export class InstanceWatch {
 
   untilDeleted(service: string): Promise<number> {
     return this.until(`${service} deleted`, service, (instances) => instances.length === 0);
+  }
+
+  #update(id: string, view: InstanceView | null): void {
+    if (view === null) {
+      this.#instances.delete(id);
+      this.#acceptedAtMs.delete(id);
+      return;
+    }
+    this.#instances.set(id, view);
+    const isAccepted = view.state === 'STARTING' || view.state === 'RUNNING';
+    if (isAccepted && !this.#acceptedAtMs.has(id)) this.#acceptedAtMs.set(id, Date.now());
   }
 
   async #follow(client: ApiClient, onSynced: () => void): Promise<void> {
@@ -88,8 +110,7 @@ export class InstanceWatch {
         isSynced = true;
         onSynced();
       } else if (message.kind === 'instance') {
-        if (message.view === null) this.#instances.delete(message.name);
-        else this.#instances.set(message.name, message.view);
+        this.#update(message.name, message.view);
       }
       for (const waiter of isSynced ? this.#waiters : []) {
         if (!waiter.isMet()) continue;

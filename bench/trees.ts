@@ -11,72 +11,81 @@ import { cumulativeShares, linePlot, type Series } from './plot/plot.ts';
 import { roundUp } from './plot/scale.ts';
 import type { PlotColour } from './plot/svg.ts';
 import {
-  type ResponseTimes,
-  type TimedAddition,
-  timeAddition,
-  timeMigration,
-} from './users/decision-times.ts';
-import {
   CALM,
   type Experiment,
   OVERLOADED,
   type PlacedHost,
   ROOT,
+  UNLIMITED,
   withExperiment,
 } from './users/experiment.ts';
 import {
+  type MoveTimes,
+  type SearchTimes,
+  timeMigration,
+  timeReplication,
+} from './users/search-times.ts';
+import {
   delayMs,
+  hierarchyOf,
   type Percentiles,
   placeRandomly,
   SWITCH_TREES,
   type SwitchTree,
 } from './users/switch-trees.ts';
 
-const MIGRATIONS = 20;
-const REPLICATIONS = 10;
+const FULL_SIZE = { trees: SWITCH_TREES, migrations: 20, replications: 10 };
+/** Tree B is the smallest one with three levels of orchestrators. */
+const QUICK_SIZE = { trees: SWITCH_TREES.slice(1, 2), migrations: 3, replications: 2 };
 /** Users become slow one after the other, and not in the same second. */
 const STAGGER_MS = 700;
 /** The longest way through a tree and back takes 80 ms. */
 const LIMIT_MS = 100;
 const SLOW_MS = 75;
+const RULES: SelfOrganising = { min: 0, max: UNLIMITED, latency: LIMIT_MS, idleAfter: 600_000 };
 
 interface TreeTimes {
   readonly tree: SwitchTree;
-  readonly migrations: readonly ResponseTimes[];
-  readonly replications: readonly ResponseTimes[];
+  readonly migrations: readonly MoveTimes[];
+  readonly replications: readonly SearchTimes[];
 }
 
 export const trees: Bench = {
   async run(context) {
     const all: TreeTimes[] = [];
-    for (const tree of SWITCH_TREES) all.push(await measureTree(tree, context));
+    const size = context.isQuick ? QUICK_SIZE : FULL_SIZE;
+    for (const tree of size.trees) all.push(await measureTree(tree, size, context));
     for (const kind of ['migration', 'replication'] as const) savePlot(kind, all, context);
     return all.flatMap(figuresOf);
   },
 };
 
 /** Users move only once in a while. So a small tree is started several times. */
-async function measureTree(tree: SwitchTree, { logProgress }: BenchContext): Promise<TreeTimes> {
-  const migrations: ResponseTimes[] = [];
-  const replications: ResponseTimes[] = [];
-  for (let start = 1; migrations.length < MIGRATIONS; start += 1) {
+async function measureTree(
+  tree: SwitchTree,
+  size: typeof FULL_SIZE,
+  { logProgress }: BenchContext,
+): Promise<TreeTimes> {
+  const migrations: MoveTimes[] = [];
+  const replications: SearchTimes[] = [];
+  for (let start = 1; migrations.length < size.migrations; start += 1) {
     const random = new Prng(start);
     const machines = placeRandomly('machine', tree, random);
     const users = placeRandomly('user', tree, random);
-    await withExperiment({ machines, users, delayMs }, async (experiment) => {
-      const slow = users.slice(0, MIGRATIONS - migrations.length);
+    await withExperiment({ machines, users, delayMs, ...hierarchyOf(tree) }, async (experiment) => {
+      const slow = users.slice(0, size.migrations - migrations.length);
       logProgress(`tree ${tree.name}: ${slow.length} users get slow`);
       migrations.push(...(await measureMigrations(experiment, slow, machines.length)));
-      while (migrations.length === MIGRATIONS && replications.length < REPLICATIONS) {
+      while (migrations.length === size.migrations && replications.length < size.replications) {
         const run = replications.length + 1;
-        logProgress(`tree ${tree.name}: overload ${run} of ${REPLICATIONS}`);
+        logProgress(`tree ${tree.name}: overload ${run} of ${size.replications}`);
         const free = pick(random, machines);
         const user = must(
           users.find((one) => isBeside(one, free)),
           'a user at each position',
         );
         const names = { service: `httpd-${run}`, to: free.name, user: user.name };
-        replications.push(await measureReplication(experiment, names, machines.length));
+        replications.push(await measureReplication(experiment, names));
       }
     });
   }
@@ -87,9 +96,10 @@ async function measureMigrations(
   experiment: Experiment,
   users: readonly PlacedHost[],
   machines: number,
-): Promise<readonly ResponseTimes[]> {
+): Promise<readonly MoveTimes[]> {
   const service = 'httpd';
-  await experiment.apply(service, machines, rulesFor(machines));
+  // With a higher maximum, Tendril would first look for a free machine, and there is none.
+  await experiment.apply(service, machines, { ...RULES, max: machines });
   for (const { name } of users) await experiment.startUser(name, service);
   const times = await Promise.all(
     users.map(async ({ name }, index) => {
@@ -104,26 +114,17 @@ async function measureMigrations(
 
 async function measureReplication(
   experiment: Experiment,
-  names: Omit<TimedAddition, 'need' | 'from'>,
-  machines: number,
-): Promise<ResponseTimes> {
-  const { deployment } = experiment;
-  const { service, to, user } = names;
-  await deployment.api(ROOT).cordon('node', to, true);
-  await experiment.apply(service, machines - 1, rulesFor(machines));
-  await experiment.untilCalm(service, machines - 1); // the machine of the run before
-  await deployment.api(ROOT).cordon('node', to, false);
+  { service, to, user }: Readonly<Record<'service' | 'to' | 'user', string>>,
+): Promise<SearchTimes> {
+  await experiment.applyExceptAt(to, service, RULES);
   const from = await experiment.startUser(user, service);
+  const sinceMs = Date.now();
   await experiment.setLoad(from, OVERLOADED);
-  const times = await timeAddition(experiment, { ...names, from, need: 'overload' });
+  const times = await timeReplication(experiment, { from, need: 'overload', sinceMs, to });
   await experiment.setLoad(from, CALM);
   await experiment.user(user).stop();
-  await deployment.remove(ROOT, service);
+  await experiment.deployment.remove(ROOT, service);
   return times;
-}
-
-function rulesFor(machines: number): SelfOrganising {
-  return { min: 0, max: machines, latency: LIMIT_MS, idleAfter: 600_000 };
 }
 
 function isBeside({ position: one }: PlacedHost, { position: other }: PlacedHost): boolean {
@@ -132,15 +133,19 @@ function isBeside({ position: one }: PlacedHost, { position: other }: PlacedHost
 
 function figuresOf({ migrations, replications, tree }: TreeTimes): readonly Figure[] {
   const { migration, name, replication } = tree;
-  const decidedMs = migrations.map((one) => one.decidedMs);
+  const searchMs = migrations.map((one) => one.searchMs);
   // The slowest migration of the thesis in tree D took 25 s, which is no goal.
-  const slowest = name === 'D' ? 2 * median(decidedMs) : migration[99] / 2;
+  const slowest = name === 'D' ? 2 * median(searchMs) : migration[99] / 2;
   return [
-    ...timeFigures(`${name}: slow user to its move`, migrations, migration, {
+    ...timeFigures(`${name}: time to migrate`, migrations, migration, {
       median: migration[50] / 4,
       p99: Math.round(slowest),
     }),
-    ...timeFigures(`${name}: overload to a new instance`, replications, replication, {
+    figure(
+      { name: `${name}: slow user to a response from its new instance`, unit: 'ms' },
+      migrations.map(({ servedMs }) => servedMs),
+    ),
+    ...timeFigures(`${name}: time to replicate`, replications, replication, {
       median: replication[50] / 2,
       p99: replication[99] / 2,
     }),
@@ -149,35 +154,31 @@ function figuresOf({ migrations, replications, tree }: TreeTimes): readonly Figu
 
 function timeFigures(
   name: string,
-  times: readonly ResponseTimes[],
+  times: readonly SearchTimes[],
   thesis: Percentiles,
   goals: { readonly median: number; readonly p99: number },
 ): readonly Figure[] {
-  const decidedMs = times.map((one) => one.decidedMs);
-  const linksMs = median(times.map(({ from }) => delayMs(from, ROOT)));
+  const searchMs = times.map((one) => one.searchMs);
+  const atRoot = times.filter(({ decider }) => decider === ROOT).length;
   return [
     figure(
       {
-        name: `${name}, decision`,
+        name,
         unit: 'ms',
         goal: { atMost: goals.median },
-        comparison: `VineIO ${thesis[50]} ms; the links alone ${linksMs} ms`,
+        comparison: `VineIO ${thesis[50]} ms; the root decided ${atRoot} of ${times.length}`,
       },
-      decidedMs,
+      searchMs,
     ),
     figure(
       {
-        name: `${name}, decision, 99th percentile`,
+        name: `${name}, 99th percentile`,
         unit: 'ms',
         goal: { atMost: goals.p99 },
         comparison: `VineIO ${thesis[99]} ms`,
       },
-      decidedMs,
+      searchMs,
       p99,
-    ),
-    figure(
-      { name: `${name}, answered by DNS`, unit: 'ms' },
-      times.map(({ answeredMs }) => answeredMs),
     ),
   ];
 }
@@ -187,14 +188,14 @@ function savePlot(
   all: readonly TreeTimes[],
   context: BenchContext,
 ): void {
-  const title = `Time to decide a ${kind}, in four trees`;
+  const title = `Time of a ${kind}, by tree`;
   const series = all.flatMap((times, index): Series[] => {
     const { tree } = times;
-    const decidedMs = times[`${kind}s`].map((one) => one.decidedMs);
+    const searchMs = times[`${kind}s`].map((one) => one.searchMs);
     const thesis = Object.entries(tree[kind]).map(([share, ms]) => [ms, Number(share)] as const);
     const colour = index as PlotColour;
     return [
-      { name: tree.name, colour, points: cumulativeShares(decidedMs) },
+      { name: tree.name, colour, points: cumulativeShares(searchMs) },
       { name: tree.name, colour, isDashed: true, points: thesis },
     ];
   });

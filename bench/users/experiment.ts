@@ -1,18 +1,22 @@
 /**
- * A self-organising service on machines with positions: a root that answers DNS, workers, and
- * simulated users. Each is a process on a host of its own, with delays between them.
+ * A self-organising service on machines with positions: a root that answers DNS, clusters, workers
+ * and simulated users. Each is a process on a host of its own, with delays between them.
  */
 import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { must } from '../../src/core/base/assert.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import type { SelfOrganising } from '../../src/core/model/spec/self-organising.ts';
 import type { Position } from '../../src/core/model/spec/service.ts';
 import type { Deployment } from '../../test/rig/deployment.ts';
 import { Network } from '../../test/rig/network.ts';
 import type { TendrilProcess } from '../../test/rig/tendril-process.ts';
+import { InstanceWatch } from '../instance-watch.ts';
 import { withDeployment } from '../with-deployment.ts';
 import { SimulatedUser } from './simulated-user.ts';
+import type { RequestCounts } from './user.ts';
 
 export interface PlacedHost {
   readonly name: string;
@@ -28,19 +32,20 @@ export interface ExperimentOptions {
   /** Each has a worker. Their root is a host with the name `root`. */
   readonly machines: readonly ExperimentMachine[];
   readonly users: readonly PlacedHost[];
+  /** The orchestrators below the root, each after its parent. */
+  readonly clusters: readonly string[];
+  /** The orchestrator that a machine or a cluster joins. */
+  readonly parentOf: (name: string) => string;
   /** The time of a packet from one host to another. */
   readonly delayMs: (one: string, other: string) => number;
-}
-
-/** The requests of all users. */
-export interface RequestCounts {
-  readonly sent: number;
-  readonly failed: number;
 }
 
 /** The load of a machine, as a part of its CPU. */
 export const CALM = 0.1;
 export const OVERLOADED = 0.95;
+
+/** VineIO has no maximum for the instances of a service. */
+export const UNLIMITED = limits.replicas;
 
 export const ROOT = 'root';
 const ZONE = 'edge.test';
@@ -48,9 +53,10 @@ const PORT = 8080;
 const PROGRAM = `require('node:http')
   .createServer((_, response) => response.end())
   .listen(Number(process.env.PORT));`;
-const ASK_EVERY_MS = 100;
+/** The time that each level gets to report a change of its capacity. */
+const SUMMARY_MS = 1_000;
 const MEAN_PAUSE_MS = 250;
-const TIMEOUT_MS = 60_000;
+export const TIMEOUT_MS = 60_000;
 /** With more, the machine of the benchmark is too busy to answer within the usual timeouts. */
 const STARTED_AT_ONCE = 6;
 
@@ -70,11 +76,13 @@ export async function withExperiment<T>(
     });
     const positionFile = join(directory, 'positions.csv');
     await writeFile(positionFile, positions.join(''));
-    const dns = ['--dns', '0.0.0.0:53', '--dns-zone', ZONE, '--user-positions', positionFile];
-    const flags = (name: string) => (name === ROOT ? dns : []);
+    const dns = ['--dns', '0.0.0.0:53', '--dns-zone', ZONE];
+    const located = ['--user-positions', positionFile];
+    const flags = (name: string) =>
+      name === ROOT ? [...dns, ...located] : options.clusters.includes(name) ? located : [];
     return await withDeployment({ network, flags }, async (deployment) => {
-      const experiment = new Experiment({ deployment, directory, network, users });
-      await experiment.open(options);
+      const experiment = new Experiment({ deployment, directory, network, users }, options);
+      await experiment.open();
       return use(experiment);
     });
   } finally {
@@ -97,30 +105,64 @@ export class Experiment {
   readonly network: Network;
   readonly #directory: string;
   readonly #users: ReadonlyMap<string, SimulatedUser>;
+  readonly #options: ExperimentOptions;
+  readonly #watches = new Map<string, InstanceWatch>();
 
-  constructor({ deployment, directory, network, users }: ExperimentParts) {
+  constructor(
+    { deployment, directory, network, users }: ExperimentParts,
+    options: ExperimentOptions,
+  ) {
+    this.#options = options;
     this.deployment = deployment;
     this.network = network;
     this.#directory = directory;
     this.#users = users;
   }
 
-  async open({ delayMs, machines, users }: ExperimentOptions): Promise<void> {
+  async open(): Promise<void> {
+    const { clusters, delayMs, machines, parentOf, users } = this.#options;
+    for (const name of clusters) await this.deployment.addOrchestrator(name, parentOf(name), false);
     for (let next = 0; next < machines.length; next += STARTED_AT_ONCE)
       await Promise.all(
         machines.slice(next, next + STARTED_AT_ONCE).map((machine) => this.#addWorker(machine)),
       );
-    const hosts = [ROOT, ...[...machines, ...users].map(({ name }) => name)];
+    const hosts = [ROOT, ...clusters, ...[...machines, ...users].map(({ name }) => name)];
     for (const [index, one] of hosts.entries())
       for (const other of hosts.slice(index + 1))
         await this.network.setDelay(one, other, delayMs(one, other));
+    for (const name of [ROOT, ...clusters])
+      this.#watches.set(name, await InstanceWatch.open(this.deployment.api(name)));
   }
 
   async #addWorker({ architecture, name, position }: ExperimentMachine): Promise<void> {
     await this.#writeLoad(name, { cpu: CALM, architecture });
     const { latitude, longitude } = position;
     const flags = ['--position', `${latitude},${longitude}`, '--load-from', this.#loadFile(name)];
-    await this.deployment.addNode(name, ROOT, flags);
+    await this.deployment.addNode(name, this.#options.parentOf(name), flags);
+  }
+
+  /** From the machine's own orchestrator up to the root. */
+  orchestratorsAbove(name: string): readonly string[] {
+    if (name === ROOT) return [];
+    const parent = this.#options.parentOf(name);
+    return [parent, ...this.orchestratorsAbove(parent)];
+  }
+
+  watchOf(orchestrator: string): InstanceWatch {
+    return must(this.#watches.get(orchestrator), `an orchestrator ${orchestrator}`);
+  }
+
+  /** Starts the service on all machines but one. */
+  async applyExceptAt(free: string, service: string, rules: SelfOrganising): Promise<void> {
+    const { machines, parentOf } = this.#options;
+    const cordon = async (isCordoned: boolean) => {
+      await this.deployment.api(parentOf(free)).cordon('node', free, isCordoned);
+      await delay(SUMMARY_MS * this.orchestratorsAbove(free).length);
+    };
+    await cordon(true);
+    await this.apply(service, machines.length - 1, rules);
+    await this.#untilCalm(service, machines.length - 1);
+    await cordon(false);
   }
 
   /** The real load is that of the whole experiment, so workers read another one from a file. */
@@ -145,13 +187,14 @@ export class Experiment {
       ports: [{ hostPort: PORT }],
       resources: { cpu: 0.1, memory: '128Mi' },
       replicas,
-      selfOrganising: rules,
+      // Like VineIO's httpd, the program knows nothing of moves.
+      selfOrganising: { ...rules, handover: 'close' },
     });
     await this.deployment.running(ROOT, service, replicas, TIMEOUT_MS);
   }
 
   /** Resolves when all instances report the use of their machines, and none is overloaded. */
-  async untilCalm(service: string, count: number): Promise<void> {
+  async #untilCalm(service: string, count: number): Promise<void> {
     const isCalm = async () => {
       const { instances } = await this.deployment.api(ROOT).usersOf(service);
       return instances.length === count && instances.every(({ overload }) => overload === null);
@@ -170,20 +213,18 @@ export class Experiment {
       dnsServer: addressOf(this.deployment.root),
       name: `${service}.${ZONE}`,
       port: PORT,
-      askEveryMs: ASK_EVERY_MS,
       meanPauseMs: MEAN_PAUSE_MS,
-      keepsConnection: number % 2 === 1,
       seed: number,
     });
     return this.untilServed(name, () => true);
   }
 
-  /** Resolves with the machine whose address the user gets, once it is an expected one. */
+  /** Resolves with the machine that responds to the user, once it is an expected one. */
   untilServed(user: string, isExpected: (machine: string) => boolean): Promise<string> {
     return this.deployment.until(
       `${user} gets the expected instance`,
       async () => {
-        const address = await this.user(user).address();
+        const address = (await this.user(user).report()).addresses.at(-1)?.address;
         const machine = [...this.deployment.processes.values()].find(
           (one) => addressOf(one) === address,
         );
@@ -199,10 +240,13 @@ export class Experiment {
     return instances.flatMap(({ node, state }) => (state === 'RUNNING' ? node : []));
   }
 
-  requestCounts(): RequestCounts {
-    const requests = [...this.#users.values()].flatMap((user) => user.requests);
-    const failed = requests.filter(({ problem }) => problem !== null).length;
-    return { sent: requests.length, failed };
+  /** The requests of all users since their last start. */
+  async requestCounts(): Promise<RequestCounts> {
+    const reports = await Promise.all([...this.#users.values()].map((user) => user.report()));
+    return {
+      sent: reports.reduce((sum, { sent }) => sum + sent, 0),
+      failed: reports.reduce((sum, { failed }) => sum + failed, 0),
+    };
   }
 }
 

@@ -1,12 +1,11 @@
 /** A simulated user on a host of a `Network`, as a process of its own. */
+import { must } from '../../src/core/base/assert.ts';
 import type { NetworkHost } from '../../test/rig/network.ts';
 import { Subprocess } from '../subprocess/subprocess.ts';
-import type { AddressChange, UserReport, UserRequest, UserSettings } from './user.ts';
+import type { UserReport, UserSettings } from './user.ts';
 
 export class SimulatedUser {
   readonly host: NetworkHost;
-  /** Those that have ended, of all services. */
-  readonly requests: UserRequest[] = [];
   readonly #process: Subprocess;
 
   constructor(host: NetworkHost) {
@@ -19,21 +18,17 @@ export class SimulatedUser {
     return this.#process.call('start', settings);
   }
 
-  /** The answers of DNS since the start. Each differs from the one before. */
-  async addresses(): Promise<readonly AddressChange[]> {
-    const { addresses, requests } = await this.#process.call<UserReport>('report');
-    this.requests.push(...requests);
-    return addresses;
+  report(): Promise<UserReport> {
+    return this.#process.call('report');
   }
 
-  /** The instance that DNS names now; null: none. */
-  async address(): Promise<string | null> {
-    return (await this.addresses()).at(-1)?.address ?? null;
+  /** When the user had its first response from its current instance. */
+  async lastMovedAtMs(): Promise<number> {
+    return must((await this.report()).addresses.at(-1), 'a response').atMs;
   }
 
-  async stop(): Promise<void> {
-    await this.#process.call('stop');
-    await this.addresses();
+  stop(): Promise<void> {
+    return this.#process.call('stop');
   }
 
   close(): Promise<void> {

@@ -5,7 +5,7 @@
  */
 import type { Random } from '../../src/core/base/prng.ts';
 import type { Position } from '../../src/core/model/spec/service.ts';
-import type { PlacedHost } from './experiment.ts';
+import { type PlacedHost, ROOT } from './experiment.ts';
 
 export interface SwitchTree {
   readonly name: string;
@@ -26,6 +26,8 @@ export interface Percentiles {
 
 const LINK_MS = 5;
 const TOP = 1;
+/** The switches of the first three levels can have an orchestrator. */
+const LAST_ORCHESTRATOR = 7;
 
 export const SWITCH_TREES: readonly SwitchTree[] = [
   {
@@ -54,7 +56,7 @@ export const SWITCH_TREES: readonly SwitchTree[] = [
   },
 ];
 
-/** `name`: ends with the number of its switch. The orchestrator is at the top. */
+/** `name`: ends with the number of its switch. The root is at the top. */
 export function delayMs(one: string, other: string): number {
   let [a, b] = [switchOf(one), switchOf(other)];
   let links = 0;
@@ -62,6 +64,19 @@ export function delayMs(one: string, other: string): number {
     if (a > b) a >>= 1;
     else b >>= 1;
   return links * LINK_MS;
+}
+
+/** A switch has an orchestrator if there are machines below it. Hosts join the nearest above. */
+export function hierarchyOf({ switches }: SwitchTree) {
+  const last = Math.min(LAST_ORCHESTRATOR, Math.max(...switches) >> 1);
+  const nameOf = (number: number) => (number === TOP ? ROOT : `cluster-${number}`);
+  const clusters = numbers(TOP + 1, last).map(nameOf);
+  const parentOf = (name: string) => {
+    let number = clusters.includes(name) ? switchOf(name) >> 1 : switchOf(name);
+    while (number > last) number >>= 1;
+    return nameOf(number);
+  };
+  return { clusters, parentOf };
 }
 
 function switchOf(name: string): number {

@@ -1,10 +1,12 @@
 /**
- * The program of a simulated user (VineIO, section 3.2.5): it asks DNS for its instance of a
- * service again and again, and sends HTTP requests with exponentially distributed pauses.
+ * The program of a simulated user, which behaves like an ordinary HTTP client: it keeps its
+ * connection, resolves the name only for a new one, and caches the address for its TTL.
  */
 import { Resolver } from 'node:dns/promises';
 import { Agent, get } from 'node:http';
+import type { LookupFunction } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
+import { must } from '../../src/core/base/assert.ts';
 import { Prng } from '../../src/core/base/prng.ts';
 import { serveParent } from '../subprocess/serve-parent.ts';
 
@@ -14,36 +16,26 @@ export interface UserSettings {
   /** The DNS name of the service. */
   readonly name: string;
   readonly port: number;
-  readonly askEveryMs: number;
-  /** The mean pause before a request. */
+  /** The mean of the exponentially distributed pause after each response. */
   readonly meanPauseMs: number;
-  /** Whether requests share a connection. Otherwise, each has its own. */
-  readonly keepsConnection: boolean;
-  /** Of the random pauses. */
+  /** The seed of the pauses. */
   readonly seed: number;
 }
 
-export interface UserRequest {
-  /** By the wall clock, as all times of a user. */
-  readonly sentAtMs: number;
-  readonly durationMs: number;
-  /** Of the instance; null: DNS gave none. */
-  readonly address: string | null;
-  /** null: it was answered. */
-  readonly problem: string | null;
+export interface RequestCounts {
+  readonly sent: number;
+  readonly failed: number;
 }
 
-/** DNS gave another answer than before. */
+/** A response came from another instance than the one before. */
 export interface AddressChange {
+  /** By the wall clock. */
   readonly atMs: number;
-  /** null: DNS gave none. */
-  readonly address: string | null;
+  readonly address: string;
 }
 
-export interface UserReport {
-  /** Those that have ended since the last report. */
-  readonly requests: readonly UserRequest[];
-  /** Since the start. */
+/** Covers the time since the user's start. */
+export interface UserReport extends RequestCounts {
   readonly addresses: readonly AddressChange[];
 }
 
@@ -56,82 +48,100 @@ export function runUser(): void {
       await user?.stop();
       user = new User(settings);
     },
-    report: () => user?.report(),
+    report: () => user?.report,
     stop: () => user?.stop(),
   });
 }
 
 class User {
+  readonly report = { sent: 0, failed: 0, addresses: [] as AddressChange[] };
   readonly #settings: UserSettings;
-  readonly #resolver = new Resolver({ timeout: TIMEOUT_MS, tries: 1 });
-  readonly #agent: Agent;
-  readonly #requests: UserRequest[] = [];
-  readonly #addresses: AddressChange[] = [];
-  readonly #sending = new Set<Promise<void>>();
+  readonly #client: CachingClient;
+  readonly #sending: Promise<void>;
   #isStopped = false;
 
   constructor(settings: UserSettings) {
     this.#settings = settings;
-    this.#resolver.setServers([settings.dnsServer]);
-    this.#agent = new Agent({ keepAlive: settings.keepsConnection });
-    void this.#resolveOften();
-    void this.#sendOften();
+    const resolver = new Resolver({ timeout: TIMEOUT_MS, tries: 1 });
+    resolver.setServers([settings.dnsServer]);
+    this.#client = new CachingClient({
+      resolve: async (name) => must((await resolver.resolve4(name, { ttl: true }))[0], 'a record'),
+      nowMs: () => performance.now(),
+    });
+    this.#sending = this.#sendUntilStopped();
   }
 
-  report(): UserReport {
-    return { requests: this.#requests.splice(0), addresses: this.#addresses };
-  }
-
-  /** Resolves when all requests have ended and all connections are closed. */
+  /** Resolves when the last request has ended and the connection is closed. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    await Promise.all(this.#sending);
+    await this.#sending;
+    this.#client.close();
+  }
+
+  async #sendUntilStopped(): Promise<void> {
+    const { meanPauseMs, name, port, seed } = this.#settings;
+    const { report } = this;
+    const random = new Prng(seed);
+    while (!this.#isStopped) {
+      const address = await this.#client.request(name, port).catch(() => null);
+      report.sent += 1;
+      if (address === null) report.failed += 1;
+      else if (address !== report.addresses.at(-1)?.address)
+        report.addresses.push({ address, atMs: Date.now() });
+      await delay(-Math.log(1 - random.next()) * meanPauseMs);
+    }
+  }
+}
+
+interface CachingClientComponents {
+  /** `ttl` is in seconds. */
+  readonly resolve: (name: string) => Promise<{ readonly address: string; readonly ttl: number }>;
+  readonly nowMs: () => number;
+}
+
+/** An HTTP client for a single host name. */
+export class CachingClient {
+  readonly #components: CachingClientComponents;
+  readonly #agent = new Agent({ keepAlive: true, maxSockets: 1 });
+  #cached = { address: '', expiresAtMs: Number.NEGATIVE_INFINITY };
+
+  constructor(components: CachingClientComponents) {
+    this.#components = components;
+  }
+
+  /** Resolves with the address that has responded. */
+  request(host: string, port: number): Promise<string> {
+    const lookup: LookupFunction = (name, _options, done) =>
+      void this.#resolve(name).then(
+        (address) => done(null, address, 4),
+        (error: Error) => done(error, '', 4),
+      );
+    return new Promise((resolve, reject) => {
+      const options = { host, port, lookup, family: 4, agent: this.#agent, timeout: TIMEOUT_MS };
+      const request = get(options, (response) => {
+        const { remoteAddress = '' } = response.socket;
+        response.on('error', reject).on('end', () => resolve(remoteAddress));
+        response.resume();
+      });
+      request.on('error', (error: NodeJS.ErrnoException) => {
+        // Like a browser, repeat a request that crossed the close (RFC 9112, section 9.3.1).
+        if (request.reusedSocket && error.code === 'ECONNRESET') resolve(this.request(host, port));
+        else reject(error);
+      });
+      request.on('timeout', () => request.destroy(new Error(`no response in ${TIMEOUT_MS} ms`)));
+    });
+  }
+
+  close(): void {
     this.#agent.destroy();
   }
 
-  async #resolveOften(): Promise<void> {
-    while (!this.#isStopped) {
-      const [address = null] = await this.#resolver.resolve4(this.#settings.name).catch(() => []);
-      if (this.#addresses.length === 0 || address !== this.#address)
-        this.#addresses.push({ address, atMs: Date.now() });
-      await delay(this.#settings.askEveryMs);
+  async #resolve(name: string): Promise<string> {
+    const { nowMs, resolve } = this.#components;
+    if (nowMs() >= this.#cached.expiresAtMs) {
+      const { address, ttl } = await resolve(name);
+      this.#cached = { address, expiresAtMs: nowMs() + ttl * 1_000 };
     }
-  }
-
-  /** The requests do not wait for each other (Poisson process). */
-  async #sendOften(): Promise<void> {
-    const random = new Prng(this.#settings.seed);
-    while (!this.#isStopped) {
-      await delay(-Math.log(1 - random.next()) * this.#settings.meanPauseMs);
-      if (this.#addresses.length === 0 || this.#isStopped) continue;
-      const sending = this.#send(this.#address).finally(() => this.#sending.delete(sending));
-      this.#sending.add(sending);
-    }
-  }
-
-  get #address(): string | null {
-    return this.#addresses.at(-1)?.address ?? null;
-  }
-
-  async #send(address: string | null): Promise<void> {
-    const sentAtMs = Date.now();
-    const startMs = performance.now();
-    const problem = address === null ? 'DNS gives no address' : await this.#request(address);
-    const durationMs = performance.now() - startMs;
-    this.#requests.push({ sentAtMs, durationMs, address, problem });
-  }
-
-  /** Resolves with what went wrong, or null. */
-  #request(host: string): Promise<string | null> {
-    const { port } = this.#settings;
-    return new Promise((resolve) => {
-      const options = { host, port, agent: this.#agent, timeout: TIMEOUT_MS };
-      const request = get(options, (response) => {
-        response.on('error', ({ message }) => resolve(message)).on('end', () => resolve(null));
-        response.resume();
-      });
-      request.on('error', ({ message }) => resolve(message));
-      request.on('timeout', () => request.destroy(new Error(`no answer in ${TIMEOUT_MS} ms`)));
-    });
+    return this.#cached.address;
   }
 }
