@@ -41,12 +41,20 @@ qemu-img:qemu-utils
 strace:strace
 tinyproxy:tinyproxy-bin
 squid:squid-openssl
+cv2:python3-opencv
 "
+
+is_present() {
+  case $1 in
+    cv2) /usr/bin/python3 -c 'import cv2' ;; # a module of the system's Python, not a program
+    *) command -v "$1" ;;
+  esac
+}
 
 programs=''
 packages=''
 for tool in $tools; do
-  command -v "${tool%%:*}" >/dev/null 2>&1 && continue
+  is_present "${tool%%:*}" >/dev/null 2>&1 && continue
   programs="$programs ${tool%%:*}"
   package=${tool#*:}
   case "$packages " in *" $package "*) ;; *) packages="$packages $package" ;; esac

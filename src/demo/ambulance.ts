@@ -2,17 +2,12 @@
  * `--example ambulance`: an emergency displaces other work, and forms a dedicated micro cloud
  * (constellations, chapter 6; examples/ambulance/).
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import type { InstanceView } from '../core/model/views/views.ts';
 import { startFreeNodes } from './edge.ts';
-import type { DemoExample, ExampleStage } from './example.ts';
+import { type DemoExample, type ExampleStage, untilInstances } from './example.ts';
 import { ask } from './services.ts';
 
 const AMBULANCES = ['ambulance-1', 'ambulance-2'];
-const CHECK_MS = 100;
-const WAIT_MS = 30_000;
-/** The time to read a step, and to find its result in the dashboard. */
-const PAUSE_MS = 10_000;
 
 export const ambulance: DemoExample = {
   summary: 'an emergency displaces other work and forms its own cluster',
@@ -21,7 +16,7 @@ export const ambulance: DemoExample = {
     await startFreeNodes(stage.edge, AMBULANCES, stage.signal);
     for (const step of [fillHospital, preempt, formMicroCloud, keepOthersOut, endEmergency]) {
       await step(stage);
-      if (!stage.once) await delay(PAUSE_MS, undefined, { signal: stage.signal });
+      await stage.pause();
     }
   },
   commands: [
@@ -42,10 +37,10 @@ async function preempt(stage: ExampleStage): Promise<void> {
    It displaces one instance of statistics. The records have data, so they stay.`);
   const [before] = await stage.edge.client.instances('records.city');
   await apply(stage, 'triage', '--wait');
-  const { reason } = await until(stage, 'statistics.city', 'one instance waits', (all) =>
+  const { reason } = await untilInstances(stage, 'statistics.city', 'one instance waits', (all) =>
     countRunning(all) === 1 ? all.find((one) => one.reason.startsWith('preempted by')) : undefined,
   );
-  await until(stage, 'records.city', 'its instance keeps running', (all) =>
+  await untilInstances(stage, 'records.city', 'its instance keeps running', (all) =>
     all.find(({ id, state }) => id === before?.id && state === 'RUNNING'),
   );
   stage.say(`One instance of statistics waits: ${reason.split(';')[0]}`);
@@ -55,7 +50,7 @@ async function formMicroCloud(stage: ExampleStage): Promise<void> {
   stage.say('\n3. Two ambulances form a cluster, which serves the vital signs of the patient.');
   await apply(stage, 'ambulances', '--wait');
   await apply(stage, 'vitals', '--wait');
-  const response = await until(stage, 'vitals.city', 'it responds', async ([first]) =>
+  const response = await untilInstances(stage, 'vitals.city', 'it responds', async ([first]) =>
     first ? ((await ask(first)) ?? undefined) : undefined,
   );
   stage.say(`The ambulance responds: ${response}`);
@@ -64,8 +59,11 @@ async function formMicroCloud(stage: ExampleStage): Promise<void> {
 async function keepOthersOut(stage: ExampleStage): Promise<void> {
   stage.say("\n4. The ambulances have free capacity, but another team's service cannot use it.");
   await apply(stage, 'adverts');
-  const { reason } = await until(stage, 'adverts', 'the dedicated cluster refuses it', (all) =>
-    all.find((one) => one.reason.includes('is dedicated to namespace city')),
+  const { reason } = await untilInstances(
+    stage,
+    'adverts',
+    'the dedicated cluster refuses it',
+    (all) => all.find((one) => one.reason.includes('is dedicated to namespace city')),
   );
   stage.say(`The instance of adverts waits:\n  ${reason}`);
 }
@@ -76,7 +74,7 @@ async function endEmergency(stage: ExampleStage): Promise<void> {
   await tendril('delete', 'service', 'adverts');
   for (const name of ['triage', 'vitals']) await tendril('delete', 'service', name, '-n', 'city');
   await tendril('delete', 'topology', 'rescue', '-n', 'city');
-  await until(stage, 'statistics.city', 'both instances run', (all) =>
+  await untilInstances(stage, 'statistics.city', 'both instances run', (all) =>
     countRunning(all) === 2 ? all : undefined,
   );
   await tendril('get', 'services', '-n', 'city');
@@ -91,22 +89,4 @@ function apply({ tendril }: ExampleStage, name: string, ...flags: string[]): Pro
 
 function countRunning(instances: readonly InstanceView[]): number {
   return instances.filter(({ state }) => state === 'RUNNING').length;
-}
-
-/** Polls the instances of the service until `find` returns a result. */
-async function until<Found>(
-  { edge: { client }, signal }: ExampleStage,
-  service: string,
-  expected: string,
-  find: (instances: readonly InstanceView[]) => Found | undefined | Promise<Found | undefined>,
-): Promise<Found> {
-  const deadlineMs = performance.now() + WAIT_MS;
-  for (; ; await delay(CHECK_MS, undefined, { signal })) {
-    const instances = await client.instances(service);
-    const found = await find(instances);
-    if (found !== undefined) return found;
-    if (performance.now() < deadlineMs) continue;
-    const seen = instances.map(({ id, reason, state }) => `${id} is ${state} ${reason}`.trim());
-    throw new Error(`${service}: expected that ${expected}, but ${seen.join(', ')}`);
-  }
 }

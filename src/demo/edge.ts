@@ -17,6 +17,7 @@ import { BIN_DIRECTORY, type DemoSite, NODE_CPU, NODE_MEMORY, ROOT } from './pla
 import { configFileOf } from './processes.ts';
 
 const CHECK_MS = 20;
+const READY_CHECK_MS = 100;
 const ERRORS_SHOWN = 10;
 /** The first port to try for the APIs, different from Tendril's default port. */
 const FIRST_PORT = 17_443;
@@ -43,12 +44,13 @@ export function dataDirectoryOf(directory: string, name: string): string {
 export async function startRoot(
   directory: string,
   sites: readonly DemoSite[],
+  flags: readonly string[],
   signal: AbortSignal,
 ): Promise<Edge> {
   const client = await startOrchestrator({
     directory,
     name: ROOT,
-    args: [],
+    args: flags,
     port: await freePort(FIRST_PORT),
     signal,
   });
@@ -68,7 +70,11 @@ export async function startRoot(
   return { directory, sites, url, client };
 }
 
-export async function startClusters(edge: Edge, signal: AbortSignal): Promise<void> {
+export async function startClusters(
+  edge: Edge,
+  flags: readonly string[],
+  signal: AbortSignal,
+): Promise<void> {
   const ports = await freePorts(Number(new URL(edge.url).port) + 1, edge.sites.length);
   await Promise.all(
     edge.sites.map(async ({ cluster, position }, index) => {
@@ -77,7 +83,7 @@ export async function startClusters(edge: Edge, signal: AbortSignal): Promise<vo
         name: cluster,
         ttl: '10m',
       });
-      const args = ['--parent', edge.url, '--position', position];
+      const args = ['--parent', edge.url, '--position', position, ...flags];
       await startOrchestrator({
         directory: edge.directory,
         name: cluster,
@@ -98,42 +104,49 @@ export async function startNodes(
   report: (ready: number) => void,
   signal: AbortSignal,
 ): Promise<void> {
+  let ready = 0;
   await Promise.all(
-    edge.sites.map(async ({ cluster, position, nodes }) => {
-      const context = await contextOf(edge.directory, cluster);
-      const client = clientOf(context, signal);
-      const { token } = await client.createToken({
-        role: 'worker',
-        uses: nodes.length,
-        ttl: '10m',
-      });
-      await client.close();
-      for (const node of nodes) {
-        const args = [
-          '--name',
-          node,
-          '--join',
-          context.server,
-          '--position',
-          position,
-          '--label',
-          `site=${cluster}`,
-        ];
-        await startNode(
-          edge.directory,
-          `${cluster}/${node}`,
-          [...args, ...NODE_LIMITS],
-          token,
-          signal,
-        );
-      }
-    }),
+    edge.sites.flatMap((site) =>
+      site.nodes.map(async (name) => {
+        await startWorker(edge, site, { name }, signal);
+        report(++ready);
+      }),
+    ),
   );
-  const wanted = edge.sites.flatMap(({ nodes }) => nodes).length;
-  for (let ready = 0; ready < wanted; await delay(CHECK_MS, undefined, { signal })) {
-    ready = (await edge.client.nodes()).items.filter(({ state }) => state === 'ready').length;
-    report(ready);
+}
+
+interface DemoWorker {
+  readonly name: string;
+  /** Flags of `tendril up`, which override the demo's own. */
+  readonly flags?: readonly string[];
+  /** A command that executes the node, such as `nsenter`. */
+  readonly wrapper?: readonly string[];
+}
+
+/** Resolves when the root shows the node as ready. */
+export async function startWorker(
+  edge: Edge,
+  { cluster, position }: DemoSite,
+  { name, flags = [], wrapper }: DemoWorker,
+  signal: AbortSignal,
+): Promise<void> {
+  const context = await contextOf(edge.directory, cluster);
+  const client = clientOf(context, signal);
+  const { token } = await client.createToken({ role: 'worker', ttl: '10m' });
+  await client.close();
+  const path = `${cluster}/${name}`;
+  const place = ['--position', position, '--label', `site=${cluster}`];
+  const args = ['--name', name, '--join', context.server, ...place, ...NODE_LIMITS, ...flags];
+  await startNode(edge.directory, path, args, token, signal, wrapper);
+  for (; ; await delay(READY_CHECK_MS, undefined, { signal })) {
+    const { items } = await edge.client.nodes();
+    if (items.some((node) => node.name === path && node.state === 'ready')) return;
   }
+}
+
+/** The port on loopback that the workers of a cluster connect to. */
+export async function portOf({ directory }: Edge, cluster: string): Promise<number> {
+  return Number(new URL((await contextOf(directory, cluster)).server).port);
 }
 
 /** Adds nodes to the root's pool. Each has a port, in case it has to lead a cluster. */
@@ -181,14 +194,18 @@ async function startNode(
   args: readonly string[],
   token: string | undefined,
   signal: AbortSignal,
+  wrapper: readonly string[] = [],
 ): Promise<void> {
+  signal.throwIfAborted();
+  const [program, ...words] = [...wrapper, process.execPath];
   const logFile = `${dataDirectoryOf(directory, name)}.log`;
   const log = await open(logFile, 'a');
   let child: ChildProcess;
   try {
     child = spawn(
-      process.execPath,
+      program,
       [
+        ...words,
         join(BIN_DIRECTORY, 'tendril'),
         'up',
         '--data-dir',

@@ -64,6 +64,7 @@ async function demonstrate(choice: Arguments): Promise<number> {
     return 1;
   }
   const { once } = choice;
+  const boundMs = DEMO_EXAMPLES.get(choice.example ?? '')?.onceBoundMs ?? ONCE_BOUND_MS;
   const interrupt = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.on(signal, () => interrupt.abort());
@@ -71,8 +72,8 @@ async function demonstrate(choice: Arguments): Promise<number> {
   let overdue = false;
   const bound = setTimeout(() => {
     overdue = true;
-    interrupt.abort(new Error(`the demo did not finish within ${ONCE_BOUND_MS / 1000} s`));
-  }, ONCE_BOUND_MS);
+    interrupt.abort(new Error(`the demo did not finish within ${boundMs / 1000} s`));
+  }, boundMs);
   if (!once) clearTimeout(bound);
   // The reader of the output has closed it.
   process.stdout.on('error', () => interrupt.abort());
@@ -126,23 +127,26 @@ async function run(
   const { steps, paint, signal } = context;
   const example = DEMO_EXAMPLES.get(name ?? '');
   const sites = example?.sites ?? SITES;
+  const flags = example?.orchestratorFlags ?? [];
+  await example?.prepare?.(directory);
   const edge = await steps.result('starting the root', async () => {
-    const started = await startRoot(directory, sites, signal);
+    const started = await startRoot(directory, sites, flags, signal);
     return [`root: ${started.url}`, started];
   });
   try {
     const names = new Intl.ListFormat('en-GB').format(sites.map(({ cluster }) => cluster));
     const clusters = `${sites.length === 1 ? 'cluster' : 'clusters'} ${names}`;
     await steps.step(`starting the ${clusters}`, async () => {
-      await startClusters(edge, signal);
+      await startClusters(edge, flags, signal);
       return `${clusters}: joined`;
     });
     const wanted = sites.flatMap(({ nodes }) => nodes).length;
     const nodes = wanted === 1 ? '1 node' : `${wanted} nodes`;
-    await steps.step(`starting ${nodes}`, async (report) => {
-      await startNodes(edge, (ready) => report(`${ready} of ${wanted} ready`), signal);
-      return `${nodes}: joined and ready`;
-    });
+    if (wanted > 0)
+      await steps.step(`starting ${nodes}`, async (report) => {
+        await startNodes(edge, (ready) => report(`${ready} of ${wanted} ready`), signal);
+        return `${nodes}: joined and ready`;
+      });
     if (example) return await showExample(example, edge, { once, signal });
     const { names: services, without } = await steps.result('deploying the examples', async () => {
       const deployed = await deploy(edge.client);

@@ -133,7 +133,7 @@ const rules: Readonly<Record<string, Rule>> = {
   },
   // The demo is a user of the program: it starts it, and calls it as the command line does.
   demo: {
-    modules: [...MODEL, 'api', 'cli', 'io', 'adapters/native', 'adapters/docker'],
+    modules: [...MODEL, 'core/capacity', 'api', 'cli', 'io', 'adapters/native', 'adapters/docker'],
     packages: ['zod/mini'],
     node: true,
   },
