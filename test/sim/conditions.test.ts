@@ -78,6 +78,14 @@ describe.each([
     expect(s.places('web')).toEqual([own]);
   });
 
+  it('prefers a node that is low on memory to a broken one', async () => {
+    const { other, own, s } = await start();
+    s.world.node(other).host.findings = { MemoryPressure: 'memory usage has reached 97%' };
+    breakEngine(s, own);
+    await s.world.run(60 * SECOND);
+    expect(s.places('web')).toEqual([other]);
+  });
+
   it('returns a service to its data, even on an impaired node', async () => {
     const spec = { ...WEB, volumes: [{ name: 'data', path: '/data' }] };
     const { own, s } = await start(spec);

@@ -39,10 +39,13 @@ function findOnAllNodes(
 export function findImpaired(
   candidates: Iterable<Candidate>,
   spec: ServiceSpec,
+  by: 'faults' | 'faults-and-warnings',
 ): Map<string, string> {
+  const matches = (rule: ConditionRule) =>
+    prevents(rule, spec) || (by !== 'faults' && rule.isAvoided === true);
   const impaired = new Map<string, string>();
   for (const { name, summary } of candidates) {
-    const found = findOnAllNodes(summary, (rule) => rule.isAvoided ?? prevents(rule, spec));
+    const found = findOnAllNodes(summary, matches);
     if (found) impaired.set(name, `is impaired: ${ruleOf(found).label}`);
   }
   return impaired;

@@ -276,10 +276,13 @@ export class Placer {
 
   #search(search: Search): Found {
     const { request, spec } = search;
-    const impaired = findImpaired(this.#candidates.unhealthy(), spec);
+    const impaired = findImpaired(this.#candidates.unhealthy(), spec, 'faults-and-warnings');
+    const faulty = findImpaired(this.#candidates.unhealthy(), spec, 'faults');
     let found = this.#find(search, impaired);
+    if (!found.ok && impaired.size > faulty.size && !this.#isPreparing)
+      found = this.#find(search, faulty);
     // conditions/attempt-anyway, except for a move, which would gain nothing.
-    if (!found.ok && impaired.size > 0 && request.avoid === null && !this.#isPreparing)
+    if (!found.ok && faulty.size > 0 && request.avoid === null && !this.#isPreparing)
       found = this.#find(search, NO_CHILDREN);
     if (found.ok && this.#volumes.handles(spec, request))
       this.#volumes.notePlace(spec, request, found.value.child);
