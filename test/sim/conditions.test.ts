@@ -21,6 +21,12 @@ function breakEngine({ world }: Scenario, node: string, { crashes = true } = {})
   };
 }
 
+function imagesOn({ world }: Scenario, node: string) {
+  const { host } = world.node(node);
+  const specs = host.running().map((id) => must(host.instances.get(id), id).assignment.spec);
+  return specs.map((spec) => 'image' in spec && spec.image);
+}
+
 const logLengths = ({ world }: Scenario) =>
   world.orchestrators.map(({ driver }) => driver?.core.logPosition.index);
 
@@ -84,6 +90,23 @@ describe.each([
     breakEngine(s, own);
     await s.world.run(60 * SECOND);
     expect(s.places('web')).toEqual([other]);
+  });
+
+  it('updates and preempts on a full node although a broken one is empty', async () => {
+    const large = { ...WEB, resources: { cpu: 2 } };
+    const { other, own, s } = await start(large);
+    const repair = breakEngine(s, other);
+    await s.world.run(40 * SECOND);
+    await s.apply('web', { ...large, image: 'web:2' });
+    await s.world.run(30 * SECOND);
+    expect(imagesOn(s, own)).toEqual(['web:2']);
+    const namespace = { name: 'default', labels: {}, spec: { maxPriority: 9 } };
+    await s.world.submit(s.root, { type: 'applyResource', kind: 'Namespace', ...namespace });
+    await s.apply('aid', { ...large, priority: 9 });
+    await s.world.run(20 * SECOND);
+    expect(s.places('aid')).toEqual([own]);
+    repair();
+    await s.settled();
   });
 
   it('returns a service to its data, even on an impaired node', async () => {

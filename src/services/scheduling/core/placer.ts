@@ -281,12 +281,22 @@ export class Placer {
     let found = this.#find(search, impaired);
     if (!found.ok && impaired.size > faulty.size && !this.#isPreparing)
       found = this.#find(search, faulty);
-    // conditions/attempt-anyway, except for a move, which would gain nothing.
-    if (!found.ok && faulty.size > 0 && request.avoid === null && !this.#isPreparing)
+    if (!found.ok && faulty.size > 0 && !this.#isPreparing && this.#mayUseFaulty(search, faulty))
       found = this.#find(search, NO_CHILDREN);
     if (found.ok && this.#volumes.handles(spec, request))
       this.#volumes.notePlace(spec, request, found.value.child);
     return found;
+  }
+
+  /**
+   * conditions/attempt-anyway comes last. A move would gain nothing, an update can take the place
+   * of its predecessor, and an urgent instance first tries to preempt on a healthy child.
+   */
+  #mayUseFaulty({ preemptsExcept, request, spec }: Search, faulty: DistantChildren): boolean {
+    if (request.avoid !== null) return false;
+    const old = this.#state.instances.get(request.replaces ?? '');
+    if (old?.child && old.leaving === null && !old.lost) return faulty.has(old.child);
+    return !spec.priority || preemptsExcept !== undefined;
   }
 
   #find({ near, preemptsExcept, request, spec }: Search, impaired: DistantChildren): Found {
