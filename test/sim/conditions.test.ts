@@ -109,6 +109,27 @@ describe.each([
     await s.settled();
   });
 
+  it.each([{ order: 'stop-first' }, { strategy: 'recreate' }])(
+    'does not wait for a broken node to stop an instance, with %j',
+    async (update) => {
+      const { other, own, s } = await start({ replicas: 2, update });
+      breakEngine(s, own);
+      await s.apply('web', { ...WEB, replicas: 2, update, image: 'web:2' });
+      await s.world.run(90 * SECOND);
+      expect(imagesOn(s, other)).toEqual(['web:2', 'web:2']);
+    },
+  );
+
+  it('updates in place after a move, while the broken node is still stopping', async () => {
+    const large = { ...WEB, resources: { cpu: 2 } };
+    const { other, own, s } = await start(large);
+    breakEngine(s, own);
+    await s.world.run(60 * SECOND);
+    await s.apply('web', { ...large, image: 'web:2' });
+    await s.world.run(30 * SECOND);
+    expect(imagesOn(s, other)).toEqual(['web:2']);
+  });
+
   it('returns a service to its data, even on an impaired node', async () => {
     const spec = { ...WEB, volumes: [{ name: 'data', path: '/data' }] };
     const { own, s } = await start(spec);

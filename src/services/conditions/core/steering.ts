@@ -76,6 +76,16 @@ export function isBlockedByFault(plan: ServicePlan, instance: InstanceRecord): b
   return plan.isReplaceable(instance) && findPreventingFault(plan.context, instance) !== undefined;
 }
 
+/**
+ * Whether an update can expect the instance's child to confirm a stop. A faulty child is treated
+ * like an offline one, unless the instance would not be replaced there either.
+ */
+export function mayConfirmStop(plan: ServicePlan, instance: InstanceRecord): boolean {
+  return (
+    plan.mayReport(instance) && !(instance.leaving !== null && isBlockedByFault(plan, instance))
+  );
+}
+
 /** Replaces a blocked instance if a healthy child has a place (conditions/attempt-anyway). */
 export function replaceBlocked(plan: ServicePlan, instance: InstanceRecord): void {
   const { child: avoid, generation, id, isStaging, replaces, service, target } = instance;

@@ -53,7 +53,11 @@ import { testAwayFromHome } from '../../applications/core/homes.ts';
 import { awaitsRelease } from '../../applications/core/site-releases.ts';
 import { isRegainingSiblings, stopRemovedMember } from '../../applications/core/switchover.ts';
 import { scaleGroup } from '../../autoscaling/core/scale-group.ts';
-import { isBlockedByFault, replaceBlocked } from '../../conditions/core/steering.ts';
+import {
+  isBlockedByFault,
+  mayConfirmStop,
+  replaceBlocked,
+} from '../../conditions/core/steering.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
 import { advancePreemptions } from '../../preemption/core/evictions.ts';
 import { failureOf } from '../../rollouts/core/failures.ts';
@@ -356,8 +360,9 @@ function enforceMaximum(plan: ServicePlan, wanted: number): void {
  */
 function stillStopping(plan: ServicePlan): number {
   if (!plan.isStopFirst) return 0;
-  return plan.group.instances.filter((one) => one.leaving === 'updating' && plan.mayReport(one))
-    .length;
+  return plan.group.instances.filter(
+    (one) => one.leaving === 'updating' && mayConfirmStop(plan, one),
+  ).length;
 }
 
 /**

@@ -19,6 +19,7 @@ import {
   hasSwitchBegun,
   mayStartBeside,
 } from '../../applications/core/switchover.ts';
+import { isBlockedByFault, mayConfirmStop } from '../../conditions/core/steering.ts';
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import type { PlacementResult } from '../../scheduling/core/placer.ts';
@@ -147,6 +148,7 @@ function mayStopFirst(plan: ServicePlan, successor: InstanceRecord, old: Instanc
       one.leaving !== null &&
       !(one.leaving === 'idle' && plan.hasCurrentVersion(one)) && // it may wait long for its users
       !state.successorOf(one.id)?.isStaging &&
+      !isBlockedByFault(plan, one) &&
       tryPlaceOf(successor, one, false).fits,
   );
 }
@@ -219,6 +221,6 @@ function mustWait(plan: ServicePlan, instance: InstanceRecord): boolean {
     if (old.child === null || (old.leaving !== null && observations.isGone(old))) return false;
     if (old.child === instance.child || plan.isBound(old)) return true;
     const isStopping = old.leaving !== null || plan.stopped.has(old.id);
-    return isStopping && plan.mayReport(old);
+    return isStopping && mayConfirmStop(plan, old);
   });
 }

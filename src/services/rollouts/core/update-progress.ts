@@ -15,7 +15,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { isColocated } from '../../applications/core/members.ts';
 import { releaseSiblings } from '../../applications/core/site-releases.ts';
 import { hasSwitched } from '../../applications/core/switchover.ts';
-import { isBlockedByFault } from '../../conditions/core/steering.ts';
+import { isBlockedByFault, mayConfirmStop } from '../../conditions/core/steering.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
 import { failureOf, rollbackAtSite } from './failures.ts';
@@ -239,7 +239,7 @@ export function recreatedInstances(plan: ServicePlan): readonly InstanceRecord[]
   return instances
     .filter(
       (one) =>
-        !plan.hasCurrentVersion(one) && plan.mayReport(one) && !plan.isStoppedByOperator(one),
+        !plan.hasCurrentVersion(one) && mayConfirmStop(plan, one) && !plan.isStoppedByOperator(one),
     )
     .filter(
       (one) =>
