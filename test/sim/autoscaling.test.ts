@@ -83,6 +83,16 @@ it('each site follows its own load, also offline and across a power cut', async 
   await s.world.until(() => countAt(s, 'c1') === 1, 30_000, 'the site shrinks');
 });
 
+it('a group does not grow onto a faulty node', async () => {
+  const s = await Scenario.boot({ clusters: 1 }, 2);
+  shareDemand(s).c1 = 3;
+  s.world.node('c1/n2').host.findings = { DiskUnwritable: 'the disk is read-only' };
+  await s.world.run(15_000);
+  await s.apply('web', { ...PER_SITE, resources: { cpu: 1 } });
+  await s.world.run(60_000);
+  expect(s.places('web')).toEqual(['c1/n1', 'c1/n1']);
+});
+
 it('a steady load writes nothing, and scaling never makes the site unready', async () => {
   const s = await Scenario.boot({ startMs: 3_000 }, 1);
   const demand = shareDemand(s);

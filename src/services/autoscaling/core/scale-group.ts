@@ -101,7 +101,11 @@ function addInstances(plan: ServicePlan, group: ScalingGroup, wanted: number): n
   // An unproven version may be broken, or impossible to download at an offline site.
   const generation = isKnownToWork(plan) ? plan.generation : oldest.generation;
   let added = 0;
-  while (added < wanted && plan.mayPlaceMore && plan.tryCreate(null, generation, OWN_NODES))
+  while (
+    added < wanted &&
+    plan.mayPlaceMore &&
+    plan.tryCreate(null, generation, OWN_NODES, { isOptional: true })
+  )
     added += 1;
   if (plan.mayPlaceMore) plan.context.autoscaler.noteCapacity(group, added < wanted);
   return added;

@@ -462,11 +462,16 @@ export class ServicePlan {
   }
 
   /** Creates an instance only if it has a place right now, and returns whether it has. */
-  tryCreate(old: InstanceRecord | null, generation: number, place: string | undefined): boolean {
+  tryCreate(
+    old: InstanceRecord | null,
+    generation: number,
+    place: string | undefined,
+    how: Pick<PlacementRequest, 'isOptional'> = {},
+  ): boolean {
     const { key: service, specs } = this.service;
     const { id, number } = this.#nextInstance(old);
     const avoid = old && this.isHere(old) ? old.child : null;
-    const request = { service, instance: id, target: null, avoid, place };
+    const request = { service, instance: id, target: null, avoid, place, ...how };
     const found = this.context.tryPlace(must(specs.get(generation), 'spec'), request);
     if (!found) return false;
     this.#decideCreation(request, found, { number, generation, replaces: old?.id ?? null });

@@ -66,6 +66,8 @@ export interface PlacementRequest extends NearRequest {
   /** The place that the instance is bound to (see places.ts), or undefined if any child will do. */
   readonly place?: string | undefined;
   readonly addition?: Addition | undefined;
+  /** The service can do without the instance, so a faulty child is not worth an attempt. */
+  readonly isOptional?: true;
 }
 
 export interface PlacementResult {
@@ -293,7 +295,7 @@ export class Placer {
    * of its predecessor, and an urgent instance first tries to preempt on a healthy child.
    */
   #mayUseFaulty({ preemptsExcept, request, spec }: Search, faulty: DistantChildren): boolean {
-    if (request.avoid !== null) return false;
+    if (request.avoid !== null || request.isOptional) return false;
     const old = this.#state.instances.get(request.replaces ?? '');
     if (old?.child && old.leaving === null && !old.lost) return faulty.has(old.child);
     return !spec.priority || preemptsExcept !== undefined;
