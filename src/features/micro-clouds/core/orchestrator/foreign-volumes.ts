@@ -12,21 +12,22 @@ import { Formations } from './formations.ts';
 
 const KIND = 'Topology';
 
+interface TopologyChange {
+  readonly name: string;
+  /** Undefined if the topology is deleted. */
+  readonly spec?: TopologySpec | undefined;
+}
+
 /**
- * Returns null if the sender may dissolve the clusters of these topologies. The refusal does not
- * reveal the other namespace.
+ * Returns null if the sender may dissolve the clusters that these changes remove. The refusal does
+ * not reveal the other namespace.
  */
 export function refuseForeignVolumes(
   state: OrchestratorState,
   principal: Principal,
-  dissolved: readonly string[],
+  changes: readonly TopologyChange[],
 ): RequestRefusal | null {
-  const clusters = dissolved.flatMap((name) =>
-    state
-      .part(Formations)
-      .clustersOf(name)
-      .map(({ formation }) => formation.cluster),
-  );
+  const clusters = changes.flatMap((change) => findDissolved(state, change));
   if (clusters.length === 0) return null;
   const foreign = state.volumes
     .all()
@@ -39,11 +40,13 @@ export function refuseForeignVolumes(
   return { code: 'forbidden', what, details: [] };
 }
 
-/** Whether applying the spec dissolves the topology's current clusters. */
-export function recreatesClusters(
-  state: OrchestratorState,
-  name: string,
-  spec: TopologySpec,
-): boolean {
-  return spec.strategy.type === 'recreate' && !isEqual(state.resource(KIND, name)?.spec, spec);
+/** The current clusters that the change may dissolve. A scaled copy with a volume always stays. */
+function findDissolved(state: OrchestratorState, { name, spec }: TopologyChange): string[] {
+  const formations = state.part(Formations);
+  if (spec && isEqual(state.resource(KIND, name)?.spec, spec)) return [];
+  if (!spec || spec.strategy.type === 'recreate')
+    return formations.clustersOf(name).map(({ formation }) => formation.cluster);
+  return (formations.goals.get(name)?.clusters ?? [])
+    .filter((one) => spec.regions[one.region]?.[one.cluster]?.leadership !== one.leadership)
+    .flatMap((one) => (one.copyOf ? [] : one.name));
 }

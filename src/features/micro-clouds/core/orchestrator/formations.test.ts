@@ -354,7 +354,14 @@ test('an operator cannot end a cluster that has a volume of another namespace', 
   const { state } = site.core;
   const regions = { north: { m1: { nodes: { b: {} } } } };
   const spec = topologySpecSchema.parse({ regions, strategy: { type: 'recreate' } });
+  const rolling = (north: object) => topologySpecSchema.parse({ regions: { north } });
+  const [renamed, onDemand] = [
+    rolling({ m2: { nodes: { a: {} } } }),
+    rolling({ m1: { nodes: { a: {} }, leadership: 'on-demand' } }),
+  ];
   const requests = [
+    { type: 'applyResource', kind, name, labels: {}, spec: renamed },
+    { type: 'applyResource', kind, name, labels: {}, spec: onDemand },
     { type: 'dissolveTopology', name, stopsWork: true, isForced: true },
     { type: 'deleteResource', kind, name },
     { type: 'applyResource', kind, name, labels: {}, spec },

@@ -19,7 +19,7 @@ import { applyTopologies, dissolveTopology } from '../kinds/topology/rules.ts';
 import { checkNodeQuota } from '../node-quota.ts';
 import type { TopologySpec } from '../topology.ts';
 import { refuseDeclaredNames } from './declared-names.ts';
-import { recreatesClusters, refuseForeignVolumes } from './foreign-volumes.ts';
+import { refuseForeignVolumes } from './foreign-volumes.ts';
 import {
   foundCluster,
   orphanTopology,
@@ -88,14 +88,8 @@ export const MICRO_CLOUD_REQUESTS: RequestDefinitions<MicroCloudRequest> = {
         const refusal = refuseDeclaredNames(state, sender, name, spec as TopologySpec);
         if (refusal) return refusal;
       }
-      const recreated = items.filter(({ name, spec }) =>
-        recreatesClusters(state, name, spec as TopologySpec),
-      );
-      return refuseForeignVolumes(
-        state,
-        sender,
-        recreated.map(({ name }) => name),
-      );
+      const changes = items.map(({ name, spec }) => ({ name, spec: spec as TopologySpec }));
+      return refuseForeignVolumes(state, sender, changes);
     },
     audit: ({ items }) => items.map(({ name }) => auditResource('Topology', name)),
     quota: (state, { items }) =>
@@ -133,7 +127,7 @@ export const MICRO_CLOUD_REQUESTS: RequestDefinitions<MicroCloudRequest> = {
   dissolveTopology: {
     since: 1,
     needs,
-    refuseSender: (state, sender, { name }) => refuseForeignVolumes(state, sender, [name]),
+    refuseSender: (state, sender, { name }) => refuseForeignVolumes(state, sender, [{ name }]),
     audit: ({ isForced: force, name, stopsWork: stop }) => ({
       action: 'delete',
       subject: `topology/${name}`,

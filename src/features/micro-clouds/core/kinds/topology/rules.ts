@@ -11,7 +11,7 @@ import type { OrchestratorState } from '../../../../../core/orchestrator/state/s
 import { formationLimits } from '../../limits.ts';
 import { checkNodeQuota } from '../../node-quota.ts';
 import { refuseDeclaredNames } from '../../orchestrator/declared-names.ts';
-import { recreatesClusters, refuseForeignVolumes } from '../../orchestrator/foreign-volumes.ts';
+import { refuseForeignVolumes } from '../../orchestrator/foreign-volumes.ts';
 import { isOpen } from '../../orchestrator/formation-records.ts';
 import { topologyView } from '../../orchestrator/formation-views.ts';
 import { Formations } from '../../orchestrator/formations.ts';
@@ -31,9 +31,7 @@ export const topologyRules: ResourceRules<TopologySpec> = {
 
   refuseSender: (state, sender, name, spec) =>
     (spec && refuseDeclaredNames(state, sender, name, spec)) ??
-    (spec === undefined || recreatesClusters(state, name, spec)
-      ? refuseForeignVolumes(state, sender, [name])
-      : null),
+    refuseForeignVolumes(state, sender, [{ name, spec }]),
 
   apply: (state, declaration, atMs, changes) =>
     findRefusal(state, declaration) ?? change({ atMs, changes, state }, declaration),
