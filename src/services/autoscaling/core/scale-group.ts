@@ -104,7 +104,7 @@ function addInstances(plan: ServicePlan, group: ScalingGroup, wanted: number): n
   while (
     added < wanted &&
     plan.mayPlaceMore &&
-    plan.tryCreate(null, generation, OWN_NODES, { isOptional: true })
+    plan.tryCreate(null, generation, { place: OWN_NODES, isOptional: true })
   )
     added += 1;
   if (plan.mayPlaceMore) plan.context.autoscaler.noteCapacity(group, added < wanted);

@@ -94,7 +94,7 @@ export function replaceBlocked(plan: ServicePlan, instance: InstanceRecord): voi
   if (!old && !isStaging) {
     // An update replaces an outdated instance anyway.
     if (plan.hasCurrentVersion(instance) || plan.isCanaryWaiting)
-      plan.tryCreate(instance, generation, place);
+      plan.tryCreate(instance, generation, { place });
     return;
   }
   // This instance has not taken over yet. Whatever needed it creates another in the next round.

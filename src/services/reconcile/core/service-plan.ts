@@ -101,6 +101,7 @@ export interface ReconcileContext {
 }
 
 type Creation = Extract<Decision, { do: 'create' }>;
+type PlaceOptions = Pick<PlacementRequest, 'isOptional' | 'place'>;
 
 interface NewInstance {
   readonly target?: MigrationTarget | null;
@@ -120,9 +121,7 @@ interface NewInstance {
   readonly isLive?: true;
 }
 
-/**
- * Stop reasons that apply while the instance is serving clients, so its address is withdrawn first.
- */
+/** Stop reasons for an instance that is serving clients, so its address is withdrawn first. */
 const WITHDRAWING: readonly StopReason[] = ['updating', 'migrating', 'scaling', 'surplus', 'idle'];
 
 export class ServicePlan {
@@ -457,21 +456,16 @@ export class ServicePlan {
     options: Pick<NewInstance, 'addition' | 'place'>,
   ): void {
     const generation = findResumedGeneration(this);
-    if (generation === undefined || !this.tryCreate(lost, generation, options.place))
+    if (generation === undefined || !this.tryCreate(lost, generation, { place: options.place }))
       this.create(lost, options);
   }
 
   /** Creates an instance only if it has a place right now, and returns whether it has. */
-  tryCreate(
-    old: InstanceRecord | null,
-    generation: number,
-    place: string | undefined,
-    how: Pick<PlacementRequest, 'isOptional'> = {},
-  ): boolean {
+  tryCreate(old: InstanceRecord | null, generation: number, how: PlaceOptions): boolean {
     const { key: service, specs } = this.service;
     const { id, number } = this.#nextInstance(old);
     const avoid = old && this.isHere(old) ? old.child : null;
-    const request = { service, instance: id, target: null, avoid, place, ...how };
+    const request = { service, instance: id, target: null, avoid, ...how };
     const found = this.context.tryPlace(must(specs.get(generation), 'spec'), request);
     if (!found) return false;
     this.#decideCreation(request, found, { number, generation, replaces: old?.id ?? null });
