@@ -5,11 +5,12 @@
  * Only the workers and the vehicle are in the simulated network. The orchestrators stay on this
  * machine's loopback, so the replica addresses that clients learn are all local.
  */
-import { rename, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod/mini';
 import { distanceKm, type Point } from '../core/capacity/geo.ts';
+import { replaceFile } from '../io/replace-file.ts';
 import { portOf, startWorker } from './edge.ts';
 import { type DemoExample, type ExampleStage, untilInstances } from './example.ts';
 import type { DemoSite } from './plan.ts';
@@ -183,8 +184,7 @@ async function checkVehicle({ user }: VehicleStage): Promise<VehicleStatus> {
 /** Tells the orchestrators where the vehicle is, as a fleet's tracking system would. */
 async function writePosition(directory: string, { latitude, longitude }: Point): Promise<void> {
   const path = join(directory, POSITIONS_FILE);
-  await writeFile(`${path}.new`, `${VEHICLE_ADDRESS},${latitude},${longitude}\n`);
-  await rename(`${path}.new`, path);
+  await replaceFile(path, `${VEHICLE_ADDRESS},${latitude},${longitude}\n`);
 }
 
 function siteOf({ latitude, longitude, name }: City): DemoSite {
