@@ -7,7 +7,7 @@ import { SCENARIOS, type ScenarioName, settle } from './scenarios.ts';
 import { type TreeShape, VirtualTree } from './virtual-tree.ts';
 
 /** Each node learns its interval with its next heartbeat. */
-const LONGEST_HEARTBEAT_MS = 20_000;
+const LONGEST_HEARTBEAT_MS = 24_000;
 
 interface ScenarioResult {
   /** Virtual time until its outcome was reached. */

@@ -1,7 +1,9 @@
 /** The commands that `tendril node`, `tendril site` and `tendril cluster` share. */
+
 import { type Command, InvalidArgumentError } from 'commander';
 import { limits } from '../core/base/limits/limits.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
+import { registerNodeLink } from '../services/links/cli/node-link.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
 import { type GetFlags, show } from './commands/get.ts';
@@ -73,6 +75,7 @@ export function registerChildCommands(program: Command, shell: Shell, init: Chil
   registerLabel(group, shell, init);
   registerReportInterval(group, shell, init);
   if (kind === 'node') {
+    registerNodeLink(group, shell);
     verb(
       'promote',
       'Promotes a learner to a voter once it has caught up with the log.',

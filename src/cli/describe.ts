@@ -1,6 +1,5 @@
 /** Formats the output of `tendril describe`. */
 
-import { formatDuration } from '../core/base/duration.ts';
 import { formatLabels, type ResourceKind } from '../core/kinds/kind.ts';
 import { describeOrigin } from '../core/kinds/service/columns.ts';
 import { describeCondition } from '../core/model/conditions.ts';
@@ -12,6 +11,7 @@ import type { DeviceReport } from '../core/model/spec/devices.ts';
 import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/views/views.ts';
 import { formatScaling } from '../services/autoscaling/cli/scaling-section.ts';
 import { connectionTable, openPortTable } from '../services/connections/cli/connection-table.ts';
+import { linkSection } from '../services/links/cli/link-fields.ts';
 import { userSections } from '../services/self-organising/cli/user-sections.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
@@ -206,10 +206,6 @@ export async function describeChild(
     ['Name', child.name],
     ['Kind', child.kind],
     ['State', `${state(child.state, context)}, ${heard}`],
-    ...optional(
-      'Reports',
-      child.reportIntervalMs ? `every ${formatDuration(child.reportIntervalMs)}` : '',
-    ),
     ['Version', child.software || 'unknown'],
     ['Joined', timeAndAge(child.registeredAtMs, context)],
   ];
@@ -237,6 +233,7 @@ export async function describeChild(
       ),
     ),
     ...(summary?.devices ? [section('Devices', deviceTable(summary.devices))] : []),
+    linkSection(child),
     ...(usage ? [section('Use', formatUsage(usage))] : []),
     section('Instances', childInstances(child.instances, here, context)),
     eventSection(events, new Set([`${kind}/${name}`]), context),

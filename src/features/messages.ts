@@ -1,5 +1,11 @@
 /** What features add to the messages between a child and its parent, and between replicas. */
+
 import type { MessageFeature } from '../core/model/messages/feature-fields.ts';
+import {
+  linkMessageFields,
+  linkMessages,
+  type ReportedLinks,
+} from '../services/links/core/message-fields.ts';
 import {
   type ReportedSites,
   siteFields,
@@ -22,6 +28,7 @@ export const MESSAGE_FEATURES: readonly MessageFeature[] = [
   taskMessages,
   siteMessages,
   telemetryMessages,
+  linkMessages,
 ];
 
 /** The schemas of the fields, by message. Every field is optional. */
@@ -31,9 +38,15 @@ export const FEATURE_FIELDS = {
     ...taskFields.hello,
     ...siteFields.hello,
     ...telemetryFields.hello,
+    ...linkMessageFields.hello,
   },
   report: { ...microCloudFields.report, ...taskFields.report, ...siteFields.report },
-  desired: { ...microCloudFields.desired, ...taskFields.desired, ...telemetryFields.desired },
+  desired: {
+    ...microCloudFields.desired,
+    ...taskFields.desired,
+    ...telemetryFields.desired,
+    ...linkMessageFields.desired,
+  },
   /**
    * The fields of `hello` and `report` whose latest values the parent keeps for each child, and
    * shares with its other replicas.
@@ -43,4 +56,8 @@ export const FEATURE_FIELDS = {
 };
 
 /** The state of a child's features, from which their reporters build `hello` and `report`. */
-export type FeatureStatus = ReportedFormation & ReportedTasks & ReportedSites & ReportedExports;
+export type FeatureStatus = ReportedFormation &
+  ReportedTasks &
+  ReportedSites &
+  ReportedExports &
+  ReportedLinks;

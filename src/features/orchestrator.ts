@@ -1,4 +1,5 @@
 /** The features in the core of an orchestrator. Their controllers decide in this order. */
+import { type LinkTypes, links } from '../services/links/core/feature.ts';
 import { sites } from '../services/sites/core/feature.ts';
 import type { StoreSites } from '../services/sites/core/site-store.ts';
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
@@ -14,10 +15,12 @@ export const ORCHESTRATOR_FEATURES = [
   tasks,
   artifacts,
   telemetry,
+  links,
 ] as const;
 
 interface FeatureTypes {
   readonly alerts: AlertTypes;
+  readonly links: LinkTypes;
   readonly microClouds: MicroCloudTypes;
   readonly tasks: TaskTypes;
 }

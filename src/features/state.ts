@@ -3,6 +3,7 @@
 import type { StateQueries } from '../core/orchestrator/state/queries.ts';
 import type { StatePartClass } from '../core/orchestrator/state/state.ts';
 import { applicationQueries } from '../services/applications/core/queries.ts';
+import { InheritedLinks } from '../services/links/core/declared-links.ts';
 import { AlertTable } from './alerts/core/alerts.ts';
 import { alertQueries } from './alerts/core/queries.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
@@ -18,6 +19,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   alerts: AlertTable,
   exports: InheritedExport,
   formations: Formations,
+  links: InheritedLinks,
   objects: ObjectTable,
   tasks: TaskQueue,
 };

@@ -22,6 +22,7 @@ import { Renewal } from '../drivers/renewal.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { Store } from '../ports/store.ts';
+import { KeepaliveSearch } from '../services/links/core/keepalive.ts';
 import { readParentUrls, readText, writeParentUrls, writeText } from './documents.ts';
 import { systemRandom } from './random.ts';
 import { optional, readProfile, writeProfile } from './up/profile.ts';
@@ -200,6 +201,7 @@ export async function openMembership(
       );
   };
   const { broker } = parent;
+  const search = new KeepaliveSearch();
   const createUplink = () =>
     new MqttUplink(
       { clock, warn: (message, details) => logger.warn(details, message) },
@@ -210,6 +212,7 @@ export async function openMembership(
             : new Addresses({ configured: broker, random: systemRandom }),
         name,
         tls: () => dialOptions(identity.present),
+        search,
       },
     );
   return {
@@ -227,7 +230,8 @@ export async function openMembership(
     learnParentUrls,
     dialBack: async (id) => {
       const { dialBack } = await import('../adapters/streams/dial-back.ts');
-      return tryEach(replicas.all, (url) => dialBack(url, id, dialOptions(identity.present)));
+      const options = { ...dialOptions(identity.present), keepaliveMs: search.current.intervalMs };
+      return tryEach(replicas.all, (url) => dialBack(url, id, options));
     },
     request: requestTo(
       () => replicas.all,
@@ -235,7 +239,8 @@ export async function openMembership(
     ),
     openTunnel: async () => {
       const { dialTunnel } = await import('../services/connections/node/dial-tunnel.ts');
-      return tryEach(replicas.all, (url) => dialTunnel(url, identity.present));
+      const { intervalMs } = search.current;
+      return tryEach(replicas.all, (url) => dialTunnel(url, identity.present, intervalMs));
     },
     get identity() {
       return identity.present;

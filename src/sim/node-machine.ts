@@ -147,7 +147,7 @@ export function newAgent(
         load: () => 0.1,
         freeDiskBytes: () => init.total.diskBytes,
         resourceUse: async () => host.use,
-        nodeUse: () => host.use,
+        nodeUse: () => ({ ...host.use }),
         inspect: () => host.findings,
       },
       countConnections: async ({ ports }) => host.usersOf(ports).connected.length,

@@ -128,7 +128,7 @@ describe.each(LOSSES.slice(0, series(1, LOSSES.length)))(
       await deployment.until(
         'the root notices',
         async () => (await childState(lost)) === 'silent',
-        10_000,
+        40_000, // with such a timeout, the node's link may already be frugal
       );
       regain();
       await ready(lost);

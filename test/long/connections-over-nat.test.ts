@@ -160,6 +160,9 @@ beforeAll(async () => {
   for (const name of ['garching-b', 'garching-c']) await garching.join(name, 'voter');
   for (const router of ['garching-router', 'milan-router'])
     for (const replica of root.names) await network.setDelay(router, replica, 10);
+  // A site notices only with its next heartbeat that the root's leader is cut off.
+  for (const name of ['garching', 'milan'])
+    await site.api('root').setReportInterval('cluster', name, 1_000);
   sockets = join(site.directory, 'sockets');
   await mkdir(sockets);
   await chmod(sockets, 0o777);

@@ -152,6 +152,33 @@ export class Network {
     await this.#runAt(name, 'nft', `table ip router { chain out { ${chain} }; }`);
   }
 
+  /**
+   * Makes a router forget connections after this many seconds without a packet, and silently drop
+   * their later packets. With `isLenient`, a packet from inside creates the mapping again.
+   */
+  async forgetIdle(router: string, seconds: number, isLenient = false): Promise<void> {
+    const settings = [`timeout_established=${seconds}`, `loose=${isLenient ? 1 : 0}`];
+    const names = settings.map((setting) => `net.netfilter.nf_conntrack_tcp_${setting}`);
+    await this.#runAt(router, 'sysctl', '-qw', ...names);
+    const forward = 'type filter hook forward priority 0; ct state invalid drop;';
+    const input = 'type filter hook input priority 0; ip protocol tcp drop;';
+    const chains = `chain through { ${forward} }; chain in { ${input} };`;
+    await this.#runAt(router, 'nft', `table ip forget { ${chains} }`);
+  }
+
+  /** Starts counting a host's IPv4 bytes in both directions. The result reads the count. */
+  async countBytes(name: string): Promise<() => Promise<number>> {
+    const chain = (hook: string, device: string) =>
+      `chain ${hook} { type filter hook ${hook} priority 0; ${device} "out" counter name total; };`;
+    const chains = `${chain('input', 'iifname')} ${chain('output', 'oifname')}`;
+    await this.#runAt(name, 'nft', `table ip count { counter total {}; ${chains} }`);
+    const [program = '', ...words] = enter(this.#space(name));
+    return async () => {
+      const { stdout } = await run(program, [...words, 'nft', 'list counter ip count total']);
+      return Number(/bytes (\d+)/.exec(stdout)?.[1]);
+    };
+  }
+
   /** The file of the host's network namespace. */
   pathOf(name: string): string {
     return `/run/netns/${this.#space(name)}`;

@@ -19,6 +19,10 @@ it('limits the heartbeats of many nodes, and takes only the lost node for silent
     await s.world.run(10 * SECOND);
     return (network.carried.heartbeats - before) / 10;
   };
+  // Without instances, the nodes would send a heartbeat only every 24 s.
+  const fixInterval = ({ name: child }: { readonly name: string }) =>
+    s.world.submit(s.root, { type: 'setReportInterval', child, intervalMs: SECOND });
+  for (const node of s.world.nodes) await fixInterval(node);
   await s.world.run(5 * SECOND);
   expect(await heartbeatsPerSecond()).toBeLessThanOrEqual(limits.heartbeatsPerSecond);
 

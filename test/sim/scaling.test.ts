@@ -1,6 +1,8 @@
 /** Clusters with a ScalingPolicy grow and shrink with their load, in virtual time (ADR 0025). */
+
 import { describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
+import { FRUGAL_HEARTBEAT_MS } from '../../src/core/model/messages/heartbeat.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
 import { scalingPolicyKind } from '../../src/features/micro-clouds/core/kinds/scaling-policy/kind.ts';
 import { Formations } from '../../src/features/micro-clouds/core/orchestrator/formations.ts';
@@ -230,7 +232,7 @@ describe('topology/keeps-data', () => {
     change: (milan) => milan.reset(),
     scale: ({ world }) => {
       world.load = 0.1;
-      return world.run(40_000);
+      return world.run(FRUGAL_HEARTBEAT_MS + 40_000);
     },
     dissolve: async (milan) => {
       await milan.submit({ type: 'orphanTopology', name: 'milan' });

@@ -15,10 +15,15 @@
  *    timed out in silence. Once all addresses have been tried, it backs off
  *    (core/base/addresses.ts). Failures are reported once per round, not per attempt.
  */
+
 import { MqttClient } from 'mqtt';
 import type { Addresses, NextAddress } from '../../core/base/addresses.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import { UNACKNOWLEDGED_MS } from '../../core/model/messages/heartbeat.ts';
 import type { Clock } from '../../ports/clock.ts';
+import type { KeepaliveSearch } from '../../services/links/core/keepalive.ts';
+import { requestEcho } from './echo.ts';
+import { LinkKeepalive } from './link-keepalive.ts';
 import { type BrokerTransport, openTransport, parseAddress, type TlsOptions } from './transport.ts';
 
 /** A session that lasts this long counts as successful. */
@@ -26,14 +31,11 @@ const LASTING_MS = 20_000;
 const DIAL_TIMEOUT_MS = 15_000;
 const CLOSE_TIMEOUT_MS = 2_000;
 const KEEPALIVE_S = 30;
+/** A link with its own keepalive asks for the longest interval that the embedded broker allows. */
+const RARE_KEEPALIVE_S = 600;
 /**
- * A broker acknowledges every message. If it sends nothing for this long while an acknowledgement
- * is missing, the session ends.
- */
-const SILENCE_MS = 10_000;
-/**
- * The silence timeout when there are other addresses to try. It is shorter, so that a child fails
- * over from a frozen parent before its work is reassigned.
+ * How long the broker may stay silent while an acknowledgement is missing, if there are other
+ * addresses to try. A child then fails over from a frozen parent before its work is reassigned.
  */
 const SILENCE_OF_SEVERAL_MS = 5_000;
 /** How many round trips are remembered. */
@@ -59,6 +61,8 @@ export interface BrokerLinkOptions {
    * closes the link if no response arrives within another half interval.
    */
   readonly keepaliveS?: number | undefined;
+  /** Replaces MQTT's fixed keep-alive with the cheapest one that keeps the connection open. */
+  readonly search?: KeepaliveSearch | undefined;
 }
 
 export interface BrokerLinkListener {
@@ -82,6 +86,7 @@ interface Session {
   /** How long the last acknowledgements took. */
   readonly roundTripsMs: number[];
   cancelWatch: (() => void) | null;
+  keepalive: LinkKeepalive | null;
   /** Why the session ends, if the transport does not know it. */
   reason: string | null;
   /** Whether the session ends because the broker is silent. An immediate retry would fail too. */
@@ -136,9 +141,7 @@ export class BrokerLink {
       this.reopen('the link is too slow for the outgoing messages');
       return;
     }
-    session.unacknowledged += 1;
-    if (session.cancelWatch === null)
-      this.#watchSilence(session, this.#components.clock.elapsedMs());
+    this.#expectAcknowledgement(session);
     const sentMs = this.#components.clock.elapsedMs();
     session.client.publish(topic, payload, { qos: 1, retain }, (error) => {
       session.unacknowledged -= 1;
@@ -150,13 +153,53 @@ export class BrokerLink {
     });
   }
 
+  /** Tells the keepalive how long this session will be quiet between two messages. */
+  expectHeartbeats(heartbeatMs: number): void {
+    this.#session?.keepalive?.expectHeartbeats(heartbeatMs);
+  }
+
+  #expectAcknowledgement(session: Session): void {
+    session.unacknowledged += 1;
+    if (session.cancelWatch === null)
+      this.#watchSilence(session, this.#components.clock.elapsedMs());
+  }
+
+  #startKeepalive(session: Session, search: KeepaliveSearch): LinkKeepalive {
+    const { client, transport } = session;
+    const { webSocket } = transport;
+    let pings = 0;
+    const keepalive = new LinkKeepalive({
+      clock: this.#components.clock,
+      search,
+      setTcpKeepalive: transport.setKeepalive,
+      requestEcho: webSocket && ((afterMs) => requestEcho(webSocket, afterMs)),
+      ping: () => {
+        pings += 1;
+        this.#expectAcknowledgement(session);
+        client.sendPing();
+      },
+    });
+    webSocket?.on('ping', () => session.keepalive?.echoReceived());
+    client.on('packetreceive', ({ cmd }) => {
+      if (cmd !== 'pingresp') return;
+      session.unacknowledged -= pings;
+      pings = 0;
+    });
+    return keepalive;
+  }
+
+  #stopKeepalive(session: Session, hasFailed: boolean): void {
+    session.keepalive?.closed(hasFailed);
+    session.keepalive = null;
+  }
+
   /**
    * Ends the session if the broker stays silent while messages are unacknowledged. Uses one timer
    * per session instead of one per message.
    */
   #watchSilence(session: Session, fromMs: number): void {
     const { clock } = this.#components;
-    const silenceMs = this.#options.addresses.isOnly ? SILENCE_MS : SILENCE_OF_SEVERAL_MS;
+    const silenceMs = this.#options.addresses.isOnly ? UNACKNOWLEDGED_MS : SILENCE_OF_SEVERAL_MS;
     const leftMs = Math.max(session.heardAtMs, fromMs) + silenceMs - clock.elapsedMs();
     session.cancelWatch = clock.startTimer(leftMs, () => {
       session.cancelWatch = null;
@@ -184,6 +227,7 @@ export class BrokerLink {
     const session = this.#session;
     this.#session = null;
     if (session === null) return;
+    this.#stopKeepalive(session, false);
     const { client, transport } = session;
     const closed = new Promise<void>((resolve) => {
       transport.stream.once('close', resolve);
@@ -202,17 +246,17 @@ export class BrokerLink {
   }
 
   #dial(): void {
-    const { addresses, clientId, will, tls, keepaliveS } = this.#options;
+    const { addresses, clientId, will, tls, keepaliveS, search } = this.#options;
     const url = parseAddress(addresses.current);
     const transport = openTransport(url, tls());
     const client = new MqttClient(() => transport.stream, {
       clientId,
       protocolVersion: 4,
       clean: true,
-      keepalive: keepaliveS ?? KEEPALIVE_S,
-      // Sending does not prove that the other side is alive. By default each sent message would
-      // defer the ping, and heartbeats would prevent it.
-      reschedulePings: false,
+      keepalive: keepaliveS ?? (search ? RARE_KEEPALIVE_S : KEEPALIVE_S),
+      // Sending does not prove that the other side is alive, so messages may defer MQTT's ping only
+      // if the link has its own keepalive.
+      reschedulePings: search !== undefined && keepaliveS === undefined,
       reconnectPeriod: 0,
       connectTimeout: 2 * DIAL_TIMEOUT_MS,
       will: { topic: will.topic, payload: Buffer.from(will.payload), qos: 1, retain: will.retain },
@@ -230,12 +274,14 @@ export class BrokerLink {
       unacknowledged: 0,
       roundTripsMs: [],
       cancelWatch: null,
+      keepalive: null,
       reason: null,
       fellSilent: false,
     };
     this.#session = session;
     transport.stream.on('data', () => {
       session.heardAtMs = this.#components.clock.elapsedMs();
+      session.keepalive?.heard();
     });
     this.#watchDial(session, addresses.connectMs);
     client.on('connect', () => this.#subscribe(session));
@@ -282,6 +328,8 @@ export class BrokerLink {
       }
       this.#cancelTimer();
       session.openedAtMs = this.#components.clock.elapsedMs();
+      const { search } = this.#options;
+      if (search) session.keepalive = this.#startKeepalive(session, search);
       this.#problems.clear();
       this.#options.addresses.succeeded();
       this.#listener.opened();
@@ -299,6 +347,7 @@ export class BrokerLink {
     this.#session = null;
     this.#cancelTimer();
     session.cancelWatch?.();
+    this.#stopKeepalive(session, session.fellSilent || session.reason === null);
     const { clock } = this.#components;
     const { addresses } = this.#options;
     const reason = session.reason ?? this.#explain(session);

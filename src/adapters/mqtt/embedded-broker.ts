@@ -18,6 +18,7 @@
  *  - broker/close-superseded: If another certificate has taken over the name, an old connection is
  *    closed before it sends or receives anything more.
  */
+
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -32,10 +33,12 @@ import {
 import mqttPacket from 'mqtt-packet';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { limits } from '../../core/base/limits/limits.ts';
+import { isFrugal } from '../../core/model/messages/heartbeat.ts';
 import type { ChildPeer } from '../../core/model/messages/membership.ts';
 import { type DownMessage, upMessageSchema } from '../../core/model/messages/messages.ts';
 import type { Downlink, DownlinkListener } from '../../ports/uplink.ts';
 import { ChildOrder } from './child-order.ts';
+import { serveEchoes } from './echo.ts';
 import { FanOut } from './fan-out.ts';
 import { PacketLimit } from './packet-limit.ts';
 import { decode, encode, newCounters, type UplinkCounters, type Warn } from './payload.ts';
@@ -62,7 +65,7 @@ const KEEPALIVE_MAX_S = 600;
 /**
  * After this much silence, TCP sends a keep-alive probe to the child's machine once a second, and
  * closes the connection after ten seconds without a response. With thousands of children, this
- * detects a dead child sooner than missing heartbeats would.
+ * detects a dead child sooner than missing heartbeats would. A frugal link is not probed.
  */
 const PROBE_AFTER_MS = 5_000;
 /** How long a child may take to accept pending messages before it is disconnected. */
@@ -147,6 +150,7 @@ export class EmbeddedBroker implements Downlink {
 
   send(child: string, message: DownMessage): void {
     if (this.#aedes === null || !this.#order.isOpen(child)) return;
+    if (message.type === 'desired') this.#probeUnless(child, isFrugal(message.heartbeatMs));
     const payload = encode(message, this.counters);
     if (payload === null) {
       this.#warn('A message to a child is too large to be sent', { child, type: message.type });
@@ -193,9 +197,15 @@ export class EmbeddedBroker implements Downlink {
     for (const child of this.#order.endAll()) this.#links.delete(child);
   }
 
+  #probeUnless(child: string, isFrugalLink: boolean): void {
+    // Node skips the system call if nothing changes.
+    this.#links.get(child)?.req?.socket.setKeepAlive(!isFrugalLink, PROBE_AFTER_MS);
+  }
+
   #attach(aedes: Aedes, webSocket: WebSocket, request: IncomingMessage, peer: ChildPeer): void {
     const { name } = peer;
     request.socket.setKeepAlive(true, PROBE_AFTER_MS);
+    serveEchoes(webSocket);
     this.#connections.set(name, (this.#connections.get(name) ?? 0) + 1);
     webSocket.once('close', () => {
       const rest = (this.#connections.get(name) ?? 1) - 1;

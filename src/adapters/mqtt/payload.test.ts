@@ -1,8 +1,11 @@
 import { readFileSync } from 'node:fs';
+import { deflateSync } from 'node:zlib';
 import { expect, it } from 'vitest';
+import { must } from '../../core/base/assert.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { downMessageSchema, upMessageSchema } from '../../core/model/messages/messages.ts';
 import { summary } from '../../core/orchestrator/testing/site.ts';
-import { decode, newCounters } from './payload.ts';
+import { decode, encode, newCounters } from './payload.ts';
 
 it('finds the examples of docs/reference/uplink.md valid, one of each kind', () => {
   const text = readFileSync('docs/reference/uplink.md', 'utf8');
@@ -92,4 +95,21 @@ it('does not count the brackets inside texts', () => {
     expect.unreachable,
   );
   expect(message).toMatchObject({ changed: { length: 500 } });
+});
+
+it('compresses on a metered link, and refuses what is damaged or inflates too far', () => {
+  const message = upMessageSchema.parse({
+    ...JSON.parse(report('[]')),
+    summary: summaryWithLabels(30),
+  });
+  const [plain, compressed] = [false, true].map((is) => encode(message, newCounters(), is));
+  const problems: string[] = [];
+  const read = (payload: Buffer) =>
+    decode(upMessageSchema, 'report', payload, newCounters(), (one) => problems.push(one));
+  const payload = must(compressed, 'a payload');
+  expect(payload.length).toBeLessThan(must(plain, 'a payload').length / 2);
+  expect(read(payload)).toEqual(message);
+  expect(read(payload.subarray(0, -9))).toBeNull();
+  expect(read(deflateSync(report('[]').padEnd(limits.uplinkInflatedBytes + 1)))).toBeNull();
+  expect(problems).toEqual(Array(2).fill('it is compressed, and damaged or too large'));
 });

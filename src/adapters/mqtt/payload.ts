@@ -1,4 +1,5 @@
-/** Encodes and decodes messages as JSON, and counts them. */
+/** Encodes and decodes messages as JSON, compressed on a metered link, and counts them. */
+import { deflateSync, inflateSync } from 'node:zlib';
 import type * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
 import {
@@ -35,6 +36,22 @@ export type Warn = (message: string, details: Readonly<Record<string, string | n
  */
 const FIRST_ISSUE = { reportInput: false, abortEarly: true, async: false };
 
+/** The first byte of zlib's format (RFC 1950). A message in JSON begins with `{`. */
+const ZLIB_HEADER = 0x78;
+
+function inflate(payload: Buffer): Buffer | null {
+  try {
+    return inflateSync(payload, { maxOutputLength: limits.uplinkInflatedBytes });
+  } catch {
+    return null;
+  }
+}
+
+function compress(text: Buffer): Buffer {
+  const compressed = text.length <= limits.uplinkInflatedBytes ? deflateSync(text) : text;
+  return compressed.length < text.length ? compressed : text;
+}
+
 /**
  * Returns the message, or null if it does not match `schema` or `type`. Invalid messages are
  * counted and passed to `warn`.
@@ -55,10 +72,12 @@ export function decode<T extends { readonly type: string }>(
   };
   if (payload.length > limits.uplinkMessageBytes)
     return refuse(`${payload.length} bytes exceed the limit of ${limits.uplinkMessageBytes}`);
-  if (isTooDense(payload)) return refuse('it has too many arrays and objects');
+  const text = payload[0] === ZLIB_HEADER ? inflate(payload) : payload;
+  if (text === null) return refuse('it is compressed, and damaged or too large');
+  if (isTooDense(text)) return refuse('it has too many arrays and objects');
   let json: unknown;
   try {
-    json = JSON.parse(payload.toString('utf8'));
+    json = JSON.parse(text.toString('utf8'));
   } catch {
     return refuse('it is not JSON');
   }
@@ -78,8 +97,13 @@ export function decode<T extends { readonly type: string }>(
  * Encodes a message as JSON. If it is larger than the receiver accepts, counts it as dropped and
  * returns null.
  */
-export function encode(message: UpMessage | DownMessage, counters: UplinkCounters): Buffer | null {
-  const payload = Buffer.from(encodeMessage(message));
+export function encode(
+  message: UpMessage | DownMessage,
+  counters: UplinkCounters,
+  isMetered = message.type === 'desired' && message.isMetered === true,
+): Buffer | null {
+  const text = Buffer.from(encodeMessage(message));
+  const payload = isMetered ? compress(text) : text;
   if (payload.length > limits.uplinkMessageBytes) {
     counters.droppedInvalid += 1;
     return null;

@@ -28,6 +28,10 @@ export interface BrokerTransport {
   leader(): string | null;
   /** Why the connection has ended or failed, as far as is known. */
   explain(): string;
+  /** Makes TCP probe the connection whenever it has been quiet for `intervalMs`. */
+  setKeepalive(intervalMs: number): void;
+  /** Null with an external broker. */
+  readonly webSocket: WebSocket | null;
 }
 
 const PROTOCOLS: readonly string[] = ['https:', 'wss:', 'mqtts:'];
@@ -44,23 +48,28 @@ export function parseAddress(text: string): URL {
 }
 
 export function openTransport(url: URL, tls: TlsOptions): BrokerTransport {
-  const webSocket = url.protocol === 'wss:';
-  const socket = dial(addressOf(url, webSocket ? 443 : 8883), { ...tls, minVersion: 'TLSv1.3' });
+  const isWebSocket = url.protocol === 'wss:';
+  const socket = dial(addressOf(url, isWebSocket ? 443 : 8883), { ...tls, minVersion: 'TLSv1.3' });
   // Send small messages immediately. With Nagle's algorithm, a message waits up to 40 ms for the
   // previous one to be acknowledged.
   socket.setNoDelay();
   const faults = new ConnectionDiagnosis(url.host, socket);
-  const stream = webSocket ? overWebSocket(url, socket, faults) : socket;
+  const webSocket = isWebSocket ? openWebSocket(url, socket, faults) : null;
+  const stream = webSocket ? streamOf(webSocket) : socket;
+  // Without this the stream stays half open after the other side has closed it.
+  webSocket?.once('close', () => stream.destroy());
   stream.on('error', (error) => faults.note(error));
   return {
     stream,
     reached: () => faults.reached,
     leader: () => faults.leader,
     explain: () => faults.explain(),
+    setKeepalive: (intervalMs) => socket.setKeepAlive(true, intervalMs),
+    webSocket,
   };
 }
 
-function overWebSocket(url: URL, socket: TLSSocket, faults: ConnectionDiagnosis): Duplex {
+function openWebSocket(url: URL, socket: TLSSocket, faults: ConnectionDiagnosis): WebSocket {
   const webSocket = new WebSocket(url, ['mqtt'], {
     createConnection: () => socket,
     perMessageDeflate: false,
@@ -76,10 +85,7 @@ function overWebSocket(url: URL, socket: TLSSocket, faults: ConnectionDiagnosis)
       webSocket.terminate();
     });
   });
-  const stream = streamOf(webSocket);
-  // Without this the stream stays half open after the other side has closed it.
-  webSocket.once('close', () => stream.destroy());
-  return stream;
+  return webSocket;
 }
 
 /**

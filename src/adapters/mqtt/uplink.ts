@@ -4,6 +4,7 @@
  * orchestrator runs only while the orchestrator serves. With an external broker, the link counts as
  * open only while the orchestrator is connected to it.
  */
+
 import * as z from 'zod/mini';
 import type { Addresses } from '../../core/base/addresses.ts';
 import { boundedString } from '../../core/base/length-checks.ts';
@@ -13,6 +14,7 @@ import {
   type UpMessage,
 } from '../../core/model/messages/messages.ts';
 import type { Uplink, UplinkListener } from '../../ports/uplink.ts';
+import { KeepaliveSearch } from '../../services/links/core/keepalive.ts';
 import { BrokerLink, type BrokerLinkComponents } from './broker-link.ts';
 import { decode, encode, newCounters, type UplinkCounters, type Warn } from './payload.ts';
 import { PARENT_TOPIC, topicOf } from './topics.ts';
@@ -36,6 +38,8 @@ export interface MqttUplinkOptions {
    */
   readonly tls: () => TlsOptions;
   readonly keepaliveS?: number | undefined;
+  /** Lets the caller use the result for its other connections to the parent. */
+  readonly search?: KeepaliveSearch | undefined;
 }
 
 /**
@@ -54,9 +58,11 @@ export class MqttUplink implements Uplink {
   #subscribed = false;
   #parent: string | null = null;
   #open = false;
+  /** Kept between sessions, so that the next hello is compressed too. */
+  #isMetered = false;
 
   constructor(components: MqttUplinkComponents, options: MqttUplinkOptions) {
-    const { addresses, name, tls, keepaliveS } = options;
+    const { addresses, name, tls, keepaliveS, search = new KeepaliveSearch() } = options;
     this.#name = name;
     this.#warn = components.warn;
     this.#external = parseAddress(addresses.current).protocol === 'mqtts:';
@@ -67,6 +73,7 @@ export class MqttUplink implements Uplink {
         addresses,
         tls,
         keepaliveS,
+        search,
         clientId: name,
         subscriptions: this.#external ? [...topics, PARENT_TOPIC] : topics,
         will: { topic: topicOf(name, 'gone'), payload: '{}', retain: false },
@@ -94,7 +101,7 @@ export class MqttUplink implements Uplink {
 
   send(message: UpMessage): void {
     if (!this.#open) return;
-    const payload = encode(message, this.counters);
+    const payload = encode(message, this.counters, this.#isMetered);
     if (payload) this.#link.publish(topicOf(this.#name, message.type), payload);
     else this.#warn('A message to the parent is too large to be sent', { type: message.type });
   }
@@ -124,7 +131,12 @@ export class MqttUplink implements Uplink {
       this.counters,
       (problem) => this.#warn('A message from the parent is not valid', { type, problem }),
     );
-    if (message && this.#open) this.#listener?.received(message);
+    if (!message || !this.#open) return;
+    if (message.type === 'desired') {
+      this.#isMetered = message.isMetered === true;
+      this.#link.expectHeartbeats(message.heartbeatMs);
+    }
+    this.#listener?.received(message);
   }
 
   #presence(payload: Buffer): void {

@@ -19,6 +19,9 @@ const DIAL_TIMEOUT_MS = 7_000;
 /** A stream can be quiet for hours, and some NATs forget a connection after 30 s. */
 const KEEPALIVE_MS = 20_000;
 
+/** `keepaliveMs` is an interval that is known to keep connections to this parent open. */
+type StreamOptions = ConnectionOptions & { readonly keepaliveMs?: number | undefined };
+
 export const STREAMS_PATH = '/v1/streams/';
 export const REPLICA_STREAMS_PATH = '/v1/replicas/streams/';
 
@@ -26,7 +29,7 @@ export const REPLICA_STREAMS_PATH = '/v1/replicas/streams/';
  * Opens the stream `id` that the parent has requested. `parentUrl` has the form
  * `https://host:7443`. Rejects with `unreachable` if the connection fails or is refused.
  */
-export function dialBack(parentUrl: string, id: string, tls: ConnectionOptions): Promise<Duplex> {
+export function dialBack(parentUrl: string, id: string, tls: StreamOptions): Promise<Duplex> {
   return openStream(new URL(STREAMS_PATH + id, parentUrl), tls);
 }
 
@@ -40,11 +43,12 @@ export function dialThrough(
 }
 
 /** Opens a stream at this path. */
-export function dialPath(parentUrl: string, path: string, tls: ConnectionOptions): Promise<Duplex> {
+export function dialPath(parentUrl: string, path: string, tls: StreamOptions): Promise<Duplex> {
   return openStream(new URL(path, parentUrl), tls);
 }
 
-function openStream(url: URL, tls: ConnectionOptions): Promise<Duplex> {
+function openStream(url: URL, options: StreamOptions): Promise<Duplex> {
+  const { keepaliveMs = KEEPALIVE_MS, ...tls } = options;
   url.protocol = 'wss:';
   const webSocket = new WebSocket(url, {
     agent: createAgent('https:', tls),
@@ -56,7 +60,7 @@ function openStream(url: URL, tls: ConnectionOptions): Promise<Duplex> {
     // time.
     generateMask: (key) => key.fill(0),
   });
-  webSocket.once('upgrade', ({ socket }) => socket.setKeepAlive(true, KEEPALIVE_MS));
+  webSocket.once('upgrade', ({ socket }) => socket.setKeepAlive(true, keepaliveMs));
   const stream = createWebSocketStream(webSocket);
   webSocket.once('close', () => stream.destroy());
   return new Promise((resolve, reject) => {

@@ -4,8 +4,11 @@ import { asCoded, chunksOf, readResponse } from '../../io/api-responses.ts';
 import { createAgent, sendRequest } from '../../io/http-client.ts';
 import { type HttpsCall, parseUrl, tlsOf } from './call.ts';
 
-/** Connections are reused, because a folder can have thousands of small files. */
-const agent = createAgent('https:', { keepAlive: true });
+/**
+ * Connections are reused, because a folder can have thousands of small files. By default, Node
+ * would probe an unused one every second.
+ */
+const agent = createAgent('https:', { keepAlive: true, keepAliveMsecs: 20_000 });
 
 export type Download = Pick<HttpsCall, 'url' | 'path' | 'trust'>;
 

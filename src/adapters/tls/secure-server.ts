@@ -48,6 +48,8 @@ export interface SecureServerOptions {
   readonly findUserUpgrade?: (path: string) => UpgradeHandler | undefined;
   /** Called, for logging, when a connection is refused before its first request. */
   readonly onRefused: (reason: string, address: string) => void;
+  /** Called for the first request on a connection with a child's certificate. */
+  readonly onChildConnection?: (peer: ChildPeer, path: string, tcp: Socket) => void;
   /** The limits for unauthenticated clients. The defaults are in `limits`. */
   readonly patience?: ServerLimits;
 }
@@ -134,6 +136,8 @@ export class SecureServer {
   readonly #upgrades = new Map<string, UpgradeHandler>();
   /** All connections, including upgraded ones, so that `close` can close them. */
   readonly #sockets = new Set<Socket>();
+  /** The TCP sockets of the connections that have not sent a request yet, by `remoteOf`. */
+  readonly #unused = new Map<string, Socket>();
   readonly #unauthenticatedConnections: FairLimit;
   readonly #admit = shareConnections(limits.connections);
   readonly #newConnections = new FairQueue(setImmediate);
@@ -160,6 +164,7 @@ export class SecureServer {
         connectionsCheckingInterval: Math.ceil(patience.requestTimeoutMs / 4),
       },
       (request, response) => {
+        this.#requestArrived(request);
         if (pipelines.admits(request, response)) options.request(request, response);
       },
     );
@@ -277,9 +282,12 @@ export class SecureServer {
       return false;
     }
     this.#sockets.add(socket);
+    const remote = remoteOf(socket);
+    this.#unused.set(remote, socket);
     socket.on('error', () => socket.destroy());
     socket.once('close', () => {
       this.#sockets.delete(socket);
+      if (this.#unused.get(remote) === socket) this.#unused.delete(remote);
       this.#unauthenticatedConnections.release(address, port);
     });
     return true;
@@ -292,7 +300,17 @@ export class SecureServer {
     if (isCertified(socket)) this.noteKnown(socket);
   }
 
+  #requestArrived({ socket, url = '' }: IncomingMessage): void {
+    const remote = remoteOf(socket);
+    const tcp = this.#unused.get(remote);
+    if (!tcp) return;
+    this.#unused.delete(remote);
+    const peer = peerOf(socket);
+    if (peer !== null && !('refused' in peer)) this.#options.onChildConnection?.(peer, url, tcp);
+  }
+
   #route(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+    this.#requestArrived(request);
     const path = (request.url ?? '').split('?', 1)[0] ?? '';
     const handler =
       this.#options.findUserUpgrade?.(path) ??
@@ -301,6 +319,10 @@ export class SecureServer {
     if (handler) handler(request, socket, head);
     else refuseUpgrade(socket, 'not_found');
   }
+}
+
+function remoteOf({ remoteAddress, remotePort }: Socket): string {
+  return `${remoteAddress} ${remotePort}`;
 }
 
 function contextOf(identity: ServerIdentity) {

@@ -4,6 +4,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod/mini';
 import { wordForUsers } from '../../core/base/site-word.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { linkSettingsSchema } from '../../core/model/messages/link-settings.ts';
 import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/messages/node-use.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import { type ChildView, childViewSchema } from '../../core/model/views/views.ts';
@@ -173,6 +174,7 @@ function oneChildRoutes(api: Api, context: RouteContext, kind: Kind): void {
   writeRoutes(api, kind, parts, write);
   labelRoute(api, kind, parts, write);
   reportIntervalRoute(api, kind, parts, write);
+  if (kind === 'node') linkRoute(api, parts, write);
 }
 
 const config = {
@@ -319,6 +321,28 @@ function reportIntervalRoute(
         intervalMs: request.body.interval,
       } as const;
       return write(request, reply, '/report-interval', name, own);
+    },
+  );
+}
+
+function linkRoute(api: Api, { path, tags, params }: ChildRouteParts, write: WriteChild): void {
+  api.post(
+    `${path}/link`,
+    {
+      schema: {
+        operationId: 'setNodeLink',
+        summary: "Replaces the settings of a node's link; a site has them in its Site",
+        tags,
+        params,
+        body: linkSettingsSchema,
+        response: { 200: outcomeSchema },
+      },
+      config,
+    },
+    (request, reply) => {
+      const { name } = request.params;
+      const own = { type: 'setNodeLink', child: name, settings: request.body } as const;
+      return write(request, reply, '/link', name, own);
     },
   );
 }

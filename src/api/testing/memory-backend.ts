@@ -396,6 +396,7 @@ export class MemoryBackend implements Backend {
         );
         return changed(child.name);
       }
+      case 'setNodeLink':
       case 'setReportInterval':
         return this.child(request.child)
           ? changed(request.child)

@@ -232,6 +232,7 @@ const SYSTEM_ROWS = [
     row(`POST /v1/${kind}s/:name/labels`, PROVIDERS, { body: { labels: { a: 'b' } } }),
     row(`DELETE /v1/${kind}s/:name`, PROVIDERS),
   ]),
+  row('POST /v1/nodes/:name/link', PROVIDERS, { body: { link: 'metered' } }),
   row('GET /v1/nodes/:name/usage', BOUND, node),
   row('GET /v1/nodes/:name/connections', BOUND, node),
   row('GET /v1/nodes/:name/logs', ADMIN, node),

@@ -28,6 +28,7 @@ import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { encodeResource } from '../../core/kinds/registry.ts';
 import type { LabelChanges } from '../../core/model/labels.ts';
 import type { ConnectionView } from '../../core/model/messages/connections.ts';
+import type { LinkSettings } from '../../core/model/messages/link-settings.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
 import { type NodeUsageView, nodeUsageViewSchema } from '../../core/model/messages/node-use.ts';
 import {
@@ -245,6 +246,10 @@ export class ApiClient {
     return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/report-interval`, {
       interval,
     });
+  }
+
+  setNodeLink(name: string, settings: LinkSettings): Promise<ApplyOutcome> {
+    return this.#write(outcomeSchema, 'POST', `${childPath('node', name)}/link`, settings);
   }
 
   drain(kind: ChildKind, name: string, draining: boolean, force = false): Promise<ApplyOutcome> {

@@ -3,6 +3,7 @@ import {
   type NodeUsageView,
   type NodeUse,
   READING_MS,
+  readingValidMs,
   USED_RESOURCES,
   type UsedResource,
   type UseFigures,
@@ -16,13 +17,22 @@ const READINGS_PER_HOUR = 3_600_000 / READING_MS;
 
 export class UseHistory {
   readonly #rows = new MinuteRows(WIDTH);
+  #validMs = readingValidMs(0);
 
   /**
    * Adds a reading, replacing any from the same minute, such as the one that a node resends after
-   * reconnecting. `retentionMs` sets how long readings are kept from now on.
+   * reconnecting. `retentionMs` sets how long readings are kept from now on, and
+   * `heartbeatMs` is the longest time between the node's reports.
    */
-  add(use: NodeUse, nowMs: number, retentionMs: number): void {
-    this.#rows.add([use.cpu, use.memory, use.disk, use.load ?? GAP], nowMs, retentionMs);
+  add(use: NodeUse, nowMs: number, retentionMs: number, heartbeatMs = 0): void {
+    const row = [use.cpu, use.memory, use.disk, use.load ?? GAP];
+    // A batch stands for every minute since the previous one.
+    const minutes = Math.round((nowMs - this.lastReadingMs) / READING_MS);
+    const isBatch = heartbeatMs > READING_MS && this.latest(nowMs) !== null;
+    for (let ago = isBatch ? minutes - 1 : 0; ago > 0; ago -= 1)
+      this.#rows.add(row, nowMs - ago * READING_MS, retentionMs);
+    this.#rows.add(row, nowMs, retentionMs);
+    this.#validMs = readingValidMs(heartbeatMs);
   }
 
   get lastReadingMs(): number {
@@ -36,7 +46,7 @@ export class UseHistory {
 
   /** The current usage, or null if the last reading is too old. */
   latest(nowMs: number): NodeUse | null {
-    if (this.#rows.minutes === 0 || nowMs - this.lastReadingMs > 2 * READING_MS) return null;
+    if (this.#rows.minutes === 0 || nowMs - this.lastReadingMs > this.#validMs) return null;
     return useIn(this.#rows.bytes.subarray(-WIDTH));
   }
 

@@ -4,6 +4,7 @@ import type { FeatureRequest } from '../../features/requests.ts';
 import type { ApplicationRequest } from './application-requests.ts';
 import type { ErrorCode, ErrorDetail } from './errors.ts';
 import type { LabelChanges } from './labels.ts';
+import type { LinkSettings } from './messages/link-settings.ts';
 import type { ChildKind } from './messages/membership.ts';
 import type { Position, ServiceSpec } from './spec/service.ts';
 import type { TokenRole } from './token.ts';
@@ -75,6 +76,8 @@ export type ClientRequest =
       readonly child: string;
       readonly intervalMs: number | null;
     }
+  /** Replaces the settings of a node's link. */
+  | { readonly type: 'setNodeLink'; readonly child: string; readonly settings: LinkSettings }
   /**
    * The child is about to restart. It may be offline for `limits.restartLeaseMs`, while its
    * instances keep running.

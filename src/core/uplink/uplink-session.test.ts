@@ -97,7 +97,7 @@ describe('the child of an uplink', () => {
     expect(session.report(status({ instances, summary: busy }), 30)).toBeNull();
     expect(session.report(status({ instances, summary: busy }), 1_010)).toMatchObject({
       sequence: 2,
-      summary: busy,
+      load: 0.9,
       changed: [],
     });
     const less = summaryOfNode({ ...node, free: { ...total, cpuMilli: 500 }, load: 0.9 });

@@ -28,6 +28,7 @@ import {
   type FieldReporter,
   hasFeatureOrders,
 } from '../model/messages/feature-fields.ts';
+import { HEARTBEAT_MS } from '../model/messages/heartbeat.ts';
 import type {
   DesiredMessage,
   Hello,
@@ -42,6 +43,7 @@ import { isSameExceptLoad, type Summary } from '../model/messages/summary.ts';
 import type { VolumeReport } from '../model/messages/volume-ids.ts';
 import { PROTOCOL_VERSION } from '../model/protocol-version.ts';
 import type { PortFailure, PublishedAddress } from '../model/spec/publish.ts';
+import { ReadingBatch } from './reading-batch.ts';
 
 /**
  * The observed state of a child. The report of an instance keeps its object identity until the
@@ -122,8 +124,7 @@ export class UplinkSession {
   #sentPublished: readonly PortFailure[] | undefined;
   #sentPublishedAt: readonly PublishedAddress[] | undefined;
   #sentVolumes: readonly VolumeReport[] | undefined;
-  #sentUse: NodeUse | undefined;
-  #sentReadings: ChildReadings | undefined;
+  #readings = new ReadingBatch();
   #lastHeartbeatMs = 0;
   /**
    * The assignments received so far, while a whole desired state is arriving in several messages.
@@ -140,7 +141,7 @@ export class UplinkSession {
    */
   #awaitedEpochs: Set<string> | null = null;
   /** The heartbeat interval, which the parent sets. */
-  #heartbeatMs = 1_000;
+  #heartbeatMs = HEARTBEAT_MS;
   /** Whether the next report has to confirm a new interval. */
   #hasNewInterval = false;
 
@@ -165,7 +166,7 @@ export class UplinkSession {
     this.#sequence = 0;
     this.#partialState = this.#partialUpdate = this.#awaitedEpochs = null;
     this.#desiredVersion = status.version;
-    this.#sentUse = this.#sentReadings = undefined;
+    this.#readings = new ReadingBatch();
     this.#lastHeartbeatMs = nowMs;
     this.#noteSent(status);
     this.#sentVersion = status.version;
@@ -212,8 +213,8 @@ export class UplinkSession {
     this.#heartbeatMs = message.heartbeatMs;
     // A message with any of these fields carries no assignments, so it must not be mistaken for an
     // empty desired state.
-    const { access, contents, handover, published } = message;
-    if (access || contents || handover || published || hasFeatureOrders(message))
+    const { access, contents, handover, isTimingOnly, published } = message;
+    if (access || contents || handover || published || isTimingOnly || hasFeatureOrders(message))
       return { kind: 'nothing' };
     this.#isAnswered = true;
     const { epoch, from, to, set, unset, withdrawn, unused, traces, more } = message;
@@ -292,6 +293,7 @@ export class UplinkSession {
   report(status: ChildStatus, nowMs: number): Report | null {
     if (this.#session === null) return null;
     if (!this.#isAnswered) return this.#isNextPartDue ? this.#nextPartOfHello(this.#session) : null;
+    this.#readings.add(status.use, status.readings, nowMs);
     if (this.#awaitedEpochs?.has(status.epoch)) this.#awaitedEpochs = null;
     if (this.#awaitedEpochs) this.#sentVersion = 0;
     const version = this.#awaitedEpochs ? 0 : status.version;
@@ -325,21 +327,16 @@ export class UplinkSession {
       gone,
     };
     if (fields) Object.assign(report, fields);
-    if (hasNewSummary) report.summary = status.summary;
+    if (hasNewCapacity) report.summary = status.summary;
+    else if (hasNewSummary) report.load = status.summary.load;
     if (this.#hasNewInterval) report.heartbeatMs = this.#heartbeatMs;
     this.#hasNewInterval = false;
     if (hasNewContents) report.contents = [...(status.contents ?? [])];
     if (hasNewPublished) report.published = [...(status.published ?? [])];
     if (hasNewPublishedAt) report.publishedAt = [...(status.publishedAt ?? [])];
     if (hasNewVolumes) report.volumes = [...(status.volumes ?? [])];
-    this.#addMeasurements(report, status);
+    this.#readings.moveTo(report, this.#heartbeatMs, nowMs);
     return report;
-  }
-
-  #addMeasurements(report: Report, { readings, use }: ChildStatus): void {
-    if (use && use !== this.#sentUse) report.use = this.#sentUse = use;
-    if (readings && readings !== this.#sentReadings)
-      report.readings = this.#sentReadings = readings;
   }
 
   /** When the next heartbeat is due if nothing changes before. */

@@ -54,8 +54,8 @@ import type { WorkloadDriver } from './workload-driver.ts';
 
 /** The minimum interval between checks of the free disk space and of the address. */
 const MEASURE_DISK_MS = 10_000;
-/** The longest sleep, so that a jump of the clock cannot delay anything for long. */
-const WAKE_MAX_MS = 60_000;
+/** The longest sleep, so that rare heartbeats or a jump of the clock delay no check for long. */
+const WAKE_MAX_MS = MEASURE_DISK_MS;
 
 export class AgentDriver {
   readonly core: Agent;

@@ -29,6 +29,7 @@ import type { Log } from '../../ports/log.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { PolicyModule } from '../../ports/policy-module.ts';
 import type { Downlink } from '../../ports/uplink.ts';
+import type { TrafficCount } from '../../services/links/core/traffic-ledger.ts';
 import { closeAll } from '../close-all.ts';
 import { ParentLink, type ParentLinkComponents } from '../parent-link.ts';
 import type { EffectHandler } from './effect-handler.ts';
@@ -226,6 +227,10 @@ export class OrchestratorDriver {
   /** Reports all published ports that this replica could not open. */
   portsClosed(ports: readonly PortFailure[]): void {
     this.#take({ type: 'portsClosed', ports });
+  }
+
+  trafficCounted(counts: readonly TrafficCount[]): void {
+    this.#take({ type: 'trafficCounted', counts });
   }
 
   /** Passes on a verdict that this replica's node has heard by gossip. */

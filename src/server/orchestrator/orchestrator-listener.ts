@@ -2,12 +2,17 @@
  * The TLS port of an orchestrator replica. It only opens after the log has been read, because until
  * then no tokens or children are known.
  */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { refuse } from '../../adapters/tls/leader-forwarding.ts';
 import { SecureServer } from '../../adapters/tls/secure-server.ts';
 import { bearerToken } from '../../api/access/authentication.ts';
+import { isMember } from '../../core/model/messages/membership.ts';
 import { PAGE_PATH } from '../../core/model/views/page.ts';
+import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { asRequest } from '../../io/web-socket-proxy.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { TrafficMeter } from '../../services/links/node/traffic-meter.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { parseListen, portUrl } from '../up/listen.ts';
@@ -17,6 +22,8 @@ import type { OrchestratorApi } from './orchestrator-api.ts';
 import type { RejectionLog } from './rejection-log.ts';
 
 export interface OrchestratorListenerComponents extends UpgradeComponents {
+  readonly clock: Clock;
+  readonly driver: Pick<OrchestratorDriver, 'trafficCounted'>;
   readonly identity: ReplicaIdentity;
   readonly api: OrchestratorApi;
   readonly rejections: RejectionLog;
@@ -31,10 +38,12 @@ export class OrchestratorListener implements Subsystem {
   readonly server: SecureServer;
   readonly #api: OrchestratorApi;
   readonly #profile: Profile;
+  readonly #meter: TrafficMeter;
   #isOpen = false;
 
   constructor(components: OrchestratorListenerComponents, profile: Profile) {
-    const { identity, api, rejections } = components;
+    const { clock, core, driver, identity, api, rejections } = components;
+    this.#meter = new TrafficMeter({ clock, onCounted: (counts) => driver.trafficCounted(counts) });
     this.#api = api;
     this.#profile = profile;
     const upgrade = asRequest((request, response) => this.#handle(request, response));
@@ -44,6 +53,10 @@ export class OrchestratorListener implements Subsystem {
       request: (request, response) => this.#handle(request, response),
       findUserUpgrade: (path) => (api.acceptsUpgrade(path) ? upgrade : undefined),
       onRefused: (reason, address) => rejections.add(reason, address),
+      onChildConnection: (peer, path, tcp) => {
+        const member = core.state.children.get(peer.name);
+        if (isMember(member?.record, peer)) this.#meter.add(peer.name, path, tcp);
+      },
     });
     serveUpgrades(this.server, components, profile.leadership ?? 'standing');
   }
@@ -56,6 +69,10 @@ export class OrchestratorListener implements Subsystem {
   async start(): Promise<void> {
     await this.server.open();
     this.#isOpen = true;
+  }
+
+  stop(): void {
+    this.#meter.stop();
   }
 
   #handle(request: IncomingMessage, response: ServerResponse): void {

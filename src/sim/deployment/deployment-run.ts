@@ -4,7 +4,9 @@
  * safety always, liveness in the end). The answers to the clients have to be linearizable, and each
  * chosen fault has to have happened.
  */
+
 import { Prng } from '../../core/base/prng.ts';
+import { FRUGAL_HEARTBEAT_MS } from '../../core/model/messages/heartbeat.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import { ClientHistory } from '../client-history.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
@@ -131,7 +133,7 @@ async function idle(world: DeploymentWorld, repeats = 3): Promise<void> {
   const { alertEntries } = checkers;
   checkers.isIdle = !isWaiting;
   await world.run(knobs.idleMs);
-  if (knobs.idleMs > 5_000 && network.carried.heartbeats === heartbeats)
+  if (knobs.idleMs > FRUGAL_HEARTBEAT_MS && network.carried.heartbeats === heartbeats)
     throw new SimulationFailure('no heartbeats while idle');
   if (isWaiting) return;
   if (checkers.alertEntries > alertEntries && repeats > 0) return idle(world, repeats - 1);

@@ -14,6 +14,7 @@ import { deviceLimits } from './device-limits.ts';
 import { diskLimits } from './disk-limits.ts';
 import { etcdLimits } from './etcd-limits.ts';
 import { gossipLimits } from './gossip-limits.ts';
+import { linkLimits } from './link-limits.ts';
 import { logLimits } from './log-limits.ts';
 import { migrationLimits } from './migration-limits.ts';
 import { oidcLimits } from './oidc-limits.ts';
@@ -458,6 +459,7 @@ export const limits = {
   ...accessLimits,
   ...userLimits,
   ...gossipLimits,
+  ...linkLimits,
   ...readingLimits,
   ...autoscaleLimits,
   ...migrationLimits,

@@ -323,6 +323,8 @@ export const reportSchema = z.strictObject({
   /** The child's heartbeat interval, sent once after each change to confirm it. */
   heartbeatMs: z.optional(heartbeatMs),
   summary: z.optional(summarySchema),
+  /** Sent instead of `summary` if only its load has changed. */
+  load: z.optional(summarySchema.shape.load),
   changed: z.array(instanceReportSchema).check(maxItems(limits.instances)),
   /** Instances that the child has removed completely. */
   gone: z.array(instanceId).check(maxItems(limits.instances)),
@@ -415,6 +417,10 @@ export const desiredSchema = z.strictObject({
   nextPart: z.optional(z.literal(true)),
   /** The time between the child's heartbeats. */
   heartbeatMs,
+  /** Set in every message on a metered link, where both ends compress what they send. */
+  isMetered: z.optional(z.literal(true)),
+  /** The message only changes `heartbeatMs` or `isMetered`. */
+  isTimingOnly: z.optional(z.literal(true)),
   /**
    * The addresses of the parent's replicas, the leader first. Sent in response to a hello, and
    * after changes.

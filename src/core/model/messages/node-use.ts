@@ -28,6 +28,11 @@ export type NodeUse = z.output<typeof nodeUseSchema>;
 /** The time between two readings. */
 export const READING_MS = 60_000;
 
+/** How long a reading counts as current, if its sender reports every `heartbeatMs`. */
+export function readingValidMs(heartbeatMs: number): number {
+  return READING_MS + Math.max(READING_MS, heartbeatMs);
+}
+
 const figuresSchema = z.strictObject({
   mean: percent,
   /** The 95th percentile: only one reading in twenty was higher. */

@@ -9,6 +9,8 @@ export const ALERT_TYPES = [
   'NodeOffline',
   'NodeFault', // a condition that keeps instances from running
   'NodeWarning',
+  'SiteTraffic', // the link has used most of its monthly budget
+  'NodeTraffic',
   'Declared', // the condition of an Alert resource
 ] as const;
 export type AlertType = (typeof ALERT_TYPES)[number];

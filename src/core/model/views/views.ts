@@ -7,6 +7,7 @@ import * as z from 'zod/mini';
 import { scalingGroupViewSchema } from '../autoscale.ts';
 import { INSTANCE_STATES } from '../instance-state.ts';
 import { labelsSchema } from '../labels.ts';
+import { linkViewFields } from '../messages/link-settings.ts';
 import { migrationReportSchema } from '../messages/live-migration.ts';
 import { endpointSchema, failureSchema } from '../messages/messages.ts';
 import { nodeUseSchema } from '../messages/node-use.ts';
@@ -14,6 +15,7 @@ import { summarySchema } from '../messages/summary.ts';
 import { openPortSchema } from '../spec/publish.ts';
 import { nameSchema, serviceSpecSchema, variantsSpecSchema } from '../spec/service.ts';
 import { TOKEN_ROLES } from '../token.ts';
+import { trafficSchema } from './link-traffic.ts';
 import { groupViewSchema } from './replicas.ts';
 
 /** The phases of a service (ADR 0071). */
@@ -200,6 +202,11 @@ export const childViewSchema = z.strictObject({
   lastHeardMs: z.nullable(z.number()),
   /** The time between the child's heartbeats, if an operator has set one. */
   reportIntervalMs: z.optional(z.number()),
+  /** The current time between the child's heartbeats, while it is connected. */
+  heartbeatMs: z.optional(z.number()),
+  ...linkViewFields,
+  /** What the link has carried this month. As with `use`, changes are not sent to watches. */
+  traffic: z.optional(trafficSchema),
   /** The silence after which its instances are replaced. It is longer on a flaky link. */
   lostAfterMs: z.optional(z.number()),
   /** The number of instances assigned to the child. */

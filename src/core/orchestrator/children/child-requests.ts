@@ -11,6 +11,7 @@ import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { ok } from '../../base/result.ts';
 import { isTrustedLabel, TRUSTED_PREFIX } from '../../model/labels.ts';
+import { describeLink, pickLinkSettings } from '../../model/messages/link-settings.ts';
 import type { ChildRecord } from '../../model/messages/membership.ts';
 import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import { describeStateKind } from '../../model/spec/volume.ts';
@@ -85,6 +86,17 @@ export const setReportInterval: RequestHandler<'setReportInterval'> = (
   changes.changedChildren.add(child);
   const interval = intervalMs === null ? 'the default' : formatDuration(intervalMs);
   changes.event(subjectOf(member), `report interval set to ${interval}`);
+  return ok({ effect: 'changed', name: child });
+};
+
+export const setNodeLink: RequestHandler<'setNodeLink'> = (state, { child, settings }, changes) => {
+  const member = state.children.get(child);
+  if (member?.record.kind !== 'node') return refuseRequest('not_found', `node ${child}`);
+  const link = pickLinkSettings(settings);
+  if (isEqual(link, member.link)) return ok({ effect: 'unchanged', name: child });
+  member.link = link;
+  changes.changedChildren.add(child);
+  changes.event(subjectOf(member), `link set to ${describeLink(settings)}`);
   return ok({ effect: 'changed', name: child });
 };
 

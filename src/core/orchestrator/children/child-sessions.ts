@@ -11,10 +11,13 @@ import {
   noticeConditions,
 } from '../../../services/conditions/core/observe-conditions.ts';
 import { noticeRestoredFirewall } from '../../../services/connections/core/firewall-events.ts';
+import { isMetered } from '../../../services/links/core/declared-links.ts';
+import { currentHeartbeatMs, WATCH_MS } from '../../../services/links/core/heartbeats.ts';
 import { scopeOfInstance } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
 import type { LabelChanges } from '../../model/labels.ts';
 import { type FeatureFields, observedFieldsOf } from '../../model/messages/feature-fields.ts';
+import { HEARTBEAT_MS } from '../../model/messages/heartbeat.ts';
 import type { DesiredMessage, Hello, Report, UpMessage } from '../../model/messages/messages.ts';
 import { isSameExceptLoad } from '../../model/messages/summary.ts';
 import { AccessSender } from '../access/access-sender.ts';
@@ -26,17 +29,11 @@ import type { ChildState } from '../state/records.ts';
 import { isAhead, isKnownVersion } from '../state/version-stamps.ts';
 import { imageRetentionOf } from './cleanup.ts';
 import { type ChildSettingsUpdate, desiredSince, withoutChanges } from './desired.ts';
-import {
-  HEARTBEAT_MS,
-  heartbeatMsFor,
-  heartbeatMsOf,
-  isLate,
-  isSilent,
-} from './failure-detection.ts';
+import { heartbeatMsFor, isLate, isSilent, offlineForMs } from './failure-detection.ts';
 import { HelloParts } from './hello-parts.ts';
 import { noteFailure, noteReport } from './instance-events.ts';
 import { NodeContentsSender } from './node-contents.ts';
-import { endSession, type ObservedChild } from './observed-child.ts';
+import { changeHeartbeat, endSession, type ObservedChild } from './observed-child.ts';
 import { describeOffline, roundAgeMs } from './offline.ts';
 import { findOutage, OUTAGE_GRACE_MS, OUTAGE_NODES_MIN } from './outages.ts';
 
@@ -157,15 +154,16 @@ export class ChildSessions {
     const hasFeatureFields = observedFieldsOf(report) !== null;
     if (hasFeatureFields) feed.childChanged(name);
     for (const feature of this.#features) feature.reportReceived?.(name, report);
-    if (report.summary) {
-      noticeConditions(this.#context, member, summary, report.summary);
-      noticeRestoredFirewall(this.#context, member, summary, report.summary);
-      if (summary === null || !isSameExceptLoad(summary, report.summary))
+    const newSummary = link.summary === summary ? null : link.summary;
+    if (newSummary) {
+      noticeConditions(this.#context, member, summary, newSummary);
+      noticeRestoredFirewall(this.#context, member, summary, newSummary);
+      if (summary === null || !isSameExceptLoad(summary, newSummary))
         observations.capacityChanged(name, nowMs);
       feed.capacityFreed();
       feed.childChanged(name);
     }
-    const { changed, contents, gone, summary: newSummary } = report;
+    const { changed, contents, gone } = report;
     if (
       hasNewVersion ||
       newSummary ||
@@ -182,17 +180,31 @@ export class ChildSessions {
     for (const id of report.gone) this.#instanceHeardOf(name, id);
     // Each child gets new settings in response to its own heartbeat, which spreads the messages
     // over time.
-    if (
-      link.sentHeartbeatMs !== this.#heartbeatMsOf(name) ||
-      newImageRetention(this.#context, link) !== undefined
-    )
-      this.#sendDesired(name, report.session, link.sentVersion);
+    if (newImageRetention(this.#context, link) === undefined)
+      this.#updateHeartbeat(member, link, report.session);
+    else this.#sendDesired(name, report.session, link.sentVersion);
   }
 
-  #heartbeatMsOf(child: string): number {
-    const { state } = this.#context;
-    this.#heartbeatMs = heartbeatMsFor(state.children.size, this.#heartbeatMs);
-    return heartbeatMsOf(state, child, this.#heartbeatMs);
+  #heartbeatMsOf(member: ChildState, link: ObservedChild): number {
+    this.#heartbeatMs = heartbeatMsFor(this.#context.state.children.size, this.#heartbeatMs);
+    return currentHeartbeatMs(this.#context, member, link, this.#heartbeatMs);
+  }
+
+  /**
+   * Sends the child a new interval if it needs one. The message contains nothing else, so that it
+   * arrives in time on a slow link.
+   */
+  #updateHeartbeat(member: ChildState, link: ObservedChild, session: string): void {
+    const { feed, nowMs, state } = this.#context;
+    const child = member.record.name;
+    const heartbeatMs = this.#heartbeatMsOf(member, link);
+    const isMeteredNow = isMetered(state, child);
+    if (heartbeatMs === link.sentHeartbeatMs && isMeteredNow === link.isSentAsMetered) return;
+    changeHeartbeat(link, member.record.kind, heartbeatMs, nowMs);
+    link.isSentAsMetered = isMeteredNow;
+    const message = { ...withoutChanges(state, link, session), isTimingOnly: true } as const;
+    this.#context.emit({ type: 'sendToChild', child, message });
+    feed.childChanged(child);
   }
 
   /**
@@ -298,12 +310,14 @@ export class ChildSessions {
     const { observations, observingSinceMs, state } = this.#context;
     const member = must(state.children.get(child), `child ${child}`);
     const link = observations.getOrCreate(child, observingSinceMs);
-    const heartbeatMs = this.#heartbeatMsOf(child);
-    const isResponse = isGreeting || heartbeatMs !== link.sentHeartbeatMs;
-    // The response to a hello arrives before the first heartbeat, so its interval applies
-    // immediately. Otherwise, use the longer interval until the child confirms the new one.
-    link.heartbeatMs = isGreeting ? heartbeatMs : Math.max(link.heartbeatMs, heartbeatMs);
-    link.sentHeartbeatMs = heartbeatMs;
+    if (isGreeting) {
+      // The response to a hello arrives before the first heartbeat, so it needs no confirmation.
+      link.heartbeatMs = link.sentHeartbeatMs = this.#heartbeatMsOf(member, link);
+      link.isSentAsMetered = isMetered(state, child);
+    } else {
+      if (known < member.version) link.watchedUntilMs = this.#context.nowMs + WATCH_MS;
+      this.#updateHeartbeat(member, link, session);
+    }
     const cluster = this.#context.placeValues;
     const settings = settingsUpdateFor(
       this.#context,
@@ -312,7 +326,7 @@ export class ChildSessions {
       isGreeting || hasNewGroup ? this.#role.orchestrators() : null,
       this.#takeFeatureSettings(child, link, isGreeting),
     );
-    const context = { session, settings, isResponse, heartbeatMs, cluster };
+    const context = { session, settings, isResponse: isGreeting, link, cluster };
     const messages = desiredSince(state, member, known, context);
     if (member.record.kind === 'cluster') for (const one of messages) addTraces(state, one);
     for (const message of messages) this.#context.emit({ type: 'sendToChild', child, message });
@@ -382,7 +396,7 @@ export class ChildSessions {
   #noteSilence(child: string, link: ObservedChild): void {
     const { nowMs, state } = this.#context;
     const shownMs = this.#late.get(child) ?? 0;
-    const ageMs = roundAgeMs(nowMs - link.lastHeardMs);
+    const ageMs = roundAgeMs(offlineForMs(link, nowMs));
     this.#late.set(child, ageMs);
     if (ageMs === shownMs) return;
     this.#instancesChanged(child);

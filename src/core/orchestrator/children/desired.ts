@@ -101,11 +101,12 @@ function fieldsForCluster(
 /** A `desired` message that changes no assignments. */
 export function withoutChanges(
   { epoch }: OrchestratorState,
-  { sentHeartbeatMs: heartbeatMs, sentVersion: version }: ObservedChild,
+  { isSentAsMetered, sentHeartbeatMs: heartbeatMs, sentVersion: version }: ObservedChild,
   session: string,
 ): DesiredMessage {
   const versions = { from: version, to: version, more: false };
-  return { type: 'desired', session, epoch, heartbeatMs, ...versions, set: [], unset: [] };
+  const timing = isSentAsMetered ? { heartbeatMs, isMetered: true as const } : { heartbeatMs };
+  return { type: 'desired', session, epoch, ...timing, ...versions, set: [], unset: [] };
 }
 
 /** The settings that are sent to a child in addition to its assignments. */
@@ -121,7 +122,7 @@ interface DesiredContext {
   readonly settings: ChildSettingsUpdate | null;
   /** Whether a message must be sent even if nothing has changed. */
   readonly isResponse: boolean;
-  readonly heartbeatMs: number;
+  readonly link: Pick<ObservedChild, 'sentHeartbeatMs' | 'isSentAsMetered'>;
   /** The values of this orchestrator that services may use in templates. */
   readonly cluster: PlaceValues;
 }
@@ -147,7 +148,7 @@ export function desiredSince(
     type: 'desired',
     session,
     epoch: stampedEpoch(state, member, to),
-    heartbeatMs: context.heartbeatMs,
+    heartbeatMs: context.link.sentHeartbeatMs,
     from,
     to,
     more,
@@ -201,6 +202,11 @@ export function desiredSince(
     (context.isResponse || settings !== null || reached < member.version || from !== known)
   )
     messages.push(message({ from, to: member.version, more: false, set: [], unset: [] }));
+  return withSettings(messages, context);
+}
+
+function withSettings(messages: DesiredMessage[], { link, settings }: DesiredContext) {
+  if (link.isSentAsMetered) for (const one of messages) one.isMetered = true;
   const [first, ...others] = messages;
   return first && settings ? [{ ...first, ...settings }, ...others] : messages;
 }

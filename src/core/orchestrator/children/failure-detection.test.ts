@@ -31,10 +31,14 @@ describe('the interval of the heartbeats', () => {
   });
 });
 
-/** With so many nodes that each sends a heartbeat every two seconds. */
+/** With so many nodes that those with the shortest interval send a heartbeat every two seconds. */
 function largeSite(): TestOrchestrator {
   const site = new TestOrchestrator();
-  for (let at = 0; at <= limits.heartbeatsPerSecond; at += 1) site.node(`n${at}`);
+  for (let at = 0; at <= limits.heartbeatsPerSecond; at += 1) {
+    site.node(`n${at}`);
+    site.request({ type: 'setReportInterval', child: `n${at}`, intervalMs: 1_000 });
+    if (at === 0) site.report('n0');
+  }
   return site;
 }
 
@@ -42,7 +46,7 @@ function largeSite(): TestOrchestrator {
 function intervalsOf(site: TestOrchestrator, act: () => void): readonly number[] {
   const before = site.saidToChildren.length;
   act();
-  return site.saidToChildren.slice(before).map(({ heartbeatMs }) => heartbeatMs);
+  return [...new Set(site.saidToChildren.slice(before).map(({ heartbeatMs }) => heartbeatMs))];
 }
 
 function nodeOf(site: TestOrchestrator, instance: string): string {
@@ -65,10 +69,10 @@ describe('a child with its own report interval', () => {
 
   it('is silent only after that interval, and the other children keep theirs', () => {
     const site = slowSite();
-    expect(intervalsOf(site, () => site.node('n2'))).toEqual([1_000]);
-    site.pass(32_000);
+    expect(intervalsOf(site, () => site.node('n2'))).toEqual([24_000]);
+    site.pass(39_500);
     expect([isConnected(site, 'n1'), isConnected(site, 'n2')]).toEqual([true, false]);
-    site.pass(1_500);
+    site.pass(1_000);
     expect(isConnected(site, 'n1')).toBe(false);
   });
 
@@ -78,7 +82,7 @@ describe('a child with its own report interval', () => {
       site.request({ type: 'setReportInterval', child: 'n1', intervalMs: null });
       site.report('n1');
     };
-    expect(intervalsOf(site, reset)).toEqual([1_000]);
+    expect(intervalsOf(site, reset)).toEqual([24_000]);
   });
 
   it('reports more often while a service needs that', () => {
@@ -110,14 +114,11 @@ describe('an orchestrator with many children', () => {
     expect(intervalsOf(site, () => site.report('n0', [], [], { heartbeatMs: 2_000 }))).toEqual([]);
   });
 
-  it('expects more heartbeats only after the child has confirmed it', () => {
+  it('expects more heartbeats again when children have left', () => {
     const site = largeSite();
     site.report('n0');
     for (let at = 1; at <= 60; at += 1) site.request({ type: 'removeChild', child: `n${at}` });
     expect(intervalsOf(site, () => site.report('n0'))).toEqual([1_000]);
-    site.pass(4_500);
-    expect(isConnected(site, 'n0')).toBe(true);
-    site.report('n0', [], [], { heartbeatMs: 1_000 });
     site.pass(4_500);
     expect(isConnected(site, 'n0')).toBe(false);
   });

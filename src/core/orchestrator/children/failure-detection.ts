@@ -1,14 +1,14 @@
 /**
  * How often children send heartbeats, and when they count as silent or lost. All timeouts are
  * derived from the heartbeat interval.
+ *
+ *  - links/alive-until-due: A child counts as online until its heartbeat is due, so a longer
+ *    interval never shortens the outage that it may have without consequences.
  */
 import { limits } from '../../base/limits/limits.ts';
+import { HEARTBEAT_MS, isFrugal, UNACKNOWLEDGED_MS } from '../../model/messages/heartbeat.ts';
 import type { ChildKind } from '../../model/messages/membership.ts';
-import type { ServiceSpec } from '../../model/spec/service.ts';
-import type { OrchestratorState } from '../state/state.ts';
 
-/** The shortest heartbeat interval. */
-export const HEARTBEAT_MS = 1_000;
 /**
  * The interval shrinks again only after this many children have left. Otherwise a child that
  * repeatedly joins and leaves could change the interval of all others each time.
@@ -29,11 +29,6 @@ const SILENT_AFTER_MS_MIN = 4 * HEARTBEAT_MS;
  * cluster can operate on its own for a while.
  */
 const CLUSTER_LOST_AFTER_MS = 60_000;
-/**
- * The time after an unacknowledged heartbeat at which a child notices that its parent has stopped
- * responding.
- */
-const UNACKNOWLEDGED_MS = 10_000;
 
 /** When a child's last message arrived, and how often it sends heartbeats. */
 export interface Heard {
@@ -52,32 +47,13 @@ export function heartbeatMsFor(children: number, presentMs: number): number {
 }
 
 /**
- * The heartbeat interval of one child: `defaultMs` or the longer one that an operator has set, but
- * short enough for the child's services.
- */
-export function heartbeatMsOf(state: OrchestratorState, child: string, defaultMs: number): number {
-  let heartbeatMs = Math.max(defaultMs, state.children.get(child)?.reportIntervalMs ?? 0);
-  if (heartbeatMs <= HEARTBEAT_MS) return HEARTBEAT_MS;
-  for (const instance of state.instancesOn(child))
-    heartbeatMs = Math.min(heartbeatMs, heartbeatMsWithin(state.specOf(instance).disconnect));
-  return heartbeatMs;
-}
-
-/**
- * The longest heartbeat interval at which both the child and its parent can honour the timeouts in
- * `disconnect`.
- */
-function heartbeatMsWithin({ lostAfter, stopOnNodeAfter }: ServiceSpec['disconnect']) {
-  const firstMs = Math.min(lostAfter ?? Infinity, stopOnNodeAfter ?? Infinity);
-  return Math.max(HEARTBEAT_MS, firstMs - UNACKNOWLEDGED_MS);
-}
-
-/**
  * The time without a message after which a child's session ends. If gossip also reports the child
  * as dead, one missed heartbeat is enough.
  */
 function silentAfterMs({ heartbeatMs, isDeadInGossip }: Heard): number {
   if (isDeadInGossip) return heartbeatMs + HEARTBEAT_MS;
+  // A mobile link that has been idle takes seconds to wake up, so wait as long as the child does.
+  if (isFrugal(heartbeatMs)) return heartbeatMs + UNACKNOWLEDGED_MS;
   return Math.max(SILENT_AFTER_MS_MIN, heartbeatMs + LATENESS_MS);
 }
 
@@ -93,9 +69,18 @@ export function isLate({ heartbeatMs, lastHeardMs }: Heard, nowMs: number): bool
   return nowMs - lastHeardMs > heartbeatMs + HEARTBEAT_MS;
 }
 
+/**
+ * How long the child has certainly been offline, give or take a second (links/alive-until-due).
+ * Compare timeouts with this, not with the age of its last message.
+ */
+export function offlineForMs({ heartbeatMs, lastHeardMs }: Heard, nowMs: number): number {
+  return nowMs - lastHeardMs - (heartbeatMs - HEARTBEAT_MS);
+}
+
 /** When the instances of a silent child count as lost, unless their service specifies a time. */
 export function lostAfterMs(kind: ChildKind, child: Heard): number {
-  return kind === 'cluster' ? CLUSTER_LOST_AFTER_MS : silentAfterMs(child);
+  if (kind === 'node') return silentAfterMs(child);
+  return CLUSTER_LOST_AFTER_MS + child.heartbeatMs - HEARTBEAT_MS;
 }
 
 /**

@@ -19,14 +19,17 @@
  *  - upgrade/restart-lease: The instances of a child are not replaced during the lease of its
  *    restart. Every replica learns of the lease from the log, and keeps it when the leader changes.
  */
+
+import { idleHeartbeatMs } from '../../../services/links/core/heartbeats.ts';
 import { backOffMs } from '../../base/back-off.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { observedFieldsOf } from '../../model/messages/feature-fields.ts';
+import { HEARTBEAT_MS } from '../../model/messages/heartbeat.ts';
 import type { Hello, InstanceReport, Report } from '../../model/messages/messages.ts';
 import type { PeerReport } from '../../model/messages/peer-report.ts';
 import type { InstanceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
-import { HEARTBEAT_MS, heartbeatMsFor, heartbeatMsOf } from './failure-detection.ts';
+import { heartbeatMsFor } from './failure-detection.ts';
 import { noteDrop } from './flaky-links.ts';
 import { newObservedChild, type ObservedChild } from './observed-child.ts';
 
@@ -115,6 +118,7 @@ export class Observations {
     for (const link of this.children.values()) {
       link.lastHeardMs += ms;
       link.confirmedMs += ms;
+      link.watchedUntilMs += ms;
       for (const run of link.runs.values()) run.sinceMs += ms;
     }
     for (const byChild of this.#refusals.values()) {
@@ -194,6 +198,8 @@ export class Observations {
     if (report.heartbeatMs !== undefined)
       link.heartbeatMs = Math.max(report.heartbeatMs, link.sentHeartbeatMs);
     if (report.summary) link.summary = report.summary;
+    else if (report.load !== undefined && link.summary)
+      link.summary = { ...link.summary, load: report.load };
     const fields = observedFieldsOf(report);
     if (fields) link.features = { ...link.features, ...fields };
     if (report.volumes) link.volumes = report.volumes;
@@ -407,7 +413,7 @@ export class Observations {
       link.lastHeardMs = link.confirmedMs = heardMs;
       link.heartbeatMs = Math.max(
         heartbeatMsFor(this.children.size, link.heartbeatMs),
-        heartbeatMsOf(state, child.name, HEARTBEAT_MS),
+        idleHeartbeatMs(state, child.name, HEARTBEAT_MS),
       );
       link.hasConnected = true;
       link.instances.clear();

@@ -1,14 +1,17 @@
 /** What an orchestrator has observed of one child, and of the session with it. */
 
 import type { FeatureFields } from '../../model/messages/feature-fields.ts';
+import { HEARTBEAT_MS } from '../../model/messages/heartbeat.ts';
+import type { ChildKind } from '../../model/messages/membership.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
 import type { ContentsReport } from '../../model/messages/node-contents.ts';
 import type { Summary } from '../../model/messages/summary.ts';
 import type { VolumeReport } from '../../model/messages/volume-ids.ts';
 import { FIRST_PROTOCOL_VERSION } from '../../model/protocol-version.ts';
 import type { ChildState } from '../state/records.ts';
-import { HEARTBEAT_MS } from './failure-detection.ts';
 import type { LinkDrops } from './flaky-links.ts';
+
+const CLUSTER_RESPONSE_MS = 7_500;
 
 export interface ObservedChild {
   /**
@@ -56,12 +59,15 @@ export interface ObservedChild {
    */
   confirmedMs: number;
   /**
-   * The child's heartbeat interval. After a change, the longer of the two applies until the child
-   * confirms the new one.
+   * The time after `lastHeardMs` at which the next heartbeat is due. This is the child's interval,
+   * except between a change of the interval and its confirmation.
    */
   heartbeatMs: number;
   /** The heartbeat interval last sent to the child. */
   sentHeartbeatMs: number;
+  isSentAsMetered: boolean;
+  /** Until when the child sends frequent heartbeats because it was sent work. */
+  watchedUntilMs: number;
   /**
    * Whether the child missed its heartbeat at the same time as most other nodes (outages.ts), and
    * has not been heard from since.
@@ -105,12 +111,32 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
     confirmedMs: startedAtMs,
     heartbeatMs: HEARTBEAT_MS,
     sentHeartbeatMs: HEARTBEAT_MS,
+    isSentAsMetered: false,
+    watchedUntilMs: 0,
     isInOutage: false,
     drops: null,
     hasConnected: false,
     via: null,
     isMissed: false,
   };
+}
+
+/**
+ * Notes that the child is being sent a new interval. A child responds to a shorter one at once, so
+ * one that has failed meanwhile is noticed within seconds. A cluster gets more time, because a
+ * download may be filling the queues of its link.
+ */
+export function changeHeartbeat(
+  link: ObservedChild,
+  kind: ChildKind,
+  heartbeatMs: number,
+  nowMs: number,
+): void {
+  if (heartbeatMs === link.sentHeartbeatMs) return;
+  const dueMs =
+    nowMs - link.lastHeardMs + (kind === 'cluster' ? CLUSTER_RESPONSE_MS : HEARTBEAT_MS);
+  link.heartbeatMs = Math.max(heartbeatMs, Math.min(link.heartbeatMs, dueMs));
+  link.sentHeartbeatMs = heartbeatMs;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** How views and events say that a child is offline, and for how long. */
 
 import { formatDuration } from '../../base/duration.ts';
+import { offlineForMs } from './failure-detection.ts';
 import type { Observations } from './observations.ts';
 
 const MINUTE_MS = 60_000;
@@ -29,7 +30,7 @@ export function describeOffline(child: string, context: OfflineContext): string 
 /** Like `describeOffline`, without the name. */
 export function describeSilence(child: string, { nowMs, observations }: OfflineContext): string {
   const link = observations.children.get(child);
-  const ageMs = link ? roundAgeMs(nowMs - link.lastHeardMs) : 0;
+  const ageMs = link ? roundAgeMs(offlineForMs(link, nowMs)) : 0;
   if (ageMs === 0) return 'is offline';
   // The child was already offline when this replica began to observe.
   const bound = link?.hasConnected ? '' : 'at least ';
@@ -39,7 +40,7 @@ export function describeSilence(child: string, { nowMs, observations }: OfflineC
 /** Whether the child has been offline for a minute, which is longer than a reconnection takes. */
 export function isLongOffline(child: string, { nowMs, observations }: OfflineContext): boolean {
   const link = observations.children.get(child);
-  return link?.session === null && roundAgeMs(nowMs - link.lastHeardMs) > 0;
+  return link?.session === null && roundAgeMs(offlineForMs(link, nowMs)) > 0;
 }
 
 /** Removes the ages from a reason that is kept for a long time, in which they would go stale. */

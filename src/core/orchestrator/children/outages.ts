@@ -3,9 +3,11 @@
  * machine of the orchestrator, so the instances still run. Replacements would overload the first
  * nodes that return (ADR 0047).
  */
+
+import { HEARTBEAT_MS, isFrugal } from '../../model/messages/heartbeat.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { OrchestratorState } from '../state/state.ts';
-import { HEARTBEAT_MS, isLate, isSilent } from './failure-detection.ts';
+import { isLate, isSilent } from './failure-detection.ts';
 import { dropGraceMs } from './flaky-links.ts';
 import type { Observations } from './observations.ts';
 import type { ObservedChild } from './observed-child.ts';
@@ -53,7 +55,7 @@ export function findOutage(
       lateLinks.push(link);
       nodes.late += weight;
     } else if (nowMs - link.lastHeardMs <= RECENT_MS) nodes.heard += weight;
-    if (link.session !== null) nodes.connected += 1;
+    if (link.session !== null && !isFrugal(link.heartbeatMs)) nodes.connected += 1;
   }
   const isMost = nodes.late > Math.max(nodes.heard, OUTAGE_SHARE_MIN * nodes.connected);
   return isMost && lateLinks.length >= OUTAGE_NODES_MIN ? lateLinks : [];

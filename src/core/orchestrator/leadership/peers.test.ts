@@ -71,7 +71,7 @@ it('places what waits when the replica is back that has the children', () => {
   replica.take({ type: 'peersConnected', peers: ['a'] });
   replica.hears('n');
   replica.take({ type: 'peersConnected', peers: [] });
-  replica.pass(20_000);
+  replica.pass(40_000);
   replica.given(WEB);
   replica.pass(5_000);
   expect(replica.core.state.instances.get('web-1')?.child).toBe(null);

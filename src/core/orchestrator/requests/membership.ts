@@ -10,6 +10,7 @@ import {
   labelNode,
   registerChild,
   removeChild,
+  setNodeLink,
   setReportInterval,
 } from '../children/child-requests.ts';
 import { moveReplica, registerReplica, setReplicaRole } from '../state/apply-replicas.ts';
@@ -39,6 +40,14 @@ export const MEMBERSHIP_REQUESTS = {
     quota: null,
     createsIn: null,
     apply: setReportInterval,
+  },
+  setNodeLink: {
+    since: 1,
+    needs: needsNodesWrite,
+    audit: ({ child }) => ofChild(child, 'set-link'),
+    quota: null,
+    createsIn: null,
+    apply: setNodeLink,
   },
   drainChild: {
     since: 1,

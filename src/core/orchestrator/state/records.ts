@@ -6,6 +6,7 @@
 import type { SiteStatus } from '../../../services/sites/core/overview.ts';
 import type { CountChange } from '../../model/autoscale.ts';
 import type { LabelChanges } from '../../model/labels.ts';
+import type { LinkSettings } from '../../model/messages/link-settings.ts';
 import type { MigrationOrder, MigrationReport } from '../../model/messages/live-migration.ts';
 import type { ChildRecord } from '../../model/messages/membership.ts';
 import type { Preemption, ServiceStop } from '../../model/messages/messages.ts';
@@ -14,6 +15,7 @@ import type { RequestOutcome, RequestRefusal } from '../../model/requests.ts';
 import type { MoveFailureCause } from '../../model/spec/self-organising.ts';
 import type { Position, ServiceSpec } from '../../model/spec/service.ts';
 import type { TraceContext } from '../../model/trace.ts';
+import type { LinkTraffic } from '../../model/views/link-traffic.ts';
 
 /** Why a service has a new version. */
 export type VersionCause = 'apply' | 'restart' | 'rollback' | 'failure';
@@ -402,6 +404,10 @@ export interface ChildState {
   drainedBy?: string | undefined;
   /** The time between the child's heartbeats, if an operator has set one. */
   reportIntervalMs?: number | undefined;
+  /** The settings of a node's link. A site has them in its Site. */
+  link?: LinkSettings | undefined;
+  /** The stored part of the link's traffic, if the link has had a budget. */
+  traffic?: LinkTraffic | undefined;
   /** The label changes that operators have made for this child (see node-labels.ts). */
   labels?: LabelChanges | undefined;
   /**

@@ -240,7 +240,7 @@ export class TestOrchestrator {
     });
   }
 
-  /** Without `changed`, a heartbeat. `heartbeatMs`: a new interval, which it confirms. */
+  /** Without `changed`, a heartbeat. Like a real child, it confirms the interval it was sent. */
   report(
     name: string,
     changed: readonly InstanceReport[] = [],
@@ -261,11 +261,11 @@ export class TestOrchestrator {
   ): void {
     const sequence = (this.#sequences.get(name) ?? 0) + 1;
     this.#sequences.set(name, sequence);
-    const session =
-      this.core.viewContext(this.nowMs).observations.children.get(name)?.session ?? '';
+    const link = this.core.viewContext(this.nowMs).observations.children.get(name);
     const message = {
       type: 'report',
-      session,
+      session: link?.session ?? '',
+      heartbeatMs: link?.sentHeartbeatMs,
       sequence,
       version: this.versions.get(name) ?? 0,
       changed: [...changed],

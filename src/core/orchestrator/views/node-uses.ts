@@ -3,6 +3,7 @@
  * which a node is connected, so a new leader starts without history.
  */
 
+import { longestHeartbeatMs } from '../../../services/links/core/heartbeats.ts';
 import { UseHistory } from '../../capacity/use-history.ts';
 import type { NodeUsageView, NodeUse } from '../../model/messages/node-use.ts';
 import { cleanupPolicyOf } from '../children/cleanup.ts';
@@ -29,7 +30,7 @@ export class NodeUses {
   reported(node: string, use: NodeUse, nowMs: number): void {
     const history = this.#histories.get(node) ?? new UseHistory();
     this.#histories.set(node, history);
-    history.add(use, nowMs, this.retentionMs);
+    history.add(use, nowMs, this.retentionMs, longestHeartbeatMs(this.#state, node));
   }
 
   of(node: string): UseHistory | undefined {

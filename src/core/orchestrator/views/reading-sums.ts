@@ -4,6 +4,7 @@
  * offline. As in node-uses.ts, a new leader starts without history.
  */
 
+import { longestHeartbeatMs } from '../../../services/links/core/heartbeats.ts';
 import { activeAssignments } from '../../../services/reconcile/core/assignments.ts';
 import { limits } from '../../base/limits/limits.ts';
 import {
@@ -14,7 +15,7 @@ import {
   viewOfReadings,
 } from '../../capacity/reading-history.ts';
 import type { Report } from '../../model/messages/messages.ts';
-import { READING_MS } from '../../model/messages/node-use.ts';
+import { readingValidMs } from '../../model/messages/node-use.ts';
 import type { ChildReadings, Reading } from '../../model/messages/readings.ts';
 import type { ReadingSubject, ReadingsView } from '../../model/views/readings-view.ts';
 import type { Observations } from '../children/observations.ts';
@@ -95,7 +96,8 @@ export class ReadingSums {
   /** Returns the readings from the child's last report, or undefined if that report is too old. */
   reportOf(child: string, nowMs: number): ChildReadings | undefined {
     const report = this.#reports.get(child);
-    return report && nowMs - report.atMs <= 2 * READING_MS ? report.readings : undefined;
+    const validMs = readingValidMs(longestHeartbeatMs(this.#components.state, child));
+    return report && nowMs - report.atMs <= validMs ? report.readings : undefined;
   }
 
   timePassed(nowMs: number): void {

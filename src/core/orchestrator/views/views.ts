@@ -2,6 +2,8 @@
 
 import { explainFault } from '../../../services/conditions/core/steering.ts';
 import type { PublishedPorts } from '../../../services/connections/core/published-ports.ts';
+import { linkSettingsOf } from '../../../services/links/core/declared-links.ts';
+import { TrafficLedger } from '../../../services/links/core/traffic-ledger.ts';
 import {
   describeAwaitedVictims,
   explainDisplaced,
@@ -15,15 +17,17 @@ import { assignmentIdOf } from '../../base/ids.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { ResourceRules } from '../../kinds/kind.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
+import type { ChildKind } from '../../model/messages/membership.ts';
 import type { InstanceReport } from '../../model/messages/messages.ts';
 import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import type { ChildView, InstanceView, RefusalView, TokenView } from '../../model/views/views.ts';
 import { summariseRefusals } from '../../placement/explain.ts';
 import { accessIndexOf } from '../access/access-state.ts';
-import { isSilent, lostAfterMs } from '../children/failure-detection.ts';
+import { isSilent, lostAfterMs, offlineForMs } from '../children/failure-detection.ts';
 import { dropGraceMs } from '../children/flaky-links.ts';
 import { summaryOf } from '../children/node-labels.ts';
 import type { Observations } from '../children/observations.ts';
+import type { ObservedChild } from '../children/observed-child.ts';
 import { describeSilence } from '../children/offline.ts';
 import type { OrchestratorContext } from '../context.ts';
 import { claimOn } from '../state/queries.ts';
@@ -281,6 +285,7 @@ export function childView(name: string, context: ViewContext): ChildView {
   const link = context.observations.children.get(name);
   const { record, reportIntervalMs } = member;
   const use = context.uses.of(name)?.latest(context.nowMs);
+  const traffic = context.local(TrafficLedger).trafficOf(name, context.nowMs);
   return {
     name,
     kind: record.kind,
@@ -291,9 +296,18 @@ export function childView(name: string, context: ViewContext): ChildView {
     instances: context.state.countOn(name),
     summary: link ? summaryOf(member, link) : null,
     ...(reportIntervalMs !== undefined && { reportIntervalMs }),
-    ...(link && { lostAfterMs: lostAfterMs(record.kind, link) + dropGraceMs(link, context.nowMs) }),
+    ...(link?.session && { heartbeatMs: link.sentHeartbeatMs }),
+    ...linkSettingsOf(context.state, name),
+    ...(traffic && { traffic }),
+    ...(link && { lostAfterMs: timeoutMsOf(record.kind, link, context.nowMs) }),
     ...(use && { use }),
   };
+}
+
+/** Ignores an unconfirmed change of the interval, which lasts only for a round trip. */
+function timeoutMsOf(kind: ChildKind, link: ObservedChild, nowMs: number): number {
+  const heartbeatMs = link.session === null ? link.heartbeatMs : link.sentHeartbeatMs;
+  return lostAfterMs(kind, { ...link, heartbeatMs }) + dropGraceMs(link, nowMs);
 }
 
 /** The state of a node or a cluster as users see it. */
@@ -307,7 +321,7 @@ export function childState(
   if (isFree && claimOn(state, name)?.isReserved) return link?.session ? 'reserved' : 'used';
   if (!link?.hasConnected) return 'expected';
   if (link.session === null || isSilent(link, nowMs))
-    return !isFree && nowMs - link.lastHeardMs > SHOWN_LOST_AFTER_MS ? 'lost' : 'silent';
+    return !isFree && offlineForMs(link, nowMs) > SHOWN_LOST_AFTER_MS ? 'lost' : 'silent';
   if (member.draining || (isFree && state.countOn(name) > 0)) return 'draining';
   if (member.cordoned) return 'cordoned';
   return isFree ? 'free' : 'ready';

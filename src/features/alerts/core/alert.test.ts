@@ -71,7 +71,8 @@ describe('an alert', () => {
   test('about silence fires for nodes and clusters that are cut off', () => {
     site.cluster('garching', ['c1']);
     apply({ metric: 'silent', for: '30s' });
-    site.pass(29_000, 'n1', 'n2');
+    // The silence counts from when their heartbeats were due.
+    site.pass(23_000 + 29_000, 'n1', 'n2');
     expect(firing()).toEqual([]);
     site.pass(10_000, 'n1', 'n2');
     expect(firing()).toEqual(['n3', 'garching']);

@@ -12,6 +12,7 @@ import {
   parseSelector,
   type Selector,
 } from '../../../core/model/selector.ts';
+import { offlineForMs } from '../../../core/orchestrator/children/failure-detection.ts';
 import { summaryOf } from '../../../core/orchestrator/children/node-labels.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
 import { claimOn } from '../../../core/orchestrator/state/queries.ts';
@@ -164,7 +165,7 @@ class AlertJudge {
     if (!link) return null;
     const { for: windowMs = DEFAULT_WINDOW_MS } = this.#spec;
     const patienceMs = link.hasConnected ? windowMs : Math.max(windowMs, CONNECT_MS);
-    return nowMs - link.lastHeardMs > patienceMs ? { isFiring: true, value: null } : null;
+    return offlineForMs(link, nowMs) > patienceMs ? { isFiring: true, value: null } : null;
   }
 
   #useOf(node: string): Verdict | null {

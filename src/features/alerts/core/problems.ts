@@ -38,6 +38,11 @@ interface ProblemType extends Pick<ActiveAlert, 'kind' | 'severity'> {
 }
 
 const machine = { permission: 'system.read' } as const;
+const traffic = {
+  ...machine,
+  severity: 'warning',
+  predicate: 'is using up its traffic budget',
+} as const;
 const service = { kind: 'service', permission: 'services.read' } as const;
 
 export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
@@ -48,6 +53,8 @@ export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
   NodeOffline: { ...machine, kind: 'node', severity: 'critical', predicate: 'is offline' },
   NodeFault: { ...machine, kind: 'node', severity: 'critical', predicate: 'has a fault' },
   NodeWarning: { ...machine, kind: 'node', severity: 'warning', predicate: 'needs attention' },
+  SiteTraffic: { ...traffic, kind: 'site' },
+  NodeTraffic: { ...traffic, kind: 'node' },
   Declared: { ...machine, kind: 'alert', severity: 'warning', predicate: 'is firing' },
 };
 

@@ -7,10 +7,13 @@
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { findFault, problemsIn } from '../../../core/model/conditions.ts';
 import { ALERT_TYPES } from '../../../core/model/views/active-alert.ts';
+import { trafficOfMonth, warnOfBudget } from '../../../core/model/views/link-traffic.ts';
+import { offlineForMs } from '../../../core/orchestrator/children/failure-detection.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { isRemoved } from '../../../services/applications/core/members.ts';
+import { linkSettingsOf } from '../../../services/links/core/declared-links.ts';
 import {
   assessHealth,
   describeProblems,
@@ -92,7 +95,9 @@ export class SymptomFinder {
     }
     for (const name of this.#children) {
       const child = children.get(name);
-      const found = child ? [...findAtChild(child, views), ...findReported(name, views)] : [];
+      const found = child
+        ? [...findAtChild(child, views), ...findAtLink(child, views), ...findReported(name, views)]
+        : [];
       if (found.length === 0) this.#children.delete(name);
       for (const symptom of found) symptoms.push(symptom);
     }
@@ -183,9 +188,18 @@ function findAtChild(child: ChildState, { nowMs, observations }: ViewContext): S
     return [{ ...subject, type, reason: worst.detail, delayMs: DOWN_MS }];
   }
   if (child.cordoned || child.draining) return []; // planned maintenance
-  const delayMs = nowMs - link.lastHeardMs > OFFLINE_MS ? 0 : Infinity;
+  const delayMs = offlineForMs(link, nowMs) > OFFLINE_MS ? 0 : Infinity;
   const type = kind === 'node' ? 'NodeOffline' : 'SiteOffline';
   return [{ ...subject, type, reason: '', delayMs, sinceMs: link.lastHeardMs }];
+}
+
+function findAtLink({ record, traffic }: ChildState, { nowMs, state }: ViewContext): Symptom[] {
+  const { kind, name } = record;
+  const { monthlyBudget } = linkSettingsOf(state, name);
+  const reason = warnOfBudget(trafficOfMonth(traffic, nowMs), monthlyBudget);
+  if (reason === null) return [];
+  const type = kind === 'node' ? 'NodeTraffic' : 'SiteTraffic';
+  return [{ type, name, level: 0, source: OWN_SOURCE, reason, delayMs: 0 }];
 }
 
 /** The alerts that the child, and the clusters below it, report while they are online. */

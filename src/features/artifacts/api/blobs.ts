@@ -35,7 +35,7 @@ export function blobRoutes(
     done(null, body),
   );
   userRoutes(api, context, components);
-  childRoute(api, context, components.blobs);
+  childRoute(api, context, components);
   replicaRoutes(api, context, components.blobs);
 }
 
@@ -93,7 +93,8 @@ function userRoutes(
   );
 }
 
-function childRoute(api: Api, context: RouteContext, blobs: BlobService): void {
+function childRoute(api: Api, context: RouteContext, components: ArtifactRouteComponents): void {
+  const { blobs, pace } = components;
   const { admission } = context;
   if (!admission) return;
   api.get(
@@ -117,7 +118,7 @@ function childRoute(api: Api, context: RouteContext, blobs: BlobService): void {
       // Throw the same error as for a missing blob, so that a child cannot probe for files.
       if (!(await blobs.childReads.mayRead(name, blob.sha256)))
         throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
-      await send(reply, await blobs.read(blob, from), signal);
+      await send(reply, pace(name, await blobs.read(blob, from)), signal);
     },
   );
 }

@@ -10,6 +10,8 @@ import type { ObjectReader } from './readable-objects.ts';
 export interface ArtifactRouteComponents {
   readonly blobs: BlobService;
   readonly access: BlobAccess;
+  /** Slows a child's download to the rate that its link allows. */
+  readonly pace: (child: string, chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>;
   /** Returns the objects that the user may read. */
   readonly objectsOf: (user: UserBackend) => ObjectReader;
 }

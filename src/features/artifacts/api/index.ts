@@ -13,15 +13,17 @@ import { type ObjectReader, readableObjects } from './readable-objects.ts';
 interface ArtifactApiComponents {
   readonly clock: Clock;
   readonly blobs: BlobService;
+  readonly pace?: ArtifactRouteComponents['pace'];
   /** Returns the objects of all namespaces. */
   readonly objects: () => ObjectReader;
 }
 
-export function createArtifactApi({ blobs, clock, objects }: ArtifactApiComponents): ApiFeature {
+export function createArtifactApi(given: ArtifactApiComponents): ApiFeature {
+  const { blobs, clock, objects, pace = (_child, chunks) => chunks } = given;
   const objectsOf: ArtifactRouteComponents['objectsOf'] = (user) =>
     readableObjects(user, objects());
   const access = new BlobAccess({ blobs, clock, objectsOf });
-  const components = { access, blobs, objectsOf };
+  const components = { access, blobs, objectsOf, pace };
   return {
     addRoutes(routes, context) {
       objectRoutes(routes, context, components);

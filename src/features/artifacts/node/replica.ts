@@ -1,6 +1,7 @@
 /**
  * Artifacts on a replica: the blob store, its routes, and the checks on requests that name blobs.
  */
+
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
 import { type BlobReference, contentsOf } from '../../../core/model/spec/artifact.ts';
@@ -10,6 +11,8 @@ import type {
   ReplicaFeatureComponents,
   ReplicaHooks,
 } from '../../../server/orchestrator/replica-feature.ts';
+import { linkSettingsOf } from '../../../services/links/core/declared-links.ts';
+import { DownloadPacer } from '../../../services/links/node/download-pacer.ts';
 import { createArtifactApi } from '../api/index.ts';
 import { artifactKind } from '../core/kind/kind.ts';
 import { ObjectTable } from '../core/object-table.ts';
@@ -26,9 +29,11 @@ export const artifactsOnReplica: ReplicaFeature<ArtifactHooks> = {
     const { clock, core } = components;
     const service = new ArtifactService(components, profile.uid, machine.directory);
     const objects = () => core.state.part(ObjectTable);
+    const rateOf = (child: string) => linkSettingsOf(core.state, child).downloadRate;
+    const pacer = new DownloadPacer({ clock, rateOf });
     return {
       service,
-      api: createArtifactApi({ blobs: service, clock, objects }),
+      api: createArtifactApi({ blobs: service, clock, objects, pace: pacer.pace.bind(pacer) }),
       prepareRequest: (request) => storeContents(service, request),
       prepareVoter: (replica) => copyAllBlobs(components, replica),
       start: () => service.start(),

@@ -7,6 +7,11 @@ import { TUNNEL_PATH } from '../../../core/model/messages/connections.ts';
  * Opens a tunnel to the parent at `parentUrl`, such as `https://host:7443`. Rejects with a
  * `CodedError`.
  */
-export async function dialTunnel(parentUrl: string, identity: ChildIdentity): Promise<Tunnel> {
-  return new Tunnel(await dialPath(parentUrl, TUNNEL_PATH, dialOptions(identity)));
+export async function dialTunnel(
+  parentUrl: string,
+  identity: ChildIdentity,
+  keepaliveMs?: number,
+): Promise<Tunnel> {
+  const options = { ...dialOptions(identity), keepaliveMs };
+  return new Tunnel(await dialPath(parentUrl, TUNNEL_PATH, options));
 }

@@ -183,6 +183,7 @@ describe('an update of clusters', () => {
 
   test('passes over one that is offline, which follows later', () => {
     const site = updating();
+    site.step({ type: 'childLinkClosed', child: 'b' });
     site.converge('a');
     site.pass(20_000, 'a', 'c');
     expect(versionsOf(site)).toEqual(['2', '1', '2']);

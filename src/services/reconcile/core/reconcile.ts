@@ -31,15 +31,11 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
+import { HEARTBEAT_MS } from '../../../core/model/messages/heartbeat.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { hasState } from '../../../core/model/spec/volume.ts';
-import {
-  HEARTBEAT_MS,
-  heartbeatMsOf,
-  isSilent,
-  lostAfterMs,
-} from '../../../core/orchestrator/children/failure-detection.ts';
+import { isSilent, lostAfterMs } from '../../../core/orchestrator/children/failure-detection.ts';
 import { lossGraceMs } from '../../../core/orchestrator/children/outages.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import {
@@ -58,6 +54,7 @@ import {
   mayConfirmStop,
   replaceBlocked,
 } from '../../conditions/core/steering.ts';
+import { idleHeartbeatMs } from '../../links/core/heartbeats.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
 import { advancePreemptions } from '../../preemption/core/evictions.ts';
 import { failureOf } from '../../rollouts/core/failures.ts';
@@ -183,7 +180,7 @@ function markLost(plan: ServicePlan): void {
       ? lostMs
       : Math.max(
           lostMs,
-          unseenLostAfterMs + heartbeatMsOf(state, instance.child, HEARTBEAT_MS) - HEARTBEAT_MS,
+          unseenLostAfterMs + idleHeartbeatMs(state, instance.child, HEARTBEAT_MS) - HEARTBEAT_MS,
         );
     const silent = !heard && nowMs - link.lastHeardMs > patienceMs;
     if (silent && !instance.lost && !observations.isRestarting(instance.child, nowMs)) {

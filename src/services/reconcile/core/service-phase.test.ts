@@ -41,7 +41,7 @@ describe('a service at every site', () => {
     const root = twoSites();
     root.pass(30_000, 'jena');
     expect(viewOf(root).phase).toBe('RUNNING');
-    root.pass(160_000, 'jena');
+    root.pass(180_000, 'jena');
     const offline = 'ulm has been offline for 3m (last report: ready)';
     expect(viewOf(root)).toMatchObject({ phase: 'DEGRADED', reason: offline });
     const events = root.core.eventsAfter(0).filter(({ subject }) => subject === 'cluster/ulm');
@@ -62,7 +62,7 @@ describe('a service at every site', () => {
 
   test('skips an offline site only once the version has worked at the others', () => {
     const root = twoSites();
-    root.pass(70_000, 'jena');
+    root.pass(90_000, 'jena');
     root.request(version('2'));
     root.report('jena', [reportOf(idAt(root, 'jena'), 'STARTING')]);
     root.converge('jena');
@@ -100,7 +100,7 @@ describe('a service at every site', () => {
   test('skips a site that is offline when the service is created', () => {
     const root = new TestOrchestrator();
     for (const name of ['jena', 'ulm']) root.cluster(name, ['box']);
-    root.pass(10_000, 'jena');
+    root.pass(35_000, 'jena');
     root.request(version('1'));
     expect(viewOf(root).skipped).toBeUndefined();
     root.converge('jena');

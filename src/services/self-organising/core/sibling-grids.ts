@@ -10,6 +10,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { mergeGrids } from '../../../core/capacity/grid.ts';
 import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
 import type { CapacityGrid } from '../../../core/model/spec/self-organising.ts';
+import { withoutChanges } from '../../../core/orchestrator/children/desired.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { gridOfInstance, hasCapacity } from './destinations.ts';
@@ -158,15 +159,7 @@ export class SiblingGrids {
         type: 'sendToChild',
         child,
         message: {
-          type: 'desired',
-          session: link.session,
-          epoch: state.epoch,
-          heartbeatMs: link.sentHeartbeatMs,
-          from: link.sentVersion,
-          to: link.sentVersion,
-          more: false,
-          set: [],
-          unset: [],
+          ...withoutChanges(state, link, link.session),
           siblings: Object.fromEntries(grids.slice(at, at + limits.siblingGrids)),
         },
       });

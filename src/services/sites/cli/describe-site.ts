@@ -6,7 +6,8 @@ import { type Field, formatFields, section } from '../../../cli/output/fields.ts
 import { toneOf } from '../../../cli/output/painter.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
-import type { EventView } from '../../../core/model/views/views.ts';
+import type { ChildView, EventView } from '../../../core/model/views/views.ts';
+import { linkSection } from '../../links/cli/link-fields.ts';
 import type { SiteServiceView, SiteView } from '../core/schema.ts';
 
 const NODE_COLUMNS: readonly KindColumn<SiteView['nodes'][number]>[] = [
@@ -61,6 +62,8 @@ export function formatSite(
   site: SiteView,
   events: readonly EventView[],
   context: CellContext,
+  /** The site as its own parent sees it. Null if that is unknown. */
+  member: ChildView | null = null,
 ): string {
   const { counts, failedTasks, name, nodes, services, inputs, skippedServices } = site;
   const declared = <Row>(title: string, columns: readonly KindColumn<Row>[], rows: Row[] = []) =>
@@ -79,6 +82,7 @@ export function formatSite(
   ];
   return [
     formatFields(fieldsOf(site, context).filter(([, value]) => value !== '')),
+    member ? linkSection(member) : '',
     declared('Values', VALUE_COLUMNS, inputs?.values),
     declared('Secrets', SECRET_COLUMNS, inputs?.secrets),
     declared('Skipped services', SKIPPED_COLUMNS, skippedServices),

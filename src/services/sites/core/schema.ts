@@ -1,7 +1,9 @@
 /** The Site resource, and the view that combines it with what the site has reported (ADR 0067). */
+
 import * as z from 'zod/mini';
 import { boundedString } from '../../../core/base/length-checks.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
+import { linkFields, linkViewFields } from '../../../core/model/messages/link-settings.ts';
 import { API_VERSION, positionSchema } from '../../../core/model/spec/service.ts';
 import { siteLimits } from './limits.ts';
 import { isSitePath, regionOfSite, sitePathSchema } from './site-path.ts';
@@ -56,6 +58,7 @@ const siteSpecSchema = z.strictObject({
   ),
   position: z.optional(positionSchema),
   values: z.optional(siteValuesSchema),
+  ...linkFields,
 });
 export type SiteSpec = z.output<typeof siteSpecSchema>;
 
@@ -126,6 +129,7 @@ export const siteViewSchema = z.strictObject({
     timeZone: z.optional(z.string()),
     position: z.optional(positionSchema),
     values: z.optional(z.record(z.string(), z.string())),
+    ...linkViewFields,
   }),
   state: z.enum(['online', 'offline', 'never-connected']),
   /** `unknown` unless the site is online. */

@@ -48,7 +48,7 @@ test('an update ends the old instance before the new one starts on the same node
 test('a lost node is waited for', () => {
   const site = siteWith();
   const [home, others] = homeOf(site);
-  site.pass(120_000, ...others);
+  site.pass(150_000, ...others);
   expect(places(site)).toEqual({ 'db-1': home });
   expect(site.view('db-1')).toMatchObject({
     state: 'LOST',

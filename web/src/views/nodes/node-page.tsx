@@ -16,6 +16,7 @@ import { EventTable } from '../events/event-list.tsx';
 import { InstanceTable } from '../instances/instance-list.tsx';
 import { Reserved } from './capacity.tsx';
 import { labelsOf } from './labels.ts';
+import { linkFacts } from './link-facts.ts';
 
 export function NodePage({ name }: { readonly name: string }) {
   const node = children.value.find((child) => child.name === name && child.kind === 'node');
@@ -73,7 +74,7 @@ function factsOf(node: ChildView) {
     Labels: labelsOf(node).join(', '),
     Position: position && `${position.latitude}, ${position.longitude}`,
     'Round trip': roundTripMs !== undefined && `${Math.round(roundTripMs)} ms`,
-    'Report interval': node.reportIntervalMs !== undefined && `${node.reportIntervalMs / 1_000} s`,
+    ...linkFacts(node),
     Timeout: node.lostAfterMs !== undefined && `${Math.round(node.lostAfterMs / 1_000)} s`,
     Version: software,
     Age: <Age sinceMs={registeredAtMs} />,

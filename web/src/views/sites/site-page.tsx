@@ -7,12 +7,13 @@ import { Columns, Facts, Page, Section } from '../../components/page.tsx';
 import { Notice } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import { type HealthCondition, isProblem } from '../../state/health.ts';
-import { events, status } from '../../state/live.ts';
+import { children, events, status } from '../../state/live.ts';
 import { findSite } from '../../state/places.ts';
 import { href } from '../../state/router.ts';
 import { may } from '../../state/user.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { Missing } from '../missing.tsx';
+import { linkFacts } from '../nodes/link-facts.ts';
 import { JoinSteps } from './add-site.tsx';
 import { RemoveSiteButton } from './remove-site.tsx';
 import { ServiceAtSiteActions } from './service-at-site.tsx';
@@ -114,6 +115,7 @@ function factsOf(site: SiteView) {
     Region: region && <a href={href('', '', region.split('/'))}>{region}</a>,
     'Time zone': timeZone,
     Position: position && `${position.latitude}, ${position.longitude}`,
+    ...linkFacts(children.value.find(({ name }) => name === site.name) ?? site.spec),
     Labels: Object.keys(site.labels).length > 0 ? <SiteLabels site={site} /> : 'none',
     Age: <Age sinceMs={site.createdAtMs} />,
   };

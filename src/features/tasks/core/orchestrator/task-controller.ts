@@ -92,6 +92,10 @@ export class TaskController implements FeatureController {
     if (input.type === 'outputsFetched') this.#sessions.outputsFetched(input.child, input.report);
   }
 
+  checkChildren(): readonly string[] {
+    return this.#sessions.takeNewlyLeased();
+  }
+
   helloReceived(child: string, hello: Hello): void {
     this.#sessions.helloReceived(child, hello.tasks ?? []);
   }

@@ -5,6 +5,7 @@
 
 import { scopeOfAttempt } from '../../../../core/access/scopes.ts';
 import { limits } from '../../../../core/base/limits/limits.ts';
+import { HEARTBEAT_MS } from '../../../../core/model/messages/heartbeat.ts';
 import type { PeerReport } from '../../../../core/model/messages/peer-report.ts';
 import { withClusterValues } from '../../../../core/model/spec/templates.ts';
 import { withoutChanges } from '../../../../core/orchestrator/children/desired.ts';
@@ -32,11 +33,19 @@ export class TaskSessions {
   readonly forParent: ParentReports;
   /** Results that are not recorded yet, by the id of the attempt. */
   readonly results = new Map<string, { readonly child: string; readonly report: TaskReport }>();
+  readonly #newlyLeased = new Set<string>();
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
     this.forParent = new ParentReports(context.state.part(TaskQueue));
     context.feed.subscribe({ observationsReset: () => this.results.clear() });
+  }
+
+  /** The frugal children that were just sent attempts, and may need more frequent heartbeats. */
+  takeNewlyLeased(): readonly string[] {
+    const children = [...this.#newlyLeased];
+    this.#newlyLeased.clear();
+    return children;
   }
 
   /** Handles a child's hello, in which `reports` lists all attempts that the child has. */
@@ -134,6 +143,8 @@ export class TaskSessions {
     const context = this.#context;
     const link = context.observations.children.get(child);
     if (!link?.session || link.via !== null) return;
+    if (orders.start.length > 0 && link.sentHeartbeatMs > HEARTBEAT_MS)
+      this.#newlyLeased.add(child);
     const message = withoutChanges(context.state, link, link.session);
     const isCluster = context.state.children.get(child)?.record.kind === 'cluster';
     for (const tasks of this.#messagesOf(orders, isCluster)) {

@@ -154,7 +154,7 @@ describe('tasks', () => {
     site.node('n1');
     site.submit('a');
     site.node('n2');
-    site.pass(61_000, 'n2');
+    site.pass(62_000, 'n2');
     expect(site.leased()).toEqual(['a.0.1', 'a.0.2']);
     site.hello('n1');
     site.result('n1', 'a.0.1', { outcome: 'failed', exitCode: 1 });
@@ -187,7 +187,7 @@ describe('tasks', () => {
     site.node('n1');
     site.submit('a');
     site.node('n2');
-    site.pass(61_000, 'n2');
+    site.pass(62_000, 'n2');
     site.hello('n1');
     site.request({ type: 'cancelRun', id: 'a' });
     expect(site.stopped().sort()).toEqual(['a.0.1', 'a.0.2']);

@@ -1,0 +1,15 @@
+/** Limits on the links between children and their parents. They are part of `limits`. */
+export const linkLimits = {
+  /**
+   * The lowest download rate, in bytes per second. Protects downloads from their idle timeout when
+   * several of them share the rate.
+   */
+  downloadRateMin: 8 * 1024,
+  /** The lowest monthly budget, in bytes. Protects the log, which stores each twentieth of it. */
+  monthlyBudgetMin: 1024 * 1024,
+  /**
+   * The size of a compressed message after decompression; larger messages are sent uncompressed.
+   * Protects the receiver from a few bytes that take long to parse.
+   */
+  uplinkInflatedBytes: 256 * 1024,
+} as const;
