@@ -61,6 +61,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./sites.ts')).sites,
   },
   {
+    name: 'uplink',
+    summary: 'monthly traffic of idle sites and nodes behind NAT, in 50 minutes (needs root)',
+    load: async () => (await import('./uplink.ts')).uplink,
+  },
+  {
     name: 'site-list',
     summary: 'the part of sites that measures the root: its heap, and get sites with 1,000 sites',
     load: async () => (await import('./sites.ts')).siteList,

@@ -10,8 +10,8 @@ const USAGE = `npm run bench                            list the benchmarks
 npm run bench -- NAME [NAME ...]         run them; "all" runs every benchmark
   --json           print one JSON object for each benchmark
   --record         save the results in bench/results/
-  --quick          a short trial of handover, preemption, cities, two-cities
-                   or trees
+  --quick          a short trial of handover, preemption, cities, two-cities,
+                   trees or uplink
   --minutes N      duration of the idle measurement of footprint (default 10)
   --replicas N     replicas of the orchestrator with 1 to 30 workers in footprint (default 1)
   --sites N        sites in upgrade (default 20, which need about 6 GB of memory)
