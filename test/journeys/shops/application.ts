@@ -19,6 +19,8 @@ import {
 } from './layout.ts';
 import { HOST_FOLDERS } from './machine.ts';
 
+const METERED = { link: 'metered', downloadRate: '20Mi', monthlyBudget: '1Gi' };
+
 /** Each release has an artifact of this size, which takes several seconds on a slow link. */
 const PAYLOAD_BYTES = 256 * 1024;
 
@@ -129,7 +131,7 @@ echo "closed the books of $SHOP"`;
   #manifestsOf(site: ShopName): string[] {
     const [PAYMENT_KEY, VAT] = this.settingsOf(site);
     return [
-      manifestOf('Site', site, { values: { SHOP: site, VAT } }),
+      manifestOf('Site', site, { values: { SHOP: site, VAT }, ...(site === 'ulm' && METERED) }),
       manifestOf('Secret', `payment-${site}`, { provides: 'payment', site, data: { PAYMENT_KEY } }),
     ];
   }

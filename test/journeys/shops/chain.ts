@@ -22,6 +22,7 @@ import { ShopMachine } from './machine.ts';
 import type { Timeline } from './timeline.ts';
 
 const PORT = 7443;
+const NAT_TIMEOUT_S = 30;
 
 /** One box of each site has this label, so the site has no matching node while it is offline. */
 export const BROKER_LABEL = 'radio';
@@ -105,6 +106,9 @@ export class ShopChain {
       );
     const { address } = this.machine(site);
     await start(site, siteToken, '--parent', urlOf(this.#access.address), '--advertise', address);
+    // One site has the default heartbeat. More would make each round wait for an outage to show.
+    if (site === 'graz') await this.network.forgetIdle(routerOf(site), NAT_TIMEOUT_S);
+    else await this.tendril('site', 'report-interval', site, '1s');
     for (const worker of BOXES[site].slice(1)) {
       const token = await this.tendril('--site', site, 'token', 'create', '--role', 'worker');
       await start(worker, token, '--join', urlOf(address));
