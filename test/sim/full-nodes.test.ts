@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { chance, integerBetween, Prng, pick, type Random } from '../../src/core/base/prng.ts';
 import { series } from '../rig/series.ts';
 import { ApplicationFleet, SECOND, type Versions } from './application-fleet.ts';
+import { Scenario } from './scenario.ts';
 
 /** The tenths of a core that each member reserves. */
 type Shares = Readonly<Record<string, number>>;
@@ -109,3 +110,17 @@ it.each(Array.from({ length: series(2, 60) }, (_, at) => at + 1))(
     }
   },
 );
+
+it('holds no capacity on a node that is too small for the rollback anyway', async () => {
+  const s = await Scenario.boot({ clusters: 0 }, 2);
+  const onFirst = (cpu: number) => ({ resources: { cpu }, placement: { node: 'n1' } });
+  await s.apply('db', onFirst(1.5));
+  await s.apply('camera', { resources: { cpu: 1.5 } });
+  await s.settled();
+  const smaller = { replicas: 2, resources: { cpu: 0.2 }, placement: { policy: 'spread' } };
+  await s.apply('camera', { ...smaller, update: { provenAfter: '1h' } });
+  await s.world.run(10 * SECOND);
+  expect(s.places('camera')).toContain('n1');
+  await s.apply('report', onFirst(0.2));
+  await s.world.until(() => s.places('report').length > 0, 10 * SECOND, 'report runs');
+});

@@ -71,6 +71,9 @@ export class RollbackCapacity {
       if ((spec.priority ?? 0) > (currentSpecOf(holder).priority ?? 0)) continue;
       for (const [node, held] of this.#heldBy(holder)) {
         const free = this.#candidates.get(node)?.summary.free ?? ZERO;
+        // A rollback that cannot fit here would hold the capacity forever. The rollback of an
+        // application may also get capacity from its other members.
+        if (holder.application === undefined && !fits(held, free)) continue;
         const rest = subtract(left.get(node) ?? free, held);
         left.set(node, rest);
         const freed = vacated?.name === node ? subtract(vacated.summary.free, free) : ZERO;
