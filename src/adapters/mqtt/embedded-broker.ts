@@ -150,7 +150,7 @@ export class EmbeddedBroker implements Downlink {
 
   send(child: string, message: DownMessage): void {
     if (this.#aedes === null || !this.#order.isOpen(child)) return;
-    if (message.type === 'desired') this.#probeUnless(child, isFrugal(message.heartbeatMs));
+    if (message.type === 'desired') this.#setKeepalive(child, !isFrugal(message.heartbeatMs));
     const payload = encode(message, this.counters);
     if (payload === null) {
       this.#warn('A message to a child is too large to be sent', { child, type: message.type });
@@ -197,9 +197,9 @@ export class EmbeddedBroker implements Downlink {
     for (const child of this.#order.endAll()) this.#links.delete(child);
   }
 
-  #probeUnless(child: string, isFrugalLink: boolean): void {
+  #setKeepalive(child: string, isEnabled: boolean): void {
     // Node skips the system call if nothing changes.
-    this.#links.get(child)?.req?.socket.setKeepAlive(!isFrugalLink, PROBE_AFTER_MS);
+    this.#links.get(child)?.req?.socket.setKeepAlive(isEnabled, PROBE_AFTER_MS);
   }
 
   #attach(aedes: Aedes, webSocket: WebSocket, request: IncomingMessage, peer: ChildPeer): void {

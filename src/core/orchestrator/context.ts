@@ -3,6 +3,7 @@
 import type { FeatureEffect } from '../../features/orchestrator.ts';
 import { Autoscaler } from '../../services/autoscaling/core/autoscaler.ts';
 import { PublishedPorts } from '../../services/connections/core/published-ports.ts';
+import { isMetered } from '../../services/links/core/declared-links.ts';
 import { UserContext } from '../../services/self-organising/core/user-context.ts';
 import { LatestByOwner } from '../base/collections/latest-by-owner.ts';
 import { limits } from '../base/limits/limits.ts';
@@ -206,8 +207,10 @@ export class OrchestratorContext {
   /** Starts observing the children. From now on, a child that does not connect counts as silent. */
   beginObserving(): void {
     this.observingSinceMs = this.nowMs;
-    for (const child of this.state.children.keys())
-      this.observations.getOrCreate(child, this.observingSinceMs);
+    for (const child of this.state.children.keys()) {
+      const link = this.observations.getOrCreate(child, this.observingSinceMs);
+      if (!link.hasConnected) link.isMetered = isMetered(this.state, child);
+    }
     this.reconcileAll();
   }
 

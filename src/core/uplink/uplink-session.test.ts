@@ -52,6 +52,15 @@ describe('the child of an uplink', () => {
     });
   });
 
+  it('does not keep a new volume from its parent until a rare heartbeat', () => {
+    const session = new UplinkSession('node', 'test');
+    session.linkOpened('s', status(), 0);
+    session.desiredReceived(desired(0, 0, { heartbeatMs: 300_000 }));
+    const changed = status({ volumes: [] });
+    expect(session.report(changed, 10)).toMatchObject({ volumes: [] });
+    expect(session.report(changed, 20)).toBeNull();
+  });
+
   it('sends many results of tasks in several messages, and each of them once', () => {
     const session = new UplinkSession('cluster', 'test');
     const ids = Array.from({ length: 1_000 }, (_, at) => `run-${at}.0.1`);

@@ -61,7 +61,7 @@ export interface ChildStatus {
   readonly features?: FeatureStatus | undefined;
   /**
    * The configs and secrets that nodes have as files. The array keeps its identity until something
-   * changes, and changes are sent with the next heartbeat.
+   * changes. A change waits for the next heartbeat only if that is due within a second.
    */
   readonly contents?: readonly ContentsReport[] | undefined;
   /** The published ports that could not be opened. Reported like `contents`. */
@@ -308,13 +308,15 @@ export class UplinkSession {
     // the clock caught up.
     const isHeartbeatDue =
       nowMs - this.#lastHeartbeatMs >= this.#heartbeatMs || nowMs < this.#lastHeartbeatMs;
-    if (!hasChanges && !hasNewCapacity && !isHeartbeatDue) return null;
-    if (isHeartbeatDue) this.#lastHeartbeatMs = nowMs; // child-session/steady-heartbeats
-    const hasNewSummary = status.summary !== this.#sentSummary;
     const hasNewContents = status.contents !== this.#sentContents;
     const hasNewPublished = status.published !== this.#sentPublished;
     const hasNewPublishedAt = status.publishedAt !== this.#sentPublishedAt;
     const hasNewVolumes = status.volumes !== this.#sentVolumes;
+    const hasNewList = hasNewContents || hasNewPublished || hasNewPublishedAt || hasNewVolumes;
+    const isListDue = hasNewList && this.#heartbeatMs > HEARTBEAT_MS;
+    if (!hasChanges && !hasNewCapacity && !isListDue && !isHeartbeatDue) return null;
+    if (isHeartbeatDue) this.#lastHeartbeatMs = nowMs; // child-session/steady-heartbeats
+    const hasNewSummary = status.summary !== this.#sentSummary;
     this.#sequence += 1;
     this.#noteSent(status);
     if (isAll) this.#sentVersion = version; // child-session/bounded-messages

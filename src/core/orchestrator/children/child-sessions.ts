@@ -199,9 +199,9 @@ export class ChildSessions {
     const child = member.record.name;
     const heartbeatMs = this.#heartbeatMsOf(member, link);
     const isMeteredNow = isMetered(state, child);
-    if (heartbeatMs === link.sentHeartbeatMs && isMeteredNow === link.isSentAsMetered) return;
+    if (heartbeatMs === link.sentHeartbeatMs && isMeteredNow === link.isMetered) return;
     changeHeartbeat(link, member.record.kind, heartbeatMs, nowMs);
-    link.isSentAsMetered = isMeteredNow;
+    link.isMetered = isMeteredNow;
     const message = { ...withoutChanges(state, link, session), isTimingOnly: true } as const;
     this.#context.emit({ type: 'sendToChild', child, message });
     feed.childChanged(child);
@@ -313,7 +313,7 @@ export class ChildSessions {
     if (isGreeting) {
       // The response to a hello arrives before the first heartbeat, so it needs no confirmation.
       link.heartbeatMs = link.sentHeartbeatMs = this.#heartbeatMsOf(member, link);
-      link.isSentAsMetered = isMetered(state, child);
+      link.isMetered = isMetered(state, child);
     } else {
       if (known < member.version) link.watchedUntilMs = this.#context.nowMs + WATCH_MS;
       this.#updateHeartbeat(member, link, session);

@@ -101,11 +101,11 @@ function fieldsForCluster(
 /** A `desired` message that changes no assignments. */
 export function withoutChanges(
   { epoch }: OrchestratorState,
-  { isSentAsMetered, sentHeartbeatMs: heartbeatMs, sentVersion: version }: ObservedChild,
+  { isMetered, sentHeartbeatMs: heartbeatMs, sentVersion: version }: ObservedChild,
   session: string,
 ): DesiredMessage {
   const versions = { from: version, to: version, more: false };
-  const timing = isSentAsMetered ? { heartbeatMs, isMetered: true as const } : { heartbeatMs };
+  const timing = isMetered ? { heartbeatMs, isMetered: true as const } : { heartbeatMs };
   return { type: 'desired', session, epoch, ...timing, ...versions, set: [], unset: [] };
 }
 
@@ -122,7 +122,7 @@ interface DesiredContext {
   readonly settings: ChildSettingsUpdate | null;
   /** Whether a message must be sent even if nothing has changed. */
   readonly isResponse: boolean;
-  readonly link: Pick<ObservedChild, 'sentHeartbeatMs' | 'isSentAsMetered'>;
+  readonly link: Pick<ObservedChild, 'sentHeartbeatMs' | 'isMetered'>;
   /** The values of this orchestrator that services may use in templates. */
   readonly cluster: PlaceValues;
 }
@@ -206,7 +206,7 @@ export function desiredSince(
 }
 
 function withSettings(messages: DesiredMessage[], { link, settings }: DesiredContext) {
-  if (link.isSentAsMetered) for (const one of messages) one.isMetered = true;
+  if (link.isMetered) for (const one of messages) one.isMetered = true;
   const [first, ...others] = messages;
   return first && settings ? [{ ...first, ...settings }, ...others] : messages;
 }

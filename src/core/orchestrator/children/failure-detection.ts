@@ -6,7 +6,12 @@
  *    interval never shortens the outage that it may have without consequences.
  */
 import { limits } from '../../base/limits/limits.ts';
-import { HEARTBEAT_MS, isFrugal, UNACKNOWLEDGED_MS } from '../../model/messages/heartbeat.ts';
+import {
+  HEARTBEAT_MS,
+  isFrugal,
+  METERED_HEARTBEAT_MS,
+  UNACKNOWLEDGED_MS,
+} from '../../model/messages/heartbeat.ts';
 import type { ChildKind } from '../../model/messages/membership.ts';
 
 /**
@@ -34,6 +39,7 @@ const CLUSTER_LOST_AFTER_MS = 60_000;
 export interface Heard {
   readonly lastHeardMs: number;
   readonly heartbeatMs: number;
+  readonly isMetered?: boolean;
   /** The other members of the child's cluster cannot reach it either. */
   readonly isDeadInGossip?: boolean;
 }
@@ -79,8 +85,10 @@ export function offlineForMs({ heartbeatMs, lastHeardMs }: Heard, nowMs: number)
 
 /** When the instances of a silent child count as lost, unless their service specifies a time. */
 export function lostAfterMs(kind: ChildKind, child: Heard): number {
-  if (kind === 'node') return silentAfterMs(child);
-  return CLUSTER_LOST_AFTER_MS + child.heartbeatMs - HEARTBEAT_MS;
+  // A metered child may not notice before its next heartbeat that its connection has closed.
+  const heard = child.isMetered ? { lastHeardMs: 0, heartbeatMs: METERED_HEARTBEAT_MS } : child;
+  if (kind === 'node') return silentAfterMs(heard);
+  return CLUSTER_LOST_AFTER_MS + heard.heartbeatMs - HEARTBEAT_MS;
 }
 
 /**

@@ -65,7 +65,8 @@ export interface ObservedChild {
   heartbeatMs: number;
   /** The heartbeat interval last sent to the child. */
   sentHeartbeatMs: number;
-  isSentAsMetered: boolean;
+  /** What the child was last told, or before its first session, what it should have been told. */
+  isMetered: boolean;
   /** Until when the child sends frequent heartbeats because it was sent work. */
   watchedUntilMs: number;
   /**
@@ -111,7 +112,7 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
     confirmedMs: startedAtMs,
     heartbeatMs: HEARTBEAT_MS,
     sentHeartbeatMs: HEARTBEAT_MS,
-    isSentAsMetered: false,
+    isMetered: false,
     watchedUntilMs: 0,
     isInOutage: false,
     drops: null,

@@ -5,6 +5,7 @@
  * it keeps firing while a new leader has too few readings.
  */
 
+import { METERED_HEARTBEAT_MS } from '../../../core/model/messages/heartbeat.ts';
 import { READING_MS } from '../../../core/model/messages/node-use.ts';
 import {
   labelsOfNode,
@@ -164,7 +165,8 @@ class AlertJudge {
     const link = observations.children.get(child);
     if (!link) return null;
     const { for: windowMs = DEFAULT_WINDOW_MS } = this.#spec;
-    const patienceMs = link.hasConnected ? windowMs : Math.max(windowMs, CONNECT_MS);
+    const connectMs = link.isMetered ? METERED_HEARTBEAT_MS : CONNECT_MS;
+    const patienceMs = link.hasConnected ? windowMs : Math.max(windowMs, connectMs);
     return offlineForMs(link, nowMs) > patienceMs ? { isFiring: true, value: null } : null;
   }
 

@@ -123,7 +123,7 @@ class LinkController implements FeatureController {
       (child) =>
         this.#isOutdated(child) ||
         state.children.get(child)?.reportIntervalMs !== undefined ||
-        observations.children.get(child)?.isSentAsMetered !== isMetered(state, child),
+        observations.children.get(child)?.isMetered !== isMetered(state, child),
     );
     this.#touched.clear();
     return due;

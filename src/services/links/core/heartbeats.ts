@@ -38,8 +38,8 @@ export function longestHeartbeatMs(state: OrchestratorState, child: string): num
 export function idleHeartbeatMs(state: OrchestratorState, child: string, shortestMs: number) {
   const member = state.children.get(child);
   if (!member) return shortestMs;
-  const frugalMs = isMetered(state, child) ? METERED_HEARTBEAT_MS : undefined;
-  const chosenMs = member.reportIntervalMs ?? frugalMs;
+  const meteredMs = isMetered(state, child) ? METERED_HEARTBEAT_MS : undefined;
+  const chosenMs = member.reportIntervalMs ?? meteredMs;
   const wantedMs = chosenMs ?? (needsFastFailover(state, member) ? 0 : FRUGAL_HEARTBEAT_MS);
   if (Math.max(shortestMs, wantedMs) <= HEARTBEAT_MS) return HEARTBEAT_MS;
   const timeoutMs = shortestTimeoutMs(state, child);
@@ -57,10 +57,10 @@ export function currentHeartbeatMs(
   shortestMs: number,
 ): number {
   if (reportIntervalMs !== undefined) return idleHeartbeatMs(state, name, shortestMs);
-  const [watchMs, frugalMs] = isMetered(state, name)
+  const [watchMs, longestMs] = isMetered(state, name)
     ? [Math.max(METERED_WATCH_MS, shortestMs), METERED_HEARTBEAT_MS]
     : [shortestMs, FRUGAL_HEARTBEAT_MS];
-  const isWatched = () => nowMs < link.watchedUntilMs || isProofDue(state, link, nowMs + frugalMs);
+  const isWatched = () => nowMs < link.watchedUntilMs || isProofDue(state, link, nowMs + longestMs);
   // A cluster can have thousands of instances, and reports most often while it is being watched.
   if (watchMs === HEARTBEAT_MS && nowMs < link.watchedUntilMs) return HEARTBEAT_MS;
   const idleMs = idleHeartbeatMs(state, name, shortestMs);

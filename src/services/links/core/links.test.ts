@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
+import { ALONE } from '../../../core/model/messages/leadership.ts';
 import type { TrafficPurpose } from '../../../core/model/views/link-traffic.ts';
-import type { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
+import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { childView } from '../../../core/orchestrator/views/views.ts';
 import { AlertTable } from '../../../features/alerts/core/alerts.ts';
 import { siteSchema } from '../../sites/core/schema.ts';
@@ -104,5 +105,31 @@ describe('the traffic of a link', () => {
     tree.declare('ulm', { monthlyBudget: '100Mi' });
     tree.pass(3_000);
     expect(alerts()).toEqual(['90Mi of 100Mi used this month']);
+  });
+});
+
+describe('a metered child that cannot be reached', () => {
+  it('keeps its instances after a NAT has reset its quiet connection', () => {
+    const site = new TestOrchestrator();
+    site.node('n1');
+    site.request({ type: 'setNodeLink', child: 'n1', settings: { link: 'metered' } });
+    site.request(web({ replicas: 1 }));
+    site.converge('n1');
+    site.step({ type: 'childLinkClosed', child: 'n1' });
+    site.pass(300_000);
+    expect(site.states()).toEqual({ 'web-1': 'RUNNING' });
+    site.pass(15_000);
+    expect(site.states()['web-1']).toBe('LOST');
+  });
+
+  it('has until its next heartbeat to find a new leader', () => {
+    const tree = new TestTree();
+    tree.add('ulm');
+    tree.declare('ulm', { link: 'metered' });
+    tree.pass(1_000);
+    tree.restart(tree.root);
+    for (const leads of [false, true])
+      tree.root.step({ type: 'leadershipChanged', leadership: { ...ALONE, leads, term: 2 } });
+    expect(viewOf(tree.root, 'ulm')).toMatchObject({ state: 'expected', lostAfterMs: 359_000 });
   });
 });
