@@ -145,7 +145,7 @@ export function newAgent(
       runtimes: init.runtimes.map((name) => new SimulatedRuntime(host, name, lifetime)),
       meter: {
         load: () => 0.1,
-        freeDiskBytes: () => init.total.diskBytes,
+        freeDiskBytes: () => (host.isDiskFull ? 0 : init.total.diskBytes),
         resourceUse: async () => host.use,
         nodeUse: () => ({ ...host.use }),
         inspect: () => host.findings,

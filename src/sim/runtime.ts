@@ -36,6 +36,8 @@ import type { ProcessLifetime } from './kernel/machine-clock.ts';
 import type { Trace } from './kernel/trace.ts';
 import { TaskPrograms } from './task-programs.ts';
 
+const ENGINE_DOWN = new CodedError('runtime_failed', 'the simulated engine is down');
+
 export interface HostComponents {
   readonly clock: Clock;
   readonly random: Random;
@@ -82,6 +84,10 @@ export class Host {
   findings: ConditionFindings = {};
   /** While set, the container engine responds to no request until the promise resolves. */
   engineHang: Promise<void> | null = null;
+  /** While set, the container engine refuses every request. */
+  isEngineDown = false;
+  /** Whether the node measures a full disk. Its own writes still succeed. */
+  isDiskFull = false;
   /** The users of the programs on these ports. */
   usersOf: (ports: readonly number[]) => UserConnections = () => ({
     connected: [],
@@ -334,6 +340,7 @@ export class SimulatedRuntime implements Runtime {
 
   async ping(): Promise<void> {
     await this.#host.engineHang;
+    if (this.#host.isEngineDown) throw ENGINE_DOWN;
   }
 
   async open(listener: RuntimeListener): Promise<void> {
@@ -360,6 +367,7 @@ export class SimulatedRuntime implements Runtime {
   }
 
   start(request: StartRequest): Promise<readonly Endpoint[]> {
+    if (this.name === 'container' && this.#host.isEngineDown) return Promise.reject(ENGINE_DOWN);
     const hang = this.name === 'container' ? this.#host.engineHang : null;
     const start = () => this.#host.start(this, request);
     return hang === null ? start() : hang.then(start);

@@ -231,6 +231,7 @@ export class Agent {
         this.#address = input.address;
         return;
       case 'conditionsChanged':
+        this.#lifecycle.faultsChanged(this.#resources.findings, input.findings, nowMs);
         this.#resources.findings = input.findings;
         return;
       case 'diskChecked':

@@ -293,6 +293,14 @@ export class InstanceOnNode {
     if (this.isVolumeMissing) this.nextStartAtMs = this.failures = 0;
   }
 
+  forgetFailures(nowMs: number): void {
+    if (this.isReady || this.finalExit !== null || !this.isWanted) return;
+    this.nextStartAtMs = this.failures = 0;
+    const isBackingOff = this.state === 'FAILED' && !this.isBusy && !this.isSuspended;
+    if (isBackingOff) this.setState('SCHEDULED_NODE', nowMs, { endpoints: this.#report.endpoints });
+    this.#report = { ...this.#report, restarts: 0 };
+  }
+
   /**
    * Whether the instance is in its restart back-off. A remaining time longer than the back-off
    * means that the clock was set back, and ends the wait.

@@ -17,6 +17,7 @@ import { describeStop } from '../../services/rollouts/core/stops.ts';
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits/limits.ts';
 import type { Random } from '../base/prng.ts';
+import { type ConditionFindings, isPreventedBy } from '../model/conditions.ts';
 import type { DiskVerdict } from '../model/messages/disk-use.ts';
 import { reportedReason } from '../model/messages/messages.ts';
 import { choosesAddresses, competesForAddresses } from '../model/spec/container-networks.ts';
@@ -361,6 +362,18 @@ export class InstanceLifecycle {
     }
     this.#components.desired.saveFinalExit(instance, exit);
     instance.reportFinalExit(exit, nowMs);
+  }
+
+  /**
+   * Forgets the failures of the instances that the node can run again, so that they neither back
+   * off nor count towards a rollback (conditions/fault-is-no-failure).
+   */
+  faultsChanged(before: ConditionFindings, now: ConditionFindings, nowMs: number): void {
+    for (const instance of this.#instances.values()) {
+      const { runtime } = instance.assignment.spec;
+      if (isPreventedBy(before, runtime) && !isPreventedBy(now, runtime))
+        instance.forgetFailures(nowMs);
+    }
   }
 
   deviceLost(id: string, reason: string): void {

@@ -107,6 +107,15 @@ export function findFault(summary: WithConditions): NodeCondition | undefined {
   return summary?.conditions?.find((one) => ruleOf(one).severity === 'fault');
 }
 
+/** Whether a node with these findings cannot run programs of the runtime. */
+export function isPreventedBy(findings: ConditionFindings, runtime: string): boolean {
+  return Object.keys(findings).some((type) => preventsRuntime(ruleOf({ type }), runtime));
+}
+
+export function preventsRuntime({ prevents }: ConditionRule, runtime: string): boolean {
+  return prevents === 'all' || prevents === runtime;
+}
+
 /** A node with a full disk offers no free resources, because it could not save an assignment. */
 export function hasFullDisk(summary: WithConditions): boolean {
   return summary?.conditions?.some(({ type }) => type === 'DiskFull') === true;

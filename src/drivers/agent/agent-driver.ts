@@ -358,6 +358,7 @@ export class AgentDriver {
 
   #handle(input: AgentInput): void {
     if (this.#isClosed) return;
+    if (isFailure(input)) this.#conditions.investigate();
     if (!this.#inputs.take(input)) return;
     this.#sleep();
     if (input.type === 'instanceRemoved') this.workloads?.capacityChanged();
@@ -518,4 +519,10 @@ export class AgentDriver {
       .then(() => this.#handle({ type: 'assignmentsSaved', epoch, version }))
       .catch(this.#failed);
   }
+}
+
+function isFailure(input: AgentInput): boolean {
+  if (input.type === 'instanceStaged') return input.failure !== null;
+  if (input.type === 'instanceExited') return input.exitCode !== 0;
+  return input.type === 'instanceStartFailed';
 }

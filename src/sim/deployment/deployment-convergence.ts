@@ -19,7 +19,7 @@ import { instanceView, type ViewContext } from '../../core/orchestrator/views/vi
 import { isOutdatedInstance } from '../../services/applications/core/members.ts';
 import { groupCountOf } from '../../services/autoscaling/core/scaling-groups.ts';
 import { activeAssignments } from '../../services/reconcile/core/assignments.ts';
-import { isUpdatingCopies } from '../../services/rollouts/core/site-updates.ts';
+import { isUpdatingCopies } from '../../services/rollouts/core/site-progress.ts';
 import { currentVersion, lastWorking, versionOf } from '../../services/rollouts/core/versions.ts';
 import { SiteStore } from '../../services/sites/core/site-store.ts';
 import { hasVolumes, volumePlaces } from '../../services/volumes/core/volumes.ts';

@@ -157,10 +157,12 @@ export const instanceReportSchema = z.strictObject({
    */
   isQueued: z.optional(z.literal(true)),
   /**
-   * The remaining work is waiting for offline or cordoned nodes, or for a missing volume. That says
-   * nothing about the version, so a rollout skips the assignment.
+   * The remaining work is waiting for offline, cordoned or faulty nodes, or for a missing volume.
+   * That says nothing about the version, so a rollout skips the assignment.
    */
   isDeferred: z.optional(z.literal(true)),
+  /** Set by a cluster if a node got a fault after the version on trial had started there. */
+  isSuspect: z.optional(z.literal(true)),
   /**
    * Set if only offline children keep a cluster from stopping the instance: the path of one of
    * them.

@@ -289,6 +289,11 @@ export class Observations {
     return sinceMs;
   }
 
+  /** Makes `unprovenSinceMs` count from its next call. */
+  restartDeadline(instance: string): void {
+    this.#unproven.delete(instance);
+  }
+
   /** Whether the child has confirmed that a stopped instance is gone. */
   isGone(instance: InstanceRecord): boolean {
     if (instance.child === null) return true;

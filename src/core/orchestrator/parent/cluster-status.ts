@@ -7,6 +7,8 @@
 import type { FeatureStatus } from '../../../features/messages.ts';
 import { reportTrial } from '../../../services/applications/core/site-releases.ts';
 import { reportScaling } from '../../../services/autoscaling/core/scaling-views.ts';
+import { isDeferred, isSuspect } from '../../../services/conditions/core/excuses.ts';
+import { findFaultOn } from '../../../services/conditions/core/steering.ts';
 import { copiesForParent } from '../../../services/connections/core/used-services.ts';
 import { reportPreemption } from '../../../services/preemption/core/displaced.ts';
 import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
@@ -17,10 +19,8 @@ import {
   explainUnavailable,
   isAvailable,
 } from '../../../services/rollouts/core/availability.ts';
-import {
-  isUpdatingCopies,
-  progressOfCopies,
-} from '../../../services/rollouts/core/site-updates.ts';
+import { isUpdatingCopies } from '../../../services/rollouts/core/site-progress.ts';
+import { progressOfCopies } from '../../../services/rollouts/core/site-updates.ts';
 import { reportRollback } from '../../../services/rollouts/core/site-versions.ts';
 import { reportStop } from '../../../services/rollouts/core/stops.ts';
 import { isOnTrial } from '../../../services/rollouts/core/versions.ts';
@@ -260,6 +260,9 @@ export class ClusterStatus {
       ...(!assignment.removal &&
         reportStop(service, context.state.instancesOfAssignment(id), context)),
       ...reportScaling(service, assignment, context),
+      ...(context.state.instancesOfAssignment(id).some((one) => isSuspect(context, one)) && {
+        isSuspect: true as const,
+      }),
       ...(usage ? { usage } : {}),
       ...(readyCopies ? { readyCopies } : {}),
       ...(isUnheard(id, context) ? { isUnheard: true as const } : {}),
@@ -328,8 +331,8 @@ type PlacesReport = Pick<
 >;
 
 /**
- * Builds the report for a `per-node` or `per-site` assignment. Instances on offline or cordoned
- * children are ignored, because a rollout must not wait for them.
+ * Builds the report for a `per-node` or `per-site` assignment. Instances on offline, cordoned or
+ * faulty children are ignored, because a rollout must not wait for them.
  */
 function stateOfPlaces(
   service: ServiceRecord,
@@ -342,7 +345,7 @@ function stateOfPlaces(
   if (kept.length === 0) return stateWithoutInstances(wantedSpec(service, assignment), context);
   const isPresent = (instance: InstanceRecord) => instance.generation === generation;
   const isDone = (one: InstanceRecord) =>
-    isPresent(one) && observations.isReady(one) && !observations.reportOf(one)?.isDeferred;
+    isPresent(one) && observations.isReady(one) && !isDeferred(context, one);
   const here = kept.filter(
     ({ child, lost }) => !lost && (child === null || observations.hasSession(child)),
   );
@@ -363,7 +366,7 @@ function stateOfPlaces(
   const first = unready.find(isPresent) ?? unready[0];
   if (!first) {
     const waiting = here.length === 0 ? kept : here.filter((one) => !isDone(one) && !isAdded(one));
-    const deferred = waiting.find((one) => observations.reportOf(one)?.isDeferred) ?? waiting[0];
+    const deferred = waiting.find((one) => isDeferred(context, one)) ?? waiting[0];
     const reason = describeWarnings(here, context);
     const isCompleted = here.length > 0 && here.every((one) => observations.isCompleted(one));
     const done = {
@@ -441,7 +444,9 @@ function stateOfDeferred(
   const child = waiting.child ?? (waiting.place || kept.find((one) => one.child)?.child);
   const own = stateOf(waiting, context);
   const isChildOffline = child && !isAvailable(context, child);
-  const reason = own.state === 'STOPPED' ? `${child}: ${own.reason}` : own.reason;
+  const fault = findFaultOn(context, child ?? '', waiting.service);
+  const cause = fault ? `node ${fault.node}: ${fault.detail}` : own.reason;
+  const reason = own.state === 'STOPPED' ? `${child}: ${own.reason}` : cause;
   const isRunning = kept.some((one) => context.observations.isReady(one));
   const isLost =
     kept.every((one) => one.lost || one.child === null) && kept.some((one) => one.lost);
@@ -542,7 +547,7 @@ function upwardReport(
     variant: report?.variant,
     ready: report?.ready,
     isStaged: report?.isStaged,
-    isDeferred: report?.isDeferred,
+    isDeferred: isDeferred(context, best.instance) || undefined,
     isFinal: best.instance.generation === generation ? report?.isFinal : undefined,
     isQueued: report?.isQueued,
     ...(assignment.migration && { migration: report?.migration }),

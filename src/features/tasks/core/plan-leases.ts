@@ -5,10 +5,10 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { add, fits, loadOf, subtract, ZERO } from '../../../core/capacity/vectors.ts';
-import { hasFullDisk } from '../../../core/model/conditions.ts';
 import { type ResourceVector, UNCLEAR } from '../../../core/model/messages/summary.ts';
 import { type LabelledChild, mayMatch } from '../../../core/orchestrator/children/child-labels.ts';
 import { admits, type Dedication } from '../../../core/placement/dedication.ts';
+import { isFaultyFor } from '../../../services/conditions/core/steering.ts';
 import { FairShareQueue, type PartLine } from './fair-share.ts';
 import { attemptId, OWN_NODES } from './records.ts';
 import type { TaskStep } from './steps.ts';
@@ -122,10 +122,16 @@ function freeCapacityOf(queue: TaskQueue, child: TaskChild, freed: ResourceVecto
   // Estimates how many of the child's leased parts are still waiting for resources.
   const waiting = parts.size * (1 - 1 / Math.max(1, loadOf(leased, all)));
   const ahead = Math.max(0, child.ahead - waiting);
-  const isUnable = child.kind === 'node' && hasFullDisk(child.summary);
-  return isUnable
-    ? { child, all: ZERO, free: ZERO, ahead: 0, attempts: [] }
-    : { child, all, free: subtract(all, leased), ahead, attempts: [] };
+  return { child, all, free: subtract(all, leased), ahead, attempts: [] };
+}
+
+/**
+ * Whether the child may be tried. A part waits for a faulty node, where it would use up its
+ * attempts. A site still gets the parts that are bound to it, and holds them back itself.
+ */
+function isOpenTo(child: TaskChild, { place, refusedBy, runtime }: TaskDemand): boolean {
+  if (refusedBy?.includes(child.name)) return false;
+  return (child.kind === 'cluster' && child.name === place) || !isFaultyFor(child.summary, runtime);
 }
 
 function roomsFor(
@@ -133,9 +139,9 @@ function roomsFor(
   rooms: readonly FreeCapacity[],
   byName: ReadonlyMap<string, FreeCapacity>,
 ): FreeCapacity[] {
-  const { place, refusedBy = [] } = demand;
+  const { place } = demand;
   const possible = place ? [byName.get(place) ?? []].flat() : rooms;
-  const open = possible.filter(({ child }) => !refusedBy.includes(child.name));
+  const open = possible.filter(({ child }) => isOpenTo(child, demand));
   if (place) return open;
   return open.filter(
     ({ child }) =>
@@ -193,7 +199,7 @@ function reserveChild({ demand }: WaitingPart, rooms: ReadonlyMap<string, FreeCa
     ({ all, child }) =>
       fits(demand.need, all) &&
       (demand.place ? child.name === demand.place : !child.isCordoned) &&
-      !demand.refusedBy?.includes(child.name) &&
+      isOpenTo(child, demand) &&
       meetsDemand(child, demand),
   );
   if (!able) return;

@@ -3,7 +3,8 @@
  *
  * Invariant:
  *  - applications/one-home: A member is placed only where its application has data or instances. An
- *    application that has neither gets a child on which all of its members fit.
+ *    application that has neither gets a child on which all of its members fit. So does one without
+ *    data that has to leave a faulty child.
  */
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
@@ -20,8 +21,10 @@ import {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
+import { type FaultContext, findFaultOn } from '../../conditions/core/steering.ts';
 import { findGroupPlaces, type StartingService } from '../../connections/core/near-groups.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { stopOf } from '../../rollouts/core/stops.ts';
 import type { DemandCache } from '../../scheduling/core/demands.ts';
 import type { PlacementRequest } from '../../scheduling/core/placer.ts';
 import { excludeLackingChildren } from '../../values/core/child-specs.ts';
@@ -47,26 +50,46 @@ function canBeHome(state: OrchestratorState, spec: ServiceSpec, child: string | 
   return kind === 'node' || (kind === 'cluster' && !isForEachPlace(spec));
 }
 
-function findHome(state: OrchestratorState, members: readonly ServiceRecord[]): string | undefined {
-  const placed = members.flatMap((member) => {
+function placedInstancesOf(state: OrchestratorState, members: readonly ServiceRecord[]) {
+  return members.flatMap((member) => {
     const spec = currentSpecOf(member);
     const instances = state.instancesOf(member.key).toReversed(); // a successor comes first
     return instances.flatMap((one) =>
       one.leaving === null && canBeHome(state, spec, one.child) ? { instance: one, spec } : [],
     );
   });
+}
+
+function findData(state: OrchestratorState, members: readonly ServiceRecord[]): string | undefined {
+  const placed = placedInstancesOf(state, members);
+  return (
+    placed.find(({ instance }) => isBoundToData(state, instance))?.instance.child ??
+    members.map((one) => findRetainedData(state, one)).find((child) => child !== undefined)
+  );
+}
+
+function findHome(context: FaultContext, members: readonly ServiceRecord[]): string | undefined {
+  const { state } = context;
+  const data = findData(state, members);
+  if (data !== undefined) return data;
+  const placed = placedInstancesOf(state, members);
   const stays = ({ instance, spec }: (typeof placed)[number]) => {
     const child = state.children.get(instance.child ?? '');
     const isLost = instance.lost && spec.disconnect.replace;
     const isLeaving = isLost || !child || !mayHaveWork(child) || isMisplaced(state, instance);
     return !isLeaving && isSamePlace(state.specOf(instance), spec);
   };
-  return (
-    placed.find(({ instance }) => isBoundToData(state, instance))?.instance.child ??
-    members.map((one) => findRetainedData(state, one)).find((child) => child !== undefined) ??
-    placed.find(stays)?.instance.child ??
-    undefined
-  );
+  const staying = placed.filter(stays).map(({ instance }) => instance);
+  // Once one member has left a faulty child, the others follow it.
+  const healthy = staying.find(({ child, service }) => !findFaultOn(context, child ?? '', service));
+  return (healthy ?? staying[0])?.child ?? undefined;
+}
+
+/** Whether all members may be replaced on another child (conditions/move-only-stateless). */
+function mayLeave(state: OrchestratorState, members: readonly ServiceRecord[]): boolean {
+  const isReplaceable = (one: ServiceRecord) =>
+    currentSpecOf(one).disconnect.replace && !stopOf(one);
+  return members.every(isReplaceable) && findData(state, members) === undefined;
 }
 
 function findRetainedData(state: OrchestratorState, service: ServiceRecord): string | undefined {
@@ -82,29 +105,31 @@ function findRetainedData(state: OrchestratorState, service: ServiceRecord): str
 
 /**
  * Returns a test of whether an instance has to follow its application to another child. That
- * happens if a lost node returns when only some of the members have moved.
+ * happens if a member has left a faulty child, or if a lost node returns when only some of the
+ * members have moved.
  */
-export function testAwayFromHome({ context: { state }, service, spec }: ServicePlan) {
+export function testAwayFromHome({ context, service, spec }: ServicePlan) {
+  const { state } = context;
   let home: string | null | undefined;
   return ({ child }: InstanceRecord): boolean => {
     if (!spec.application || state.children.size < 2 || !canBeHome(state, spec, child))
       return false;
     if (home === undefined) {
       const members = colocatedWith(state, service);
-      home = members.length > 1 ? (findHome(state, members) ?? null) : null;
+      home = members.length > 1 ? (findHome(context, members) ?? null) : null;
     }
     return home !== null && home !== child;
   };
 }
 
 export class ApplicationHomes {
-  readonly #state: OrchestratorState;
+  readonly #context: FaultContext;
   readonly #demands: DemandCache;
   /** The homes that were chosen in this round, by the key of the first member. */
   readonly #chosen = new Map<string, string>();
 
-  constructor(state: OrchestratorState, demands: DemandCache) {
-    this.#state = state;
+  constructor(context: FaultContext, demands: DemandCache) {
+    this.#context = context;
     this.#demands = demands;
   }
 
@@ -114,11 +139,11 @@ export class ApplicationHomes {
 
   /** Adds the children that the instance's application rules out to `excluded`. */
   restrict(
-    { place, service: key }: PlacementRequest,
+    { avoid, place, service: key }: PlacementRequest,
     excluded: Exclusions,
     all: Iterable<Candidate>,
   ): Result<Exclusions, readonly RefusalView[]> {
-    const state = this.#state;
+    const { state } = this.#context;
     const service = state.services.get(key);
     if (service?.application === undefined) return ok(excluded);
     // A site runs an application completely or not at all.
@@ -132,9 +157,12 @@ export class ApplicationHomes {
     if (!first || isAlone || (place ?? OWN_NODES) !== OWN_NODES) return ok(lacking);
     const spec = currentSpecOf(service);
     const candidates = [...all].filter(({ name }) => canBeHome(state, spec, name));
-    const known = this.#chosen.get(first.key) ?? findHome(state, members);
-    const home =
-      known === undefined ? this.#choose(service, members, candidates, lacking) : ok(known);
+    const known = this.#chosen.get(first.key) ?? findHome(this.#context, members);
+    const isFaulty = (child: string) => findFaultOn(this.#context, child, key) !== undefined;
+    const isLeaving = known === avoid && isFaulty(known) && mayLeave(state, members);
+    const choices = isLeaving ? candidates.filter(({ name }) => !isFaulty(name)) : candidates;
+    const isOpen = known === undefined || isLeaving;
+    const home = isOpen ? this.#choose(service, members, choices, lacking) : ok(known);
     if (!home.ok) return home;
     this.#chosen.set(first.key, home.value);
     const others = candidates.filter(({ name }) => name !== home.value);

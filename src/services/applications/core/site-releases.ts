@@ -5,22 +5,20 @@
  *  - applications/release-together: A site is sent the changes of all members by one log entry, so
  *    it can finish the update, or roll it back, without its uplink.
  */
-import type { InstanceReport } from '../../../core/model/messages/messages.ts';
+import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type {
   AssignmentRecord,
   InstanceRecord,
   ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
-import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { isDeferred } from '../../conditions/core/excuses.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
 import { withoutHalted } from '../../rollouts/core/halts.ts';
-import {
-  canClusterUpdate,
-  isPlaceless,
-  isUpdatingCopies,
-} from '../../rollouts/core/site-updates.ts';
+import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
+import { canClusterUpdate, isPlaceless } from '../../rollouts/core/site-updates.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { currentVersion, isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
 import {
@@ -104,7 +102,6 @@ export function awaitsRelease(plan: ServicePlan, place?: string): boolean {
   });
 }
 
-type ReportContext = Pick<ViewContext, 'observations' | 'state'>;
 type MemberReport = Partial<Omit<InstanceReport, 'sinceMs'>>;
 
 /**
@@ -115,7 +112,7 @@ export function reportTrial(
   service: ServiceRecord,
   assignment: AssignmentRecord,
   own: MemberReport,
-  context: ReportContext,
+  context: ViewContext,
 ): MemberReport {
   const { observations, state } = context;
   if (service.application === undefined || assignment.removal || assignment.generation) return {};
@@ -129,16 +126,18 @@ export function reportTrial(
   const isStaged = copies.some((one) => one.isStaging && observations.reportOf(one)?.isStaged);
   const deferred = siblings
     .flatMap(({ key }) => state.instancesOf(key))
-    .map((one) => (one.isStaging ? observations.reportOf(one) : null))
-    .find((report) => report?.isDeferred);
-  if (isStaged && deferred) return { updateFailures: 0, isDeferred: true, reason: deferred.reason };
+    .find((one) => one.isStaging && isDeferred(context, one));
+  if (isStaged && deferred) {
+    const reason = reportedReason(stateOf(deferred, context).reason);
+    return { updateFailures: 0, isDeferred: true, reason };
+  }
   const isDone =
     (own.state === 'RUNNING' || own.state === 'COMPLETED') && own.updateFailures === undefined;
   return isAwaited && (isStaged || isDone) ? { updateFailures: 0, isQueued: true } : {};
 }
 
 /** Whether the service is being updated, and the parent's deadline limits how long that takes. */
-function isUnderWay(service: ServiceRecord, context: ReportContext): boolean {
+function isUnderWay(service: ServiceRecord, context: ViewContext): boolean {
   const { observations, state } = context;
   if (!isOnTrial(service) || isRemoved(service)) return false;
   const kept = state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
@@ -154,7 +153,7 @@ function reportRemoved(
   service: ServiceRecord,
   copies: readonly InstanceRecord[],
   isAwaited: boolean,
-  context: ReportContext,
+  context: ViewContext,
 ): MemberReport {
   const reason = 'is not part of the current version of its application';
   const blank = { reason, isQueued: undefined, isDeferred: undefined, updateFailures: undefined };

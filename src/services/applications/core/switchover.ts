@@ -18,7 +18,7 @@ import { isSilent } from '../../../core/orchestrator/children/failure-detection.
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ReconcileContext, ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { isAvailable } from '../../rollouts/core/availability.ts';
+import { canUpdateOn, isAvailable } from '../../rollouts/core/availability.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { currentVersion, versionOf } from '../../rollouts/core/versions.ts';
 import {
@@ -53,7 +53,7 @@ function isChanging(context: ReconcileContext, service: ServiceRecord): boolean 
   const isDue = (one: InstanceRecord) =>
     one.child !== null &&
     isOutdatedInstance(state, one) &&
-    (isColocated(spec) || isAvailable(context, one.child));
+    (isColocated(spec) || canUpdateOn(context, one, one.child));
   if (own.some(isDue)) return true;
   if (!service.isArriving) return false;
   if (own.length > 0) return true;

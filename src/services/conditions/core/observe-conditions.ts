@@ -33,7 +33,7 @@ function difference(a: Summary | null, b: Summary | null): NodeCondition[] {
   return a?.conditions?.filter((one) => !isInB(one)) ?? [];
 }
 
-/** Called on each tick. Times the child's fault, and has its unready instances reconsidered. */
+/** Called on each tick. Times the child's fault, and has its instances reconsidered. */
 export function followFault(
   { feed, nowMs, observations, state }: OrchestratorContext,
   child: string,
@@ -44,7 +44,9 @@ export function followFault(
   const hasChanged = hasFault === (link.faultSinceMs === null);
   link.faultSinceMs = hasFault ? Math.min(link.faultSinceMs ?? nowMs, nowMs) : null;
   for (const instance of state.instancesOn(child)) {
-    if (observations.isReady(instance)) continue;
+    // A ready member may have to follow its application to another child.
+    const isSettled = observations.isReady(instance) && !state.specOf(instance).application;
+    if (isSettled && !hasChanged) continue;
     feed.serviceDue(instance.service);
     if (hasChanged) feed.instanceChanged(instance.id);
   }

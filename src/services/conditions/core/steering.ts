@@ -4,26 +4,28 @@
  * Invariants:
  *  - conditions/attempt-anyway: An instance that has no healthy place is placed on an impaired
  *    child, and stays there, because the check may be wrong or the fault may end.
- *  - conditions/move-only-stateless: A condition never moves an instance that is ready, has data on
- *    its node, or must not be replaced while its node is unreachable.
+ *  - conditions/move-only-stateless: A condition never moves an instance that has data on its node,
+ *    or must not be replaced while its node is unreachable. A ready instance moves only to follow
+ *    its application.
  */
 
-import { type ConditionRule, ruleOf } from '../../../core/model/conditions.ts';
+import { type ConditionRule, preventsRuntime, ruleOf } from '../../../core/model/conditions.ts';
 import type { NodeCondition, Summary } from '../../../core/model/messages/summary.ts';
-import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { RuntimeName, ServiceSpec } from '../../../core/model/spec/service.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
+import { currentSpecOf, isColocated, siblingsOf } from '../../applications/core/members.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 
 /** How long a fault may last before instances move. An ordinary restart of Docker is shorter. */
 const FAULT_DEADLINE_MS = 15_000;
 
-type FaultContext = Pick<ViewContext, 'observations' | 'state'>;
+export type FaultContext = Pick<ViewContext, 'observations' | 'state'>;
 
 function prevents(rule: ConditionRule, spec: ServiceSpec): boolean {
-  return rule.prevents === 'all' || plainSpecsOf(spec).some((one) => one.runtime === rule.prevents);
+  return plainSpecsOf(spec).some(({ runtime }) => preventsRuntime(rule, runtime));
 }
 
 /** A matching condition, if every node has one. A cluster with a healthy node steers by itself. */
@@ -33,6 +35,32 @@ function findOnAllNodes(
 ): NodeCondition | undefined {
   const found = conditions.filter((one) => matches(ruleOf(one)));
   return new Set(found.map(({ node }) => node)).size >= nodes ? found[0] : undefined;
+}
+
+/** Whether a fault keeps all of the summary's nodes from running programs of this runtime. */
+export function isFaultyFor(summary: Summary, runtime: RuntimeName): boolean {
+  const matches = (rule: ConditionRule) => preventsRuntime(rule, runtime);
+  return summary.conditions !== undefined && findOnAllNodes(summary, matches) !== undefined;
+}
+
+/**
+ * The fault that keeps a connected child from running the service's current version. The members
+ * of an application change and move together, so a fault that affects one of them holds up all.
+ */
+export function findFaultOn(
+  { observations, state }: FaultContext,
+  child: string,
+  key: string,
+): NodeCondition | undefined {
+  const summary = observations.children.get(child)?.summary;
+  const service = summary?.conditions && state.services.get(key);
+  if (!service || !observations.hasSession(child)) return undefined;
+  const isShared =
+    isColocated(currentSpecOf(service)) || state.children.get(child)?.record.kind === 'cluster';
+  const members = isShared ? [service, ...siblingsOf(state, service)] : [service];
+  return findOnAllNodes(summary, (rule) =>
+    members.some((one) => prevents(rule, currentSpecOf(one))),
+  );
 }
 
 /** The candidates that a new instance should use only as a last resort, with the reasons. */
@@ -93,7 +121,7 @@ export function replaceBlocked(plan: ServicePlan, instance: InstanceRecord): voi
   const old = plan.find(replaces ?? '');
   if (!old && !isStaging) {
     // An update replaces an outdated instance anyway.
-    if (plan.hasCurrentVersion(instance) || plan.isCanaryWaiting)
+    if (plan.hasCurrentVersion(instance) || plan.isCanaryWaiting || !plan.isUpdatable(instance))
       plan.tryCreate(instance, generation, { place });
     return;
   }

@@ -79,6 +79,16 @@ export class ConditionMonitor {
     changed(findings);
   }
 
+  /**
+   * Looks for the cause of an instance's failure on the node. At the usual interval, a version would
+   * use up its `maxFailures` before the fault is known.
+   */
+  investigate(): void {
+    if (this.#cancelTimer === null) return;
+    if (!this.#isPinging) this.#pingEngine();
+    this.check();
+  }
+
   /** A ping that is still pending counts as failed, and a hung engine is sent no further ones. */
   #pingEngine(): void {
     if (this.#isPinging) {

@@ -10,6 +10,7 @@
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { explainFault } from '../../conditions/core/steering.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
@@ -23,6 +24,7 @@ export function advancePreemptions(plan: ServicePlan): void {
     const { displaces, id } = instance;
     if (!displaces?.some((victim) => isStillThere(state, victim))) continue;
     if (!plan.isHere(instance) || plan.unplaced.has(id) || !plan.mayReport(instance)) continue;
+    if (explainFault(context, instance) !== '') continue; // it could not start
     if (observations.reportOf(instance)?.isStaged && !plan.isStoppedByOperator(instance))
       decisions.push({ do: 'evict', instance: id });
   }

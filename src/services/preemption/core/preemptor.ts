@@ -5,19 +5,20 @@
  * Invariants:
  *  - preemption/last-resort: An instance displaces others only if it fits on no child as it is.
  *  - preemption/same-constraints: The chosen child meets every constraint of ordinary placement,
- *    so it is connected and not cordoned.
+ *    so it is connected and not cordoned. Nothing is evicted on a child whose fault would keep the
+ *    urgent instance from starting.
  */
 import { limits } from '../../../core/base/limits/limits.ts';
 import { combineCounts } from '../../../core/capacity/device-counts.ts';
 import { withReclaimed } from '../../../core/capacity/reclaimable.ts';
 import { add, subtract, withDevices } from '../../../core/capacity/vectors.ts';
-import { hasFullDisk } from '../../../core/model/conditions.ts';
 import type { ResourceVector, Summary } from '../../../core/model/messages/summary.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { evaluate } from '../../../core/placement/filter.ts';
 import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
+import { findImpaired } from '../../conditions/core/steering.ts';
 import type { Candidates } from '../../scheduling/core/candidates.ts';
 import { isStaying, mayPreempt, occupantsOf, reservedBy, withReclaimable } from './occupants.ts';
 import { chooseVictims, compareCosts, costOf, type PreemptionCost } from './victims.ts';
@@ -75,12 +76,14 @@ export class Preemptor {
 
   /** The offers with the lowest cost. The service's placement policy chooses among them. */
   findCheapest(urgent: UrgentInstance, candidates: readonly Candidate[]): PreemptionOffer[] {
+    const faulty = findImpaired(candidates, urgent.spec, 'faults');
     const offers = candidates.flatMap((candidate) => {
+      if (faulty.has(candidate.name) && !accepts(urgent.demand, candidate)) return [];
       const offer =
         candidate.kind === 'node'
           ? this.#offerOfNode(urgent, candidate)
           : this.#offerOfCluster(urgent, candidate);
-      return offer ?? [];
+      return offer && !(faulty.has(candidate.name) && offer.displaces.length > 0) ? offer : [];
     });
     const [cheapest] = offers.sort((a, b) => compareCosts(a.cost, b.cost));
     return offers.filter(({ cost }) => cheapest && compareCosts(cost, cheapest.cost) === 0);
@@ -106,7 +109,7 @@ export class Preemptor {
     const { demand, vacated } = urgent;
     const { name, summary } = node;
     const candidate = { ...node, summary: asEmpty(summary), usedHostPorts: undefined };
-    if (hasFullDisk(summary) || !accepts(demand, candidate)) return null;
+    if (!accepts(demand, candidate)) return null;
     const given = this.#candidates.givenTo(name);
     const holdsPort = ({ hostPorts }: Pick<Demand, 'hostPorts'>) =>
       hostPorts.some((port) => demand.hostPorts.includes(port));

@@ -57,7 +57,7 @@ import {
 import { idleHeartbeatMs } from '../../links/core/heartbeats.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
 import { advancePreemptions } from '../../preemption/core/evictions.ts';
-import { failureOf } from '../../rollouts/core/failures.ts';
+import { failureOf, pauseDeadlines } from '../../rollouts/core/failures.ts';
 import { recordHalts } from '../../rollouts/core/halts.ts';
 import { decidePostponement } from '../../rollouts/core/postponement.ts';
 import { advanceStaging, placeInstance } from '../../rollouts/core/staging.ts';
@@ -97,6 +97,7 @@ function reconcileGroup(plan: ServicePlan): void {
   markLost(plan);
   unplaceRefused(plan);
   keepUsedVolumes(plan);
+  pauseDeadlines(plan);
   if (isRegainingSiblings(plan) && isUpdating(plan.context.state, plan.service)) return;
   // A failed version changes the desired state of every instance, so all other decisions wait for
   // it.

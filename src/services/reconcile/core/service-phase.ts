@@ -9,10 +9,11 @@ import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/s
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { isRemoved } from '../../applications/core/members.ts';
+import { findFaultOn } from '../../conditions/core/steering.ts';
 import { canProgress, explainUnavailable } from '../../rollouts/core/availability.ts';
 import { reportedRollback } from '../../rollouts/core/failures.ts';
 import { explainHalt, explainRollbacks, storedHaltOf } from '../../rollouts/core/halts.ts';
-import { isUpdatingCopies } from '../../rollouts/core/site-updates.ts';
+import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { describeStop, isStillRunning, stopOf, stoppedBy } from '../../rollouts/core/stops.ts';
 import { isOnTrial } from '../../rollouts/core/versions.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
@@ -345,7 +346,10 @@ function explainSkipped(instance: InstanceRecord, context: ViewContext): string 
     if (path.startsWith(`${place}/`)) return `${path} ${problem}`;
   const isOnline = context.observations.hasSession(place);
   if (!isOnline && !instance.lost && place !== '') return describeOffline(place, context);
-  const reason = findProblem(instance, context)?.reason || stateOf(instance, context).reason;
+  const reason =
+    findProblem(instance, context)?.reason ||
+    findFaultOn(context, place, instance.service)?.detail ||
+    stateOf(instance, context).reason;
   return describeProblem(
     { place, reason: reason || explainUnavailable(context, place) },
     context,

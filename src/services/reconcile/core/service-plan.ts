@@ -31,7 +31,7 @@ import { siblingsOf } from '../../applications/core/members.ts';
 import { isAwaitedRun, isJointUpdate, isLocalPlace } from '../../applications/core/switchover.ts';
 import type { Autoscaler } from '../../autoscaling/core/autoscaler.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
-import { isUpdatingCopies } from '../../rollouts/core/site-updates.ts';
+import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { findResumedGeneration } from '../../rollouts/core/site-versions.ts';
 import { stoppedBy } from '../../rollouts/core/stops.ts';
 import { versionOf } from '../../rollouts/core/versions.ts';

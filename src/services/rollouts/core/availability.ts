@@ -8,6 +8,8 @@ import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-coun
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { isColocated, isOutdatedInstance } from '../../applications/core/members.ts';
+import { awaitsRecovery, isDeferred } from '../../conditions/core/excuses.ts';
 import { isDisplaced } from '../../preemption/core/displaced.ts';
 import { wantedSpec } from '../../reconcile/core/assignments.ts';
 import { placeOfInstance } from '../../reconcile/core/instance-place.ts';
@@ -22,6 +24,15 @@ export function isAvailable({ observations, state }: AvailabilityContext, name: 
   return !!child && !child.cordoned && mayHaveWork(child) && observations.hasSession(name);
 }
 
+/** Whether the child can start the next version of an outdated instance now. */
+export function canUpdateOn(
+  context: AvailabilityContext,
+  instance: InstanceRecord,
+  child: string,
+): boolean {
+  return isAvailable(context, child) && !awaitsRecovery(context, instance, child);
+}
+
 /** Explains why a child is unavailable, for example `till-1 is cordoned`. */
 export function explainUnavailable(context: AvailabilityContext, name: string): string {
   if (isAvailable(context, name)) return `${name} is waiting for an unavailable node or site`;
@@ -31,8 +42,8 @@ export function explainUnavailable(context: AvailabilityContext, name: string): 
 
 /**
  * Whether a rollout should wait for the instance. It skips an instance that is stopped or
- * preempted, whose volume is missing, or whose only place is offline or cordoned, at this level or
- * further down.
+ * preempted, whose volume is missing, or whose only place is offline, cordoned or faulty, at this
+ * level or further down.
  */
 export function canProgress(
   context: AvailabilityContext,
@@ -41,7 +52,7 @@ export function canProgress(
 ): boolean {
   const { observations, state } = context;
   const updated = hasCurrentVersion ? instance : state.successorOf(instance.id);
-  if (updated && observations.reportOf(updated)?.isDeferred) return false;
+  if (updated && isDeferred(context, updated)) return false;
   if (updated && isDisplaced(state, updated)) return false;
   if (explainSkippedSite(state, instance) !== null) return false;
   const service = must(state.services.get(instance.service), 'service');
@@ -52,14 +63,20 @@ export function canProgress(
   if (!isReleased && stoppedBy(context, instance) !== undefined) return false;
   const isBound = !hasCurrentVersion && isBoundToData(state, instance);
   const place = isBound ? instance.child : placeOfInstance(state, spec, instance);
+  // Once the successor has a place, only its own excuse counts, because it may have filled the disk.
+  const hasBegun = hasCurrentVersion || (!!updated?.child && !isOutdatedInstance(state, updated));
+  const isAtHome = !hasBegun && isColocated(spec);
+  if (isAtHome && awaitsRecovery(context, instance, instance.child ?? '')) return false;
   if (place === undefined || place === null) {
     // An offline cluster still runs the instance, and updates it when it returns.
     const isOnCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
     return hasCurrentVersion || !isOnCluster || observations.hasSession(instance.child ?? '');
   }
-  if (place !== OWN_NODES) return isAvailable(context, place);
+  const isUsable = (child: string) =>
+    hasBegun ? isAvailable(context, child) : canUpdateOn(context, instance, child);
+  if (place !== OWN_NODES) return isUsable(place);
   if (hasCurrentVersion && instance.child !== null) return true;
   for (const [name, { record }] of state.children)
-    if (record.kind === 'node' && isAvailable(context, name)) return true;
+    if (record.kind === 'node' && isUsable(name)) return true;
   return false;
 }

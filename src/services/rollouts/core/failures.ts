@@ -1,9 +1,11 @@
 /** The ways in which a version fails at one instance. */
 
+import { listNames } from '../../../core/base/list-names.ts';
 import { type InstanceRecord, sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { findExcuse, isSuspect } from '../../conditions/core/excuses.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { hasReceivedUpdate } from './site-updates.ts';
+import { hasReceivedUpdate } from './site-progress.ts';
 
 /** Why the instance does not work where it is. Null if it works or still has time to start. */
 export function failureOf(plan: ServicePlan, instance: InstanceRecord): string | null {
@@ -35,6 +37,20 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
     ? `${subject} has failed${failures > 1 ? ` ${failures} times` : ''}`
     : `${subject} was not ready for ${Math.round(deadline / 1000)} s`;
   return problem === '' ? said : `${said}: ${problem}`;
+}
+
+/** Starts the deadline of an instance anew for as long as a fault excuses it. */
+export function pauseDeadlines({ context, kept }: ServicePlan): void {
+  for (const instance of kept)
+    if (findExcuse(context, instance)) context.observations.restartDeadline(instance.id);
+}
+
+/** Why the current version is blamed for faults (conditions/stop-harmful-versions), or null. */
+export function explainCausedFaults({ context, group }: ServicePlan): string | null {
+  const suspects = group.instances.filter((one) => isSuspect(context, one));
+  const children = new Set(suspects.flatMap(({ child }) => child ?? []));
+  if (children.size < 2) return null;
+  return `${listNames([...children])} became faulty after the version had started there`;
 }
 
 /** The rollback that the instance's site reports, if it concerns the version last sent there. */

@@ -16,6 +16,7 @@ import {
   sentGenerationOf,
 } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { isSuspect } from '../../conditions/core/excuses.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import {
   changeAtChild,
@@ -24,8 +25,8 @@ import {
   pathOfChild,
 } from '../../values/core/child-specs.ts';
 import { describeRollback } from './describe-rollback.ts';
-import { failureOf, reportedRollback, rollbackAtSite } from './failures.ts';
-import { isUpdatingCopies } from './site-updates.ts';
+import { explainCausedFaults, failureOf, reportedRollback, rollbackAtSite } from './failures.ts';
+import { isUpdatingCopies } from './site-progress.ts';
 import { isJudgedAtSite, ownRollbackOf } from './site-versions.ts';
 import { currentVersion, isFallback, isOnTrial, isRollbackManual, versionOf } from './versions.ts';
 
@@ -54,6 +55,7 @@ function findHaltReason(plan: ServicePlan, instance: InstanceRecord): string | u
     return hasRecovered ? undefined : instance.haltReason;
   }
   if (rollback !== null) return rollback;
+  if (isSuspect(context, instance)) return explainCausedFaults(plan) ?? undefined;
   if (!isRollbackManual(service) || !plan.isUpdatable(instance)) return undefined;
   if (service.owner === 'parent' && !isJudgedAtSite(plan, instance)) return undefined;
   return failureOf(plan, instance) ?? undefined;

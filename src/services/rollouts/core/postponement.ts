@@ -13,6 +13,7 @@ import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/s
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { siblingsOf } from '../../applications/core/members.ts';
 import { areSiblingsStaged } from '../../applications/core/switchover.ts';
+import { findExcuse } from '../../conditions/core/excuses.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { failureOf } from './failures.ts';
 import { isOnCluster } from './site-updates.ts';
@@ -44,6 +45,7 @@ function isSuperseded(plan: ServicePlan, instance: InstanceRecord): boolean {
     !plan.hasCurrentVersion(instance) &&
     versionOf(plan.service, instance.generation)?.outcome === 'open' &&
     plan.mayReport(instance) &&
+    !findExcuse(plan.context, instance) &&
     !isOnCluster(plan, instance) &&
     !plan.isSuccessor(instance) &&
     !plan.isStoppedByOperator(instance) &&

@@ -7,11 +7,11 @@ import { type InstanceReport, reportedReason } from '../../../core/model/message
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { isSamePlace } from '../../../core/model/spec/spec-change.ts';
-import type { Observations } from '../../../core/orchestrator/children/observations.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { needsNoMore } from '../../../core/placement/requirement.ts';
 import { isColocated } from '../../applications/core/members.ts';
+import { isDeferred } from '../../conditions/core/excuses.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canProgress } from './availability.ts';
 import { currentVersion } from './versions.ts';
@@ -69,25 +69,6 @@ export function canClusterUpdate(plan: ServicePlan, instance: InstanceRecord): b
   return (plan.isStopFirst || copies > 1) && needsNoMore(spec, context.state.specOf(instance));
 }
 
-/** Whether the instance's cluster has confirmed the version that was last released to it. */
-export function hasReceivedUpdate(
-  { child, updatedSince = 0 }: InstanceRecord,
-  observations: Pick<Observations, 'children'>,
-): boolean {
-  return (observations.children.get(child ?? '')?.version ?? 0) >= updatedSince;
-}
-
-/** Whether the cluster of this instance still has copies of an earlier version. */
-export function isUpdatingCopies(
-  instance: InstanceRecord,
-  observations: Pick<Observations, 'children' | 'reportOf'>,
-): boolean {
-  return (
-    !hasReceivedUpdate(instance, observations) ||
-    observations.reportOf(instance)?.updateFailures !== undefined
-  );
-}
-
 type UpdateReport = Partial<
   Pick<InstanceReport, 'updateFailures' | 'reason' | 'isQueued' | 'isDeferred' | 'isFinal'>
 >;
@@ -114,9 +95,10 @@ export function progressOfCopies(
     return { updateFailures: 0, isDeferred: true };
   }
   const report = observations.reportOf(first);
-  const { isDeferred, restarts = 0, updateFailures } = report ?? {};
+  const { restarts = 0, updateFailures } = report ?? {};
   const { reason } = stateOf(first, context);
-  if (isDeferred) return { updateFailures: 0, isDeferred, reason: reportedReason(reason) };
+  if (isDeferred(context, first))
+    return { updateFailures: 0, isDeferred: true, reason: reportedReason(reason) };
   return {
     updateFailures: updateFailures ?? (report?.state === 'FAILED' ? restarts + 1 : restarts),
     isFinal: report?.isFinal,

@@ -254,11 +254,12 @@ export function reportRollback(
   service: ServiceRecord,
   { generation, id, version }: AssignmentRecord,
   context: Pick<ViewContext, 'observations' | 'state'>,
-): Pick<InstanceReport, 'rolledBack' | 'updateFailures' | 'isQueued'> {
+): Pick<InstanceReport, 'rolledBack' | 'updateFailures' | 'isQueued' | 'isDeferred'> {
   if (generation !== undefined) return {};
   if (service.rejected?.isPostponed) return { updateFailures: 0, isQueued: true };
   const own = ownRollbackOf(service);
-  if (own) return { rolledBack: { ...own, version } };
+  // The parent has to see the verdict even if the rollback itself waits, as on a full disk.
+  if (own) return { rolledBack: { ...own, version }, isDeferred: undefined };
   for (const copy of context.state.instancesOfAssignment(id)) {
     const { rolledBack } = context.observations.reportOf(copy) ?? {};
     if (rolledBack?.version === service.generation && copy.leaving === null)

@@ -19,6 +19,7 @@ import {
   hasSwitchBegun,
   mayStartBeside,
 } from '../../applications/core/switchover.ts';
+import { findExcuse } from '../../conditions/core/excuses.ts';
 import { isBlockedByFault, mayConfirmStop } from '../../conditions/core/steering.ts';
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
@@ -196,6 +197,10 @@ function startArrival(plan: ServicePlan, instance: InstanceRecord): void {
 
 function isStaged(plan: ServicePlan, instance: InstanceRecord | undefined): boolean {
   if (!instance || !plan.hasCurrentVersion(instance) || !plan.mayReport(instance)) return false;
+  // The old instance may still serve on a faulty node, where this one could not start. On a full
+  // disk, only a rollback or a restart has an excuse, and removing the old instance may free space.
+  const excuse = findExcuse(plan.context, instance);
+  if (excuse && excuse.type !== 'DiskFull') return false;
   return plan.context.observations.reportOf(instance)?.isStaged === true;
 }
 

@@ -15,10 +15,11 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { isColocated } from '../../applications/core/members.ts';
 import { releaseSiblings } from '../../applications/core/site-releases.ts';
 import { hasSwitched } from '../../applications/core/switchover.ts';
+import { isDeferred } from '../../conditions/core/excuses.ts';
 import { isBlockedByFault, mayConfirmStop } from '../../conditions/core/steering.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
-import { failureOf, rollbackAtSite } from './failures.ts';
+import { explainCausedFaults, failureOf, rollbackAtSite } from './failures.ts';
 import { keepsRollback, withoutHalted } from './halts.ts';
 import { canClusterUpdate, isOnCluster, isPlaceless, runsAtOneChild } from './site-updates.ts';
 import { isJudgedAtSite } from './site-versions.ts';
@@ -39,6 +40,11 @@ export function judgeVersion(plan: ServicePlan): boolean {
   if (completeTrial(plan)) return false;
   const to = returnTarget(plan);
   if (to === undefined || isRollbackManual(service)) return false;
+  const caused = explainCausedFaults(plan);
+  if (caused !== null) {
+    decisions.push({ do: 'failVersion', service: key, generation, reason: caused, to });
+    return true;
+  }
   for (const instance of present) {
     // The replacement for an offline site may have no place, which says nothing about the version.
     if (instance.child === null && plan.lost.has(instance.replaces ?? '')) continue;
@@ -76,7 +82,6 @@ function completeTrial(plan: ServicePlan): boolean {
 function hasProvedItself(plan: ServicePlan): boolean {
   const { context, generation, group, kept } = plan;
   const present = kept.filter((one) => one.generation === generation && plan.isUpdatable(one));
-  const isDeferred = (one: InstanceRecord) => context.observations.reportOf(one)?.isDeferred;
   // The last report of an offline site may be about an earlier version.
   const hasFailed = (one: InstanceRecord) => {
     if (plan.isUpdatable(one)) return context.observations.reportOf(one)?.rolledBack;
@@ -85,7 +90,9 @@ function hasProvedItself(plan: ServicePlan): boolean {
   };
   const hasRun =
     present.length >= group.replicas &&
-    kept.some((one) => one.generation === generation && plan.isProven(one) && !isDeferred(one));
+    kept.some(
+      (one) => one.generation === generation && plan.isProven(one) && !isDeferred(context, one),
+    );
   return (
     (hasRun || isAbsent(plan.spec)) &&
     present.every((one) => plan.isProven(one) && hasStayedReady(plan, one)) &&
@@ -209,18 +216,20 @@ export function finishReplacements(plan: ServicePlan): void {
     const isUpdate = old.generation !== successor.generation;
     // A newer version has been applied in the meantime, or the service was rolled back.
     if (isUpdate && !plan.hasCurrentVersion(successor) && !hasSwitched(plan, successor)) continue;
-    const hasToLeave = old.move !== null || plan.isDraining(old);
-    if (isUpdate && plan.isCanaryWaiting && !hasToLeave) continue;
+    if (isUpdate && plan.isCanaryWaiting && !hasToLeave(plan, old)) continue;
     // reconcile/prove-version-first
     if (!isIdleMove && plan.isReady(old) && !plan.isProven(successor)) continue;
     plan.withdraw(old, stopReasonOf(plan, old));
   }
 }
 
+function hasToLeave(plan: ServicePlan, old: InstanceRecord): boolean {
+  return old.move !== null || plan.isDraining(old) || isBlockedByFault(plan, old);
+}
+
 function stopReasonOf(plan: ServicePlan, old: InstanceRecord): StopReason {
   if (!plan.hasCurrentVersion(old)) return 'updating';
-  const isMoved = old.move !== null || plan.isDraining(old) || isBlockedByFault(plan, old);
-  return isMoved ? 'migrating' : 'replaced';
+  return hasToLeave(plan, old) ? 'migrating' : 'replaced';
 }
 
 /** With `recreate`, no new instance starts while an old one is still there. */
@@ -328,7 +337,15 @@ function releaseToCluster(
 
 /** How many more instances may be replaced now. */
 function slotsOf(plan: ServicePlan): number {
-  const present = plan.kept.filter((one) => plan.hasCurrentVersion(one) && plan.isUpdatable(one));
+  // An instance that can move away from a faulty node keeps its slot, as on an offline one.
+  const isMoving = (one: InstanceRecord) =>
+    !isForEachPlace(plan.spec) &&
+    plan.isHere(one) &&
+    isDeferred(plan.context, one) &&
+    plan.isReplaceable(one);
+  const present = plan.kept.filter(
+    (one) => plan.hasCurrentVersion(one) && (plan.isUpdatable(one) || isMoving(one)),
+  );
   if (plan.isCanaryWaiting) return 1 - present.length - plan.created;
   // Without a rollback, a program that is ready between two crashes must not free its slot.
   const isDone = (one: InstanceRecord) =>

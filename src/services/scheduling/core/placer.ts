@@ -8,6 +8,7 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
+import { hasFullDisk } from '../../../core/model/conditions.ts';
 import { NO_CAPACITY } from '../../../core/model/messages/messages.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { PlacementPolicyName, ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -42,6 +43,7 @@ import { Preemptor, type UrgentInstance } from '../../preemption/core/preemptor.
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import { PlaceFinder, type Places } from '../../reconcile/core/places.ts';
 import { RollbackCapacity } from '../../rollouts/core/rollback-capacity.ts';
+import { isOnTrial } from '../../rollouts/core/versions.ts';
 import {
   excludeLackingChildren,
   pathOfChild,
@@ -129,7 +131,7 @@ export class Placer {
     this.#volumes = new VolumePlacer(state);
     this.#observed = observed;
     this.#demands = new DemandCache(state, init.policy);
-    this.#homes = new ApplicationHomes(state, this.#demands);
+    this.#homes = new ApplicationHomes({ observations: observed, state }, this.#demands);
     this.#candidates = new Candidates(state, observed, this.#demands);
     this.#preemptor = new Preemptor(state, this.#candidates);
     this.#rollbacks = new RollbackCapacity(state, this.#candidates);
@@ -284,7 +286,7 @@ export class Placer {
     if (!found.ok && impaired.size > faulty.size && !this.#isPreparing)
       found = this.#find(search, faulty);
     if (!found.ok && faulty.size > 0 && !this.#isPreparing && this.#mayUseFaulty(search, faulty))
-      found = this.#find(search, NO_CHILDREN);
+      found = this.#find(search, this.#fullNodesFor(request.service));
     if (found.ok && this.#volumes.handles(spec, request))
       this.#volumes.notePlace(spec, request, found.value.child);
     return found;
@@ -299,6 +301,14 @@ export class Placer {
     const old = this.#state.instances.get(request.replaces ?? '');
     if (old?.child && old.leaving === null && !old.lost) return faulty.has(old.child);
     return !spec.priority || preemptsExcept !== undefined;
+  }
+
+  /** A version on trial would be blamed for the full disk (conditions/stop-harmful-versions). */
+  #fullNodesFor(key: string): DistantChildren {
+    const service = this.#state.services.get(key);
+    const unhealthy = service && isOnTrial(service) ? [...this.#candidates.unhealthy()] : [];
+    const full = unhealthy.filter(({ kind, summary }) => kind === 'node' && hasFullDisk(summary));
+    return new Map(full.map(({ name }) => [name, 'has a full disk']));
   }
 
   #find({ near, preemptsExcept, request, spec }: Search, impaired: DistantChildren): Found {
