@@ -36,8 +36,9 @@ test('a mistake is reported with the field and the line of the file', async () =
 
 test.each([
   ['the maximum for YAML', `#${' '.repeat(limits.requestYamlBytes)}`],
-  ['a key must not be a map', `${'{'.repeat(300)}a${'}'.repeat(300)}`],
+  ['a key must not be a map', `${'{'.repeat(100)}a${'}'.repeat(100)}`],
   ['too many aliases', 'a: &a { b: 1 }\nc: { <<: [*a, *a] }'],
+  ['nested too deeply', `${'['.repeat(200)}${']'.repeat(200)}`],
   ['nested too deeply', `${'['.repeat(2_000)}${']'.repeat(2_000)}`],
   ['Merge sources', '<<: 1'],
   ['the body is empty', '# nothing'],

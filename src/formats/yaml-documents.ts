@@ -14,12 +14,15 @@ import {
   isNode,
   isScalar,
   isSeq,
+  Lexer,
   LineCounter,
   type Node,
+  Parser,
   parseAllDocuments,
   visit,
 } from 'yaml';
 import { limits } from '../core/base/limits/limits.ts';
+import { isNestedTooDeeply } from '../core/base/limits/yaml-depth.ts';
 import { ok, type Result, refused } from '../core/base/result.ts';
 import type { ErrorDetail } from '../core/model/errors.ts';
 
@@ -54,6 +57,7 @@ export function parseYamlDocuments(
   const separators = text.match(/^---(?=\s|$)/gm)?.length ?? 0;
   if (separators > limits.manifestDocuments)
     return whole(`has ${separators} documents; the maximum is ${limits.manifestDocuments}`);
+  if (isNestedTooDeeply(new Parser(), new Lexer().lex(text))) return whole('is nested too deeply');
 
   const lineCounter = new LineCounter();
   const placeAt = (offset: number): TextPosition => {
@@ -75,7 +79,6 @@ export function parseYamlDocuments(
     });
     const documents = 'empty' in parsed ? [] : parsed;
     const [error] = documents.flatMap((document) => document.errors);
-    if (error?.message.startsWith('Maximum call stack')) return whole('is nested too deeply');
     // Report only the first error, because it usually causes the others.
     if (error) return refused([problem(error.pos[0], error.message)]);
     const problems = documents.flatMap((document) =>

@@ -35,6 +35,8 @@ export const limits = {
   manifestBytes: 1024 * 1024,
   /** Resources in one manifest. Protects the orchestrator from very long requests. */
   manifestDocuments: 500,
+  /** Levels of nesting in a YAML file. Protects the stack of its parser. */
+  yamlDepth: 128,
   /** Size of an API request's body. Protects the memory of the API. */
   requestBodyBytes: 1024 * 1024,
   /**

@@ -466,6 +466,10 @@ describe('bad input gives one error', () => {
     [`x-a: "${'\\q'.repeat(50_000)}"`, 'at most 40000 YAML tokens'],
     ['include: [long.yaml, long.yaml]', 'at most 40000 YAML tokens'],
     [`x-0: &a0 a\n${levels.slice(0, 5).join('\n')}`, 'the maximum is 40000 values'],
+    [services({ a: `command: "${'$A'.repeat(50_000)}"` }), 'the maximum is 40000 values'],
+    // The reader has a lower limit, but names a field, and runs only after the recursive parser.
+    [`x-a: ${'['.repeat(200)}${']'.repeat(200)}`, '1 : is nested too deeply'],
+    ['? '.repeat(19_000), '1 : is nested too deeply'],
   ])('per-site case %#, which would block the orchestrator', (text, expected) => {
     const long = { 'long.yaml': `x-a: |\n${' a\n'.repeat(30_000)}` };
     const { problems } = convert(text, long, { target: { isPerSite: true } });

@@ -13,12 +13,14 @@ import {
   Lexer,
   LineCounter,
   type Node,
+  Parser,
   parseAllDocuments,
   type Scalar,
   visit,
   type YAMLMap,
 } from 'yaml';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { isNestedTooDeeply } from '../../../core/base/limits/yaml-depth.ts';
 import { ComposeField, type FieldMarks, type FieldOrigin, type SourceDocument } from './field.ts';
 import { composeLimits } from './limits.ts';
 
@@ -39,22 +41,17 @@ export function parseComposeYaml(text: string, document: SourceDocument): Compos
   if (text.length > limits.manifestBytes)
     stop(0, `has more than ${limits.manifestBytes} characters`);
   document.findings.countTokens(new ComposeField(null, originAt(0, [])), new Lexer().lex(text));
-  try {
-    // The failsafe schema leaves scalars as strings. The library's check for duplicate keys is off,
-    // because it takes quadratic time.
-    const options = { lineCounter, prettyErrors: false, schema: 'failsafe', uniqueKeys: false };
-    return [...parseAllDocuments(text, options)].flatMap((parsed) => {
-      const [error] = parsed.errors;
-      if (error?.message.startsWith('Maximum call stack')) stop(0, 'is nested too deeply');
-      if (error) stop(error.pos[0], error.message);
-      const start = originAt(parsed.contents?.range[0] ?? 0, []);
-      const root = new YamlReader(parsed, originAt).read(parsed.contents, start, 0);
-      return root.isSet ? root : [];
-    });
-  } catch (error) {
-    if (error instanceof RangeError) stop(0, 'is nested too deeply');
-    throw error;
-  }
+  if (isNestedTooDeeply(new Parser(), new Lexer().lex(text))) stop(0, 'is nested too deeply');
+  // The failsafe schema leaves scalars as strings. The library's check for duplicate keys is off,
+  // because it takes quadratic time.
+  const options = { lineCounter, prettyErrors: false, schema: 'failsafe', uniqueKeys: false };
+  return [...parseAllDocuments(text, options)].flatMap((parsed) => {
+    const [error] = parsed.errors;
+    if (error) stop(error.pos[0], error.message);
+    const start = originAt(parsed.contents?.range[0] ?? 0, []);
+    const root = new YamlReader(parsed, originAt).read(parsed.contents, start, 0);
+    return root.isSet ? root : [];
+  });
 }
 
 type Locate = (offset: number, path: FieldOrigin['path']) => FieldOrigin;

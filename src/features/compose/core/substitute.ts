@@ -26,6 +26,8 @@ export function substituteVariables(root: ComposeField): ComposeField {
 
 function expand(field: ComposeField, written: string, noted: Set<string>): ComposeField {
   const { document, path } = field.origin;
+  // Each reference costs as much as a value, even if it expands to nothing.
+  for (const _ of written.matchAll(/\$[\w{]/g)) field.count('');
   // Files use `$PWD/data` for a path in the project, which no node has at the user's location.
   const lookUp: VariableLookUp = isPathField(path)
     ? document.variables.withValue('PWD', '.').get
