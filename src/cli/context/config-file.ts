@@ -118,10 +118,12 @@ export async function saveContext(
 ): Promise<string> {
   await changeConfig(place, (config) => {
     const before = config.contexts.find((known) => known.name === context.name);
-    const known =
-      before?.caPem === context.caPem
-        ? { servers: before.servers, namespace: before.namespace }
-        : {};
+    const isSame = before?.caPem === context.caPem;
+    // Commands try only `servers`, so a new address has to join the list.
+    const added = before?.servers?.includes(context.server) ? [] : [context.server];
+    const servers =
+      before?.servers && [...added, ...before.servers].slice(0, limits.orchestratorAddresses + 1);
+    const known = isSame ? { servers, namespace: before.namespace } : {};
     return {
       currentContext:
         options.makeCurrent || config.currentContext === '' ? context.name : config.currentContext,

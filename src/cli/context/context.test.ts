@@ -80,6 +80,14 @@ describe('the file of contexts', () => {
     expect((await loadConfig(place())).contexts).toHaveLength(2);
   });
 
+  it('tries the new address first when a context is saved again', async () => {
+    await saveContext(context('a'), { makeCurrent: true }, place());
+    await saveServers('a', ['https://a:7443'], place());
+    const moved = { ...context('a'), server: 'https://new:7443' };
+    await saveContext(moved, { makeCurrent: true }, place());
+    expect((await chooseTarget(place(), {})).servers).toEqual([moved.server, 'https://a:7443']);
+  });
+
   it('keeps all of several parallel changes', async () => {
     const names = Array.from({ length: 12 }, (_, i) => `c${i}`);
     await Promise.all(
