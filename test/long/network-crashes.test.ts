@@ -105,6 +105,13 @@ inOwnNetwork('Docker survives a crash while it changes a network', import.meta.f
     expect(transactions).toBeGreaterThan(1);
   });
 
+  test('a bridge that a crash has left on a chosen subnet is named', {
+    timeout: TEST_LIMIT_MS,
+  }, async () => {
+    expect(await crashAfter(1, () => create(CHOSEN_SUBNETS))).toBe(true);
+    await expect(create(CHOSEN_SUBNETS)).rejects.toThrow(/br-\w{12}, a bridge without a network/);
+  });
+
   test('nodes that share an engine get different subnets at the same time', async () => {
     await Promise.all(['a', 'b', 'c'].map((node) => create({}, node)));
     expect(await listNetworks()).toHaveLength(3);

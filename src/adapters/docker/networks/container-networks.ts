@@ -35,7 +35,7 @@ import {
   SCOPE_LABEL,
   scopeOf,
 } from './network-config.ts';
-import { readNodeRoutes } from './node-routes.ts';
+import { readBridgeRoutes, readNodeRoutes } from './node-routes.ts';
 
 type NetworkStep = 'staging' | 'starting';
 
@@ -234,6 +234,16 @@ export class ContainerNetworks {
     refuseOverlap(foreign.flatMap(subnetsOf), 'which another network on the node has');
     // Other drivers, such as macvlan, add no route, and are meant to have the subnet of the LAN.
     const routes = driver === 'bridge' ? await readNodeRoutes() : [];
+    const stale = (driver === 'bridge' ? await readBridgeRoutes() : []).find(
+      ({ address, bridge }) =>
+        subnets.some(({ subnet }) => subnetContains(subnet, address)) &&
+        !all.some(({ Id }) => Id.startsWith(bridge.slice('br-'.length))),
+    );
+    if (stale)
+      throw new CodedError(
+        'node_unsuitable',
+        `the subnet of network ${name} is held by ${stale.bridge}, a bridge without a network, as Docker leaves it after a crash; choose another subnet, or reset Docker's networks`,
+      );
     const bridges = ofScope.filter(({ Driver }) => Driver === 'bridge').flatMap(subnetsOf);
     refuseOverlap(
       routes.filter((route) => !bridges.some((subnet) => subnetContains(subnet, route))),

@@ -27,6 +27,15 @@ export async function readNodeRoutes(): Promise<string[]> {
   ];
 }
 
+/** The IPv4 routes through bridges that Docker has named after a network's id, with that name. */
+export async function readBridgeRoutes(): Promise<{ bridge: string; address: string }[]> {
+  return (await readRows('/proc/net/route')).flatMap(([bridge = '', target = '']) =>
+    /^br-[0-9a-f]{12}$/.test(bridge)
+      ? { bridge, address: addressText(Buffer.from(target, 'hex').reverse()) }
+      : [],
+  );
+}
+
 export async function readNameServers(): Promise<string[]> {
   const rows = await readRows('/etc/resolv.conf');
   return rows.flatMap(([keyword, address = '']) => (keyword === 'nameserver' ? [address] : []));
