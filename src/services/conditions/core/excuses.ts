@@ -2,8 +2,8 @@
  * Tells the failure of a node from the failure of a version (ADR 0082).
  *
  * Invariants:
- *  - conditions/fault-is-no-failure: An instance that a fault of its node keeps from running neither
- *    fails its version nor holds up the rollout, and is judged anew when the node has recovered.
+ *  - conditions/fault-is-no-failure: An instance that a fault of its node keeps from running
+ *    neither fails its version nor holds up the rollout, and is judged anew after the recovery.
  *  - conditions/stop-harmful-versions: A version fails if it fails on a disk that became full after
  *    its placement, or if two nodes get a fault after it has started there.
  */

@@ -80,8 +80,8 @@ export class ConditionMonitor {
   }
 
   /**
-   * Looks for the cause of an instance's failure on the node. At the usual interval, a version would
-   * use up its `maxFailures` before the fault is known.
+   * Looks for the cause of an instance's failure on the node. At the usual interval, a version
+   * would use up its `maxFailures` before the fault is known.
    */
   investigate(): void {
     if (this.#cancelTimer === null) return;

@@ -63,7 +63,7 @@ export function canProgress(
   if (!isReleased && stoppedBy(context, instance) !== undefined) return false;
   const isBound = !hasCurrentVersion && isBoundToData(state, instance);
   const place = isBound ? instance.child : placeOfInstance(state, spec, instance);
-  // Once the successor has a place, only its own excuse counts, because it may have filled the disk.
+  // Once the successor has a place, only its own excuse counts: it may have filled the disk.
   const hasBegun = hasCurrentVersion || (!!updated?.child && !isOutdatedInstance(state, updated));
   const isAtHome = !hasBegun && isColocated(spec);
   if (isAtHome && awaitsRecovery(context, instance, instance.child ?? '')) return false;

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { must } from '../../../../core/base/assert.ts';
-import { TestOrchestrator } from '../../../../core/orchestrator/testing/site.ts';
+import { summary, TestOrchestrator } from '../../../../core/orchestrator/testing/site.ts';
 import { ObjectTable } from '../../../artifacts/core/object-table.ts';
 import type { RunView } from '../run-view.ts';
 import { runView } from '../run-views.ts';
@@ -71,6 +71,22 @@ describe('tasks', () => {
     expect(site.saidToChildren.at(-1)?.tasks?.recorded).toEqual(['a.0.1']);
     site.result('n1', 'a.0.1', { outcome: 'failed', exitCode: 1 });
     expect(site.run('a').state).toBe('SUCCEEDED');
+  });
+
+  it('wait for a node whose fault affects their runtime', () => {
+    const site = new TaskSite();
+    site.node('n1');
+    const reportFault = (type: string) => {
+      const conditions = [{ type, node: 'n1', detail: 'is broken' }];
+      site.report('n1', [], [], { summary: { ...summary('n1'), conditions } });
+    };
+    reportFault('DiskUnwritable');
+    site.submit('a');
+    site.pass(1_000, 'n1');
+    expect(site.leased()).toEqual([]);
+    reportFault('EngineDown');
+    site.pass(1_000, 'n1');
+    expect(site.leased()).toEqual(['a.0.1']);
   });
 
   it('get the name of their cluster from the orchestrator of their node', () => {
