@@ -3,6 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { chance, integerBetween, Prng, pick, type Random } from '../../src/core/base/prng.ts';
+import { versionViews } from '../../src/services/reconcile/core/service-views.ts';
 import { siteKind } from '../../src/services/sites/core/kind.ts';
 import { series } from '../rig/series.ts';
 import { ApplicationFleet, FIRST, SECOND, type Versions } from './application-fleet.ts';
@@ -89,6 +90,19 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
     fleet.isLinkSlow = false;
     await fleet.run(20 * SECOND);
     expect(fleet.versions()).toEqual({ db: 'slow', till: '1', ...second });
+  });
+
+  it('applications/finish-switch: a start-first member follows the stopped ones', async () => {
+    const fleet = await ApplicationFleet.start(layout);
+    const finishStops = fleet.delayStops();
+    const first = { db: '1', till: '2', web: '2' };
+    await fleet.apply(first);
+    await fleet.run(5 * SECOND);
+    await fleet.apply({ ...first, db: 'slow' });
+    await fleet.run(2 * SECOND);
+    finishStops();
+    await fleet.run(20 * SECOND);
+    expect(fleet.versions()).toEqual(first);
   });
 
   it('applications/finish-switch: a ready successor takes over first', async () => {
@@ -469,6 +483,28 @@ describe('with values of sites', () => {
       await fleet.reconnect();
       expect(fleet.versions()).toEqual({ db: '2b', till: '2', web: '2a' });
     });
+  });
+
+  it('a site still shows an automatic rollback after the root has followed it', async () => {
+    const fleet = await start();
+    await fleet.apply({ ...FIRST, web: 'bad' });
+    await fleet.run(40 * SECOND);
+    const { driver } = fleet.scenario.world.orchestrator('c1');
+    const web = must(driver?.core.state.services.get('parent:shop-web'), 'web');
+    expect(fleet.view.versions.at(-1)?.cause).toBe('failure');
+    expect(versionViews(web).at(-1)).toMatchObject({ isPresent: true, isFallback: true });
+  });
+
+  it('restarts no member for a change of its dependsOn', async () => {
+    const fleet = await start();
+    const { scenario } = fleet;
+    const before = scenario.starts();
+    await fleet.apply(FIRST, { web: { dependsOn: [{ service: 'db' }] } });
+    await fleet.run(40 * SECOND);
+    expect(fleet.view.versions.at(-1)?.outcome).toBe('worked');
+    expect(scenario.starts()).toBe(before);
+    const specs = scenario.views('parent:shop-web', scenario.world.orchestrator('c1'));
+    expect(specs.map(({ generation }) => generation)).toEqual([2]);
   });
 
   it('leaves no member waiting for one that a rollback has removed', async () => {

@@ -11,7 +11,7 @@
 import { must } from '../base/assert.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
 import type { Assignment, SentAssignment } from '../model/messages/messages.ts';
-import { isSameProgram } from '../model/spec/spec-change.ts';
+import { isSameProcess } from '../model/spec/spec-change.ts';
 import { nameOfVariant } from '../model/spec/variant-schema.ts';
 import { plainSpecOf } from '../model/spec/variants.ts';
 import type { DesiredUpdate } from '../uplink/uplink-session.ts';
@@ -259,7 +259,7 @@ function assignmentToRemove(
 ): Assignment | null {
   if (runtimeAssignment === null) return null;
   if (next === undefined) return isOutdated ? runtimeAssignment : assignment;
-  return next.spec === runtimeAssignment.spec || isSameProgram(next.spec, runtimeAssignment.spec)
+  return next.spec === runtimeAssignment.spec || isSameProcess(next.spec, runtimeAssignment.spec)
     ? null
     : runtimeAssignment;
 }

@@ -16,7 +16,7 @@ import {
   reportedReason,
 } from '../model/messages/messages.ts';
 import type { InstanceUsage } from '../model/spec/self-organising.ts';
-import { isSameProgram } from '../model/spec/spec-change.ts';
+import { isSameProcess } from '../model/spec/spec-change.ts';
 import type { DependencyRule, DependencyWait } from './dependencies.ts';
 import type { InstanceHealth } from './health.ts';
 import type { FinalExit } from './restart.ts';
@@ -123,7 +123,7 @@ export class InstanceOnNode {
     this.wasStaged ||= this.#assignment.isStaging === true;
     this.#assignment = assignment;
     this.#compare();
-    if (this.stage && !isSameProgram(this.stage.assignment.spec, assignment.spec)) {
+    if (this.stage && !isSameProcess(this.stage.assignment.spec, assignment.spec)) {
       this.stage = null;
       this.#report = { ...this.#report, isStaged: undefined };
     }
@@ -158,7 +158,7 @@ export class InstanceOnNode {
 
   #compare(): void {
     const atRuntime = this.#runtimeAssignment;
-    this.#isOutdated = atRuntime !== null && !isSameProgram(atRuntime.spec, this.#assignment.spec);
+    this.#isOutdated = atRuntime !== null && !isSameProcess(atRuntime.spec, this.#assignment.spec);
   }
 
   get state(): InstanceState {

@@ -20,10 +20,19 @@ export function changeOf(before: ServiceSpec, after: ServiceSpec): SpecChange {
 }
 
 /**
- * Whether both specs run the same program, so that an instance can switch from one to the other
- * without a restart.
+ * Whether both specs run the same program. In an application, that includes `dependsOn`: a setting
+ * reaches all sites at once and outlasts their rollbacks, so a member could be left waiting for
+ * another one that its site does not have.
  */
 export function isSameProgram(before: ServiceSpec, after: ServiceSpec): boolean {
+  const [old, now] = [before, after].map((spec) =>
+    spec.application && !isAbsent(spec) ? spec.dependsOn : undefined,
+  );
+  return isEqual(old, now) && isSameProcess(before, after);
+}
+
+/** Whether an instance can switch from one spec to the other without a restart. */
+export function isSameProcess(before: ServiceSpec, after: ServiceSpec): boolean {
   if (isAbsent(before) || isAbsent(after)) return isAbsent(before) === isAbsent(after);
   return isEqual(programOf(before), programOf(after));
 }
@@ -82,9 +91,6 @@ function programOf({
 }: ServiceSpec): unknown {
   return {
     ...program,
-    // A setting reaches all sites at once and outlasts their rollbacks, so a member could be left
-    // waiting for another one that its site does not have.
-    dependsOn: application && dependsOn,
     // Any change of the table makes a new version. `changeAtChild` decides which sites restart.
     siteTable: comparableTable(siteTable),
     files: files.filter(({ onChange }) => onChange === 'restart'),

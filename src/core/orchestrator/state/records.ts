@@ -317,6 +317,8 @@ export interface InstanceRecord {
   isStaging?: true | undefined;
   /** With `isStaging`: it waits only for its application, and starts beside its predecessor. */
   startsBeside?: true | undefined;
+  /** With `startsBeside`: the switch has begun, so it waits only for the stopping members. */
+  isCommitted?: true | undefined;
   /** The instances on its node that have to be gone before it starts (evictions.ts). */
   displaces?: readonly string[] | undefined;
   /** Set if another instance may list this one in `displaces`. */

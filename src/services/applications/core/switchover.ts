@@ -112,11 +112,6 @@ export function hasStoppingSibling(plan: ServicePlan, { child }: InstanceRecord)
   );
 }
 
-/** Whether a staged instance that has no predecessor to stop may start. */
-export function mayStartBeside(plan: ServicePlan, instance: InstanceRecord): boolean {
-  return hasSwitchBegun(plan, instance) && !hasStoppingSibling(plan, instance);
-}
-
 /** Whether all members are staged, and none on the instance's node has yet to begin stopping. */
 export function hasSwitchBegun(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { state } = plan.context;

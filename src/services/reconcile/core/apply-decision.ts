@@ -147,7 +147,8 @@ function changeInstance(
       activateInstance(state, instance, changes);
       break;
     case 'commitStart':
-      instance.startsBeside = undefined;
+      if (instance.replaces === null) instance.startsBeside = undefined;
+      else instance.isCommitted = true;
       break;
     case 'unplace':
       if (instance.leaving !== null || instance.child === null) return;
@@ -201,7 +202,7 @@ function changeInstance(
 }
 
 function activateInstance(state: OrchestratorState, instance: InstanceRecord, changes: Changes) {
-  instance.isStaging = instance.startsBeside = undefined;
+  instance.isStaging = instance.startsBeside = instance.isCommitted = undefined;
   noteStart(state, instance);
   reviseAssignment(state, instance, changes);
 }

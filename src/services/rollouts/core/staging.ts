@@ -17,7 +17,6 @@ import {
   hasMissedUpdate,
   hasStoppingSibling,
   hasSwitchBegun,
-  mayStartBeside,
 } from '../../applications/core/switchover.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
 import { isBlockedByFault, mayConfirmStop } from '../../conditions/core/steering.ts';
@@ -180,19 +179,21 @@ export function advanceStaging(plan: ServicePlan): void {
 function takeOver(plan: ServicePlan, staged: InstanceRecord, old: InstanceRecord): void {
   if (!staged.startsBeside || plan.isStopFirst) {
     if (areSiblingsStaged(plan)) stopPredecessor(plan, old);
-  } else if (mayStartBeside(plan, staged))
-    plan.decisions.push({ do: 'activate', instance: staged.id });
+  } else startInSwitch(plan, staged);
+}
+
+/** Starts a staged instance that has no predecessor to stop (applications/finish-switch). */
+function startInSwitch(plan: ServicePlan, staged: InstanceRecord): void {
+  const { id: instance, isCommitted } = staged;
+  if (!isCommitted && !hasSwitchBegun(plan, staged)) return;
+  if (!hasStoppingSibling(plan, staged)) plan.decisions.push({ do: 'activate', instance });
+  else if (!isCommitted) plan.decisions.push({ do: 'commitStart', instance });
 }
 
 /** Starts the first instance of a service that was added to its application. */
 function startArrival(plan: ServicePlan, instance: InstanceRecord): void {
   if (!plan.hasCurrentVersion(instance)) plan.stop(instance, 'surplus');
-  else if (!stopOf(plan.service) && isStaged(plan, instance) && hasSwitchBegun(plan, instance))
-    plan.decisions.push({
-      // applications/finish-switch
-      do: hasStoppingSibling(plan, instance) ? 'commitStart' : 'activate',
-      instance: instance.id,
-    });
+  else if (!stopOf(plan.service) && isStaged(plan, instance)) startInSwitch(plan, instance);
 }
 
 function isStaged(plan: ServicePlan, instance: InstanceRecord | undefined): boolean {

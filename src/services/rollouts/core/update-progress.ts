@@ -5,7 +5,7 @@
 
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
-import { isSamePlace, isSameProgram } from '../../../core/model/spec/spec-change.ts';
+import { isSamePlace, isSameProcess, isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import type {
   InstanceRecord,
   ServiceRecord,
@@ -18,6 +18,7 @@ import { hasSwitched } from '../../applications/core/switchover.ts';
 import { isDeferred } from '../../conditions/core/excuses.ts';
 import { isBlockedByFault, mayConfirmStop } from '../../conditions/core/steering.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { specForPlacement } from '../../values/core/child-specs.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
 import { explainCausedFaults, failureOf, rollbackAtSite } from './failures.ts';
 import { keepsRollback, withoutHalted } from './halts.ts';
@@ -191,12 +192,25 @@ export function adoptSameProgram(plan: ServicePlan): void {
     isSameByGeneration.set(generation, isSame);
     if (keepsRollback(plan, instance)) plan.adopt(instance, { isUnsent: true });
     else if (isSame || keepsProgramAtSite(context.state, instance, spec)) plan.adopt(instance);
+    else if (changesOnlyDependencies(plan, instance)) plan.adopt(instance);
   }
   for (const id of plan.adopted) {
     const successor = plan.successors.get(id);
     const instance = plan.find(id);
     if (instance && successor && !plan.hasCurrentVersion(successor)) plan.dropSuccessorOf(instance);
   }
+}
+
+/**
+ * Whether a member on the application's node needs only the new `dependsOn`, for which Compose does
+ * not restart a container either. A site gets that change with its release, and then decides here.
+ */
+function changesOnlyDependencies(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const { context, spec } = plan;
+  if (!isColocated(spec) || isOnCluster(plan, instance) || !plan.isReady(instance)) return false;
+  const own = context.state.specOf(instance);
+  const [before, after] = [specForPlacement(own, ''), specForPlacement(spec, '')];
+  return !isSameProgram(before, after) && isSameProcess(before, after) && isSamePlace(own, spec);
 }
 
 export function finishReplacements(plan: ServicePlan): void {
