@@ -4,6 +4,7 @@ import { must } from '../../src/core/base/assert.ts';
 import { CodedError } from '../../src/core/model/errors.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
 import { siteKind } from '../../src/services/sites/core/kind.ts';
+import { series } from '../rig/series.ts';
 import { Scenario } from './scenario.ts';
 
 const SECOND = 1_000;
@@ -259,12 +260,14 @@ const FAULTS = {
 
 const UNRESERVED = { resources: { cpu: 0, memory: 0 } };
 
-describe.each([
-  { what: 'a per-site service', replicas: 'per-site', members: [{}] },
-  { what: 'a per-site database', replicas: 'per-site', members: [DATA] },
+const RELEASES = [
   { what: 'a per-site application', replicas: 'per-site', members: [DATA, UNRESERVED] },
   { what: 'a per-node service', replicas: 'per-node', members: [{}] },
-])('the release of $what', ({ members, replicas }) => {
+  { what: 'a per-site service', replicas: 'per-site', members: [{}] },
+  { what: 'a per-site database', replicas: 'per-site', members: [DATA] },
+];
+
+describe.each(RELEASES.slice(0, series(2, RELEASES.length)))('the release of $what', ({ members, replicas }) => {
   const isPerNode = replicas === 'per-node';
   const at = (image: string) => members.map(() => image);
 
