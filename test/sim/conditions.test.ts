@@ -267,89 +267,92 @@ const RELEASES = [
   { what: 'a per-site database', replicas: 'per-site', members: [DATA] },
 ];
 
-describe.each(RELEASES.slice(0, series(2, RELEASES.length)))('the release of $what', ({ members, replicas }) => {
-  const isPerNode = replicas === 'per-node';
-  const at = (image: string) => members.map(() => image);
+describe.each(RELEASES.slice(0, series(2, RELEASES.length)))(
+  'the release of $what',
+  ({ members, replicas }) => {
+    const isPerNode = replicas === 'per-node';
+    const at = (image: string) => members.map(() => image);
 
-  async function start(update: object = {}) {
-    const [clusters, nodes] = isPerNode ? [0, 3] : [3, 1];
-    const s = await Scenario.boot({ clusters }, nodes, 'container');
-    const release = async (image: string) => {
-      const common = { ...WEB, replicas, image, update: { deadline: '60s', ...update } };
-      const [db, web] = members.map((own) => ({ ...common, ...own }));
-      if (db && web) await applyShop(s, { db, web });
-      else await s.apply('web', must(db, 'a spec'));
-    };
-    await release('web:1');
-    await s.world.run(150 * SECOND);
-    const names = s.world.nodes.map(({ name }) => name);
-    return { names, release, s, images: () => names.map((name) => imagesOn(s, name)) };
-  }
+    async function start(update: object = {}) {
+      const [clusters, nodes] = isPerNode ? [0, 3] : [3, 1];
+      const s = await Scenario.boot({ clusters }, nodes, 'container');
+      const release = async (image: string) => {
+        const common = { ...WEB, replicas, image, update: { deadline: '60s', ...update } };
+        const [db, web] = members.map((own) => ({ ...common, ...own }));
+        if (db && web) await applyShop(s, { db, web });
+        else await s.apply('web', must(db, 'a spec'));
+      };
+      await release('web:1');
+      await s.world.run(150 * SECOND);
+      const names = s.world.nodes.map(({ name }) => name);
+      return { names, release, s, images: () => names.map((name) => imagesOn(s, name)) };
+    }
 
-  it.each([
-    ['a hung engine', 70, true],
-    ['a hung engine', 0, false],
-    ['a stopped engine', 0, false],
-    ['a read-only disk', 0, true],
-    ['a full disk', 70, true],
-  ] as const)(
-    'conditions/fault-is-no-failure: skips %s of %i s, and follows later',
-    async (fault, ageSeconds, keepsServing) => {
-      const { images, names, release, s } = await start();
-      const repair = FAULTS[fault](s, must(names[0], 'a node'));
-      await s.world.run(ageSeconds * SECOND);
+    it.each([
+      ['a hung engine', 70, true],
+      ['a hung engine', 0, false],
+      ['a stopped engine', 0, false],
+      ['a read-only disk', 0, true],
+      ['a full disk', 70, true],
+    ] as const)(
+      'conditions/fault-is-no-failure: skips %s of %i s, and follows later',
+      async (fault, ageSeconds, keepsServing) => {
+        const { images, names, release, s } = await start();
+        const repair = FAULTS[fault](s, must(names[0], 'a node'));
+        await s.world.run(ageSeconds * SECOND);
+        await release('web:2');
+        await s.world.run(130 * SECOND);
+        expect(images().slice(1)).toEqual([at('web:2'), at('web:2')]);
+        if (keepsServing && ageSeconds > 0) expect(images()[0]).toEqual(at('web:1'));
+        repair();
+        await s.world.run(100 * SECOND);
+        expect(images()).toEqual(names.map(() => at('web:2')));
+      },
+    );
+
+    it('conditions/fault-is-no-failure: judges a site anew while the trial is open', async () => {
+      const { images, names, release, s } = await start({ provenAfter: '30s', deadline: '40s' });
+      const repair = FAULTS['a stopped engine'](s, must(names[0], 'a node'));
       await release('web:2');
-      await s.world.run(130 * SECOND);
-      expect(images().slice(1)).toEqual([at('web:2'), at('web:2')]);
-      if (keepsServing && ageSeconds > 0) expect(images()[0]).toEqual(at('web:1'));
+      await s.world.run(45 * SECOND);
       repair();
-      await s.world.run(100 * SECOND);
+      await s.world.run(200 * SECOND);
       expect(images()).toEqual(names.map(() => at('web:2')));
-    },
-  );
+    });
 
-  it('conditions/fault-is-no-failure: judges a site anew while the trial is open', async () => {
-    const { images, names, release, s } = await start({ provenAfter: '30s', deadline: '40s' });
-    const repair = FAULTS['a stopped engine'](s, must(names[0], 'a node'));
-    await release('web:2');
-    await s.world.run(45 * SECOND);
-    repair();
-    await s.world.run(200 * SECOND);
-    expect(images()).toEqual(names.map(() => at('web:2')));
-  });
-
-  it('conditions/stop-harmful-versions: a version that fills the disk stays at one place', async () => {
-    const { images, names, release, s } = await start({ provenAfter: '100s', deadline: '5m' });
-    const reached = new Set<string>();
-    await release('web:2');
-    for (let seconds = 0; seconds < 240; seconds++) {
-      await s.world.run(SECOND);
-      for (const name of names.filter((one) => imagesOn(s, one).includes('web:2'))) {
-        const { host } = s.world.node(name);
-        reached.add(name);
-        host.isDiskFull = true;
-        if (seconds > 70) crashImage(s, name, 'web:2');
+    it('conditions/stop-harmful-versions: a version that fills the disk stays at one place', async () => {
+      const { images, names, release, s } = await start({ provenAfter: '100s', deadline: '5m' });
+      const reached = new Set<string>();
+      await release('web:2');
+      for (let seconds = 0; seconds < 240; seconds++) {
+        await s.world.run(SECOND);
+        for (const name of names.filter((one) => imagesOn(s, one).includes('web:2'))) {
+          const { host } = s.world.node(name);
+          reached.add(name);
+          host.isDiskFull = true;
+          if (seconds > 70) crashImage(s, name, 'web:2');
+        }
       }
-    }
-    expect(reached.size).toBe(1);
-    expect(images()).toEqual(names.map(() => at('web:1')));
-  });
+      expect(reached.size).toBe(1);
+      expect(images()).toEqual(names.map(() => at('web:1')));
+    });
 
-  it('conditions/stop-harmful-versions: a version that kills the engine stays at two', async () => {
-    const { images, names, release, s } = await start();
-    const repairs = new Map<string, () => void>();
-    await release('web:2');
-    for (let seconds = 0; seconds < 120; seconds++) {
-      await s.world.run(SECOND);
-      for (const name of names.filter((one) => imagesOn(s, one).includes('web:2')))
-        repairs.set(name, FAULTS['a stopped engine'](s, name));
-    }
-    expect(repairs.size).toBe(2);
-    for (const repair of repairs.values()) repair();
-    await s.world.run(60 * SECOND);
-    expect(images()).toEqual(names.map(() => at('web:1')));
-  });
-});
+    it('conditions/stop-harmful-versions: a version that kills the engine stays at two', async () => {
+      const { images, names, release, s } = await start();
+      const repairs = new Map<string, () => void>();
+      await release('web:2');
+      for (let seconds = 0; seconds < 120; seconds++) {
+        await s.world.run(SECOND);
+        for (const name of names.filter((one) => imagesOn(s, one).includes('web:2')))
+          repairs.set(name, FAULTS['a stopped engine'](s, name));
+      }
+      expect(repairs.size).toBe(2);
+      for (const repair of repairs.values()) repair();
+      await s.world.run(60 * SECOND);
+      expect(images()).toEqual(names.map(() => at('web:1')));
+    });
+  },
+);
 
 it('adds a member to an application although the disk of one site is full', async () => {
   const s = await Scenario.boot({ clusters: 2 }, 1, 'container');
