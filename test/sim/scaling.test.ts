@@ -105,6 +105,10 @@ class GrownTopology {
     return this.formations.operationOf('milan')?.reason;
   }
 
+  membersOf(cluster: string) {
+    return this.formations.clusters.get(cluster)?.formation.members ?? [];
+  }
+
   machinesOf(cluster: string) {
     return this.world.machines.filter(({ folder }) => folder?.group.name === cluster);
   }
@@ -149,6 +153,14 @@ class GrownTopology {
     const spec = specOf({ replicas: 'per-node', volumes: [{ name: 'data', path: 'data' }] });
     await this.submit({ type: 'applyService', name: 'db', labels: {}, spec }, cluster);
     await this.submit({ type: 'deleteService', name: 'db' }, cluster);
+  }
+
+  /** Applies a service with a volume at the cluster, and returns how many instances then run. */
+  async runDatabase(cluster: string): Promise<number> {
+    const spec = specOf({ volumes: [{ name: 'data', path: 'data' }] });
+    await this.submit({ type: 'applyService', name: 'till', labels: {}, spec }, cluster);
+    const running = this.machinesOf(cluster).flatMap((machine) => [...machine.running]);
+    return running.filter((id) => id.startsWith('till-')).length;
   }
 
   /** Returns a function that reconnects the cluster and lets it follow its home. */
@@ -257,6 +269,92 @@ describe('topology/keeps-data', () => {
       expect(milan.machinesOf(COPY)).toEqual([]);
     }),
   );
+
+  /** Cuts the cluster off while the home commits its `nth` decision about it from now. */
+  function cutAtDecision(milan: GrownTopology, cluster: string, nth: number) {
+    let reconnect: (() => Promise<void>) | undefined;
+    const numbers = new Set([milan.formations.clusters.get(cluster)?.formation.number]);
+    milan.world.home.onCommit = () => {
+      numbers.add(milan.formations.clusters.get(cluster)?.formation.number);
+      if (numbers.size > nth) reconnect ??= milan.disconnect(cluster);
+    };
+    return () => must(reconnect, 'a decision')();
+  }
+
+  test.each(Object.entries(removals))('a volume overtakes the decision of a %s', (_, remove) =>
+    GrownTopology.play(CLUSTERS, async (milan) => {
+      await milan.empty(COPY);
+      const reconnect = cutAtDecision(milan, COPY, 1);
+      await remove(milan);
+      await milan.storeData(COPY);
+      await reconnect();
+      await milan.world.run(4 * MINUTE_MS); // the node's queries of its home have backed off
+      expect(milan.machinesOf(COPY)).toHaveLength(1);
+      expect(await milan.runDatabase(COPY)).toBe(1);
+    }),
+  );
+
+  test('a cluster that has agreed to its end creates no volume', () =>
+    GrownTopology.play(CLUSTERS, async (milan) => {
+      await milan.empty(COPY);
+      const reconnect = cutAtDecision(milan, COPY, 2);
+      milan.world.load = 0.1;
+      await milan.world.until(() => milan.membersOf(COPY).length === 0, MINUTE_MS, 'the end');
+      expect(await milan.runDatabase(COPY)).toBe(0);
+      await reconnect();
+      expect(milan.machinesOf(COPY)).toEqual([]);
+    }));
+
+  test('a volume overtakes the decision to release a node', () =>
+    GrownTopology.play({ cluster: 'milan/north/m1' }, async (milan) => {
+      const reconnect = cutAtDecision(milan, ORIGINAL, 1);
+      await milan.reset();
+      await milan.storeData(ORIGINAL);
+      await reconnect();
+      const [one = '', other = ''] = milan.machinesOf(ORIGINAL).map(({ name }) => name);
+      milan.world.cut(one, other);
+      await milan.world.run(MINUTE_MS);
+      expect(milan.machinesOf(ORIGINAL)).toHaveLength(2);
+    }));
+
+  test('a cluster that never finishes forming creates no volume, and is undone', async () => {
+    const milan = new GrownTopology();
+    const { world } = milan;
+    await world.play(async () => {
+      await world.boot();
+      world.cut('n1', 'n2');
+      await milan.apply({ regions: { north: { m1: { nodes: { n1: {}, n2: {} }, voters: 1 } } } });
+      const reconnect = milan.disconnect(ORIGINAL);
+      expect(await milan.runDatabase(ORIGINAL)).toBe(0);
+      await world.run(3 * MINUTE_MS);
+      await reconnect();
+      expect(milan.formations.operationOf('milan')?.state).toBe('FAILED');
+      expect(world.freeNodes()).toHaveLength(4);
+      return {};
+    });
+  });
+
+  test('a cluster that may create volumes is not founded again while it is offline', async () => {
+    const milan = new GrownTopology();
+    const { world } = milan;
+    await world.play(async () => {
+      await world.boot();
+      let reconnect: (() => Promise<void>) | undefined;
+      world.home.onCommit = () => {
+        const { formation } = milan.formations.clusters.get(ORIGINAL) ?? {};
+        if (formation && !formation.closed) reconnect ??= milan.disconnect(ORIGINAL);
+      };
+      await milan.apply({ regions: { north: { m1: ONE_NODE } } });
+      const { group } = must(milan.machinesOf(ORIGINAL)[0]?.folder, 'a founder');
+      await world.run(3 * MINUTE_MS);
+      expect(milan.failure).not.toBe('');
+      expect(milan.membersOf(ORIGINAL)).toHaveLength(1);
+      expect(milan.machinesOf(ORIGINAL)[0]?.folder?.group).toBe(group);
+      await reconnect?.();
+      expect(world.freeNodes()).toHaveLength(4);
+      return {};
+    });
+  });
 
   test.each([false, true])('a change keeps an added node (offline: %s)', (isOffline) =>
     GrownTopology.play({ cluster: 'milan/north/m1' }, async (milan) => {

@@ -17,6 +17,8 @@ export class Home {
   readonly nodes = ['h1', 'h2'].map((name) => ({ name, running: new Set<string>() }));
   /** The number of instances of its service. */
   readonly replicas = 3;
+  /** Lets a scenario inject a fault between a decision and its delivery. */
+  onCommit = (): void => undefined;
   readonly #world: FormationWorld;
   readonly #log = new SharedLog();
 
@@ -36,7 +38,10 @@ export class Home {
       replica,
       formation: undefined,
       parent: null,
-      committed: (process) => this.#check(process),
+      committed: (process) => {
+        this.#check(process);
+        this.onCommit();
+      },
       parentChanged: () => undefined,
     });
   }

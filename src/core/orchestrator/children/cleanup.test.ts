@@ -35,6 +35,7 @@ function formed(): TestOrchestrator {
   const found = { type: 'foundCluster', node: 'pi', number, url: 'https://pi:7443' } as const;
   site.request({ ...found, caFingerprint: key, publicKeyFingerprint: key });
   connect(site);
+  connect(site); // confirms that it is open to data
   expect(phaseOf(site)).toBe('READY');
   return site;
 }
@@ -68,6 +69,7 @@ function passHours(site: TestOrchestrator, hours: number): void {
     site.nowMs += HOUR_MS;
     connect(site);
     site.pass(500);
+    connect(site); // confirms that it is closed, if the cleanup has asked for that
   }
 }
 

@@ -29,8 +29,8 @@ export function isMisplaced(state: OrchestratorState, { child, service }: Instan
   return dedication !== undefined && !admits(dedication, ownNamespaceOf(service));
 }
 
-/** Has the child's candidate and instances checked again after its dedication has changed. */
-export function noteDedication(state: OrchestratorState, child: string, changes: Changes): void {
+/** Has the child's candidate and instances checked again after a change of what it admits. */
+export function noteAdmission(state: OrchestratorState, child: string, changes: Changes): void {
   if (!state.children.has(child)) return;
   changes.changedChildren.add(child);
   changes.capacityFreed = true;

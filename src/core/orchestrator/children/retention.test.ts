@@ -26,20 +26,21 @@ test('a formed cluster learns for how long it remembers the use of its nodes', (
   const found = { type: 'foundCluster', node: 'pi', number, url: 'https://pi:7443' } as const;
   home.request({ ...found, caFingerprint: key, publicKeyFingerprint: key });
   const hello = { type: 'hello', protocol: 1, session: 's', kind: 'cluster' } as const;
-  const report = { number, missing: [], ownServices: 0 };
-  home.step({
-    type: 'childMessageReceived',
-    child: cluster,
-    message: {
-      ...hello,
-      software: home.software,
-      epoch: 'e1',
-      version: 0,
-      instances: [],
-      summary: summary('pi'),
-      formation: report,
-    },
-  });
+  // The cluster confirms its first formation, and then the one that opens it to data.
+  for (const seen of [number, number + 1])
+    home.step({
+      type: 'childMessageReceived',
+      child: cluster,
+      message: {
+        ...hello,
+        software: home.software,
+        epoch: 'e1',
+        version: 0,
+        instances: [],
+        summary: summary('pi'),
+        formation: { number: seen, missing: [], ownServices: 0 },
+      },
+    });
   expect(apply('30m')).toMatchObject({ value: { effect: 'changed' } });
   expect(formation()).toMatchObject({ cluster, retention: HOUR_MS / 2 });
   expect(formation().number).toBeGreaterThan(number);

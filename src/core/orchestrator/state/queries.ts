@@ -29,6 +29,8 @@ export interface StateQueries {
   createsCluster?(state: OrchestratorState, name: string): boolean;
   /** The namespace to which the feature has dedicated this child, if any. */
   dedicatedTo?(state: OrchestratorState, child: string): string | undefined;
+  /** The children that must not get new data now, each with the reason. */
+  closedChildren?(state: OrchestratorState): [child: string, reason: string][];
   /** Returns the feature's claim on a free node, or null if it has none. */
   claimOn?(state: OrchestratorState, node: string): NodeClaim | null;
   /**

@@ -64,6 +64,16 @@ export const formationSchema = z.strictObject({
   /** The only namespace whose work the cluster runs (ADR 0075). */
   dedicatedTo: z.optional(namespaceNameSchema),
   /**
+   * The members that must not get new data, by their names at home, because the home may release
+   * them (topology/closed-before-release). `all` applies while the cluster forms or ends.
+   */
+  closed: z.optional(
+    z.union([
+      z.literal('all'),
+      z.array(nameSchema).check(maxItems(formationLimits.formationMembers)),
+    ]),
+  ),
+  /**
    * The cluster's nodes. Empty if the cluster is being dissolved and its nodes are returning home.
    */
   members: z.array(memberSchema).check(maxItems(formationLimits.formationMembers)),

@@ -49,6 +49,7 @@ import {
   pathOfChild,
   specForPlacement,
 } from '../../values/core/child-specs.ts';
+import { excludeClosedChildren } from '../../volumes/core/closed-children.ts';
 import { VolumePlacer } from '../../volumes/core/volume-placer.ts';
 import { findVolumeConflict } from '../../volumes/core/volumes.ts';
 import { Candidates } from './candidates.ts';
@@ -323,7 +324,8 @@ export class Placer {
     );
     const allowed = this.#homes.restrict(request, lacking, all());
     if (!allowed.ok) return allowed;
-    const exclude = this.#rollbacks.restrict(request.service, spec, allowed.value);
+    const open = excludeClosedChildren(this.#state, spec, allowed.value);
+    const exclude = this.#rollbacks.restrict(request.service, spec, open);
     const own = specForPlacement(spec, pathOfChild(this.#state, place));
     const demanded = this.#demands.of(own, request);
     const findOnce: FindAmong = (asked, excluded, among) => {

@@ -8,7 +8,7 @@
  */
 import { isEqual } from '../../../../core/base/equal.ts';
 import { drainChild, removeChild } from '../../../../core/orchestrator/children/child-requests.ts';
-import { noteDedication } from '../../../../core/orchestrator/children/dedication.ts';
+import { noteAdmission } from '../../../../core/orchestrator/children/dedication.ts';
 import {
   removeReplica,
   setReplicaRole,
@@ -72,6 +72,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
       leadership,
       retention,
       dedicatedTo,
+      closed: 'all',
       members: [...members],
     };
     formations.putCluster({
@@ -81,6 +82,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
       formation,
       changedAtMs: atMs,
       isSettled: false,
+      isNew: true,
       attempts: (before?.attempts ?? 0) + 1,
       former: formerOf(before, members),
       problems: [],
@@ -99,7 +101,8 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
     formations.nextNumber = Math.max(formations.nextNumber, seenNumber + 1);
     const { meetingPoint } = before.formation;
     const isRededicated = dedicatedTo !== before.formation.dedicatedTo;
-    if (isRededicated) noteDedication(context.state, name, context.changes);
+    if (isRededicated || before.formation.closed)
+      noteAdmission(context.state, name, context.changes);
     const isSame =
       isEqual(members, before.formation.members) &&
       retention === before.formation.retention &&
@@ -113,9 +116,21 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
         members: [...members],
         retention,
         dedicatedTo,
+        closed: before.isNew ? 'all' : undefined,
         ...(meetingPoint && url ? { meetingPoint: { ...meetingPoint, url } } : {}),
       },
     });
+  },
+
+  setClosed(context, { closed, cluster: name, seenNumber }) {
+    const formations = context.state.part(Formations);
+    const cluster = formations.clusters.get(name);
+    if (!cluster) return;
+    formations.nextNumber = Math.max(formations.nextNumber, seenNumber + 1);
+    const formation = { ...cluster.formation, closed, number: formations.takeNumber() };
+    formations.putCluster({ ...cluster, formation, isNew: cluster.isNew && closed === 'all' });
+    noteAdmission(context.state, name, context.changes);
+    notifyMembers(context, name);
   },
 
   settle(context, { cluster: name, number }) {

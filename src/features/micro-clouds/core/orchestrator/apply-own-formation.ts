@@ -1,7 +1,8 @@
 /** Applies, inside a formed cluster, the formation received from its nodes' home (ADR 0025). */
 
+import { isEqual } from '../../../../core/base/equal.ts';
 import { removeFormerKey } from '../../../../core/orchestrator/children/child-requests.ts';
-import { noteDedication } from '../../../../core/orchestrator/children/dedication.ts';
+import { noteAdmission } from '../../../../core/orchestrator/children/dedication.ts';
 import type { Changes } from '../../../../core/orchestrator/state/changes.ts';
 import type { ChildState } from '../../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
@@ -30,7 +31,8 @@ export function applyOwnFormation({ changes, state }: ChangeContext, formation: 
   }
   for (const child of state.children.values()) {
     const { isFree, kind, name } = child.record;
-    if (own.dedicatedTo !== before?.dedicatedTo) noteDedication(state, name, changes);
+    if (own.dedicatedTo !== before?.dedicatedTo || !isEqual(own.closed, before?.closed))
+      noteAdmission(state, name, changes);
     if (kind !== 'node' || isFree) continue;
     changes.reassignedChildren.add(name);
     const [wasMember, isMember] = [before, own].map((one) =>

@@ -23,7 +23,7 @@ import { type FormedCluster, isOpen, type OperationRecord } from './formation-re
 import type { FormationStep } from './formation-steps.ts';
 import { explainWait } from './formation-waits.ts';
 import { Formations, type NodeHolder } from './formations.ts';
-import { isDataUnknown, whyNotDissolved } from './kept-data.ts';
+import { hasClosed, isDataUnknown, isGivenUp, whyNotDissolved } from './kept-data.ts';
 import { operationLimitsOf, RETRY_BACK_OFF_MAX_MS, whyInQueue } from './operation-queues.ts';
 import { type PlanContext, planOperation, planWhole } from './plan-operation.ts';
 
@@ -220,7 +220,7 @@ class TopologySteps {
       const areBack = former.every((node) => this.#isBack(node));
       if (areBack || this.#hasPassed(RETURN_MS, changedAtMs))
         this.#steps.push({ do: 'forgetCluster', cluster: name, number });
-    } else if (!target) this.#end(name);
+    } else if (!target) this.#end(cluster);
     else if (isAsPlanned(formation, target)) this.#settle(cluster, target);
     else if (!losesNodes(cluster, target)) this.#change(cluster, target);
   }
@@ -251,13 +251,34 @@ class TopologySteps {
    * Dissolves a cluster. It first waits for the home's workloads to drain from it, unless all
    * clusters change at once.
    */
-  #end(cluster: string): void {
-    const child = this.#context.state.children.get(cluster);
+  #end({ formation }: FormedCluster): void {
+    const context = this.#context;
+    const { cluster } = formation;
+    const child = context.state.children.get(cluster);
     const isAtOnce = this.#operation?.stopsWork || !this.#isRolling;
-    if (whyNotDissolved(this.#context, this.#topology, cluster) !== null) return;
-    if (child && !child.draining) this.#steps.push({ do: 'drainCluster', cluster });
-    else if (isAtOnce || !hasWork(this.#context, cluster))
+    if (whyNotDissolved(context, this.#topology, cluster) !== null)
+      this.#setClosed(formation, undefined);
+    else if (child && !child.draining) this.#steps.push({ do: 'drainCluster', cluster });
+    else if (!isAtOnce && hasWork(context, cluster)) return;
+    else if (isGivenUp(context, this.#topology, cluster) || hasClosed(context, formation, 'all'))
       this.#steps.push({ do: 'endCluster', cluster });
+    else this.#setClosed(formation, 'all');
+  }
+
+  /** Closes exactly these members to new data, once the cluster is online. */
+  #setClosed(formation: Formation, closed: Formation['closed']): void {
+    const { cluster, number } = formation;
+    const report = reportOfCluster(this.#context, cluster);
+    if (!report) return;
+    // After a restore of the home, the cluster would ignore the number that it was sent.
+    if (!isEqual(formation.closed, closed) || (closed && report.number > number))
+      this.#steps.push({ do: 'setClosed', cluster, closed, seenNumber: report.number });
+  }
+
+  /** A new cluster stays closed for as long as its operation may have to found it again. */
+  #mayOpen(cluster: FormedCluster, report: FormationReport): boolean {
+    if (!cluster.isNew || !this.#operation) return true;
+    return isDone(cluster, report) || holdsVolumes(this.#context, cluster.formation.cluster);
   }
 
   /**
@@ -270,6 +291,8 @@ class TopologySteps {
     // A higher number in the report means that this home was restored from a backup, so issue the
     // formation again with a new number.
     if (report && report.number > number) this.#change(cluster, target);
+    else if (report && formation.closed && this.#mayOpen(cluster, report))
+      this.#setClosed(formation, undefined);
     else if (isSettled) return;
     else if (isDone(cluster, report)) this.#steps.push({ do: 'settle', cluster: name, number });
     else if (this.#isOverdue(cluster)) this.#tryAgain(cluster, target);
@@ -289,16 +312,16 @@ class TopologySteps {
   }
 
   /**
-   * Retries after a timeout. A cluster that never fully formed may be refounded by another member,
-   * and otherwise the members are sent their roles again.
+   * Retries after a timeout. A cluster that was never open to data may be refounded by another
+   * member, and otherwise the members are sent their roles again.
    */
   #tryAgain(cluster: FormedCluster, target: Target): void {
-    const { attempts, formation } = cluster;
-    const { founder, members } = formation;
+    const { attempts, formation, isNew } = cluster;
+    const { members } = formation;
     const isAlive = reportOfCluster(this.#context, formation.cluster) !== null;
     // Without an operation, the cluster is refounded only if it is not connected, so that a partly
     // working one keeps running.
-    const isReplaceable = founder !== undefined && !holdsVolumes(this.#context, formation.cluster);
+    const isReplaceable = isNew && !holdsVolumes(this.#context, formation.cluster);
     if (isReplaceable && (this.#operation || !isAlive)) this.#found(target, attempts);
     else if (this.#operation || members.some(({ node }) => this.#isAtHome(node)))
       this.#change(cluster, target);
@@ -336,7 +359,9 @@ class TopologySteps {
       if (!target || !losesNodes(cluster, target)) continue;
       if (isDataUnknown(this.#context, cluster.formation.cluster)) continue;
       if (this.#isRolling && (this.#steps.length > 0 || this.#clusters.some(isBusy))) return;
-      this.#change(cluster, target);
+      const released = releasedNodes(cluster, target);
+      if (hasClosed(this.#context, cluster.formation, released)) this.#change(cluster, target);
+      else this.#setClosed(cluster.formation, released);
     }
   }
 
@@ -475,8 +500,13 @@ function isAsPlanned(
   );
 }
 
-function losesNodes({ formation }: FormedCluster, { members }: Target): boolean {
-  return formation.members.some(({ node }) => !members.some((member) => member.node === node));
+function releasedNodes({ formation }: FormedCluster, { members }: Target): string[] {
+  const nodes = formation.members.map(({ node }) => node);
+  return nodes.filter((node) => !members.some((member) => member.node === node));
+}
+
+function losesNodes(cluster: FormedCluster, target: Target): boolean {
+  return releasedNodes(cluster, target).length > 0;
 }
 
 function isDone({ formation }: FormedCluster, report: FormationReport | null): boolean {

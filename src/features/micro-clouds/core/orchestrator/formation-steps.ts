@@ -1,7 +1,7 @@
 /** The leader's decisions about clusters that are formed from free nodes (ADR 0025). */
 
 import type { ReplicaRole } from '../../../../core/model/views/replicas.ts';
-import type { FormationMember } from '../formation.ts';
+import type { Formation, FormationMember } from '../formation.ts';
 import type { PlannedCluster } from '../plan-topology.ts';
 import type { ScaledCluster } from './formation-records.ts';
 
@@ -33,6 +33,13 @@ export type FormationStep =
       /** The address at which members can join. Undefined if unchanged. */
       readonly url?: string | undefined;
       /** The highest formation number that the cluster has seen. */
+      readonly seenNumber: number;
+    }
+  /** Closes members to new data, and opens the others. */
+  | {
+      readonly do: 'setClosed';
+      readonly cluster: string;
+      readonly closed: Formation['closed'];
       readonly seenNumber: number;
     }
   /** Marks the cluster as settled, because all members have assumed their roles. */

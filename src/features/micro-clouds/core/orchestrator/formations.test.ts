@@ -116,25 +116,32 @@ function siteWithCluster(...nodes: readonly string[]) {
   const keys = { caFingerprint: KEY, publicKeyFingerprint: KEY };
   site.request({ type: 'foundCluster', node, number, url: 'https://a:7443', ...keys });
   const hello = { type: 'hello', protocol: 1, kind: 'cluster', epoch: 'e1', version: 0 } as const;
-  site.step({
-    type: 'childMessageReceived',
-    child: 'milan-north-m1',
-    message: {
-      ...hello,
-      session: 's',
-      software: site.software,
-      instances: [],
-      summary: summary('a'),
-      formation: { number, missing: [], ownServices: 0 },
-    },
-  });
+  /** The cluster reports that it follows its current formation. */
+  const confirm = () =>
+    site.step({
+      type: 'childMessageReceived',
+      child: 'milan-north-m1',
+      message: {
+        ...hello,
+        session: `s${formed().formation.number}`,
+        software: site.software,
+        instances: [],
+        summary: summary('a'),
+        formation: { number: formed().formation.number, missing: [], ownServices: 0 },
+      },
+    });
+  confirm();
+  expect(statesOf(site)).toEqual({ milan: 'IN_PROGRESS' }); // it has yet to open to data
+  confirm();
   expect(statesOf(site)).toEqual({ milan: 'CREATED' });
-  return { site, formed };
+  return { site, formed, confirm };
 }
 
 test('a node that is removed from the home gets a successor at once', () => {
-  const { formed, site } = siteWithCluster('a', 'b', 'c');
+  const { confirm, formed, site } = siteWithCluster('a', 'b', 'c');
   site.request({ type: 'removeChild', child: 'b' });
+  expect(formed().formation.closed).toEqual(['b']); // topology/closed-before-release
+  confirm();
   expect(formed().formation.members.map((member) => member.node)).toEqual(['a', 'c']);
 });
 
@@ -149,8 +156,9 @@ test('a topology that ends cannot be applied before its end', () => {
 });
 
 test('a successor that cannot join is not tried again and again', () => {
-  const { formed, site } = siteWithCluster('a', 'b', 'c');
+  const { confirm, formed, site } = siteWithCluster('a', 'b', 'c');
   site.request({ type: 'removeChild', child: 'b' });
+  confirm();
   for (let second = 0; second < 60; second += 1) {
     const { number } = formed().formation;
     const report = { type: 'reportFormationProblem', node: 'c', number } as const;

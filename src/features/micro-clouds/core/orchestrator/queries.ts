@@ -3,11 +3,13 @@ import { NO_USE } from '../../../../core/capacity/quota-use.ts';
 import type { StateQueries } from '../../../../core/orchestrator/state/queries.ts';
 import { countNodes } from '../node-quota.ts';
 import { Formations } from './formations.ts';
+import { closedChildren } from './kept-data.ts';
 
 export const formationQueries: StateQueries = {
   useIn: (state, namespace) => ({ ...NO_USE, nodes: countNodes(state, namespace) }),
   createsCluster: (state, name) => state.part(Formations).clusters.has(name),
   dedicatedTo: (state, child) => state.part(Formations).clusters.get(child)?.formation.dedicatedTo,
+  closedChildren,
   claimOn(state, node) {
     const formations = state.part(Formations);
     const isReserved = formations.holderOf(node) !== null;
