@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { chance, integerBetween, Prng, pick } from '../../src/core/base/prng.ts';
+import { CodedError } from '../../src/core/model/errors.ts';
 import { serviceView } from '../../src/services/reconcile/core/service-views.ts';
 import { DeploymentFaults } from '../../src/sim/deployment/deployment-faults.ts';
 import { deploymentKnobsOf } from '../../src/sim/deployment/deployment-knobs.ts';
@@ -209,6 +210,54 @@ describe.each([0, 1])('on a full box below %i sites', (clusters) => {
     await s.apply('web', sized(0.8, '2'));
     await s.world.run(120_000);
     expect(releasesOf(s)).toEqual(['2', '2']);
+  });
+
+  it.each([
+    [0.8, ['2', '2']],
+    [1.7, ['2']],
+  ])('a full group yields capacity to an unproven version of %f cores', async (cpu, releases) => {
+    const s = await startBusy(sized(0.5, '1'));
+    await s.apply('web', sized(cpu, '2'));
+    await s.world.run(120_000);
+    expect(releasesOf(s)).toEqual(releases);
+    expect(s.starts()).toBe(4 + releases.length);
+  });
+
+  it('a full group yields one instance to a start-first update, and then grows again', async () => {
+    const s = await startBusy(sized(0.5, '1'));
+    await s.apply('web', { ...sized(0.5, '2'), update: { ...WEB.update, order: 'start-first' } });
+    const isDone = () => {
+      expect(releasesOf(s).length).toBeGreaterThanOrEqual(3);
+      return releasesOf(s).join('') === '2222';
+    };
+    await s.world.until(isDone, 120_000, 'the update completes');
+  });
+
+  it('a group that has yielded to a broken version grows again', async () => {
+    const s = await startBusy(sized(0.5, '1'));
+    for (const { host } of s.world.nodes)
+      host.download = async ({ spec }) => {
+        if (spec.env.RELEASE === '2') throw new CodedError('not_found', 'the image');
+      };
+    await s.apply('web', sized(0.8, '2'));
+    await s.world.until(() => releasesOf(s).length === 3, 60_000, 'the group yields');
+    await s.world.run(420_000);
+    expect(releasesOf(s)).toEqual(['1', '1', '1', '1']);
+  });
+
+  it.each([
+    ['is too large', 1.8, {}],
+    ['matches no node', 0.8, { placement: { labels: { disk: 'ssd' } } }],
+  ])('a group yields nothing to a version that %s', async (_, cpu, more) => {
+    const s = await Scenario.boot({ clusters }, 1);
+    await s.apply('other', { resources: { cpu: 0.5 } });
+    Object.assign(shareDemand(s), { root: 5, c1: 5 });
+    await s.apply('web', sized(0.5, '1'));
+    await s.world.run(60_000);
+    const before = s.ids('web');
+    await s.apply('web', { ...sized(cpu, '2'), ...more });
+    await s.world.run(60_000);
+    expect(s.ids('web')).toEqual(before);
   });
 
   it('a rollback to a version without autoscale restores its count', async () => {

@@ -8,7 +8,7 @@
  *  - autoscaling/no-pending-growth: The load raises the count only by instances that have a node.
  */
 
-import { fits } from '../../../core/capacity/vectors.ts';
+import { add, fits } from '../../../core/capacity/vectors.ts';
 import type { Autoscale, LoadMetric } from '../../../core/model/autoscale.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
@@ -17,6 +17,7 @@ import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { isLackOfCapacity } from '../../../core/placement/explain.ts';
 import { siblingsOf } from '../../applications/core/members.ts';
 import { needOnNode } from '../../applications/core/switch-capacity.ts';
 import { isDisplaced } from '../../preemption/core/displaced.ts';
@@ -48,27 +49,48 @@ export function scaleGroup(plan: ServicePlan): void {
   const { recommendation, target } = context.autoscaler.assess(group);
   if (from > max) setCount(max, `autoscale.max is ${max}`);
   else if (from < min) setCount(mayGrow(plan, group) ? min : from, `autoscale.min is ${min}`);
-  else if (from > min && hasOutgrownNodes(plan, group)) setCount(from - 1, 'no capacity');
-  else {
+  else if (hasOutgrownNodes(plan, group)) {
+    // The group must not grow into the capacity that it is freeing, either.
+    const isFreeing = plan.group.instances.some((one) => one.leaving && plan.mayReport(one));
+    if (from > min && plan.mayPlaceMore && !isFreeing) setCount(from - 1, 'no capacity');
+  } else {
     const to = target > from ? from + addInstances(plan, group, target - from) : target;
     setCount(Math.max(to, min), describeLoad(group.rules, recommendation), true);
   }
 }
 
 /**
- * Whether the count no longer fits, after a preemption or because a version that is known to work
- * has larger instances. The group would otherwise stay degraded, or never finish the update.
+ * Whether the count no longer fits, after a preemption or because an update needs more
+ * capacity. The group would otherwise stay degraded, or never finish the update.
  */
-function hasOutgrownNodes(plan: ServicePlan, { instances }: ScalingGroup): boolean {
+function hasOutgrownNodes(plan: ServicePlan, group: ScalingGroup): boolean {
   const { state } = plan.context;
-  const isFreeing = (one: InstanceRecord) => one.leaving !== null && plan.mayReport(one);
-  if (!plan.mayPlaceMore || plan.group.instances.some(isFreeing)) return false;
-  return instances.some((one) => {
+  return group.instances.some((one) => {
     if (one.child !== null) return false;
     const old = plan.find(one.replaces ?? '');
     if (!old) return isDisplaced(state, one);
     const isLarger = !fits(needOnNode(state.specOf(one)), needOnNode(state.specOf(old)));
-    return isLarger && isAvailable(plan.context, old.child ?? '') && isKnownToWork(plan);
+    if (one.generation === old.generation || !isAvailable(plan.context, old.child ?? ''))
+      return false;
+    return (isLarger && isKnownToWork(plan)) || canYieldEnough(plan, one);
+  });
+}
+
+/**
+ * Whether a node lacks only capacity that the group holds. A version that fits nowhere is rolled
+ * back without costing any instance.
+ */
+function canYieldEnough(plan: ServicePlan, waiting: InstanceRecord): boolean {
+  const { observations, refusalsOf, state } = plan.context;
+  const needOf = (one: InstanceRecord) => needOnNode(state.specOf(one));
+  const kept = state.specOf(waiting).update.order === 'start-first' ? waiting.replaces : null;
+  return refusalsOf(waiting).some((refusal) => {
+    const free = observations.children.get(refusal.child)?.summary?.free;
+    if (!free || !isLackOfCapacity(refusal)) return false;
+    const own = plan.group.instances.filter(
+      ({ child, id }) => child === refusal.child && id !== kept,
+    );
+    return own.length > 0 && fits(needOf(waiting), own.map(needOf).reduce(add, free));
   });
 }
 

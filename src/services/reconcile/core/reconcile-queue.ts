@@ -238,6 +238,7 @@ export class ReconcileQueue {
       isAwaitingScores: () => this.#isAwaitingScores(key),
       placesOf: (spec) => this.#placer.placesOf(key, spec),
       waitForQuota: (places) => this.#waitForQuota(key, places),
+      refusalsOf: ({ id }) => this.#refusals.get(id) ?? [],
       problemOf: (instance) => stateOf(instance, viewed).reason,
     };
   }

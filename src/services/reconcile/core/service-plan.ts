@@ -14,6 +14,7 @@ import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-coun
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import type { PlacementFacts } from '../../../core/model/views/decisions.ts';
+import type { RefusalView } from '../../../core/model/views/views.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import { isMisplaced } from '../../../core/orchestrator/children/dedication.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
@@ -83,6 +84,7 @@ export interface ReconcileContext {
   ) => { readonly fits: boolean; readonly facts?: PlacementFacts | undefined };
   /** A human-readable reason why the instance is not ready. */
   readonly problemOf: (instance: InstanceRecord) => string;
+  readonly refusalsOf: (instance: InstanceRecord) => readonly RefusalView[];
   /** For a service with one instance per place, the places that need an instance. */
   readonly placesOf: (spec: ServiceSpec) => Places;
   /** Records that these places cannot get an instance until the quota allows it. */
