@@ -51,6 +51,8 @@ export interface HostInit {
   readonly total: ResourceVector;
   readonly startMs: number;
   startFailureRate: number;
+  /** How much longer than usual a program needs until it listens. */
+  warmUpMs?: number;
 }
 
 interface SimulatedInstance {
@@ -264,7 +266,9 @@ export class Host {
     const { id } = assignment;
     const endpoints = Object.entries(hostPorts).map(([name, port]) => ({ name, address, port }));
     this.#check(assignment, endpoints);
-    const answersAtMs = clock.nowMs() + (endpoints.length > 0 ? integerBetween(random, 1, 400) : 0);
+    const { warmUpMs = 0 } = this.init;
+    const answersAtMs =
+      clock.nowMs() + (endpoints.length > 0 ? warmUpMs + integerBetween(random, 1, 400) : 0);
     this.instances.set(id, {
       id,
       runtime: runtime.name,

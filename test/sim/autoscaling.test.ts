@@ -111,6 +111,24 @@ it('a steady load writes nothing, and scaling never makes the site unready', asy
   expect(logLengths(s)).toEqual(before);
 });
 
+it.each([
+  ['one site', WEB],
+  ['every site', PER_SITE],
+])('an instance that starts beside a ready one at %s causes no warning', async (_, spec) => {
+  const s = await Scenario.boot({ clusters: 1 }, 1);
+  const demand = shareDemand(s);
+  s.world.node('c1/n1').host.init.warmUpMs = 6_000;
+  await s.apply('web', spec);
+  await s.settled();
+  demand.c1 = 0.14;
+  await s.world.run(60_000);
+  await s.apply('web', { ...spec, env: { RELEASE: '2' } });
+  await s.world.run(60_000);
+  expect(s.starts()).toBe(6);
+  const events = s.root.driver?.core.eventsAfter(0);
+  expect(events?.filter(({ level }) => level === 'warning')).toEqual([]);
+});
+
 it('an oscillating load changes the count once, and the root shows why', async () => {
   const s = await Scenario.boot({ clusters: 1 }, 1);
   const demand = shareDemand(s);

@@ -102,11 +102,14 @@ export function noteReport(
     before.ready === ready &&
     before.restarts === restarts &&
     before.node === node;
-  const message = `${ready === false ? 'not ready' : 'running'} on ${where}${reason === '' ? '' : `: ${reason}`}`;
+  // While a cluster updates without a failure, its reason says what the successor is waiting for.
+  const isProgress = report.updateFailures === 0 && !report.isDeferred && ready !== false;
+  const warning = isProgress ? '' : reason;
+  const message = `${ready === false ? 'not ready' : 'running'} on ${where}${warning === '' ? '' : `: ${warning}`}`;
   // A warning can also begin while the instance runs, for example about its disk use.
   const hasNewWarning =
     ready !== false &&
-    reason !== '' &&
+    warning !== '' &&
     reason !== before?.reason &&
     !context.hasEvent({ subject, message }, context.nowMs - SAME_WARNING_MS);
   notePreemptionBelow(context, child, report, before);
@@ -117,7 +120,7 @@ export function noteReport(
   }
   if (state === 'RUNNING' && report.problem?.kind !== 'offline' && (!isKnown || hasNewWarning))
     context.addEvent({
-      level: reason === '' ? 'info' : 'warning',
+      level: warning === '' ? 'info' : 'warning',
       subject,
       message,
     });

@@ -367,7 +367,11 @@ function stateOfPlaces(
   if (!first) {
     const waiting = here.length === 0 ? kept : here.filter((one) => !isDone(one) && !isAdded(one));
     const deferred = waiting.find((one) => isDeferred(context, one)) ?? waiting[0];
-    const reason = describeWarnings(here, context);
+    // The reason of an instance that is still starting is not a warning.
+    const reason = describeWarnings(
+      here.filter((one) => !isAdded(one)),
+      context,
+    );
     const isCompleted = here.length > 0 && here.every((one) => observations.isCompleted(one));
     const done = {
       state: isCompleted ? 'COMPLETED' : 'RUNNING',
