@@ -2,6 +2,7 @@
 import * as z from 'zod/mini';
 import { scopeOfEvent } from '../../../core/access/scopes.ts';
 import { must } from '../../../core/base/assert.ts';
+import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import { type Span, spanSchema } from './records.ts';
 
 /** The number of digits by which lists name a trace. */
@@ -50,7 +51,31 @@ export function listTraces(spans: readonly Span[]): TraceView[] {
 /** `spans` has at least one span of this orchestrator. */
 export function traceView({ items, unanswered }: SpanList): TraceView {
   const own = items.filter(({ site }) => site === '');
-  return { ...summarise(own, items), spans: inTreeOrder(items), unanswered };
+  const shown = withoutRepeatedReceipts(items).map((span) =>
+    span.subject === undefined ? span : { ...span, subject: showSubject(span.subject) },
+  );
+  return { ...summarise(own, items), spans: inTreeOrder(shown), unanswered };
+}
+
+/**
+ * A site receives each instance of a service separately, but its steps follow only the last of
+ * these receipts. The others say nothing new.
+ */
+function withoutRepeatedReceipts(spans: readonly PlacedSpan[]): PlacedSpan[] {
+  const parents = new Set(spans.map(({ parent }) => parent));
+  const receipts = spans.filter(({ kind }) => kind === 'received');
+  const repeated = new Set<PlacedSpan>();
+  for (const same of groupBy(receipts, ({ site, subject }) => `${site} ${subject}`).values()) {
+    const empty = same.filter(({ id }) => !parents.has(id));
+    for (const span of empty.slice(empty.length === same.length ? 1 : 0)) repeated.add(span);
+  }
+  return spans.filter((span) => !repeated.has(span));
+}
+
+/** Shows `service/parent:web.2` as `service/web`. */
+function showSubject(subject: string): string {
+  const start = subject.indexOf('/') + 1;
+  return subject.slice(0, start) + splitServiceKey(subject.slice(start)).name;
 }
 
 function summarise(own: readonly Span[], all: readonly Span[]): TraceView {
@@ -64,7 +89,7 @@ function summarise(own: readonly Span[], all: readonly Span[]): TraceView {
     id: first.trace,
     name: main.name,
     user: main.user,
-    subject,
+    subject: showSubject(subject),
     namespace: scopeOfEvent({ subject })?.namespace,
     startMs: first.startMs,
     endMs: all.reduce((latest, { endMs }) => Math.max(latest, endMs), 0),
