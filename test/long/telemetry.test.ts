@@ -1,5 +1,7 @@
 /** The export with real processes, through outages of a site and of the collector. */
-import { readdir } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { findAccessibilityProblems, showView, TestBrowser } from '../rig/browser.ts';
 import { TracedTree, WAIT_MS } from '../rig/traced-tree.ts';
@@ -92,4 +94,15 @@ test('a worker has stored nothing, and deleting the exporter deletes all buffers
       async () => !(await filesOf(name)).includes('telemetry/'),
       WAIT_MS,
     );
+});
+
+test('buffers that a crash has left behind are deleted at the next start', async () => {
+  const { site } = tree;
+  const shop = site.node('shop');
+  const buffers = join(shop.directory, 'telemetry');
+  await shop.kill();
+  await mkdir(join(buffers, 'events'), { recursive: true });
+  await writeFile(join(buffers, 'events', '1.jsonl'), '{}\n');
+  await shop.start();
+  await site.until('the buffers are gone', () => !existsSync(buffers), WAIT_MS);
 });

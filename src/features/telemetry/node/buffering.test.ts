@@ -23,7 +23,7 @@ beforeEach(async () => {
   clock = new VirtualClock();
   isDiskLow = false;
 });
-afterEach(() => rm(directory, { recursive: true }));
+afterEach(() => rm(directory, { recursive: true, force: true }));
 
 function openBuffer(): DiskBuffer {
   const components = { capacityBytes: () => CAPACITY, isDiskLow: () => isDiskLow, onDropped() {} };
@@ -44,6 +44,15 @@ async function runUntil(isDone: () => boolean): Promise<void> {
     await new Promise(setImmediate);
   }
 }
+
+test('a batch that is rejected after its buffer was discarded leaves no file', async () => {
+  const buffer = openBuffer();
+  buffer.add({ n: 1 });
+  const batch = await buffer.take();
+  await buffer.discard();
+  await batch?.finish(1);
+  await expect(readdir(directory)).rejects.toThrow('ENOENT');
+});
 
 test('telemetry/bounded-buffer: a collector that is down for a day gets the newest records', async () => {
   const buffer = openBuffer();

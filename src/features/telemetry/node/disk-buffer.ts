@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { makePrivateDirectory, readWhole, writeWhole } from '../../../adapters/file-store/files.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { telemetryLimits } from '../core/limits.ts';
+import { deleteBuffers } from './delete-buffers.ts';
 
 const DROPPED_FILE = 'dropped';
 const BATCH_FILE = /^(\d{1,15})\.jsonl$/;
@@ -89,11 +90,13 @@ export class DiskBuffer {
     return this.#queue.settled();
   }
 
-  /** Deletes the directory. The buffer must not be used afterwards. */
+  /** Deletes the directory. Only a batch that is under way may still be finished afterwards. */
   discard(): Promise<void> {
-    return this.#queue
-      .run(() => rm(this.#directory, { recursive: true, force: true }))
-      .catch(() => undefined);
+    return this.#queue.run(() => {
+      this.#files = [];
+      this.#savedDropped = this.#dropped;
+      return deleteBuffers(this.#directory);
+    });
   }
 
   #finish(file: BatchFile, rejected: number): Promise<void> {

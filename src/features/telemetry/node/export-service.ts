@@ -22,6 +22,7 @@ import {
   type TelemetryBatch,
 } from '../core/schema.ts';
 import { packRecords, postToCollector } from './collector.ts';
+import { deleteBuffers } from './delete-buffers.ts';
 import { DiskBuffer } from './disk-buffer.ts';
 import { type FollowedInstance, OutputFollower } from './output-follower.ts';
 import { SignalExporter } from './signal-exporter.ts';
@@ -148,7 +149,8 @@ export class ExportService {
       await this.#follower?.stop();
       this.#follower = null;
     }
-    await exporter?.buffer.discard();
+    // Without an exporter, the files of an earlier process may still be there.
+    await (exporter ? exporter.buffer.discard() : deleteBuffers(join(this.#directory, signal)));
   }
 
   /** The instances on the nodes that are, or would be, connected to this replica. */

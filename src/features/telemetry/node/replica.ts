@@ -8,6 +8,7 @@ import { createTelemetryApi } from '../api/index.ts';
 import { activeExportOf } from '../core/exports.ts';
 import { type EventRecord, headlineOf } from '../core/records.ts';
 import { deferred } from '../core/schema.ts';
+import { deleteBuffers } from './delete-buffers.ts';
 import type { ExportService } from './export-service.ts';
 import { SpanRecorder } from './span-recorder.ts';
 
@@ -15,12 +16,14 @@ export const telemetryOnReplica: ReplicaFeature = {
   create(components, { directory, profile: { name: replica } }) {
     const { clock, core, driver, events, logger } = components;
     let service: Promise<ExportService> | undefined;
+    const buffers = join(directory, 'telemetry');
+    let swept: Promise<void> | undefined;
     // While the log is replayed, an Exporter's past would discard the buffers of its present.
     let isRunning = false;
     const withService = (use: (loaded: ExportService) => void) => {
       if (!isRunning || (service === undefined && activeExportOf(core.state) === null)) return;
-      service ??= import('./export-service.ts').then(
-        ({ ExportService }) => new ExportService(components, join(directory, 'telemetry')),
+      service ??= Promise.all([import('./export-service.ts'), swept]).then(
+        ([{ ExportService }]) => new ExportService(components, buffers),
       );
       service
         .then((loaded) => {
@@ -29,7 +32,11 @@ export const telemetryOnReplica: ReplicaFeature = {
         })
         .catch((error: unknown) => logDefect(logger, error, 'exporting telemetry'));
     };
-    const update = () => withService(() => undefined);
+    const update = () => {
+      withService(() => undefined);
+      // The Exporter may have been deleted while this replica was down, or just before a crash.
+      if (isRunning && service === undefined && core.isInformed) swept ??= deleteBuffers(buffers);
+    };
     const spans = new SpanRecorder(
       { clock, onSpan: (span) => withService((loaded) => loaded.add('traces', span)) },
       { directory, replica },
