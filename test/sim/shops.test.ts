@@ -2,12 +2,18 @@
 import { expect, it } from 'vitest';
 import { Prng } from '../../src/core/base/prng.ts';
 import { runShopSeed } from '../../src/sim/shops/shop-run.ts';
-import { planApplicationRound, planRound, STEPS } from '../../src/sim/shops/steps.ts';
+import {
+  planApplicationRound,
+  planCapacityRound,
+  planRound,
+  STEPS,
+} from '../../src/sim/shops/steps.ts';
 import { series } from '../rig/series.ts';
 import { knobsOfCase, SHOP_CASE_SEED, SHOP_CASES } from './shop-cases.ts';
 
 const SEEDS = Array.from({ length: series(2, 100) }, (_, at) => at + 1);
 const APPLICATION_SEEDS = Array.from({ length: series(0, 20) }, (_, at) => at + 1);
+const CAPACITY_SEEDS = Array.from({ length: series(0, 3) }, (_, at) => at + 1);
 /** A seed takes 20 s of CPU time, and shares two cores with the tests of real processes. */
 const SEED_TIMEOUT_MS = 300_000;
 /** Two days take minutes when no clock skips. */
@@ -27,6 +33,22 @@ it.each(APPLICATION_SEEDS)(
   { timeout: SEED_TIMEOUT_MS },
   async (seed) => {
     const { sales } = await runShopSeed(seed, null, { rounds: 0, applicationRounds: 3 });
+    expect(sales).toBeGreaterThan(0);
+  },
+);
+
+it('an urgent service preempts only the autoscaled one that fills a shop', async () => {
+  const rounds = [{ steps: ['alarmInRushHour'], site: 'jena' }] as const;
+  expect(await runShopSeed(1, null, { rounds })).toMatchObject({ refusedSales: 0 });
+});
+
+it.each(CAPACITY_SEEDS)(
+  'the shops keep selling while services compete for capacity with seed %i',
+  { timeout: SEED_TIMEOUT_MS },
+  async (seed) => {
+    const random = new Prng(seed);
+    const rounds = [planCapacityRound(random), planCapacityRound(random)];
+    const { sales } = await runShopSeed(seed, null, { rounds });
     expect(sales).toBeGreaterThan(0);
   },
 );
@@ -64,7 +86,11 @@ it('a site updates and rolls back its application as a whole', {
 
 it('random rounds use every step', () => {
   const random = new Prng(1);
-  const plans = Array.from({ length: 500 }, () => [planRound, planApplicationRound]).flat();
+  const plans = Array.from({ length: 500 }, () => [
+    planRound,
+    planApplicationRound,
+    planCapacityRound,
+  ]).flat();
   const used = new Set(plans.flatMap((plan) => plan(random).steps));
   expect([...used].sort()).toEqual(Object.keys(STEPS).sort());
 });

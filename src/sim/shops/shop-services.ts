@@ -7,8 +7,11 @@ import type { ShopKnobs } from './shop-knobs.ts';
 
 /** The services that run from the start. */
 export const SERVICES = ['db', 'till', 'reports'] as const;
-/** `kiosk` and `signs` exist only around a backup and its restore. */
-export type ServiceName = (typeof SERVICES)[number] | 'kiosk' | 'signs';
+/**
+ * `kiosk` and `signs` exist only around a backup and its restore, and `orders` and `alarm` only
+ * during a rush hour.
+ */
+export type ServiceName = (typeof SERVICES)[number] | 'kiosk' | 'signs' | 'orders' | 'alarm';
 
 /** The last one is the micro cloud. */
 export const SITE_NAMES = ['ulm', 'jena', 'graz', 'chain-south-linz'] as const;
@@ -77,6 +80,13 @@ export function releaseRequests(
     reports: { replicas: 1, volumes, placement: { labels, cluster: HEAD_OFFICE } },
     kiosk: { replicas: 'per-site', artifacts: [] },
     signs: { replicas: 'per-site', artifacts: [] },
+    orders: {
+      replicas: 'per-site',
+      artifacts: [],
+      resources: { cpu: 1 },
+      autoscale: { max: 8, cpu: '50%', upAfter: '6s' },
+    },
+    alarm: { replicas: 'per-site', artifacts: [], resources: { cpu: 2 }, priority: 9 },
   }[name];
   const spec = serviceSpecSchema.parse({
     runtime: 'process',

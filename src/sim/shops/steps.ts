@@ -4,6 +4,7 @@
  */
 import { integerBetween, pick, type Random } from '../../core/base/prng.ts';
 import * as application from './application-steps.ts';
+import { alarmInRushHour } from './capacity-steps.ts';
 import * as faults from './fault-steps.ts';
 import * as operator from './operator-steps.ts';
 import type { Round } from './round.ts';
@@ -75,6 +76,8 @@ const APPLICATION_STEPS = {
   rollbackApplicationWhileOffline: step(RELEASE, application.rollBackOffline),
 };
 
+const CAPACITY_STEPS = { alarmInRushHour: step(RELEASE, alarmInRushHour) };
+
 const FAULT_STEPS = {
   cutUplink: step([], (r) => faults.cutUplink(r, [5_000, 400_000])),
   slowUplink: step([], faults.slowUplink),
@@ -88,7 +91,7 @@ const FAULT_STEPS = {
   bootWithoutDisk: step([], faults.bootWithoutDisk),
 };
 
-export const STEPS = { ...OPERATOR_STEPS, ...APPLICATION_STEPS, ...FAULT_STEPS };
+export const STEPS = { ...OPERATOR_STEPS, ...APPLICATION_STEPS, ...CAPACITY_STEPS, ...FAULT_STEPS };
 export type StepName = keyof typeof STEPS;
 
 /** No round has both. Each names a step or a trait. */
@@ -123,6 +126,15 @@ export function planRound(random: Random): RoundPlan {
 export function planApplicationRound(random: Random): RoundPlan {
   return planFrom(random, [
     [APPLICATION_STEPS, 1, 2],
+    [OPERATOR_STEPS, 0, 1],
+    [FAULT_STEPS, 0, 2],
+  ]);
+}
+
+/** Like `planRound`, while services compete for the site's capacity. */
+export function planCapacityRound(random: Random): RoundPlan {
+  return planFrom(random, [
+    [CAPACITY_STEPS, 1, 1],
     [OPERATOR_STEPS, 0, 1],
     [FAULT_STEPS, 0, 2],
   ]);
