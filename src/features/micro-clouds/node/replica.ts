@@ -22,7 +22,7 @@ export const microCloudsOnReplica: ReplicaFeature = {
     const { certificateLifetimeMs, profile, services } = settings;
     const { listener } = services.get(microCloudsInProcess);
     // Only a formed cluster needs to know its voters
-    // (../core/orchestrator/decide-own-formation.ts).
+    // (../core/formed-cluster/decide-own-formation.ts).
     if (profile.formation !== undefined)
       events.on('groupChanged', () => driver.votersChanged(voterNames(group)));
     const signer = createSigner(identity, certificateLifetimeMs);

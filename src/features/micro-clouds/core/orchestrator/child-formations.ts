@@ -6,7 +6,7 @@ import type { ChildState } from '../../../../core/orchestrator/state/records.ts'
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
 import { hasVolumes } from '../../../../services/volumes/core/volumes.ts';
 import type { Formation, FormationReport } from '../formation.ts';
-import type { ClusterGossip } from './cluster-gossip.ts';
+import type { ClusterGossip } from '../formed-cluster/cluster-gossip.ts';
 import { Formations } from './formations.ts';
 
 export interface FormationView {

@@ -1,9 +1,9 @@
 import type { OrchestratorFeature } from '../../../../core/orchestrator/feature.ts';
 import type { Formation } from '../formation.ts';
+import { applyOwnFormation } from '../formed-cluster/apply-own-formation.ts';
 import { scalingPolicyRules } from '../kinds/scaling-policy/rules.ts';
 import { topologyRules } from '../kinds/topology/rules.ts';
 import { applyFormationStep } from './apply-formations.ts';
-import { applyOwnFormation } from './apply-own-formation.ts';
 import { applyCleanupStep, type FormationCleanupStep } from './cleanup.ts';
 import { FormationController } from './formation-controller.ts';
 import type { FormationStep } from './formation-steps.ts';

@@ -13,12 +13,12 @@ import type { FeatureController } from '../../../../core/orchestrator/feature.ts
 import type { AppliedChanges } from '../../../../core/orchestrator/state/changes.ts';
 import type { Command } from '../../../../core/orchestrator/state/commands.ts';
 import { type Formation, isNewer } from '../formation.ts';
+import { decideOwnFormation } from '../formed-cluster/decide-own-formation.ts';
+import { FormationSessions } from '../formed-cluster/formation-sessions.ts';
 import { decideCleanup, type FormationCleanupStep } from './cleanup.ts';
 import { decideFormations } from './decide-formations.ts';
-import { decideOwnFormation } from './decide-own-formation.ts';
 import { FormationProgress } from './formation-progress.ts';
 import { isOpen } from './formation-records.ts';
-import { FormationSessions } from './formation-sessions.ts';
 import type { FormationStep } from './formation-steps.ts';
 import { Formations } from './formations.ts';
 import { LostMembers } from './lost-members.ts';

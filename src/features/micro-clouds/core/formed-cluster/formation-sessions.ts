@@ -8,9 +8,13 @@ import type { ObservedChild } from '../../../../core/orchestrator/children/obser
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
 import type { Formation, FormationReport } from '../formation.ts';
 import type { GossipSettings } from '../gossip.ts';
-import { formationFor, formationReport, formationVersion } from './child-formations.ts';
+import {
+  formationFor,
+  formationReport,
+  formationVersion,
+} from '../orchestrator/child-formations.ts';
+import { Formations } from '../orchestrator/formations.ts';
 import { ClusterGossip } from './cluster-gossip.ts';
-import { Formations } from './formations.ts';
 
 /** What a child has been sent in its latest session with this replica. */
 interface SentSettings {

@@ -5,10 +5,10 @@
  */
 import { limits } from '../../../../core/base/limits/limits.ts';
 import type { ChildState } from '../../../../core/orchestrator/state/records.ts';
-import { type FormationView, hasWork, isVoting } from './child-formations.ts';
+import { type FormationView, hasWork, isVoting } from '../orchestrator/child-formations.ts';
+import type { FormationStep } from '../orchestrator/formation-steps.ts';
+import { Formations } from '../orchestrator/formations.ts';
 import type { FormationSessions } from './formation-sessions.ts';
-import type { FormationStep } from './formation-steps.ts';
-import { Formations } from './formations.ts';
 
 /**
  * A node that has been silent for this long is assumed to have left, because by then it will have

@@ -7,8 +7,8 @@ import type { Changes } from '../../../../core/orchestrator/state/changes.ts';
 import type { ChildState } from '../../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
 import { type Formation, isNewer } from '../formation.ts';
-import { Formations } from './formations.ts';
-import type { ChangeContext } from './topology-operations.ts';
+import { Formations } from '../orchestrator/formations.ts';
+import type { ChangeContext } from '../orchestrator/topology-operations.ts';
 
 /**
  * Adopts a newer formation for this cluster. Nodes that are no longer members are drained and then

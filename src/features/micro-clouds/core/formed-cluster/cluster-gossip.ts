@@ -18,7 +18,7 @@ import type { NewEvent } from '../../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
 import type { Verdict } from '../../../../core/swim/contract.ts';
 import type { GossipSettings } from '../gossip.ts';
-import { Formations } from './formations.ts';
+import { Formations } from '../orchestrator/formations.ts';
 
 /** A connected member that gossip has not reached within this time is unreachable over UDP. */
 const HEARD_WITHIN_MS = 3_000;
