@@ -116,6 +116,16 @@ describe.each([
     expect(t.running()).toEqual(['db', 'triage']);
   });
 
+  it('two services that outbid each other swap once for each change, and say why', async () => {
+    const t = await Tree.start(clusters, 1);
+    await t.deploy('a', sized(2, { priority: 1 }));
+    await t.deploy('b', sized(2, { priority: 2 }), 10);
+    await t.deploy('a', sized(2, { priority: 3 }), 40);
+    await t.deploy('b', sized(2, { priority: 3 }), 40);
+    expect([t.running(), t.starts()]).toEqual([['a'], 3]);
+    expect(t.views('b')[0]?.reason).toMatch(/preempted by a-/);
+  });
+
   it('changes a priority without a restart', async () => {
     const t = await Tree.start(clusters, 1);
     await t.deploy('web', sized(2));
