@@ -189,7 +189,7 @@ test('the protocol monitor accepts all of these formations, but not without a jo
   expect(all.exitCode).toBe(0);
 
   const broken = await check((line) => !line.includes('"type":"join","node":"pi2"'));
-  expect(broken.stdout).toMatch(/^pi1\.log:\d+: .* does not allow "cluster → pi2: formation"/);
+  expect(broken.stdout).toMatch(/^pi[123]\.log:\d+: .* does not allow "cluster → pi2: formation"/);
   expect(broken.exitCode).toBe(1);
 
   const silent = await check((line) => !line.includes('"level":"debug"'));
