@@ -17,9 +17,20 @@ import { readParentUrls } from './documents.ts';
 import { join, openMembership, type ParentInfo, type ParentMembership } from './membership.ts';
 import { ParentConnection } from './orchestrator/parent-connection.ts';
 import { ReplicaEvents } from './orchestrator/replica-events.ts';
+import { joinParent } from './up/join.ts';
 import { writeProfile } from './up/profile.ts';
 
 const DAY_MS = 86_400_000;
+const PROFILE = {
+  uid: '0'.repeat(16),
+  name: 'n1',
+  orchestrates: true,
+  works: false,
+  listen: '127.0.0.1:0',
+  advertise: [],
+  policy: PLACEMENT_POLICIES[0],
+  labels: {},
+};
 
 let first: TlsSite;
 let second: TlsSite;
@@ -77,17 +88,7 @@ it('stores the URLs of the replicas, and writes them only when they change', asy
 it('a replica that never had the link learns the URLs from the log', async () => {
   const [leader, follower] = [new TestOrchestrator(), new TestOrchestrator()];
   const shared = leader.entries.length;
-  await writeProfile(store, {
-    uid: '0'.repeat(16),
-    name: 'n1',
-    orchestrates: true,
-    works: false,
-    parent,
-    listen: '127.0.0.1:0',
-    advertise: [],
-    policy: PLACEMENT_POLICIES[0],
-    labels: {},
-  });
+  await writeProfile(store, { ...PROFILE, parent });
   const events = new ReplicaEvents();
   const connection = new ParentConnection(
     {
@@ -138,6 +139,16 @@ it('forgets the replicas of a former parent', async () => {
   second.children.clear();
   await join(store, request);
   expect(await readParentUrls(store)).toEqual([]);
+});
+
+it('accepts a new address without a token, if the same authority responds there', async () => {
+  const profile = { ...PROFILE, parent };
+  const moveTo = (url: string) => joinParent({ store, clock }, profile, { url, token: undefined });
+  expect(await moveTo(second.url)).toEqual({ ...parent, url: second.url });
+  expect(await moveTo('https://127.0.0.1:9')).toBe(parent);
+  const foreign = await TlsSite.open();
+  onTestFinished(() => foreign.close());
+  await expect(moveTo(foreign.url)).rejects.toMatchObject({ code: 'conflict' });
 });
 
 it('renews its certificate at any replica that answers', async () => {

@@ -19,17 +19,21 @@ import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { Validity } from '../core/model/messages/renewal.ts';
 import type { ParentLinkComponents } from '../drivers/parent-link.ts';
 import { Renewal } from '../drivers/renewal.ts';
+import { ParentSearch } from '../drivers/address-search.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { Store } from '../ports/store.ts';
 import { KeepaliveSearch } from '../services/links/core/keepalive.ts';
 import { readParentUrls, readText, writeParentUrls, writeText } from './documents.ts';
 import { systemRandom } from './random.ts';
+import { isLoopbackUrl } from './up/listen.ts';
 import { optional, readProfile, writeProfile } from './up/profile.ts';
 
 const KEY = 'member-key.pem';
 const CERTIFICATE = 'member.pem';
 const PARENT_CA = 'parent-ca.pem';
+/** The errors of a request to an address at which the parent no longer is. */
+const ADDRESS_ERRORS: readonly string[] = ['unreachable', 'wrong_ca'];
 
 export interface ParentInfo {
   readonly url: string;
@@ -167,10 +171,17 @@ export function requestTo(
   urls: () => readonly string[],
   identity: () => ChildIdentity,
 ): RequestParent {
+  return requestAt((attempt) => tryEach(urls(), attempt), identity);
+}
+
+/** Makes an attempt at each address of the parent, until one succeeds. */
+type AtParent = <T>(attempt: (url: string) => Promise<T>) => Promise<T>;
+
+function requestAt(atParent: AtParent, identity: () => ChildIdentity): RequestParent {
   return async (method, path, body, timeoutMs, signal) => {
     const { call } = await import('../adapters/tls/call.ts');
     const trust = identity();
-    return tryEach(urls(), (url) => call({ url, method, path, trust, body, timeoutMs, signal }));
+    return atParent((url) => call({ url, method, path, trust, body, timeoutMs, signal }));
   };
 }
 
@@ -180,17 +191,32 @@ export interface MembershipComponents {
   readonly logger: Logger;
 }
 
+export interface MembershipInit {
+  readonly name: string;
+  readonly parent: ParentInfo;
+  /** An address that the operator has given, which is tried if the known ones do not work. */
+  readonly givenUrl?: string | undefined;
+}
+
 export async function openMembership(
   components: MembershipComponents,
-  { name, parent }: { readonly name: string; readonly parent: ParentInfo },
+  init: MembershipInit,
 ): Promise<ParentMembership> {
   const { store, clock, logger } = components;
+  const { name, parent } = init;
   const replicas = new Addresses({
     configured: new URL(parent.url).origin,
     learned: (await readParentUrls(store)).filter(isServerAddress),
     random: systemRandom,
   });
-  const identity = await RenewedIdentity.open(components, replicas);
+  const stored = await readIdentity(store);
+  const search = createParentSearch(components, replicas, { ...init, caPem: stored.caPem });
+  const atParent: AtParent = (attempt) =>
+    tryEach([...new Set([...replicas.all, ...replicas.candidates])], attempt).catch((error) => {
+      if (error instanceof CodedError && ADDRESS_ERRORS.includes(error.code)) search.requestFailed();
+      throw error;
+    });
+  const identity = new RenewedIdentity(components, atParent, stored);
   let writing = Promise.resolve();
   const learnParentUrls = (urls: readonly string[]) => {
     if (!replicas.update(urls.filter(isServerAddress))) return;
@@ -201,7 +227,7 @@ export async function openMembership(
       );
   };
   const { broker } = parent;
-  const search = new KeepaliveSearch();
+  const keepalive = new KeepaliveSearch();
   const createUplink = () =>
     new MqttUplink(
       { clock, warn: (message, details) => logger.warn(details, message) },
@@ -212,14 +238,14 @@ export async function openMembership(
             : new Addresses({ configured: broker, random: systemRandom }),
         name,
         tls: () => dialOptions(identity.present),
-        search,
+        search: keepalive,
       },
     );
   return {
     openLink: () => {
       const uplink = createUplink();
       return {
-        uplink,
+        uplink: broker === undefined ? search.watch(uplink) : uplink,
         newSessionId: () => randomBytes(9).toString('base64url'),
         roundTripMs: () => uplink.roundTripMs,
         onOrchestrators: learnParentUrls,
@@ -230,51 +256,74 @@ export async function openMembership(
     learnParentUrls,
     dialBack: async (id) => {
       const { dialBack } = await import('../adapters/streams/dial-back.ts');
-      const options = { ...dialOptions(identity.present), keepaliveMs: search.current.intervalMs };
-      return tryEach(replicas.all, (url) => dialBack(url, id, options));
+      const keepaliveMs = keepalive.current.intervalMs;
+      const options = { ...dialOptions(identity.present), keepaliveMs };
+      return atParent((url) => dialBack(url, id, options));
     },
-    request: requestTo(
-      () => replicas.all,
-      () => identity.present,
-    ),
+    request: requestAt(atParent, () => identity.present),
     openTunnel: async () => {
       const { dialTunnel } = await import('../services/connections/node/dial-tunnel.ts');
-      const { intervalMs } = search.current;
-      return tryEach(replicas.all, (url) => dialTunnel(url, identity.present, intervalMs));
+      const { intervalMs } = keepalive.current;
+      return atParent((url) => dialTunnel(url, identity.present, intervalMs));
     },
     get identity() {
       return identity.present;
     },
     download: async (path) => {
       const { download } = await import('../adapters/tls/download.ts');
-      return tryEach(replicas.all, (url) => download({ url, path, trust: identity.present }));
+      return atParent((url) => download({ url, path, trust: identity.present }));
     },
-    close: () => identity.close(),
+    close: () => {
+      search.stop();
+      identity.close();
+    },
   };
+}
+
+function createParentSearch(
+  { clock, logger }: MembershipComponents,
+  replicas: Addresses,
+  { caPem, givenUrl, parent }: MembershipInit & { readonly caPem: string },
+): ParentSearch {
+  const given = givenUrl === undefined ? [] : [givenUrl];
+  replicas.suggest(given);
+  return new ParentSearch({
+    clock,
+    search: async () => {
+      if (isLoopbackUrl(parent.url)) return false;
+      const { findReplicas } = await import('./discovery/find-replicas.ts');
+      const urls = (await findReplicas(clock, caPem)).map(({ url }) => url);
+      const isNew = replicas.suggest([...urls, ...given]);
+      if (isNew) logger.info({ urls: urls.join(', ') }, 'found the orchestrator at another address');
+      return isNew;
+    },
+    onFailure: (error) =>
+      logger.warn({ problem: problemOf(error) }, 'cannot search for the orchestrator'),
+  });
+}
+
+/** Throws `unreachable`, or `wrong_ca` if the server at `url` is not this member's parent. */
+export async function checkParentAt(store: Store, url: string, timeoutMs: number): Promise<void> {
+  const { call } = await import('../adapters/tls/call.ts');
+  const { caPem } = await readIdentity(store);
+  await call({ url, method: 'GET', path: '/v1/ca', trust: { caPem }, timeoutMs });
 }
 
 /** The certificate for the parent, which is renewed before it expires. */
 class RenewedIdentity {
   readonly #components: MembershipComponents;
-  readonly #replicas: Addresses;
+  readonly #atParent: AtParent;
   readonly #renewal: Renewal;
   #present: ChildIdentity;
 
-  static async open(
+  constructor(
     components: MembershipComponents,
-    replicas: Addresses,
-  ): Promise<RenewedIdentity> {
-    return new RenewedIdentity(components, replicas, await readIdentity(components.store));
-  }
-
-  private constructor(
-    components: MembershipComponents,
-    replicas: Addresses,
+    atParent: AtParent,
     identity: ChildIdentity,
   ) {
     const { clock, logger } = components;
     this.#components = components;
-    this.#replicas = replicas;
+    this.#atParent = atParent;
     this.#present = identity;
     this.#renewal = new Renewal(
       {
@@ -300,7 +349,7 @@ class RenewedIdentity {
   async #renew(): Promise<Validity> {
     const { clock, store, logger } = this.#components;
     const { renewAtParent } = await import('../adapters/tls/join-client.ts');
-    const renewed = await tryEach(this.#replicas.all, (url) => renewAtParent(url, this.#present));
+    const renewed = await this.#atParent((url) => renewAtParent(url, this.#present));
     const current = validityOf(this.#present.certificatePem);
     checkNotExpired(renewed.certificatePem, clock.nowMs(), current);
     this.#present = renewed;

@@ -142,6 +142,32 @@ export class Network {
     await ip('-n', space, 'route', 'add', 'default', 'via', ROUTER_ADDRESS);
   }
 
+  /**
+   * Moves a router and its hosts to the network `prefix`, such as `10.1.2.` or `fd12::`, as a new
+   * router does. With null, the hosts have no address, as before DHCP.
+   */
+  async renumber(router: string, prefix: string | null): Promise<void> {
+    const suffix = prefix?.includes(':') ? ['64', 'nodad'] : ['24'];
+    const move = async (name: string, device: string, number: number) => {
+      const space = this.#space(name);
+      await ip('-n', space, 'address', 'flush', 'dev', device, 'scope', 'global');
+      const address = `${prefix}${number}/${suffix.join(' ')}`.split(' ');
+      if (prefix !== null) await ip('-n', space, 'address', 'add', ...address, 'dev', device);
+    };
+    await move(router, 'lan', 1);
+    for (const [name, socket] of this.#sockets) {
+      if (socket.router !== router) continue;
+      await move(name, 'out', socket.number);
+      if (prefix !== null)
+        await ip('-n', this.#space(name), 'route', 'replace', 'default', 'via', `${prefix}1`);
+    }
+  }
+
+  /** Like the `entrance` of a host, but it keeps working when the host's address changes. */
+  entranceToLoopback(name: string, port: number): Promise<number> {
+    return this.#entrance(name, { command: enter(this.#space(name)), address: '127.0.0.1', port });
+  }
+
   async #addRouter(name: string): Promise<void> {
     await this.add(name);
     const space = this.#space(name);

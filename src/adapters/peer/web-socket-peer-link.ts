@@ -96,7 +96,9 @@ interface Dial {
 
 /** Another replica and the state of the link to it. */
 interface PeerState {
+  /** Its `url` is the one to dial: `listedUrl`, unless the replica was found elsewhere. */
   replica: Replica;
+  listedUrl: string;
   socket: PeerSocket | null;
   connectedAtMs: number;
   readonly dialRoute: DialRoute;
@@ -148,13 +150,34 @@ export class WebSocketPeerLink implements PeerLink {
     for (const replica of membership) {
       if (replica.id === this.#init.id) continue;
       const known = this.#peers.get(replica.id);
-      const isNews = known?.replica.url !== replica.url;
+      const isNews = known?.listedUrl !== replica.url;
       const peer = known ?? newPeer(replica, this.#components.clock.elapsedMs());
-      peer.replica = replica;
+      peer.replica = isNews ? replica : { ...replica, url: peer.replica.url };
+      peer.listedUrl = replica.url;
       this.#peers.set(replica.id, peer);
       this.#rejectedPeers.delete(replica.id);
       if (isNews && peer.socket === null) this.#dialLater(peer, 0);
     }
+  }
+
+  /**
+   * Dials `url` instead of the `listed` address until that changes, or the listed address again if
+   * `url` is null. Returns whether this made a difference.
+   */
+  setFoundUrl(listed: Pick<Replica, 'id' | 'url'>, url: string | null): boolean {
+    const peer = this.#peers.get(listed.id);
+    if (peer?.listedUrl !== listed.url || peer.replica.url === (url ?? listed.url)) return false;
+    peer.replica = { ...peer.replica, url: url ?? listed.url };
+    if (peer.socket === null) {
+      if (peer.dial?.isReached === false) abandonDial(peer);
+      if (peer.dial === null) this.#dialLater(peer, 0);
+    }
+    return true;
+  }
+
+  foundUrlOf(id: ReplicaId): string | null {
+    const peer = this.#peers.get(id);
+    return peer && peer.replica.url !== peer.listedUrl ? peer.replica.url : null;
   }
 
   send(peer: ReplicaId, frame: Uint8Array): void {
@@ -447,6 +470,7 @@ export class WebSocketPeerLink implements PeerLink {
 function newPeer(replica: Replica, nowMs: number): PeerState {
   return {
     replica,
+    listedUrl: replica.url,
     socket: null,
     connectedAtMs: 0,
     dialRoute: new DialRoute(nowMs),

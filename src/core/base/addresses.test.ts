@@ -25,6 +25,20 @@ function round(addresses: Addresses, hint: (at: string) => string | null = () =>
 }
 
 describe('the next address', () => {
+  it('is a found one, which does not become known (failover/candidates-first)', () => {
+    const addresses = of(three);
+    expect(addresses.suggest(['https://b:1'])).toBe(false);
+    expect(addresses.suggest(['https://b:1', 'https://found:1'])).toBe(true);
+    expect(addresses.suggest(['https://found:1'])).toBe(false);
+    expect(addresses.all).not.toContain('https://found:1');
+    const { tried } = round(addresses);
+    expect([tried[1], tried.length]).toEqual(['https://found:1', 5]);
+    expect(round(addresses).tried[0]).toBe('https://found:1');
+    addresses.suggest([]);
+    addresses.failed();
+    expect(round(addresses).tried).not.toContain('https://found:1');
+  });
+
   it('is the one that works, until it fails (failover/keep-working-replica)', () => {
     const addresses = of(three);
     expect(addresses.current).toBe('https://a:1');

@@ -14,6 +14,8 @@
  *    unless it was already tried in this round, because two replicas may name each other.
  *  - failover/keep-configured-address: The configured address is always kept, because the addresses
  *    that replicas announce may not be reachable from here.
+ *  - failover/candidates-first: Addresses that a search has found are tried before the other
+ *    untried ones, but do not become known addresses.
  */
 import { limits } from './limits/limits.ts';
 import { pick, type Random } from './prng.ts';
@@ -44,6 +46,7 @@ export class Addresses {
   /** All addresses, the configured one included. */
   #all: readonly string[];
   #current: string;
+  #candidates: readonly string[] = [];
   /** Addresses that failed in this round. */
   readonly #tried = new Set<string>();
   /** Failed rounds since an address last worked. */
@@ -73,6 +76,11 @@ export class Addresses {
     return [this.#current, ...this.#all.filter((address) => address !== this.#current)];
   }
 
+  /** The addresses that the last search has found, and that were not known. */
+  get candidates(): readonly string[] {
+    return this.#candidates;
+  }
+
   /** Whether there is no other address to try. */
   get isOnly(): boolean {
     return this.#all.length < 2;
@@ -87,9 +95,17 @@ export class Addresses {
   update(addresses: readonly string[]): boolean {
     const previous = new Set(this.#all);
     this.#all = this.#withConfigured(addresses);
+    this.suggest(this.#candidates);
     return (
       this.#all.length !== previous.size || this.#all.some((address) => !previous.has(address))
     );
+  }
+
+  /** Replaces the candidates (failover/candidates-first). Returns whether one of them is new. */
+  suggest(addresses: readonly string[]): boolean {
+    const previous = this.#candidates;
+    this.#candidates = addresses.filter((address) => !this.#all.includes(address));
+    return this.#candidates.some((one) => one !== this.#current && !previous.includes(one));
   }
 
   /** Call this when the current address works. Its next failure begins a new round. */
@@ -134,14 +150,15 @@ export class Addresses {
       // Try the hinted leader next, unless it was already tried in this round
       // (failover/follow-leader-hint).
       hint !== null && !this.#tried.has(hint) && this.#tried.size < limits.orchestratorAddresses;
-    if (isHintUseful || untried.length > 0) {
-      this.#current = isHintUseful ? hint : pick(this.#random, untried);
+    const preferred = isHintUseful ? hint : this.#candidates.find((one) => !this.#tried.has(one));
+    if (preferred !== undefined || untried.length > 0) {
+      this.#current = preferred ?? pick(this.#random, untried);
       return { pauseMs: this.#random.next() * IN_ROUND_MS, isRoundOver: false };
     }
     const pauseMs = this.#pauseMs(this.#rounds);
     this.#rounds += 1;
     this.#tried.clear();
-    this.#current = hint ?? pick(this.#random, this.#all);
+    this.#current = hint ?? this.#candidates[0] ?? pick(this.#random, this.#all);
     return { pauseMs, isRoundOver: true };
   }
 

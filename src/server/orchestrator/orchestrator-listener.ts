@@ -15,7 +15,7 @@ import type { Clock } from '../../ports/clock.ts';
 import { TrafficMeter } from '../../services/links/node/traffic-meter.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { Subsystem } from '../subsystem.ts';
-import { parseListen, portUrl } from '../up/listen.ts';
+import { followsOwnAddress, parseListen, portUrl } from '../up/listen.ts';
 import type { Profile } from '../up/profile.ts';
 import { serveUpgrades, type UpgradeComponents } from './http-upgrades.ts';
 import type { OrchestratorApi } from './orchestrator-api.ts';
@@ -64,6 +64,11 @@ export class OrchestratorListener implements Subsystem {
   /** Where children and other replicas reach this one. Null before the port is open. */
   get url(): string | null {
     return this.#isOpen ? portUrl(this.#profile, this.server.port) : null;
+  }
+
+  /** Whether `url` follows the address of the machine. */
+  get followsOwnAddress(): boolean {
+    return followsOwnAddress(this.#profile);
   }
 
   async start(): Promise<void> {

@@ -36,6 +36,7 @@ import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { parseListen, portUrl } from '../up/listen.ts';
 import { orchestratorName, type Profile } from '../up/profile.ts';
+import type { NodeSettings } from '../up/run-node.ts';
 import { ReplicaEvents } from './replica-events.ts';
 import type { ReplicaHooks } from './replica-feature.ts';
 
@@ -57,6 +58,7 @@ export interface OrchestratorReplicaComponents {
 
 export interface OrchestratorReplicaInit {
   readonly profile: Profile;
+  readonly givenUrls: NodeSettings['givenUrls'];
   readonly directory: string;
   readonly software: string;
   readonly protocol: number;

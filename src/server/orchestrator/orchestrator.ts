@@ -14,6 +14,7 @@ import type { Store } from '../../ports/store.ts';
 import { PublishedServices } from '../../services/connections/node/published-services.ts';
 import { Relay } from '../../services/connections/node/relay.ts';
 import type { PolicyFile } from '../../services/scheduling/node/policy-file.ts';
+import { createDiscoveryResponder } from '../discovery/responder.ts';
 import { quietLogger } from '../quiet-logger.ts';
 import { createCertificateRenewal } from '../replica/certificate-renewal.ts';
 import { recoverIfCopied } from '../replica/recover.ts';
@@ -76,7 +77,11 @@ export async function startOrchestrator(
     }),
   };
   replica.events.on('childConnected', (child) => shared.streams.repeat(child));
-  const parent = new ParentConnection({ ...shared, hooks }, orchestratorName(profile));
+  const parent = new ParentConnection(
+    { ...shared, hooks },
+    orchestratorName(profile),
+    settings.givenUrls.parent,
+  );
   const { uid } = profile;
   const wakeService = (name: string) => api.wakeService(name, null);
   const relay = new Relay({ ...shared, parent, wakeService });
@@ -113,6 +118,7 @@ export async function startOrchestrator(
     api,
     replica, // reads the log
     port, // opens after that: before, no token and no child would be known
+    createDiscoveryResponder({ ...shared, ownPort }, profile.listen),
     createCertificateRenewal({ ...shared, maintenance, port }),
     maintenance,
     ...features.all,

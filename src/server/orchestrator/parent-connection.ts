@@ -40,14 +40,16 @@ export interface ParentConnectionComponents {
 export class ParentConnection implements Subsystem {
   readonly #components: ParentConnectionComponents;
   readonly #name: string;
+  readonly #givenUrl: string | undefined;
   #membership: ParentMembership | null = null;
   #endorsements: ClusterEndorsements | null = null;
   #learnedUrls: readonly string[] = [];
 
-  /** `name` is the orchestrator's name. */
-  constructor(components: ParentConnectionComponents, name: string) {
+  /** `name` is the orchestrator's name. For `givenUrl`, see `MembershipInit`. */
+  constructor(components: ParentConnectionComponents, name: string, givenUrl?: string) {
     this.#components = components;
     this.#name = name;
+    this.#givenUrl = givenUrl;
     components.events.on('stateChanged', () => this.#learnUrlsFromLog());
   }
 
@@ -77,7 +79,8 @@ export class ParentConnection implements Subsystem {
     const { driver, hooks, store } = this.#components;
     const parent = (await readProfile(store))?.parent ?? null;
     if (this.#membership !== null || parent === null) return;
-    this.#membership = await openMembership(this.#components, { name: this.#name, parent });
+    const init = { name: this.#name, parent, givenUrl: this.#givenUrl };
+    this.#membership = await openMembership(this.#components, init);
     this.#learnUrlsFromLog();
     const { keyPem } = this.#membership;
     const link = this.#membership.openLink();

@@ -8,7 +8,7 @@ import type { Logger } from '../../ports/logger.ts';
 import type { Store } from '../../ports/store.ts';
 import type { ReplicaEvents } from '../orchestrator/replica-events.ts';
 import { groupOf } from '../up/listen.ts';
-import type { Profile } from '../up/profile.ts';
+import type { NodeSettings } from '../up/run-node.ts';
 import { logName, readAccess } from './log.ts';
 import { RaftGroup } from './raft-group.ts';
 import type { ReplicaIdentity } from './replica-identity.ts';
@@ -32,12 +32,13 @@ export interface GroupComponents {
  */
 export async function createGroup(
   components: GroupComponents,
-  { profile, directory }: { readonly profile: Profile; readonly directory: string },
+  { profile, directory, givenUrls }: Pick<NodeSettings, 'profile' | 'directory' | 'givenUrls'>,
 ): Promise<ReplicatedGroup> {
   const { uid: id, name, log, leadership = 'standing' } = profile;
   const membership = groupOf(profile);
+  const givenUrl = givenUrls.replica;
   if (log === undefined)
-    return new RaftGroup(components, { id, directory, leadership, membership });
+    return new RaftGroup(components, { id, directory, leadership, membership, givenUrl });
   const { EtcdGroup } = await import('./etcd-group.ts'); // few orchestrators need the client
   const access = await readAccess(log);
   return new EtcdGroup(components, { id, name, membership, access, logName: logName(log) });

@@ -10,6 +10,7 @@ import { decodeFrame, encodeFrame } from '../../adapters/peer/frames.ts';
 import { RELAY_PATH } from '../../adapters/peer/peer-relay.ts';
 import { WebSocketPeerLink } from '../../adapters/peer/web-socket-peer-link.ts';
 import { dialReplicaOptions } from '../../adapters/tls/dial.ts';
+import { identifyReplica } from '../../adapters/tls/identify-replica.ts';
 import {
   refuseUpgrade,
   replicaPeerOf,
@@ -20,9 +21,12 @@ import type { GroupView } from '../../core/model/views/replicas.ts';
 import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';
 import { MembershipReconciler } from '../../drivers/replica/membership-reconciler.ts';
 import { decodeReport, encodeReport } from '../../drivers/replica/peer-attachment.ts';
+import { PeerSearch } from '../../drivers/replica/peer-search.ts';
 import { RaftLog } from '../../drivers/replica/raft-log.ts';
 import { RaftMembers } from '../../drivers/replica/raft-members.ts';
+import { findReplicas } from '../discovery/find-replicas.ts';
 import { systemRandom } from '../random.ts';
+import { isLoopbackUrl } from '../up/listen.ts';
 import type { GroupComponents } from './create-group.ts';
 import { RelayedPorts } from './relayed-ports.ts';
 import type { ReplicatedGroup } from './replicated-group.ts';
@@ -39,6 +43,8 @@ export interface RaftGroupInit {
   /** The initial membership, used until the log contains one. */
   readonly membership: Membership;
   readonly leadership: GroupView['leadership'];
+  /** The address in `--join`, which may be newer than the ones in the log. */
+  readonly givenUrl?: string | undefined;
 }
 
 type RaftGroupComponents = Omit<GroupComponents, 'store'>;
@@ -47,6 +53,7 @@ export class RaftGroup extends RaftMembers implements ReplicatedGroup {
   readonly log: RaftLog;
   readonly #link: WebSocketPeerLink;
   readonly #ports: RelayedPorts;
+  readonly #search: PeerSearch;
   readonly #reconciler: MembershipReconciler;
   readonly #components: RaftGroupComponents;
   readonly #init: RaftGroupInit;
@@ -70,6 +77,7 @@ export class RaftGroup extends RaftMembers implements ReplicatedGroup {
       openRelayed: (to) => this.#link.openRelayed(to),
       onChanged: () => events.emit('peersChanged'),
     });
+    this.#search = this.#createSearch();
     this.log = this.#createLog();
     this.#reconciler = new MembershipReconciler(
       {
@@ -114,10 +122,11 @@ export class RaftGroup extends RaftMembers implements ReplicatedGroup {
 
   desiredChanged(): void {
     this.#reconciler.changed();
+    this.#search.check();
   }
 
   dialUrl({ id, url }: Pick<Replica, 'id' | 'url'>): string {
-    return this.#ports.urlOf(id) ?? url;
+    return this.#ports.urlOf(id) ?? this.#link.foundUrlOf(id) ?? url;
   }
 
   view(): GroupView {
@@ -168,8 +177,33 @@ export class RaftGroup extends RaftMembers implements ReplicatedGroup {
   }
 
   close(): void {
+    this.#search.stop();
     this.#ports.update(new Set());
     this.#reconciler.close();
+  }
+
+  #createSearch(): PeerSearch {
+    const { clock, logger, identity, events } = this.#components;
+    const peers = () => this.membership.filter(({ id }) => id !== this.#init.id);
+    return new PeerSearch(
+      {
+        clock,
+        peers,
+        isConnected: (id) => this.log.connected.has(id),
+        searchLans: async () =>
+          peers().every(({ url }) => isLoopbackUrl(url))
+            ? []
+            : findReplicas(clock, identity.replica.caPem),
+        identify: (url) => identifyReplica(url, identity.replica),
+        onLocated: (peer, url) => {
+          if (!this.#link.setFoundUrl(peer, url)) return;
+          if (url) logger.info({ url, replica: peer.id }, 'found a replica at another address');
+          events.emit('peersChanged');
+        },
+        onFailure: (error) => logger.warn({ problem: String(error) }, 'cannot search for replicas'),
+      },
+      this.#init.givenUrl,
+    );
   }
 
   #createLog(): RaftLog {

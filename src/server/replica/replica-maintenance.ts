@@ -26,10 +26,12 @@ import type { OrchestratorListener } from '../orchestrator/orchestrator-listener
 import type { ParentConnection } from '../orchestrator/parent-connection.ts';
 import type { ReplicaEvents } from '../orchestrator/replica-events.ts';
 import type { Subsystem } from '../subsystem.ts';
+import { isLoopbackUrl } from '../up/listen.ts';
 import type { ReplicaIdentity } from './replica-identity.ts';
 import type { ReplicatedGroup } from './replicated-group.ts';
 
 const RETRY_MS = 1_000;
+const ADDRESS_CHECK_MS = 10_000;
 
 export interface ReplicaMaintenanceComponents {
   readonly clock: Clock;
@@ -40,7 +42,7 @@ export interface ReplicaMaintenanceComponents {
   readonly group: ReplicatedGroup;
   readonly events: ReplicaEvents;
   readonly parent: ParentConnection;
-  readonly port: Pick<OrchestratorListener, 'server' | 'url'>;
+  readonly port: Pick<OrchestratorListener, 'server' | 'url' | 'followsOwnAddress'>;
 }
 
 interface ProgramVersion {
@@ -55,6 +57,7 @@ export class ReplicaMaintenance implements Subsystem {
   #isBusy = false;
   #isStopped = false;
   #cancelTimer: () => void = () => undefined;
+  #cancelAddressCheck: () => void = () => undefined;
   #loggedProblem = '';
 
   /** `id` is this replica's id. */
@@ -73,10 +76,19 @@ export class ReplicaMaintenance implements Subsystem {
     events.on('groupChanged', () => this.#check());
     events.on('stateChanged', () => this.#check());
     this.#check();
+    if (this.#components.port.followsOwnAddress) this.#checkAddressLater();
+  }
+
+  #checkAddressLater(): void {
+    this.#cancelAddressCheck = this.#components.clock.startTimer(ADDRESS_CHECK_MS, () => {
+      this.#checkAddressLater();
+      this.#check();
+    });
   }
 
   stop(): void {
     this.#isStopped = true;
+    this.#cancelAddressCheck();
     this.#cancelTimer();
   }
 
@@ -125,12 +137,21 @@ export class ReplicaMaintenance implements Subsystem {
 
   /** Whether any of the details that this replica announces are missing from the log. */
   #isAnnouncementDue(): boolean {
-    const { core, port } = this.#components;
-    const record = core.state.replicas.get(this.#id);
-    if (record === undefined || port.url === null) return false;
+    const record = this.#components.core.state.replicas.get(this.#id);
+    const url = record && this.#urlToAnnounce();
+    if (!record || !url) return false;
     if (record.holdsAuthority !== this.#holdsAuthority()) return true;
     const { protocol, software } = this.#version;
-    return record.url !== port.url || record.software !== software || record.protocol !== protocol;
+    return record.url !== url || record.software !== software || record.protocol !== protocol;
+  }
+
+  /** A machine that is waiting for DHCP has only loopback, and keeps its recorded address. */
+  #urlToAnnounce(): string | null {
+    const { core, port } = this.#components;
+    const { url } = port;
+    if (url === null || !port.followsOwnAddress || !isLoopbackUrl(url)) return url;
+    const recorded = core.state.replicas.get(this.#id)?.url ?? url;
+    return isLoopbackUrl(recorded) ? url : recorded;
   }
 
   /**
@@ -160,9 +181,9 @@ export class ReplicaMaintenance implements Subsystem {
   }
 
   async #announce(): Promise<void> {
-    const { group, driver, port } = this.#components;
+    const { group, driver } = this.#components;
     const announcement = {
-      url: must(port.url, 'an open port'),
+      url: must(this.#urlToAnnounce(), 'an open port'),
       ...this.#version,
       holdsAuthority: this.#holdsAuthority(),
     };

@@ -1,7 +1,8 @@
 /**
  * Joins an orchestrator as a worker, a cluster or a replica. Start scripts repeat their options, so
  * a node that has already joined with the same token does not join again. A different token means
- * that it should rejoin, for example because the node was removed.
+ * that it should rejoin, for example because the node was removed. A different address needs no
+ * token, as long as the same authority responds there (ADR 0083).
  */
 import { serverNames } from '../../adapters/tls/server-names.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -9,11 +10,14 @@ import { parseToken } from '../../core/model/token.ts';
 import type { ReplicaRole } from '../../core/model/views/replicas.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Store } from '../../ports/store.ts';
-import { join } from '../membership.ts';
+import { checkParentAt, join } from '../membership.ts';
 import { checkShared } from '../replica/log.ts';
 import { readReplicaKey, storeJoined } from '../replica/replica-identity.ts';
 import { parseListen, portUrl } from './listen.ts';
 import { optional, type Profile } from './profile.ts';
+
+/** A start must not wait long for a parent that may be offline. */
+const NEW_ADDRESS_TIMEOUT_MS = 5_000;
 
 interface JoinComponents {
   readonly store: Store;
@@ -34,7 +38,8 @@ export async function joinParent(
   { name, orchestrates, parent }: Profile,
   { url, token }: JoinTarget,
 ): Promise<Profile['parent']> {
-  if (parent !== null && (token === undefined || hasJoinedWith(parent, url, token))) return parent;
+  if (parent !== null && (token === undefined || hasJoinedWith(parent, url, token)))
+    return url === parent.url ? parent : moveParent(store, parent, url);
   if (token === undefined) throw tokenMissing(url, orchestrates ? `site --name ${name}` : 'worker');
   const kind = orchestrates ? 'cluster' : 'node';
   const joined = await join(store, { url, token, name, kind, nowMs: clock.nowMs() });
@@ -45,6 +50,25 @@ export async function joinParent(
     ...optional('broker', joined.broker),
     ...optional('isFree', joined.isFree),
   };
+}
+
+/** An address that cannot be verified now is not stored, but the uplink tries it later. */
+async function moveParent(
+  store: Store,
+  parent: NonNullable<Profile['parent']>,
+  url: string,
+): Promise<Profile['parent']> {
+  try {
+    await checkParentAt(store, url, NEW_ADDRESS_TIMEOUT_MS);
+    return { ...parent, url };
+  } catch (error) {
+    if (!(error instanceof CodedError) || error.code === 'invalid_request') throw error;
+    if (error.code !== 'wrong_ca') return parent;
+    throw new CodedError(
+      'conflict',
+      `this node has already joined ${parent.url}, and ${url} is another orchestrator`,
+    );
+  }
 }
 
 interface ReplicaJoinTarget extends JoinTarget {
@@ -90,8 +114,7 @@ function hasJoinedWith(
   url: string,
   token: string,
 ): boolean {
-  if (parent.url !== url) return false;
-  return parent.joinedWith === undefined || parent.joinedWith === idOf(token);
+  return parent.joinedWith === undefined ? parent.url === url : parent.joinedWith === idOf(token);
 }
 
 function idOf(token: string): string {

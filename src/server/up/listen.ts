@@ -1,4 +1,5 @@
 /** Where a replica listens, and the URL by which others reach it. */
+import { parseUrl } from '../../core/base/urls.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Membership } from '../../core/raft/membership.ts';
 import { ownAddress } from './own-address.ts';
@@ -26,9 +27,18 @@ export function parseListen(text: string, flag = '--listen'): { host: string; po
 export function portUrl(profile: Profile, port: number): string {
   if (profile.publicUrl !== undefined) return profile.publicUrl;
   const { host } = parseListen(profile.listen);
-  const reachable = profile.advertise[0] ?? (isAnyAddress(host) ? ownAddress() : host);
-  const bracketed =
-    reachable.includes(':') && !reachable.startsWith('[') ? `[${reachable}]` : reachable;
+  return urlOf(profile.advertise[0] ?? (isAnyAddress(host) ? ownAddress() : host), port);
+}
+
+/** Whether `portUrl` follows the address of the machine, which may change at any time. */
+export function followsOwnAddress({ advertise, listen, publicUrl }: Profile): boolean {
+  return (
+    publicUrl === undefined && advertise.length === 0 && isAnyAddress(parseListen(listen).host)
+  );
+}
+
+export function urlOf(host: string, port: number): string {
+  const bracketed = host.includes(':') && !host.startsWith('[') ? `[${host}]` : host;
   return `https://${bracketed}:${port}`;
 }
 
@@ -50,6 +60,15 @@ export function groupOf(profile: Profile): Membership {
   const { uid: id, name, group } = profile;
   if (group) return [...group.replicas].sort((a, b) => (a.id < b.id ? -1 : 1));
   return [{ id, name, url: portUrl(profile, parseListen(profile.listen).port), role: 'voter' }];
+}
+
+/** `host` is a name or an address, with or without brackets. */
+export function isLoopback(host: string): boolean {
+  return /^(localhost|127(\.\d+){3}|\[?::1\]?)$/.test(host);
+}
+
+export function isLoopbackUrl(url: string): boolean {
+  return isLoopback(parseUrl(url)?.hostname ?? '');
 }
 
 export function isAnyAddress(host: string): boolean {

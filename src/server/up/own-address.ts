@@ -4,6 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
+import type { LanAddress } from '../../adapters/udp/lan-queries.ts';
 import { addressBytes } from '../../core/base/networks.ts';
 
 interface DeviceAddress {
@@ -24,6 +25,18 @@ export function ownAddress(host = ''): string {
   const isBridge = ({ device }: DeviceAddress) => existsSync(`/sys/class/net/${device}/bridge`);
   const routed = deviceTowards(host, readRoutes());
   return chooseAddress(own, routed, isBridge) ?? '127.0.0.1';
+}
+
+/** This machine's addresses on networks that it may share with other machines. */
+export function lanAddresses(): LanAddress[] {
+  return Object.entries(networkInterfaces()).flatMap(([device, addresses = []]) =>
+    addresses.flatMap(({ address, cidr, internal, scopeid }) =>
+      // A URL cannot contain the device that a link-local IPv6 address needs.
+      internal || scopeid || cidr === null || CONTAINER_BRIDGE.test(device)
+        ? []
+        : { device, address, prefixLength: Number(cidr.split('/')[1]) },
+    ),
+  );
 }
 
 /**

@@ -18,6 +18,11 @@ export interface NodeComponents {
 
 export interface NodeSettings {
   readonly profile: Profile;
+  /** The addresses in `--join` and `--parent`, which may be newer than the stored ones. */
+  readonly givenUrls: {
+    readonly parent?: string | undefined;
+    readonly replica?: string | undefined;
+  };
   readonly directory: string;
   readonly machine: InstanceHome;
   readonly software: string;

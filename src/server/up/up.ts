@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { openDataDirectory } from '../../adapters/file-store/data-directory.ts';
 import { FileStore } from '../../adapters/file-store/store.ts';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
+import { isServerAddress, parseUrl } from '../../core/base/urls.ts';
 import { closeAll } from '../../drivers/close-all.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Store } from '../../ports/store.ts';
@@ -49,6 +50,9 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
       { store, clock, logger },
       {
         profile,
+        givenUrls: profile.orchestrates
+          ? { parent: originOf(options.parent), replica: originOf(options.join) }
+          : { parent: originOf(options.join) },
         directory: directory.path,
         machine: { directory: directory.path, uid: profile.uid },
         software: context.software,
@@ -81,6 +85,11 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
     await directory.release();
     throw error;
   }
+}
+
+function originOf(url: string | undefined): string | undefined {
+  const origin = parseUrl(url ?? '')?.origin ?? '';
+  return isServerAddress(origin) ? origin : undefined;
 }
 
 async function storeChanges(store: Store, profile: Profile): Promise<void> {

@@ -113,8 +113,6 @@ export async function updateProfile(
   const token = await findToken(options, stored);
   const url = options.join ?? options.parent;
   const parent = stored?.parent ?? null;
-  if (parent && url !== undefined && url !== parent.url && token === undefined)
-    throw new CodedError('conflict', `this node has already joined ${parent.url}`);
   const base = mergeSettings(options, stored, {
     orchestrates,
     uid: stored?.uid ?? (await newUid(store, isReplica)),

@@ -23,7 +23,8 @@ export async function startWorker(
       'data_dir_corrupt',
       'this worker has no record of the orchestrator that it joined',
     );
-  const membership = await openMembership(components, { name, parent });
+  const givenUrl = settings.givenUrls.parent;
+  const membership = await openMembership(components, { name, parent, givenUrl });
   const worker = await runWorker({ ...components, membership }, settings);
   return { ...worker, stop: () => closeAll([worker.stop, () => membership.close()]) };
 }

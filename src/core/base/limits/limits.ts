@@ -231,6 +231,13 @@ export const limits = {
    */
   orchestratorAddresses: 32,
   /**
+   * Datagrams of a LAN search that a replica or a searching member handles in a second. Protects
+   * the CPU, because each one costs a signature or its verification.
+   */
+  discoveryDatagrams: 64,
+  /** The share of one sender in `discoveryDatagrams`. Protects the other senders. */
+  discoveryDatagramsPerSender: 8,
+  /**
    * Characters of a replica's address. Protects the memory of clients. The longest host name with a
    * port fits twice.
    */

@@ -33,7 +33,8 @@ export async function startPoolNode(
       'data_dir_corrupt',
       'this free node has no record of the orchestrator that it joined',
     );
-  const home = await openMembership(components, { name, parent });
+  const givenUrl = settings.givenUrls.parent;
+  const home = await openMembership(components, { name, parent, givenUrl });
   const files = new ClusterDirectory({ clock, home, logger }, settings.directory, settings.profile);
   const current = settings.services.get(microCloudsInProcess);
   const node = new PoolNodeDriver<Profile, Omit<NodeParts, 'api'>>(
@@ -61,7 +62,7 @@ export async function startPoolNode(
         current.formation = formation;
         return runNode(
           { ...components, store: files.store },
-          { ...settings, profile, directory: files.directory },
+          { ...settings, profile, givenUrls: {}, directory: files.directory },
         );
       },
       onFailure: settings.onFailure,

@@ -1,0 +1,80 @@
+/**
+ * The query with which a member searches its LAN for the replicas of its orchestrator, and their
+ * response (ADR 0083).
+ *
+ *  - discovery/signed-addresses: A response counts only if a replica of the member's authority has
+ *    signed its address for this query. Another host can neither name itself nor replay a response.
+ */
+import { createHmac, randomBytes, sign, verify, X509Certificate } from 'node:crypto';
+import * as z from 'zod/mini';
+import { boundedString } from '../../core/base/length-checks.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import { isServerAddress } from '../../core/base/urls.ts';
+import type { ReplicaId } from '../../core/raft/membership.ts';
+import type { ChildIdentity } from './dial.ts';
+import { publicKeyFingerprint } from './fingerprint.ts';
+import { replicaOf } from './identity-name.ts';
+
+/** Separates these signatures from everything else that a replica's key signs. */
+const CONTEXT = Buffer.from('tendril-discovery-1\n');
+const NONCE_BYTES = 16;
+
+const responseSchema = z.object({
+  url: boundedString(limits.addressLength),
+  certificate: z.string(),
+  signature: z.string(),
+});
+
+export interface FoundReplica {
+  readonly id: ReplicaId;
+  readonly url: string;
+}
+
+export class DiscoveryMessages {
+  readonly #ca: X509Certificate;
+  readonly #caKeyFingerprint: string;
+
+  constructor(caPem: string) {
+    this.#ca = new X509Certificate(caPem);
+    this.#caKeyFingerprint = publicKeyFingerprint(this.#ca);
+  }
+
+  /** The query names the authority by a keyed hash, so a foreign LAN cannot track the member. */
+  createQuery(nonce: Buffer = randomBytes(NONCE_BYTES)): Buffer {
+    const tag = createHmac('sha256', this.#caKeyFingerprint).update(nonce).digest();
+    return Buffer.concat([CONTEXT, nonce, tag]);
+  }
+
+  /** Returns null if the datagram is not a query for this authority. */
+  respond(query: Buffer, url: string, { certificatePem, keyPem }: ChildIdentity): Buffer | null {
+    const nonce = query.subarray(CONTEXT.length, CONTEXT.length + NONCE_BYTES);
+    if (!query.equals(this.createQuery(nonce))) return null;
+    const response: z.input<typeof responseSchema> = {
+      url,
+      certificate: new X509Certificate(certificatePem).raw.toString('base64'),
+      signature: sign('sha256', signedBytes(query, url), keyPem).toString('base64'),
+    };
+    return Buffer.from(JSON.stringify(response));
+  }
+
+  /** Returns null for an invalid response. Validity dates are left to the TLS handshake. */
+  readResponse(query: Buffer, datagram: Buffer): FoundReplica | null {
+    try {
+      const { url, ...proof } = responseSchema.parse(JSON.parse(datagram.toString()));
+      const certificate = new X509Certificate(Buffer.from(proof.certificate, 'base64'));
+      const signature = Buffer.from(proof.signature, 'base64');
+      const replica = replicaOf(certificate.subjectAltName);
+      if (replica === null || !isServerAddress(url)) return null;
+      const isAuthentic =
+        certificate.verify(this.#ca.publicKey) &&
+        verify('sha256', signedBytes(query, url), certificate.publicKey, signature);
+      return isAuthentic ? { id: replica.id, url } : null;
+    } catch {
+      return null;
+    }
+  }
+}
+
+function signedBytes(query: Buffer, url: string): Buffer {
+  return Buffer.concat([query, Buffer.from(url)]);
+}
