@@ -3,6 +3,7 @@
 import type { FeatureEffect, FeatureInit, FeatureInput } from '../../features/orchestrator.ts';
 import type { Random } from '../base/prng.ts';
 import type { Leadership } from '../model/messages/leadership.ts';
+import type { ChildPeer } from '../model/messages/membership.ts';
 import type { DesiredMessage, DownMessage, UpMessage } from '../model/messages/messages.ts';
 import type { PeerReport } from '../model/messages/peer-report.ts';
 import type { PolicyQuery, PolicyResponse } from '../model/policy-module.ts';
@@ -41,6 +42,8 @@ export type OrchestratorInput =
     }
   | { readonly type: 'childMessageReceived'; readonly child: string; readonly message: UpMessage }
   | { readonly type: 'childLinkClosed'; readonly child: string }
+  /** A machine with a certificate of this authority was refused, because it is not a member. */
+  | { readonly type: 'childRefused'; readonly peer: Pick<ChildPeer, 'kind' | 'name'> }
   /** An operator's action that needs no log entry. */
   | { readonly type: 'operatorActed'; readonly event: NewEvent }
   /** With leadership on demand: another replica's observations of its children. */

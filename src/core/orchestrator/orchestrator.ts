@@ -47,6 +47,7 @@ import { digestOfEntries } from './access/access-sender.ts';
 import { ChildSessions } from './children/child-sessions.ts';
 import { CleanupDecider } from './children/cleanup-decider.ts';
 import { refuseOutage } from './children/consent.ts';
+import { noticeRefusal } from './children/refusals.ts';
 import { type LocalClass, OrchestratorContext } from './context.ts';
 import type { OrchestratorEffect, OrchestratorInit, OrchestratorInput } from './contract.ts';
 import type { FeatureController } from './feature.ts';
@@ -300,6 +301,9 @@ export class Orchestrator {
         return;
       case 'childLinkClosed':
         this.#children.linkClosed(input.child);
+        return;
+      case 'childRefused':
+        noticeRefusal(this.#context, input.peer);
         return;
       case 'peerReported':
         this.#role.peerReported?.(input.peer, input.report);

@@ -9,6 +9,7 @@ import { isSystemEvent } from '../../core/access/scopes.ts';
 import { unreachable } from '../../core/base/assert.ts';
 import type { Result } from '../../core/base/result.ts';
 import type { Leadership } from '../../core/model/messages/leadership.ts';
+import type { ChildPeer } from '../../core/model/messages/membership.ts';
 import type { DownMessage } from '../../core/model/messages/messages.ts';
 import type { PeerReport } from '../../core/model/messages/peer-report.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
@@ -236,6 +237,10 @@ export class OrchestratorDriver {
   /** Passes on a verdict that this replica's node has heard by gossip. */
   gossipHeard(verdict: Verdict): void {
     this.#take({ type: 'gossipHeard', verdict });
+  }
+
+  childRefused(peer: ChildPeer): void {
+    this.#take({ type: 'childRefused', peer });
   }
 
   recordEvent(event: NewEvent): void {

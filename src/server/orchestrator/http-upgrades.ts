@@ -23,6 +23,7 @@ import { type ChildPeer, isMember } from '../../core/model/messages/membership.t
 import type { LeadershipMode, ReplicaRecord } from '../../core/model/views/replicas.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
+import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Relay } from '../../services/connections/node/relay.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 import type { LocalNode } from '../worker/local-node.ts';
@@ -30,6 +31,7 @@ import type { RejectionLog } from './rejection-log.ts';
 
 export interface UpgradeComponents {
   readonly core: Pick<Orchestrator, 'state' | 'leads' | 'isServing' | 'viaOf'>;
+  readonly driver: Pick<OrchestratorDriver, 'childRefused'>;
   readonly group: ReplicatedGroup;
   /** Null if children are linked through an external broker. */
   readonly broker: EmbeddedBroker | null;
@@ -103,7 +105,7 @@ export function serveUpgrades(
  * Refuses the upgrade and returns null if the peer is not a child or belongs to another replica.
  */
 function admitChild(
-  { core, group, rejections }: UpgradeComponents,
+  { core, driver, group, rejections }: UpgradeComponents,
   isOnDemand: boolean,
   request: IncomingMessage,
   socket: Duplex,
@@ -124,6 +126,7 @@ function admitChild(
   }
   if (isMember(core.state.children.get(peer.name)?.record, peer)) return peer;
   rejections.add('not a member', peer.name);
+  driver.childRefused(peer);
   refuseUpgrade(socket, 'not_a_member');
   return null;
 }

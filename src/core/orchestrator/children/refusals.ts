@@ -1,0 +1,17 @@
+/** Tells the operator why a machine that has once joined is refused now. */
+import type { ChildPeer } from '../../model/messages/membership.ts';
+import type { OrchestratorContext } from '../context.ts';
+
+/** A refused machine retries every few seconds, and each event is written to disk. */
+const REPEAT_MS = 24 * 60 * 60_000;
+
+export function noticeRefusal(
+  context: OrchestratorContext,
+  { kind, name }: Pick<ChildPeer, 'kind' | 'name'>,
+): void {
+  const message = context.state.children.has(name)
+    ? 'refused a machine with an old key: another one has joined under this name since'
+    : 'refused: it was removed, or it joined after the backup that was restored; join it again with a new token';
+  const event = { level: 'warning', subject: `${kind}/${name}`, message } as const;
+  if (!context.hasEvent(event, context.nowMs - REPEAT_MS)) context.addEvent(event);
+}
