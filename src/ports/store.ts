@@ -20,6 +20,14 @@ export interface Store {
   remove(name: string): Promise<void>;
 }
 
+/** Like `store.read`, but a document in an unreadable block of the disk counts as empty. */
+export function readEvenIfDamaged(store: Store, name: string): Promise<Uint8Array | null> {
+  return store.read(name).catch((error: unknown) => {
+    if (error instanceof CodedError && error.code === 'data_dir_corrupt') return new Uint8Array();
+    throw error;
+  });
+}
+
 /**
  * Document names must be valid file names on every file system: no separators, no leading dot, and
  * no upper case, because some file systems are case-insensitive.

@@ -4,7 +4,7 @@ import * as z from 'zod/mini';
 import { boundedString } from '../core/base/length-checks.ts';
 import { limits } from '../core/base/limits/limits.ts';
 import { SERVER_ADDRESS_FORM } from '../core/base/urls.ts';
-import type { Store } from '../ports/store.ts';
+import { readEvenIfDamaged, type Store } from '../ports/store.ts';
 
 /**
  * The parent's URLs are stored in their own file, because the parent may send new ones at any time.
@@ -19,9 +19,9 @@ const parentUrlsSchema = z.array(
  * sends them again.
  */
 export async function readParentUrls(store: Store): Promise<readonly string[]> {
-  const text = await readText(store, PARENT_URLS);
+  const content = await readEvenIfDamaged(store, PARENT_URLS);
   try {
-    return parentUrlsSchema.parse(JSON.parse(text ?? '[]'));
+    return parentUrlsSchema.parse(JSON.parse(content ? new TextDecoder().decode(content) : '[]'));
   } catch {
     return [];
   }

@@ -17,11 +17,12 @@ import { isServerAddress } from '../core/base/urls.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { Validity } from '../core/model/messages/renewal.ts';
+import { ParentSearch } from '../drivers/address-search.ts';
 import type { ParentLinkComponents } from '../drivers/parent-link.ts';
 import { Renewal } from '../drivers/renewal.ts';
-import { ParentSearch } from '../drivers/address-search.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
+import { updateSpare } from '../ports/spare-copies.ts';
 import type { Store } from '../ports/store.ts';
 import { KeepaliveSearch } from '../services/links/core/keepalive.ts';
 import { readParentUrls, readText, writeParentUrls, writeText } from './documents.ts';
@@ -32,6 +33,12 @@ import { optional, readProfile, writeProfile } from './up/profile.ts';
 const KEY = 'member-key.pem';
 const CERTIFICATE = 'member.pem';
 const PARENT_CA = 'parent-ca.pem';
+/** Each function throws if its document is damaged. */
+export const IDENTITY_CHECKS = {
+  [KEY]: (pem: string) => createPrivateKey(pem),
+  [CERTIFICATE]: (pem: string) => new X509Certificate(pem),
+  [PARENT_CA]: (pem: string) => new X509Certificate(pem),
+};
 /** The errors of a request to an address at which the parent no longer is. */
 const ADDRESS_ERRORS: readonly string[] = ['unreachable', 'wrong_ca'];
 
@@ -97,7 +104,11 @@ export async function writeParentIdentity(store: Store, parent: ParentIdentity):
 export async function removeParentIdentity(store: Store): Promise<void> {
   const profile = await readProfile(store);
   if (profile?.parent) await writeProfile(store, { ...profile, parent: null });
-  for (const name of [CERTIFICATE, KEY, PARENT_CA]) await store.remove(name);
+  for (const name of [CERTIFICATE, KEY, PARENT_CA]) {
+    await store.remove(name);
+    await updateSpare(store, name);
+    await store.remove(`${name}.damaged`);
+  }
 }
 
 /**
@@ -211,11 +222,7 @@ export async function openMembership(
   });
   const stored = await readIdentity(store);
   const search = createParentSearch(components, replicas, { ...init, caPem: stored.caPem });
-  const atParent: AtParent = (attempt) =>
-    tryEach([...new Set([...replicas.all, ...replicas.candidates])], attempt).catch((error) => {
-      if (error instanceof CodedError && ADDRESS_ERRORS.includes(error.code)) search.requestFailed();
-      throw error;
-    });
+  const atParent = searchOnFailure(replicas, search);
   const identity = new RenewedIdentity(components, atParent, stored);
   let writing = Promise.resolve();
   const learnParentUrls = (urls: readonly string[]) => {
@@ -280,6 +287,15 @@ export async function openMembership(
   };
 }
 
+function searchOnFailure(replicas: Addresses, search: ParentSearch): AtParent {
+  return (attempt) =>
+    tryEach([...new Set([...replicas.all, ...replicas.candidates])], attempt).catch((error) => {
+      if (error instanceof CodedError && ADDRESS_ERRORS.includes(error.code))
+        search.requestFailed();
+      throw error;
+    });
+}
+
 function createParentSearch(
   { clock, logger }: MembershipComponents,
   replicas: Addresses,
@@ -294,7 +310,8 @@ function createParentSearch(
       const { findReplicas } = await import('./discovery/find-replicas.ts');
       const urls = (await findReplicas(clock, caPem)).map(({ url }) => url);
       const isNew = replicas.suggest([...urls, ...given]);
-      if (isNew) logger.info({ urls: urls.join(', ') }, 'found the orchestrator at another address');
+      if (isNew)
+        logger.info({ urls: urls.join(', ') }, 'found the orchestrator at another address');
       return isNew;
     },
     onFailure: (error) =>
@@ -316,11 +333,7 @@ class RenewedIdentity {
   readonly #renewal: Renewal;
   #present: ChildIdentity;
 
-  constructor(
-    components: MembershipComponents,
-    atParent: AtParent,
-    identity: ChildIdentity,
-  ) {
+  constructor(components: MembershipComponents, atParent: AtParent, identity: ChildIdentity) {
     const { clock, logger } = components;
     this.#components = components;
     this.#atParent = atParent;
@@ -354,6 +367,7 @@ class RenewedIdentity {
     checkNotExpired(renewed.certificatePem, clock.nowMs(), current);
     this.#present = renewed;
     await writeText(store, CERTIFICATE, renewed.certificatePem);
+    await updateSpare(store, CERTIFICATE);
     const validity = validityOf(renewed.certificatePem);
     const validUntil = new Date(validity.notAfterMs).toISOString();
     logger.info({ validUntil }, 'certificate renewed');
@@ -382,10 +396,10 @@ async function tryEach<T>(
 }
 
 async function readIdentity(store: Store): Promise<ChildIdentity> {
-  const read = async (name: string, parse: (pem: string) => unknown) => {
+  const read = async (name: keyof typeof IDENTITY_CHECKS) => {
     const pem = (await readText(store, name)) ?? '';
     try {
-      parse(pem);
+      IDENTITY_CHECKS[name](pem);
       return pem;
     } catch (cause) {
       const problem = `this node has joined, but documents/${name} is missing or unreadable`;
@@ -393,9 +407,9 @@ async function readIdentity(store: Store): Promise<ChildIdentity> {
     }
   };
   const [keyPem, certificatePem, caPem] = await Promise.all([
-    read(KEY, createPrivateKey),
-    read(CERTIFICATE, (pem) => new X509Certificate(pem)),
-    read(PARENT_CA, (pem) => new X509Certificate(pem)),
+    read(KEY),
+    read(CERTIFICATE),
+    read(PARENT_CA),
   ]);
   return { keyPem, certificatePem, caPem };
 }

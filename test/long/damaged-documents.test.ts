@@ -1,6 +1,6 @@
 /** A worn-out card has damaged the documents that a node keeps as copies (ADR 0006). */
 import { execFile } from 'node:child_process';
-import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -61,8 +61,42 @@ test('agent/damage-stops-nothing: also without a parent, and across a second cra
   expect(processesOn('root-1')).toEqual(before);
 });
 
+test('a worker recovers from a power cut that has emptied every file but the spares', async () => {
+  const worker = fleet.node('root-1');
+  await fleet.apply('root', 'label-printer', {
+    ...onNode('root-1'),
+    command: ['sh', '-c', 'exec busybox httpd -f -p $PORT'],
+    ports: [{ name: 'raw', reach: 'services' }],
+    uses: [{ service: 'label-printer' }],
+  });
+  await fleet.running('root', 'label-printer', 1);
+  await worker.powerCut();
+  const entries = await readdir(worker.directory, { recursive: true, withFileTypes: true });
+  for (const entry of entries)
+    if (entry.isFile() && !entry.name.endsWith('.spare'))
+      await writeFile(join(entry.parentPath, entry.name), '');
+  await worker.start();
+
+  await fleet.until('the instances run again', () => worker.instances().length >= 3, 60_000);
+  await fleet.running('root', 'label-printer', 1);
+  const restored = worker.log.filter(({ msg }) => msg.includes('has been restored'));
+  expect(restored.map(({ document }) => document).sort()).toEqual([
+    'format.json',
+    'member-key.pem',
+    'member.pem',
+    'network-rules.json',
+    'node.json',
+    'parent-ca.pem',
+    'used-services.json',
+  ]);
+}, 120_000);
+
 test.each([
-  ['member.pem', 'member.pem', (path: string) => writeFile(path, '')],
+  [
+    'member.pem',
+    'member.pem',
+    (path: string) => Promise.all([writeFile(path, ''), writeFile(`${path}.spare`, '')]),
+  ],
   // This fails when the listeners of the node are already open.
   ['assignments.json', 'EISDIR', (path: string) => mkdir(path)],
 ])('a node that cannot read %s exits', async (name, problem, replace) => {

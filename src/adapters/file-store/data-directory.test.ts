@@ -82,7 +82,7 @@ describe('opening', () => {
     const path = join(root, 'a/b');
     await (await openDataDirectory(path)).release();
     expect((await stat(path)).mode & 0o777).toBe(0o700);
-    expect(await readdir(path)).toEqual(['format.json']);
+    expect(await readdir(path)).toEqual(['format.json', 'format.json.spare']);
     expect((await stat(join(path, 'format.json'))).mode & 0o777).toBe(0o600);
     await (await openDataDirectory(path)).release();
   });
@@ -243,6 +243,6 @@ describe('two processes', () => {
   it('leaves no files, also in a directory with a long name', async () => {
     const path = join(root, 'x'.repeat(200), 'y'.repeat(200));
     await (await openDataDirectory(path)).release();
-    expect(await readdir(path)).toEqual(['format.json']);
+    expect(await readdir(path)).toEqual(['format.json', 'format.json.spare']);
   });
 });

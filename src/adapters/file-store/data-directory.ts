@@ -10,8 +10,10 @@ import * as z from 'zod/mini';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { draftName } from '../../io/replace-file.ts';
+import { restoreFromSpare, updateSpare } from '../../ports/spare-copies.ts';
 import { isLockFile, lockDirectory } from './directory-lock.ts';
 import { codedFileError, makePrivateDirectory, readWhole, writeWhole } from './files.ts';
+import { FileStore } from './store.ts';
 
 /** Increase this for each change to stored files that an older version would misread. */
 const FORMAT_VERSION = 4;
@@ -28,6 +30,8 @@ const NAMES_IN_UNUSED = [draftName(FORMAT_FILE), 'lost+found'];
 export interface DataDirectory {
   /** An absolute path. */
   readonly path: string;
+  /** The files that were damaged and have been restored. */
+  readonly restored: readonly string[];
   /** Releases the lock, which also happens when the process exits. */
   release(): Promise<void>;
 }
@@ -46,12 +50,16 @@ export async function openDataDirectory(directory: string): Promise<DataDirector
   await checkOwner(path);
   const release = await lockDirectory(path);
   try {
+    const store = new FileStore(path);
+    const check = (text: string) => formatSchema.parse(JSON.parse(text));
+    const isRestored = await restoreFromSpare(store, FORMAT_FILE, check);
     await checkFormat(path);
+    await updateSpare(store, FORMAT_FILE);
+    return { path, release, restored: isRestored ? [FORMAT_FILE] : [] };
   } catch (error) {
     await release();
     throw error;
   }
-  return { path, release };
 }
 
 /**

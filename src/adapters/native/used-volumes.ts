@@ -7,7 +7,7 @@ import { isEqual } from '../../core/base/equal.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { VOLUME_ID_PATTERN } from '../../core/model/messages/volume-ids.ts';
 import { VOLUME_PATTERN } from '../../core/model/spec/volume.ts';
-import type { Store } from '../../ports/store.ts';
+import { readEvenIfDamaged, type Store } from '../../ports/store.ts';
 
 const DOCUMENT = 'volumes.json';
 
@@ -60,7 +60,7 @@ export class UsedVolumes {
    */
   async read(): Promise<Map<string, UsedVolume>> {
     if (this.#volumes) return this.#volumes;
-    const text = Buffer.from((await this.#store.read(DOCUMENT)) ?? []).toString();
+    const text = Buffer.from((await readEvenIfDamaged(this.#store, DOCUMENT)) ?? []).toString();
     this.#volumes ??= new Map(Object.entries(documentSchema.safeParse(parseJson(text)).data ?? {}));
     return this.#volumes;
   }

@@ -1,6 +1,6 @@
 /**
  * Recovers from damaged documents that are only copies of what the parent or the machine knows
- * (ADR 0006). Keys and certificates are not copies, so their damage stays fatal.
+ * (ADR 0006). Documents that are not copies, such as keys, have a spare on the disk instead.
  *
  *  - agent/damage-stops-nothing: While a node does not know its assignments, it neither starts nor
  *    stops an instance.
@@ -10,7 +10,7 @@ import type { AgentInput } from '../../core/agent/contract.ts';
 import type { StoredAssignments } from '../../core/agent/stored-assignments.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
-import type { Store } from '../../ports/store.ts';
+import { readEvenIfDamaged, type Store } from '../../ports/store.ts';
 import type { ParentLink } from '../parent-link.ts';
 
 export interface DocumentComponents {
@@ -27,7 +27,7 @@ export async function readCopy<Value>(
   name: string,
   parse: (text: string) => Value,
 ): Promise<Value | 'damaged' | null> {
-  const content = await store.read(name);
+  const content = await readEvenIfDamaged(store, name);
   if (content === null) return null;
   try {
     return parse(new TextDecoder().decode(content));

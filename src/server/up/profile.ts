@@ -117,11 +117,14 @@ export function orchestratorName(profile: Profile): string {
 }
 
 const PROFILE = 'node.json';
+const parseProfile = (text: string): Profile => profileSchema.parse(JSON.parse(text));
+export const PROFILE_CHECKS = { [PROFILE]: parseProfile };
+
 export async function readProfile(store: Store): Promise<Profile | null> {
   const text = await readText(store, PROFILE);
   if (text === null) return null;
   try {
-    return profileSchema.parse(JSON.parse(text));
+    return parseProfile(text);
   } catch (cause) {
     throw new CodedError('data_dir_corrupt', PROFILE, [], cause);
   }

@@ -9,7 +9,9 @@ import { systemClock } from '../../adapters/system-clock/clock.ts';
 import { isServerAddress, parseUrl } from '../../core/base/urls.ts';
 import { closeAll } from '../../drivers/close-all.ts';
 import type { Logger } from '../../ports/logger.ts';
+import { warnOfRestored } from '../../ports/spare-copies.ts';
 import type { Store } from '../../ports/store.ts';
+import { restoreOwnDocuments, updateOwnSpares } from './own-documents.ts';
 import { type Profile, readProfile, writeProfile } from './profile.ts';
 import { type NodeParts, runNode } from './run-node.ts';
 import { type ProcessControl, ProcessServices } from './up-feature.ts';
@@ -41,9 +43,12 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
   try {
     const store = new FileStore(join(directory.path, 'documents'));
     const clock = systemClock;
+    const restored = [...directory.restored, ...(await restoreOwnDocuments(store))];
     const stored = await readProfile(store);
     const profile = await updateProfile({ store, clock }, options, stored);
     const logger = context.loggerOf(profile.name);
+    for (const document of restored) warnOfRestored(logger, document);
+    await updateOwnSpares(store);
     const problem = tokenProblem(options);
     if (problem !== null) logger.warn({ problem }, 'ignoring the token');
     const { stop, ...parts } = await runNode(
@@ -97,4 +102,5 @@ async function storeChanges(store: Store, profile: Profile): Promise<void> {
   // becoming a voter.
   const parent = (await readProfile(store))?.parent ?? profile.parent;
   await writeProfile(store, { ...profile, parent });
+  await updateOwnSpares(store);
 }

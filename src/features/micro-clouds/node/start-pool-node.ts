@@ -3,6 +3,7 @@ import * as z from 'zod/mini';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { restoreFromSpare, updateSpare, warnOfRestored } from '../../../ports/spare-copies.ts';
 import type { Store } from '../../../ports/store.ts';
 import { readText, writeText } from '../../../server/documents.ts';
 import { openMembership } from '../../../server/membership.ts';
@@ -33,6 +34,9 @@ export async function startPoolNode(
       'data_dir_corrupt',
       'this free node has no record of the orchestrator that it joined',
     );
+  if (await restoreFromSpare(store, FORMATION, (text) => storedSchema.parse(JSON.parse(text))))
+    warnOfRestored(logger, FORMATION);
+  const updateFormationSpare = () => updateSpare(store, FORMATION);
   const givenUrl = settings.givenUrls.parent;
   const home = await openMembership(components, { name, parent, givenUrl });
   const files = new ClusterDirectory({ clock, home, logger }, settings.directory, settings.profile);
@@ -43,8 +47,9 @@ export async function startPoolNode(
       logger,
       formationFile: {
         read: () => readFormation(store),
-        write: (formation) => writeText(store, FORMATION, JSON.stringify({ formation })),
-        remove: () => store.remove(FORMATION),
+        write: (formation) =>
+          writeText(store, FORMATION, JSON.stringify({ formation })).then(updateFormationSpare),
+        remove: () => store.remove(FORMATION).then(updateFormationSpare),
       },
       folder: new ClusterFolder(files, settings.profile.labels),
       home: {

@@ -120,6 +120,17 @@ it('gives each instance an address for each used service, also after a restart',
   expect(second.rules()).toEqual([]);
 });
 
+it('keeps the closed ports and the addresses of instances if their documents are damaged', async () => {
+  const machine = disk();
+  const first = await startNode(machine);
+  await (await first.networks.open(ofProcess, { http: 80 })).network?.admit({ uid: 7 });
+  for (const name of ['network-rules.json', 'used-services.json'])
+    machine.content.documents.set(name, new Uint8Array());
+  const second = await startNode(machine);
+  expect(second.listening).toEqual(['127.77.19.136:5000']);
+  expect(second.rules()).toEqual(first.rules());
+});
+
 it('opens a port that was taken during a restart as soon as it is free', async () => {
   const machine = disk();
   const first = await startNode(machine);

@@ -11,7 +11,6 @@ import * as z from 'zod/mini';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf, namespaceOfId, relativeName } from '../../../core/base/namespaces.ts';
-import { parseJson } from '../../../core/base/parse-json.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { hasOwnNetwork } from '../../../core/model/spec/container.ts';
@@ -28,9 +27,11 @@ import type {
 } from '../../../ports/network-rules.ts';
 import { NO_ADDRESS } from '../../../ports/network-rules.ts';
 import type { InstanceNetwork } from '../../../ports/runtime.ts';
+import { writeWithSpare } from '../../../ports/spare-copies.ts';
 import type { Store } from '../../../ports/store.ts';
 import { DockerRulesCheck, type DockerRulesCheckComponents } from './docker-rules-check.ts';
 import { FirewallGuard } from './firewall-guard.ts';
+import { readNetworkDocument } from './network-documents.ts';
 import { type ServicePlace, ServiceProxy, type ServiceProxySupport } from './service-proxy.ts';
 
 const DOCUMENT = 'network-rules.json';
@@ -102,11 +103,9 @@ export class InstanceNetworks {
   }
 
   async restore(): Promise<void> {
-    const { store } = this.#components;
     await this.#services.restore();
-    const content = await store.read(DOCUMENT);
-    const stored = storedSchema.safeParse(content && parseJson(new TextDecoder().decode(content)));
-    for (const [id, rules] of Object.entries(stored.data ?? {})) this.#instances.set(id, rules);
+    const stored = await readNetworkDocument(this.#components, DOCUMENT, storedSchema);
+    for (const [id, rules] of Object.entries(stored ?? {})) this.#instances.set(id, rules);
     await this.#renewRules(); // after a reboot there are none
     // Look up the containers in the background, because the engine may be slow or unavailable.
     for (const id of this.#instances.keys()) this.#findContainer(id).catch(() => undefined);
@@ -319,7 +318,7 @@ export class InstanceNetworks {
 
   async #save(): Promise<void> {
     const text = JSON.stringify(Object.fromEntries(this.#instances));
-    await this.#components.store.write(DOCUMENT, new TextEncoder().encode(text));
+    await writeWithSpare(this.#components.store, DOCUMENT, new TextEncoder().encode(text));
   }
 }
 

@@ -5,7 +5,6 @@
 import type { Duplex } from 'node:stream';
 import * as z from 'zod/mini';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { parseJson } from '../../../core/base/parse-json.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type { UserConnections } from '../../../core/model/spec/self-organising.ts';
@@ -13,7 +12,9 @@ import type { PortProtocol } from '../../../core/model/spec/service.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { KEPT_PORT_SOURCE } from '../../../ports/network-rules.ts';
+import { writeWithSpare } from '../../../ports/spare-copies.ts';
 import type { Store } from '../../../ports/store.ts';
+import { readNetworkDocument } from './network-documents.ts';
 
 const DOCUMENT = 'used-services.json';
 /** The delay before retrying a port that another program has taken. */
@@ -87,9 +88,8 @@ export class ServiceProxy {
   }
 
   async restore(): Promise<void> {
-    const content = await this.#components.store.read(DOCUMENT);
-    const stored = storedSchema.safeParse(content && parseJson(new TextDecoder().decode(content)));
-    for (const [instance, places] of Object.entries(stored.data ?? {}))
+    const stored = await readNetworkDocument(this.#components, DOCUMENT, storedSchema);
+    for (const [instance, places] of Object.entries(stored ?? {}))
       for (const [service, place] of Object.entries(places))
         await this.#listen(instance, service, place).catch((error: unknown) => {
           this.#components.logger.warn(
@@ -211,7 +211,7 @@ export class ServiceProxy {
       return places.length === 0 ? [] : [[instance, Object.fromEntries(places)]];
     });
     const text = JSON.stringify(Object.fromEntries(stored));
-    await this.#components.store.write(DOCUMENT, new TextEncoder().encode(text));
+    await writeWithSpare(this.#components.store, DOCUMENT, new TextEncoder().encode(text));
   }
 }
 
