@@ -224,15 +224,7 @@ export async function openMembership(
   const search = createParentSearch(components, replicas, { ...init, caPem: stored.caPem });
   const atParent = searchOnFailure(replicas, search);
   const identity = new RenewedIdentity(components, atParent, stored);
-  let writing = Promise.resolve();
-  const learnParentUrls = (urls: readonly string[]) => {
-    if (!replicas.update(urls.filter(isServerAddress))) return;
-    writing = writing
-      .then(() => writeParentUrls(store, replicas.all))
-      .catch((error) =>
-        logger.warn({ problem: problemOf(error) }, "cannot save the orchestrator's addresses"),
-      );
-  };
+  const learnParentUrls = createUrlLearner(components, replicas);
   const { broker } = parent;
   const keepalive = new KeepaliveSearch();
   const createUplink = () =>
@@ -284,6 +276,18 @@ export async function openMembership(
       search.stop();
       identity.close();
     },
+  };
+}
+
+function createUrlLearner({ store, logger }: MembershipComponents, replicas: Addresses) {
+  let writing = Promise.resolve();
+  return (urls: readonly string[]) => {
+    if (!replicas.update(urls.filter(isServerAddress))) return;
+    writing = writing
+      .then(() => writeParentUrls(store, replicas.all))
+      .catch((error) =>
+        logger.warn({ problem: problemOf(error) }, "cannot save the orchestrator's addresses"),
+      );
   };
 }
 
