@@ -23,7 +23,7 @@ import type { RejectionLog } from './rejection-log.ts';
 
 export interface OrchestratorListenerComponents extends UpgradeComponents {
   readonly clock: Clock;
-  readonly driver: Pick<OrchestratorDriver, 'trafficCounted'>;
+  readonly driver: Pick<OrchestratorDriver, 'childRefused' | 'trafficCounted'>;
   readonly identity: ReplicaIdentity;
   readonly api: OrchestratorApi;
   readonly rejections: RejectionLog;
