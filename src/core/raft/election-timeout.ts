@@ -2,7 +2,7 @@
  * The election timeout: how long a leader may be silent before the others elect a new one. The
  * leader derives it from the round trip and announces it with its heartbeats. So a group on one
  * site replaces a lost leader in a fraction of a second, and a group on a poor link does not
- * mistake a lost packet for a lost leader.
+ * mistake a lost packet for a lost leader. A busy leader announces a longer timeout (busyness.ts).
  */
 import type { RaftInit } from './contract.ts';
 import { decayed } from './round-trip.ts';
@@ -86,8 +86,8 @@ export class ElectionTimeout {
   }
 
   /** Derives the timeout from the leader's round trip to the nearest quorum. */
-  adaptTo(roundTripMs: number, nowMs: number): void {
-    this.set(ROUND_TRIPS * roundTripMs, nowMs);
+  adaptTo(roundTripMs: number, nowMs: number, atLeastMs = 0): void {
+    this.set(Math.max(ROUND_TRIPS * roundTripMs, atLeastMs), nowMs);
   }
 
   /**

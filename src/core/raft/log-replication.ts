@@ -3,6 +3,7 @@
  * the responses, and commits what a quorum has on disk. append-receiver.ts is the other side.
  */
 import { limits } from '../base/limits/limits.ts';
+import { Busyness } from './busyness.ts';
 import { IDLE_AFTER_MS } from './idleness.ts';
 import { isOnlyVoter, type ReplicaId } from './membership.ts';
 import type { RaftMessageOf } from './messages.ts';
@@ -16,6 +17,9 @@ import type { SnapshotSender } from './snapshot-sender.ts';
  */
 const TIMEOUT_CHANGE_MAX = 0.1;
 
+/** A heartbeat that is later than this shows that the event loop was blocked. */
+const STALL_MIN_MS = 10;
+
 const NO_DATA = new Uint8Array(0);
 
 type AppendContent = Pick<
@@ -27,6 +31,7 @@ export class LogReplication {
   readonly #replica: ReplicaState;
   readonly #reads: Reads;
   readonly #snapshotSender: SnapshotSender;
+  readonly #busyness: Busyness;
   #heartbeatAtMs = 0;
   #quorumAtMs = 0;
   /** The election timeout when the group became idle. Its followers keep it. */
@@ -41,6 +46,7 @@ export class LogReplication {
     this.#replica = replica;
     this.#reads = reads;
     this.#snapshotSender = snapshotSender;
+    this.#busyness = new Busyness(replica.init.electionTimeoutMaxMs);
   }
 
   /** When a leader next has to act, even if it receives nothing. */
@@ -58,6 +64,7 @@ export class LogReplication {
   begin(electionMs: number): void {
     const { init, log, commit, progress, electionTimeout, nowMs } = this.#replica;
     progress.clear();
+    this.#busyness.reset();
     // With leadership on demand, if the whole log is committed, followers are probably up to date,
     // so send entries immediately instead of probing.
     const assumeMatch = init.leadership === 'on-demand' && commit === log.lastIndex;
@@ -252,6 +259,41 @@ export class LogReplication {
   }
 
   /**
+   * Runs before each input of a leader. If a heartbeat is overdue, the process was blocked: the
+   * responses of followers may be waiting unread, so check-quorum does not count that time
+   * (raft/busy-leader-stays). The heartbeat is sent now, because more inputs may precede the timer.
+   */
+  makeUpForStall(): void {
+    const { nowMs, progress } = this.#replica;
+    // A single replica has no timer. Its first follower is due a heartbeat at once.
+    if (progress.isEmpty) this.#heartbeatAtMs = nowMs;
+    const lateMs = nowMs - this.#heartbeatAtMs;
+    if (lateMs <= STALL_MIN_MS) return;
+    this.#quorumAtMs += lateMs;
+    this.#busyness.stalled(lateMs, nowMs);
+    this.#growElectionTimeout();
+    this.sendHeartbeatsIfDue();
+  }
+
+  /**
+   * Grows the election timeout for proposed entries of this total size. The messages that carry the
+   * entries announce it, so a quorum knows it before any replica is busy applying them.
+   */
+  expectEntries(bytes: number): void {
+    if (this.#replica.progress.isEmpty) return;
+    this.#busyness.expectEntries(bytes, this.#replica.nowMs);
+    this.#growElectionTimeout();
+  }
+
+  #growElectionTimeout(): void {
+    const { electionTimeout, nowMs } = this.#replica;
+    const [beforeMs, neededMs] = [electionTimeout.ms, this.#busyness.timeoutMs(nowMs)];
+    if (neededMs <= beforeMs) return;
+    electionTimeout.set(neededMs, nowMs);
+    this.#quorumAtMs += electionTimeout.ms - beforeMs;
+  }
+
+  /**
    * Runs check-quorum (dissertation 6.2), once per election timeout. Returns true if the leader has
    * not heard from a quorum and must step down, so that its clients switch to another replica.
    */
@@ -310,13 +352,13 @@ export class LogReplication {
 
   /**
    * The election timeout follows the round trip to the nearest quorum. As long as a quorum hears
-   * the leader, no other replica can be elected, however slow the others are. The timeout changes
-   * together with a heartbeat, which announces it to the followers (raft/heartbeat-within-timeout).
+   * the leader, no other replica can be elected, however slow the others are. The timeout shrinks
+   * only with a heartbeat, which announces it to the followers (raft/heartbeat-within-timeout).
    */
   #adaptElectionTimeout(): void {
     const { progress, voters, nowMs, electionTimeout } = this.#replica;
     const roundTripMs = progress.quorumRoundTripMs(voters, nowMs);
-    if (roundTripMs !== null) electionTimeout.adaptTo(roundTripMs, nowMs);
+    if (roundTripMs !== null) electionTimeout.adaptTo(roundTripMs, nowMs, this.#busyness.timeoutMs(nowMs));
   }
 
   #retryIfOverdue(progress: Progress): void {

@@ -71,6 +71,7 @@ export class Proposals {
     if (earlier) this.drop(earlier.number, POSSIBLY_OVERWRITTEN, 'unknown');
     this.#byIndex.set(index, { term, number, bytes: data.length });
     this.#bytes += data.length;
+    this.#replication.expectEntries(this.#bytes);
     this.#replica.activeAtMs = nowMs;
     const entry: RaftEntry = { index, term, kind, data };
     this.#replica.append([entry]);

@@ -27,6 +27,9 @@ const SEEDS: Readonly<Record<RunName, number>> = {
   stoppedLeaders: 30,
   slowReplica: 10,
   idleLeader: 20,
+  largeEntries: 15,
+  growingStalls: 10,
+  busyIsolatedLeader: 5,
 };
 
 /**

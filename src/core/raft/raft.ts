@@ -17,6 +17,7 @@
  *   snapshot-receiver.ts     section 7     the follower
  *   membership-changes.ts    4.1           one replica at a time; learners (4.2.1)
  *   reads.ts                 6.4           linearizable reads without writing to the log
+ *   busyness.ts              ADR 0085      a busy leader asks for a longer election timeout
  *   idleness.ts              ADR 0045      standing leadership: an idle leader sends few heartbeats
  *   quiescence.ts            ADR 0013      leadership on demand: an idle group has no leader
  *
@@ -37,6 +38,8 @@
  *  - raft/clock-free-safety: Safety never depends on a clock.
  *  - raft/heartbeat-within-timeout: The pause between two heartbeats of a leader is shorter than
  *    the election timeout that it has announced to its followers.
+ *  - raft/busy-leader-stays: A leader announces a longer election timeout before it applies large
+ *    entries and after a stall, and never counts its own stall as the silence of its followers.
  *  - raft/wake-restores-timeout: Once a follower of an idle group needs the leader, the usual
  *    election timeout applies.
  */
@@ -201,6 +204,7 @@ export class Raft {
   step(nowMs: number, input: RaftInput): readonly RaftEffect[] {
     const replica = this.#replica;
     replica.nowMs = nowMs;
+    if (replica.role === 'leader') this.#replication.makeUpForStall();
     if (replica.init.leadership === 'standing' && needsLeader(input)) this.#wake();
     this.#dispatch(input);
     if (replica.role === 'leader') this.#advanceLeader();

@@ -267,18 +267,19 @@ export class Cluster {
 
   // ---- requests
 
-  /** Returns the names under which the proposals will be acknowledged. */
-  propose(id: ReplicaId, count = 1): readonly string[] {
+  /** Returns the names under which the proposals, padded to `bytes`, will be acknowledged. */
+  propose(id: ReplicaId, count = 1, bytes = 0): readonly string[] {
     const member = this.member(id);
     if (!member.raft) return [];
+    const nameOf = (proposal: number) => `p${proposal}`.padEnd(bytes);
     const proposals = [];
     for (let n = 0; n < count; n += 1) {
       const proposal = ++this.#number;
-      member.proposals.set(proposal, `p${proposal}`);
-      proposals.push({ proposal, data: bytesOf(`p${proposal}`) });
+      member.proposals.set(proposal, nameOf(proposal));
+      proposals.push({ proposal, data: bytesOf(nameOf(proposal)) });
     }
     this.step(member, { type: 'proposed', proposals });
-    return proposals.map(({ proposal }) => `p${proposal}`);
+    return proposals.map(({ proposal }) => nameOf(proposal));
   }
 
   change(id: ReplicaId, change: MembershipChange): void {

@@ -1,6 +1,7 @@
 /**
  * All kinds of runs by name. A run depends on its seed only, and throws if an invariant is broken.
  */
+import { busyIsolatedLeader, growingStalls, largeEntries } from './busy-runs.ts';
 import type { Cluster } from './cluster.ts';
 import type { Print } from './digest.ts';
 import { idleLeader } from './idle-runs.ts';
@@ -34,6 +35,9 @@ export const runs = {
   stoppedLeaders,
   slowReplica,
   idleLeader,
+  largeEntries,
+  growingStalls,
+  busyIsolatedLeader,
 } as const satisfies Readonly<Record<string, RaftRun>>;
 
 export type RunName = keyof typeof runs;
