@@ -1,9 +1,15 @@
-import { it } from 'vitest';
+import { expect, it } from 'vitest';
 import { until } from '../../../test/rig/until.ts';
+import { VirtualClock } from '../../adapters/memory/clock.ts';
+import { MemoryDisk } from '../../adapters/memory/disk.ts';
+import { MemoryLog } from '../../adapters/memory/log.ts';
 import { MemoryDownlink } from '../../adapters/memory/uplink.ts';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { Prng } from '../../core/base/prng.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import { putUser } from '../../core/orchestrator/testing/access.ts';
+import { testInit } from '../../core/orchestrator/testing/init.ts';
 import type { Log, LogListener } from '../../ports/log.ts';
 import { sha256 } from '../sha256.ts';
 import { OrchestratorDriver } from './orchestrator-driver.ts';
@@ -83,4 +89,39 @@ it('keeps links open exactly while it leads, even if that changes quickly (orche
     await until(`links are as after ${changes.join()}`, () => isOpen === changes.at(-1), 5_000);
   }
   await driver.close();
+});
+
+it('pushes back on a sender whose requests pile up, and on no other', async () => {
+  const clock = new VirtualClock(1_000);
+  const disk = new MemoryDisk(clock);
+  const driver = new OrchestratorDriver(
+    {
+      clock,
+      log: new MemoryLog(disk),
+      downlink: new MemoryDownlink({ clock, schedule: (callback) => callback() }),
+      parent: null,
+      logger: quiet,
+      onStreamRequest: () => undefined,
+      onFailure: (error) => expect.unreachable(error.message),
+    },
+    new Orchestrator(testInit()),
+  );
+  const started = driver.start();
+  clock.advance(1_000);
+  await started;
+  disk.syncMs = 3 * limits.backlogMs;
+  const submit = (name: string, user: string) => driver.submit(putUser(user), undefined, { name });
+  const accepted = Array.from({ length: 20 }, (_, at) => submit('ci', `user-${at}`));
+  clock.advance(limits.backlogMs + 1);
+  const refused = submit('ci', 'late');
+  accepted.push(submit('ann', 'other'));
+  clock.advance(10 * limits.backlogMs);
+  expect(await refused).toMatchObject({
+    error: { code: 'unavailable', what: expect.stringContaining('busy with 20 earlier requests') },
+  });
+  expect((await Promise.all(accepted)).every(({ ok }) => ok)).toBe(true);
+  expect(driver.core.state.resource('User', 'late')).toBeUndefined();
+  const retried = submit('ci', 'late');
+  clock.advance(10 * limits.backlogMs);
+  expect(await retried).toMatchObject({ ok: true });
 });

@@ -34,6 +34,7 @@ import type { TrafficCount } from '../../services/links/core/traffic-ledger.ts';
 import { closeAll } from '../close-all.ts';
 import { ParentLink, type ParentLinkComponents } from '../parent-link.ts';
 import type { EffectHandler } from './effect-handler.ts';
+import { RequestBacklog } from './request-backlog.ts';
 import { StepPacer } from './step-pacer.ts';
 
 export interface OrchestratorDriverComponents {
@@ -108,6 +109,7 @@ export class OrchestratorDriver {
     this.#drain(this.core.step(this.#components.clock.nowMs(), input)),
   );
   readonly #pacer: StepPacer;
+  readonly #backlog: RequestBacklog;
   readonly #answers = new PendingReplies<Result<RequestOutcome, RequestRefusal>>();
   readonly #watchers = new Set<OrchestratorWatcher>();
   #nextTicket = 1;
@@ -131,6 +133,7 @@ export class OrchestratorDriver {
     const { clock, log, onFailure, onStateChanged: onEntriesApplied } = components;
     const take = (input: OrchestratorInput) => this.#take(input);
     this.#pacer = new StepPacer({ clock, log, take, onEntriesApplied, onFailure });
+    this.#backlog = new RequestBacklog(clock);
     this.#parentLink =
       components.parent && new ParentLink(components.parent, this.#parentListener());
   }
@@ -201,8 +204,11 @@ export class OrchestratorDriver {
     sender?: Sender,
   ): Promise<Result<RequestOutcome, RequestRefusal>> {
     if (this.#isClosed) return Promise.resolve(SHUTTING_DOWN);
+    const error = sender && this.#backlog.refusalFor(sender.name);
+    if (error) return Promise.resolve({ ok: false, error });
     const ticket = this.#nextTicket++;
     const answer = this.#answers.wait(ticket);
+    if (sender) this.#backlog.add(sender.name, answer);
     this.#take({ type: 'requestReceived', ticket, request, idempotencyKey, sender });
     return answer;
   }

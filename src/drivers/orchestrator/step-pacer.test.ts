@@ -65,3 +65,26 @@ it('writes nothing of an unfinished snapshot when it is closed', () => {
   clock.advance(1_000);
   expect(written).toEqual([]);
 });
+
+it('takes a break between slow entries, and keeps their order', () => {
+  const clock = new VirtualClock();
+  const applied: number[] = [];
+  const pacer = new StepPacer({
+    clock: {
+      elapsedMs: () => 20 * applied.length,
+      startTimer: (delayMs, callback) => clock.startTimer(delayMs, callback),
+    },
+    log: { compact: async () => undefined },
+    take: (input) => input.type === 'entryCommitted' && applied.push(input.index),
+    onFailure: (error) => expect.unreachable(error.message),
+  });
+  const commit = (...indices: number[]) =>
+    pacer.committed(indices.map((index) => ({ index, data: new Uint8Array() })));
+  commit(1, 2, 3, 4);
+  commit(5, 6, 7);
+  expect(applied).toEqual([1, 2]);
+  clock.runNext();
+  expect(applied).toEqual([1, 2, 3, 4]);
+  pacer.takeAfterEntries({ type: 'leadershipChanged', leadership: ALONE });
+  expect(applied).toEqual([1, 2, 3, 4, 5, 6, 7]);
+});

@@ -2,6 +2,8 @@
  * Lets an orchestrator do long work in many short steps (ADR 0045). Between them the process reads
  * heartbeats and requests. During a snapshot, committed entries wait, because the core would
  * complete the snapshot in one long step before it applies an entry (snapshot/state-at-index).
+ * Entries also wait once a turn of the event loop has applied others for too long, so that a replica
+ * with a backlog still sends and answers heartbeats (ADR 0085).
  *
  * Invariants:
  *  - snapshot/only-entries-wait: The core receives the inputs of the log in their order. Only
@@ -14,7 +16,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Log, LogEntry } from '../../ports/log.ts';
 
 export interface StepPacerComponents {
-  readonly clock: Pick<Clock, 'startTimer'>;
+  readonly clock: Pick<Clock, 'elapsedMs' | 'startTimer'>;
   readonly log: Pick<Log, 'compact'>;
   /** Gives an input to the core. */
   readonly take: (input: OrchestratorInput) => void;
@@ -24,6 +26,9 @@ export interface StepPacerComponents {
 
 /** The delay between two parts of a snapshot. In simulation, faults happen during this time. */
 const PAUSE_MS = 1;
+
+/** How long entries are applied without a break. Well below the shortest election timeout. */
+const TURN_MS = 25;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -38,6 +43,8 @@ export class StepPacer {
   #cancelPart: (() => void) | null = null;
   #cancelEncoding: (() => void) | null = null;
   #cancelWork: (() => void) | null = null;
+  /** Cancels the timer that ends a break. Null unless entries wait for the next turn. */
+  #cancelBreak: (() => void) | null = null;
 
   constructor(components: StepPacerComponents) {
     this.#components = components;
@@ -67,6 +74,7 @@ export class StepPacer {
 
   close(): void {
     this.#cancelWork?.();
+    this.#cancelBreak?.();
     this.#giveUpSnapshot();
   }
 
@@ -114,12 +122,14 @@ export class StepPacer {
   }
 
   /**
-   * Passes the waiting entries to the core. While a snapshot is unfinished, up to `mayWait` entries
+   * Passes the waiting entries to the core. During a snapshot or a break, up to `mayWait` entries
    * are left waiting.
    */
   #apply(mayWait: number): void {
+    const { clock } = this.#components;
+    const endMs = clock.elapsedMs() + TURN_MS;
     let hasApplied = false;
-    while (this.#cancelPart === null || this.#waiting.length > mayWait) {
+    while ((this.#cancelPart ?? this.#cancelBreak) === null || this.#waiting.length > mayWait) {
       const entry = this.#waiting.shift();
       if (!entry) break;
       const { index, data, proposal } = entry;
@@ -130,8 +140,16 @@ export class StepPacer {
         proposal,
       });
       hasApplied = true;
+      if (mayWait > 0 && clock.elapsedMs() > endMs) this.#takeBreak();
     }
     if (hasApplied) this.#components.onEntriesApplied?.();
+  }
+
+  #takeBreak(): void {
+    this.#cancelBreak ??= this.#components.clock.startTimer(0, () => {
+      this.#cancelBreak = null;
+      this.#apply(limits.logEntriesPerSnapshot);
+    });
   }
 }
 

@@ -323,6 +323,13 @@ export const limits = {
   logBatchEntries: 512,
   /** Size of the log entries in one disk sync. Protects memory, which holds two copies of them. */
   logBatchBytes: 4 * 1024 * 1024,
+  /**
+   * A sender's next request is refused while `backlogRequests` of its requests are uncommitted and
+   * the oldest has waited this long. Protects the response times of a busy leader.
+   */
+  backlogMs: 1_000,
+  /** See `backlogMs`. Protects a few parallel commands from being refused for one slow sync. */
+  backlogRequests: 8,
   /** Proposals queued for writing to disk. Protects the memory of the leader. */
   logQueueEntries: 16_384,
   /** Total size of the proposals queued for writing to disk. Protects the memory of the leader. */
