@@ -9,14 +9,22 @@ import { withoutBrackets } from '../core/base/urls.ts';
 import { findProxy, type HostAndPort, ProxyError } from './proxy-settings.ts';
 import { dialThroughProxy } from './proxy-tunnel.ts';
 
+export interface ClientTlsOptions extends ConnectionOptions {
+  /**
+   * Node always checks a certificate's dates against this machine's clock. If this function is
+   * given and returns a check, that check decides on a certificate that Node has not authorised.
+   */
+  readonly reviewRefusal?: (host: string) => ((socket: TLSSocket) => Error | undefined) | undefined;
+}
+
 /**
  * Starts connecting to `{ host, port }` or `{ path }`, and returns the socket immediately. The
  * socket emits `connect` or `error`, and with `tls` also `secureConnect`. TLS connections honour
  * `HTTPS_PROXY` and `NO_PROXY`; plain ones lead to instances and neighbours, and are always direct.
  */
 export function dial(to: NetConnectOpts): Socket;
-export function dial(to: TcpNetConnectOpts, tls: ConnectionOptions): TLSSocket;
-export function dial(to: NetConnectOpts, tls?: ConnectionOptions): Socket {
+export function dial(to: TcpNetConnectOpts, tls: ClientTlsOptions): TLSSocket;
+export function dial(to: NetConnectOpts, tls?: ClientTlsOptions): Socket {
   if (tls === undefined) return connect(to);
   // The cast is safe, because the overload with `tls` takes only TCP options.
   const { host = 'localhost', port } = to as TcpNetConnectOpts;
@@ -25,7 +33,9 @@ export function dial(to: NetConnectOpts, tls?: ConnectionOptions): Socket {
   const options = { servername: isIP(host) ? '' : host, ...to, ...tls };
   try {
     const proxy = findProxy('https', destination);
-    return proxy ? dialThroughProxy(proxy, destination, options) : connectTls(options);
+    return withReview(options, (final) =>
+      proxy ? dialThroughProxy(proxy, destination, final) : connectTls(final),
+    );
   } catch (error) {
     if (!(error instanceof ProxyError)) throw error;
     return createFailingSocket(error);
@@ -40,8 +50,26 @@ function createFailingSocket(error: Error): TLSSocket {
 }
 
 /** Starts TLS as the client inside a stream that is already open, such as a relayed one. */
-export function startTls(stream: Duplex, tls: ConnectionOptions): TLSSocket {
-  return connectTls({ ...tls, socket: stream });
+export function startTls(stream: Duplex, tls: ClientTlsOptions): TLSSocket {
+  return withReview({ ...tls, socket: stream }, connectTls);
+}
+
+function withReview(
+  options: ClientTlsOptions,
+  open: (options: ConnectionOptions) => TLSSocket,
+): TLSSocket {
+  const review = options.reviewRefusal?.(options.servername || options.host || 'localhost');
+  if (!review) return open(options);
+  const socket = open({ ...options, rejectUnauthorized: false });
+  // Fail at the same point as Node: before any listener runs, and before queued data is sent.
+  const emit = socket.emit.bind(socket) as (event: string, ...values: unknown[]) => boolean;
+  socket.emit = (event: string, ...values: unknown[]) => {
+    const error = event === 'secureConnect' && !socket.authorized ? review(socket) : undefined;
+    if (!error) return emit(event, ...values);
+    socket.destroy(error);
+    return false;
+  };
+  return socket;
 }
 
 /** The host and port of a URL, without the brackets around an IPv6 address. */

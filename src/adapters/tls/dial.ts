@@ -2,10 +2,22 @@
  * The TLS options with which children and the CLI connect to an orchestrator: TLS 1.3, trusting
  * only the authority that they have joined. HTTPS calls, MQTT over WebSocket and streams all use
  * them (`ws` accepts them as options of an https.Agent). This module loads only Node's own TLS.
+ *
+ * Invariant:
+ *  - tls/distrust-own-clock: If a member's own certificate looks out of date, its clock may be
+ *    wrong. It then accepts a server's certificate unless that had expired when its own was issued.
  */
-import { type ConnectionOptions, checkServerIdentity, type PeerCertificate } from 'node:tls';
+import { X509Certificate } from 'node:crypto';
+import { checkServerIdentity, type PeerCertificate, type TLSSocket } from 'node:tls';
+import { CERTIFICATE_OUT_OF_DATE } from '../../core/base/certificate-verdicts.ts';
+import { isClockSet } from '../../core/base/clock-history.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
+import type { ClientTlsOptions } from '../../io/dial.ts';
+import { validityOf } from './fingerprint.ts';
 import { isOrchestrator, replicaOf } from './identity-name.ts';
+
+/** The extended key usage of servers (RFC 5280, 4.2.1.12). */
+const SERVER_AUTHENTICATION = '1.3.6.1.5.5.7.3.1';
 
 export interface Trust {
   readonly caPem: string;
@@ -18,8 +30,8 @@ export interface ChildIdentity extends Trust {
 }
 
 export type DialOptions = Pick<
-  ConnectionOptions,
-  'ca' | 'cert' | 'key' | 'minVersion' | 'rejectUnauthorized'
+  ClientTlsOptions,
+  'ca' | 'cert' | 'key' | 'minVersion' | 'rejectUnauthorized' | 'reviewRefusal'
 > & {
   readonly checkServerIdentity: (host: string, certificate: PeerCertificate) => Error | undefined;
 };
@@ -29,7 +41,7 @@ export type DialOptions = Pick<
  * anonymous, which is the case for joining nodes and for users, who send a token instead.
  */
 export function dialOptions(trust: Trust | ChildIdentity): DialOptions {
-  const own = 'keyPem' in trust ? { cert: trust.certificatePem, key: trust.keyPem } : {};
+  const own = 'keyPem' in trust ? ownOptions(trust) : {};
   return {
     ...own,
     ca: trust.caPem,
@@ -39,21 +51,55 @@ export function dialOptions(trust: Trust | ChildIdentity): DialOptions {
   };
 }
 
+function ownOptions({ caPem, certificatePem, keyPem }: ChildIdentity) {
+  const reviewRefusal: DialOptions['reviewRefusal'] = (host) => {
+    const { issuedAtMs, notAfterMs } = validityOf(certificatePem);
+    const nowMs = Date.now(); // the clock that OpenSSL reads
+    if (!isClockSet(issuedAtMs) || (issuedAtMs <= nowMs && nowMs <= notAfterMs)) return undefined;
+    return (socket) =>
+      checkWithoutClock(socket, caPem, issuedAtMs) ??
+      checkOrchestrator(host, socket.getPeerCertificate());
+  };
+  return { cert: certificatePem, key: keyPem, reviewRefusal };
+}
+
+/**
+ * Accepts a certificate that Node has refused for its dates, if it is valid until `earliestMs` or
+ * later. OpenSSL reports only its last error, so the signature and the purpose are checked again.
+ */
+function checkWithoutClock(socket: TLSSocket, caPem: string, earliestMs: number) {
+  const code = String(socket.authorizationError); // typed as an Error, but a code or a message
+  // `getPeerX509Certificate` would remove the certificate from the connection.
+  const { raw } = socket.getPeerCertificate();
+  const certificate = CERTIFICATE_OUT_OF_DATE.has(code) && raw ? new X509Certificate(raw) : null;
+  const isAccepted =
+    certificate?.verify(new X509Certificate(caPem).publicKey) &&
+    (certificate.keyUsage?.includes(SERVER_AUTHENTICATION) ?? true) &&
+    Date.parse(certificate.validTo) >= earliestMs;
+  if (isAccepted) return undefined;
+  return Object.assign(new Error(`the server's certificate was refused: ${code}`), { code });
+}
+
 /**
  * The options for a connection to another replica. The server must prove that it is that replica,
  * not merely that it has the replica's address.
  */
 export function dialReplicaOptions(identity: ChildIdentity, id: ReplicaId): DialOptions {
+  const checkReplica = (certificate: PeerCertificate) => {
+    const found = replicaOf(certificate.subjectaltname);
+    return found?.id === id
+      ? undefined
+      : new Error(
+          `the peer is ${found ? `replica ${found.id}` : 'not a replica'}, but replica ${id} was expected`,
+        );
+  };
   return {
     ...dialOptions(identity),
-    checkServerIdentity: (_host, certificate) => {
-      const found = replicaOf(certificate.subjectaltname);
-      return found?.id === id
-        ? undefined
-        : new Error(
-            `the peer is ${found ? `replica ${found.id}` : 'not a replica'}, but replica ${id} was expected`,
-          );
-    },
+    checkServerIdentity: (_host, certificate) => checkReplica(certificate),
+    // Dates add nothing, because only members of the group are dialled (tls/ignore-validity-dates).
+    reviewRefusal: () => (socket) =>
+      checkWithoutClock(socket, identity.caPem, -Infinity) ??
+      checkReplica(socket.getPeerCertificate()),
   };
 }
 
