@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { CLOCK_SKEW_MAX_MS } from '../core/base/clock-history.ts';
 import { Prng } from '../core/base/prng.ts';
 import type { Validity } from '../core/model/messages/renewal.ts';
-import { CLOCK_SKEW_MAX_MS } from '../core/orchestrator/children/admission.ts';
 import { Renewal } from './renewal.ts';
 
 const DAY_MS = 86_400_000;

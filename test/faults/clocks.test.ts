@@ -1,19 +1,16 @@
 /** Machines whose clocks are wrong for a while (ADR 0054), with real processes and libfaketime. */
-import { existsSync, readdirSync } from 'node:fs';
-import { chmod, mkdtemp, readFile, rename, writeFile } from 'node:fs/promises';
+import { chmod, mkdtemp, readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { call } from '../../src/adapters/tls/call.ts';
 import { validityOf } from '../../src/adapters/tls/fingerprint.ts';
 import { Deployment } from '../rig/deployment.ts';
+import { boot, epoch, setClock } from '../rig/fake-clocks.ts';
 import { freePort } from '../rig/free-port.ts';
-import { ensureBuilt, TendrilProcess } from '../rig/tendril-process.ts';
+import { ensureBuilt, type TendrilProcess } from '../rig/tendril-process.ts';
 
 const YEAR_S = 365 * 86_400;
-const LIBRARY = readdirSync('/usr/lib')
-  .map((folder) => `/usr/lib/${folder}/faketime/libfaketimeMT.so.1`)
-  .find(existsSync);
 
 let site: Deployment;
 let root: TendrilProcess;
@@ -25,42 +22,6 @@ beforeAll(async () => {
   await chmod(site.directory, 0o755);
 });
 afterAll(() => site?.close());
-
-const clockFile = (name: string) => join(site.directory, `${name}.clock`);
-/** The offset of a clock that has just begun to count. */
-const epoch = () => 10 - Math.floor(Date.now() / 1000);
-
-/** Also while the process runs. */
-async function setClock(name: string, offsetS: number): Promise<void> {
-  await writeFile(`${clockFile(name)}.new`, `${offsetS < 0 ? '' : '+'}${offsetS}\n`);
-  await rename(`${clockFile(name)}.new`, clockFile(name));
-}
-
-async function boot(name: string, port: number | null, flags: readonly string[]) {
-  const env = {
-    ...site.env,
-    LD_PRELOAD: LIBRARY ?? expect.fail('libfaketime is not installed'),
-    FAKETIME_TIMESTAMP_FILE: clockFile(name),
-    FAKETIME_CACHE_DURATION: '1',
-    FAKETIME_DONT_FAKE_MONOTONIC: '1',
-    FAKETIME_FORCE_MONOTONIC_FIX: '0',
-    NO_FAKE_STAT: '1',
-  };
-  const directory = join(site.directory, name);
-  const firstFlags = ['--name', name, ...flags];
-  const node = new TendrilProcess({
-    name,
-    directory,
-    port,
-    link: null,
-    firstFlags,
-    flags: [],
-    env,
-  });
-  site.processes.set(name, node);
-  await node.start();
-  return node;
-}
 
 const read = ({ directory }: TendrilProcess, file: string) =>
   readFile(join(directory, 'documents', file), 'utf8');
@@ -74,16 +35,16 @@ function untilConnected(): Promise<unknown> {
 
 test('a site that was set up in 1970 works, and renews its certificates when the clocks are set', async () => {
   const [offsetS, port] = [epoch(), await freePort()];
-  for (const name of ['root', 'till']) await setClock(name, offsetS);
-  root = await boot('root', port, ['--listen', `127.0.0.1:${port}`, '--no-worker']);
+  for (const name of ['root', 'till']) await setClock(site, name, offsetS);
+  root = await boot(site, 'root', port, ['--listen', `127.0.0.1:${port}`, '--no-worker']);
   const admin = (await read(root, 'admin-token')).trim();
   const url = `https://127.0.0.1:${port}`;
   const request = { url, method: 'POST', path: '/v1/tokens', body: { role: 'worker' } } as const;
   const { token } = (await call({ ...request, trust: null, token: admin })) as { token: string };
-  worker = await boot('till', null, ['--join', url, '--token', token]);
+  worker = await boot(site, 'till', null, ['--join', url, '--token', token]);
   expect(await expiryOf(worker, 'member.pem')).toBeLessThan(YEAR_S * 1000);
 
-  for (const name of ['root', 'till']) await setClock(name, 0);
+  for (const name of ['root', 'till']) await setClock(site, name, 0);
   await site.until(
     'the worker has a current certificate',
     async () => (await expiryOf(worker, 'member.pem')) > Date.now(),
@@ -98,7 +59,7 @@ test('a worker that boots in 1970 starts its service, and accepts a newer certif
   await site.running('root', 'pos', 1);
   await worker.powerCut();
   await root.stop();
-  await setClock('till', epoch());
+  await setClock(site, 'till', epoch());
   await worker.start();
   await site.until(
     'the service runs without a parent',
@@ -110,15 +71,15 @@ test('a worker that boots in 1970 starts its service, and accepts a newer certif
 });
 
 test('a root that boots a year ahead keeps its members, also once its clock is right again', async () => {
-  await setClock('till', 0);
+  await setClock(site, 'till', 0);
   await root.stop();
-  await setClock('root', YEAR_S);
+  await setClock(site, 'root', YEAR_S);
   await root.start();
   expect(await expiryOf(root, 'node.pem')).toBeGreaterThan(Date.now() + YEAR_S * 1000);
   await untilConnected();
 
   await root.stop();
-  await setClock('root', 0);
+  await setClock(site, 'root', 0);
   await root.start();
   await untilConnected();
   await site.running('root', 'pos', 1);
@@ -126,7 +87,7 @@ test('a root that boots a year ahead keeps its members, also once its clock is r
 
 test('a worker that boots ten years ahead connects, and gets new work', async () => {
   await worker.powerCut();
-  await setClock('till', 10 * YEAR_S);
+  await setClock(site, 'till', 10 * YEAR_S);
   await worker.start();
   await site.apply('root', 'scale');
   await site.running('root', 'scale', 1);

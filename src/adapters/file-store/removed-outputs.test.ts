@@ -55,6 +55,20 @@ it('counts the day from the removal, also after a restart', async () => {
   expect(await readdir(directory)).toEqual([]);
 });
 
+it('removes nothing because the clock is set', async () => {
+  let stepMs = 0;
+  const stepping = {
+    nowMs: () => clock.nowMs() + stepMs,
+    elapsedMs: () => clock.elapsedMs(),
+    startTimer: (delayMs: number, callback: () => void) => clock.startTimer(delayMs, callback),
+  };
+  const outputs = new FileRemovedOutputs(stepping, directory);
+  await outputs.keep('web-1', BYE);
+  stepMs = Date.UTC(2027, 0);
+  await outputs.keep('web-2', BYE);
+  expect(outputs.read('web-1')).toEqual(BYE);
+});
+
 it('keeps nothing where it cannot write, and no empty output', async () => {
   const file = join(directory, 'file');
   await writeFile(file, '');

@@ -7,6 +7,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
+import { ClockHistory } from '../../core/base/clock-history.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
@@ -18,6 +19,7 @@ interface KeptFile {
 
 export class FileRemovedOutputs implements RemovedOutputs {
   readonly #clock: Clock;
+  readonly #history = new ClockHistory();
   readonly #directory: string;
   readonly #queue = new SerialQueue();
   /** By path, oldest first. */
@@ -30,6 +32,7 @@ export class FileRemovedOutputs implements RemovedOutputs {
     this.#clock = clock;
     this.#directory = directory;
     this.#files = listFiles(directory);
+    this.#history.read(clock.nowMs(), clock.elapsedMs());
     this.#scheduleExpiry();
   }
 
@@ -72,12 +75,12 @@ export class FileRemovedOutputs implements RemovedOutputs {
 
   /** Removes the oldest files until the others are within all limits. */
   async #removeOld(): Promise<void> {
-    const expiredMs = this.#clock.nowMs() - limits.removedOutputMs;
+    this.#history.read(this.#clock.nowMs(), this.#clock.elapsedMs());
     let totalBytes = [...this.#files.values()].reduce((sum, { bytes }) => sum + bytes, 0);
     for (const [path, { bytes, keptMs }] of this.#files) {
       const isFull =
         this.#files.size > limits.removedOutputs || totalBytes > limits.removedOutputsBytes;
-      if (!isFull && keptMs > expiredMs) break;
+      if (!isFull && this.#history.ageOf(keptMs) < limits.removedOutputMs) break;
       await this.#remove(path);
       totalBytes -= bytes;
     }
@@ -88,8 +91,7 @@ export class FileRemovedOutputs implements RemovedOutputs {
     this.#cancelTimer();
     const [oldest] = this.#files.values();
     if (oldest === undefined || this.#isClosed) return;
-    // The age is negative if the clock was set back.
-    const ageMs = Math.max(0, this.#clock.nowMs() - oldest.keptMs);
+    const ageMs = this.#history.ageOf(oldest.keptMs);
     this.#cancelTimer = this.#clock.startTimer(
       Math.max(0, limits.removedOutputMs - ageMs),
       () => void this.#queue.run(() => this.#removeOld()),

@@ -1,6 +1,7 @@
 /** Finds the conditions of the machine that the kernel reports (ADR 0082). It writes nothing. */
 import { accessSync, constants } from 'node:fs';
 import { join } from 'node:path';
+import { isClockSet } from '../../core/base/clock-history.ts';
 import type { ConditionFindings } from '../../core/model/conditions.ts';
 import { systemCode } from '../../io/system-code.ts';
 import { namesIn, textOf } from './system-files.ts';
@@ -8,8 +9,6 @@ import { namesIn, textOf } from './system-files.ts';
 const MEMORY_USE_MAX = 0.95;
 /** A Raspberry Pi begins to throttle at this temperature. */
 const CELSIUS_MAX = 80;
-/** No correct clock shows an earlier time, because this program did not exist yet. */
-const EARLIEST_MS = Date.UTC(2025, 0);
 
 export class MachineInspector {
   readonly #directory: string;
@@ -43,7 +42,7 @@ export class MachineInspector {
       ...(celsius >= CELSIUS_MAX && {
         Overheated: `the temperature has reached ${Math.round(celsius)} °C`,
       }),
-      ...(nowMs < EARLIEST_MS && {
+      ...(!isClockSet(nowMs) && {
         ClockUnset: `the clock showed the year ${new Date(nowMs).getUTCFullYear()}`,
       }),
     };

@@ -8,6 +8,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod/mini';
+import { CLOCK_SKEW_MAX_MS } from '../../core/base/clock-history.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import {
   caResponseSchema,
@@ -21,7 +22,6 @@ import {
 } from '../../core/model/messages/join.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
 import { parseToken } from '../../core/model/token.ts';
-import { CLOCK_SKEW_MAX_MS } from '../../core/orchestrator/children/admission.ts';
 import { isPinnedCa } from '../../formats/pinned-ca.ts';
 import { call, type HttpsCall } from './call.ts';
 import { makeCertificateRequest } from './certificate-request.ts';

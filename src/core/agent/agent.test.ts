@@ -310,7 +310,7 @@ describe('an agent', () => {
     expect(node.core.reports.get('web-1')?.restarts).toBe(5);
   });
 
-  it('does not wait for a clock that was set back', () => {
+  it('keeps its back-off and its heartbeats when the clock is set back', () => {
     const node = new TestNode();
     node.connect();
     node.want([assignment('web-1')]);
@@ -320,6 +320,8 @@ describe('an agent', () => {
     }
     node.clearEffects();
     node.pass(-3_600_000);
+    expect(node.effectsOf('startInstance')).toHaveLength(0);
+    node.pass(2_000);
     expect(node.effectsOf('startInstance')).toHaveLength(1);
     expect(node.effectsOf('sendToParent').length).toBeGreaterThan(0);
   });

@@ -51,6 +51,7 @@ import { LoadMonitor } from '../../services/autoscaling/core/load-monitor.ts';
 import { UsageMonitor } from '../../services/self-organising/core/usage-monitor.ts';
 import type { Tenant } from '../access/tenants.ts';
 import { unreachable } from '../base/assert.ts';
+import { ClockHistory } from '../base/clock-history.ts';
 import type { Random } from '../base/prng.ts';
 import type { Assignment, DesiredMessage, InstanceReport } from '../model/messages/messages.ts';
 import type { ResourceVector } from '../model/messages/summary.ts';
@@ -81,6 +82,7 @@ export interface AgentInit extends NodeDescription {
 
 export class Agent {
   readonly #instances = new Map<string, InstanceOnNode>();
+  readonly #clock = new ClockHistory();
   readonly #absence = new ParentAbsence();
   readonly #resources: NodeResources;
   readonly #desired: DesiredState;
@@ -98,7 +100,7 @@ export class Agent {
       this.#effects.push(effect);
     };
     const resources = new NodeResources(init, instances);
-    const desired = new DesiredState(instances, resources, emit);
+    const desired = new DesiredState(instances, resources, emit, this.#clock);
     this.#resources = resources;
     this.#desired = desired;
     this.#lifecycle = new InstanceLifecycle({
@@ -160,7 +162,13 @@ export class Agent {
     return [...new Set([assignment, runtimeAssignment])].filter((one) => !!one);
   }
 
-  step(nowMs: number, input: AgentInput): readonly AgentEffect[] {
+  /**
+   * `elapsedMs` is the monotonic time. All parts of the agent use the steady time, so setting the
+   * wall clock moves no timer (clock/steps-take-no-time). Only reports carry wall-clock times.
+   */
+  step(wallMs: number, input: AgentInput, elapsedMs?: number): readonly AgentEffect[] {
+    this.#clock.read(wallMs, elapsedMs);
+    const nowMs = this.#clock.steadyMs;
     this.#nowMs = nowMs;
     this.#effects = [];
     this.#handle(input, nowMs);
@@ -173,14 +181,15 @@ export class Agent {
     return this.#effects;
   }
 
-  /** The next time at which something changes without any input. */
+  /** The next wall-clock time at which something changes without any input. */
   nextWakeMs(): number {
-    return Math.min(
+    const steadyMs = Math.min(
       this.#parent.nextHeartbeatMs(),
       this.#lifecycle.nextWakeMs(this.#nowMs),
       this.#usage.nextMeasurementMs(),
       this.#loads.nextMeasurementMs(),
     );
+    return this.#clock.toWallMs(steadyMs);
   }
 
   #handle(input: AgentInput, nowMs: number): void {
@@ -225,7 +234,7 @@ export class Agent {
         this.#resources.diskMeasured(input.freeBytes);
         return;
       case 'firewallRestored':
-        this.#resources.firewallRestoredAtMs = nowMs;
+        this.#resources.firewallRestoredAtMs = this.#clock.toWallMs(nowMs);
         return;
       case 'addressChanged':
         this.#address = input.address;
@@ -301,14 +310,14 @@ export class Agent {
     const saved = input.saved ?? NOTHING_STORED;
     if (input.diskStops)
       this.#lifecycle.diskVerdict = { warnings: new Map(), stops: input.diskStops };
-    const { instances, strays } = restoreInstances(saved, input, nowMs);
+    const { instances, strays } = restoreInstances(saved, input, this.#clock);
     for (const [id, instance] of instances) {
       this.#instances.set(id, instance);
       if (instance.state === 'RUNNING' || instance.state === 'STARTING')
         this.#lifecycle.adopted(instance, nowMs);
     }
     for (const stray of strays) this.#lifecycle.removeStray(stray);
-    this.#desired.restore(saved, nowMs);
+    this.#desired.restore(saved);
     this.#lifecycle.restoreCrashes(input.startCrashes ?? new Map(), nowMs);
     this.#absence.beginUnknown(this.#instances.values(), nowMs);
   }

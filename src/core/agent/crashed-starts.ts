@@ -28,7 +28,6 @@ export class CrashedStarts {
     const delayMs = delayAfter(crashes);
     if (delayMs === 0) return;
     instance.setState('FAILED', nowMs, { reason: delayReason(crashes) });
-    instance.pauseMs = delayMs;
     instance.nextStartAtMs = nowMs + delayMs;
   }
 

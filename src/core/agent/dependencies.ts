@@ -49,9 +49,7 @@ export class InstanceDependencies {
   holdsBack(instance: InstanceOnNode, nowMs: number): boolean {
     const wait = this.#findWait(instance);
     if (wait && instance.dependencyRule === 'resume') {
-      // The minimum keeps the wait short if the clock is set back.
-      const sinceMs = Math.min(this.#waitingSinceMs.get(instance) ?? nowMs, nowMs);
-      this.#waitingSinceMs.set(instance, sinceMs);
+      if (!this.#waitingSinceMs.has(instance)) this.#waitingSinceMs.set(instance, nowMs);
       if (nowMs >= this.waitEndsMs(instance)) instance.dependencyRule = 'none';
     }
     if (wait === null || instance.dependencyRule === 'none') {

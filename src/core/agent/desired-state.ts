@@ -9,6 +9,7 @@
  */
 
 import { must } from '../base/assert.ts';
+import type { ClockHistory } from '../base/clock-history.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
 import type { Assignment, SentAssignment } from '../model/messages/messages.ts';
 import { isSameProcess } from '../model/spec/spec-change.ts';
@@ -28,6 +29,7 @@ export class DesiredState {
   readonly #instances: Map<string, InstanceOnNode>;
   readonly #resources: NodeResources;
   readonly #emit: EmitEffect;
+  readonly #clock: ClockHistory;
   #epoch = '';
   #version = 0;
   /** Updates that are being saved, oldest first. */
@@ -39,7 +41,13 @@ export class DesiredState {
   #latestSave = 0;
   #finishedSave = 0;
 
-  constructor(instances: Map<string, InstanceOnNode>, resources: NodeResources, emit: EmitEffect) {
+  constructor(
+    instances: Map<string, InstanceOnNode>,
+    resources: NodeResources,
+    emit: EmitEffect,
+    clock: ClockHistory,
+  ) {
+    this.#clock = clock;
     this.#instances = instances;
     this.#resources = resources;
     this.#emit = emit;
@@ -58,7 +66,7 @@ export class DesiredState {
   }
 
   /** After a restart, adds the saved assignments that have no instance in `#instances` yet. */
-  restore(saved: StoredAssignments, nowMs: number): void {
+  restore(saved: StoredAssignments): void {
     this.#epoch = saved.epoch;
     this.#version = saved.version;
     // These assignments were accepted before the restart, except possibly the latest. Check only
@@ -67,7 +75,7 @@ export class DesiredState {
     const isWaiting = ({ displaces }: Assignment) => Number(displaces !== undefined);
     for (const assignment of saved.assignments.toSorted((a, b) => isWaiting(a) - isWaiting(b)))
       if (!this.#instances.has(assignment.id))
-        this.#add(assignment, this.#resources.lackOfCapacityFor(assignment), nowMs);
+        this.#add(assignment, this.#resources.lackOfCapacityFor(assignment));
     this.#saveRefusals();
   }
 
@@ -97,8 +105,8 @@ export class DesiredState {
   }
 
   /** Accepts or refuses an assignment for which this node has no instance. */
-  admit(assignment: Assignment, nowMs: number): void {
-    this.#add(assignment, this.#resources.lackFor(assignment), nowMs);
+  admit(assignment: Assignment): void {
+    this.#add(assignment, this.#resources.lackFor(assignment));
     this.#saveRefusals();
   }
 
@@ -172,7 +180,7 @@ export class DesiredState {
     const isAccepted = instance?.isWanted && instance.refusal === null;
     if (!instance || (!isAccepted && instance.runtimeAssignment === null)) {
       this.#instances.delete(assignment.id);
-      this.#add(assignment, this.#resources.lackFor(assignment), nowMs);
+      this.#add(assignment, this.#resources.lackFor(assignment));
       return;
     }
     const areVictimsGone = instance.assignment.displaces && !assignment.displaces;
@@ -192,8 +200,8 @@ export class DesiredState {
    * Adds an instance for the assignment. `lack` is the reason why this node refuses it
    * (agent/no-overcommit), or null to accept it.
    */
-  #add(assignment: Assignment, lack: string | null, nowMs: number): void {
-    const instance = new InstanceOnNode(assignment, nowMs);
+  #add(assignment: Assignment, lack: string | null): void {
+    const instance = new InstanceOnNode(assignment, this.#clock);
     if (lack !== null) instance.refusal = { reason: lack, saveNumber: this.#latestSave + 1 };
     this.#instances.set(assignment.id, instance);
   }

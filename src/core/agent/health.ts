@@ -37,8 +37,6 @@ interface RepeatedCheck {
   /** Consecutive failures. */
   failures: number;
   nextAtMs: number;
-  /** The length of the delay that ends at `nextAtMs`. */
-  pauseMs: number;
 }
 
 export interface InstanceHealth {
@@ -116,8 +114,8 @@ export class HealthChecks {
       const request = this.#latestRequest;
       const { kind } = check;
       check.request = request;
-      check.pauseMs = declaredCheck(assignment.spec, kind)?.interval ?? FIRST_PAUSE_MAX_MS;
-      check.nextAtMs = nowMs + check.pauseMs;
+      check.nextAtMs =
+        nowMs + (declaredCheck(assignment.spec, kind)?.interval ?? FIRST_PAUSE_MAX_MS);
       const withOutput = isDecisive(check, instance) || isOutputDue(instance, nowMs);
       if (withOutput) health.nextOutputMs = nowMs + OUTPUT_EACH_MS;
       const { endpoints } = health;
@@ -233,8 +231,7 @@ export class HealthChecks {
     if (check.isFirst) {
       const { engine } = instance.assignment.spec.health;
       const maxMs = engine && !hasFailed ? ENGINE_CHECK.firstPauseMaxMs : FIRST_PAUSE_MAX_MS;
-      check.pauseMs = firstPauseMs(nowMs - check.sinceMs, maxMs);
-      check.nextAtMs = nowMs + check.pauseMs;
+      check.nextAtMs = nowMs + firstPauseMs(nowMs - check.sinceMs, maxMs);
     }
     if (state === 'STARTING') {
       if (isNews && nowMs - startedAtMs >= UNREPORTED_MS)
@@ -260,7 +257,6 @@ function newCheck(kind: CheckKind, pauseMs: number, nowMs: number): RepeatedChec
     request: null,
     failures: 0,
     nextAtMs,
-    pauseMs,
   };
 }
 
@@ -302,11 +298,6 @@ function isOutputDue({ health, isReady }: InstanceOnNode, nowMs: number): boolea
   return !isReady && health !== null && nowMs >= health.nextOutputMs;
 }
 
-/**
- * Whether the check should run now. It is also due if the remaining time exceeds its delay, which
- * means that the clock was set back.
- */
-function isDue({ request, nextAtMs, pauseMs }: RepeatedCheck, nowMs: number): boolean {
-  const waitMs = nextAtMs - nowMs;
-  return request === null && (waitMs <= 0 || waitMs > pauseMs);
+function isDue({ request, nextAtMs }: RepeatedCheck, nowMs: number): boolean {
+  return request === null && nowMs >= nextAtMs;
 }

@@ -6,6 +6,7 @@
 import type { LoadSample } from '../../services/autoscaling/core/load-monitor.ts';
 import type { InstanceMigration } from '../../services/live-migration/core/migration-orders.ts';
 import type { InstanceUsers } from '../../services/self-organising/core/instance-users.ts';
+import type { ClockHistory } from '../base/clock-history.ts';
 import type { InstanceLoad } from '../model/autoscale.ts';
 import { assertFollows, type InstanceState } from '../model/instance-state.ts';
 import type { MigrationReport } from '../model/messages/live-migration.ts';
@@ -79,8 +80,6 @@ export class InstanceOnNode {
   failures = 0;
   startedAtMs = 0;
   nextStartAtMs = 0;
-  /** The length of the back-off that ends at `nextStartAtMs`. */
-  pauseMs = 0;
   /** How many times the restart policy has restarted the program. */
   attempts = 0;
   /** Set once the program has exited and its policy does not restart it. */
@@ -92,9 +91,11 @@ export class InstanceOnNode {
   isAwaited = false;
   /** For each dependency with `restart`: the instances that the running program started with. */
   readonly knownDependencies = new Map<string, readonly string[]>();
+  readonly #clock: ClockHistory;
   #report: InstanceReport;
 
-  constructor(assignment: Assignment, nowMs: number) {
+  constructor(assignment: Assignment, clock: ClockHistory) {
+    this.#clock = clock;
     this.dependencyRule = assignment.isRollback ? 'resume' : 'all';
     this.#assignment = assignment;
     this.#report = {
@@ -104,7 +105,7 @@ export class InstanceOnNode {
       node: '',
       endpoints: [],
       restarts: 0,
-      sinceMs: nowMs,
+      sinceMs: clock.toWallMs(clock.steadyMs),
       exitCode: null,
       variant: assignment.spec.variant,
     };
@@ -225,10 +226,11 @@ export class InstanceOnNode {
     const isSame = state === before.state && changes.ready === before.ready;
     if (!isSame) this.users = this.loadSample = null;
     const reason = reportedReason(changes.reason ?? '');
+    const atMs = this.#clock.toWallMs(nowMs);
     this.#report = {
       ...before,
       ...changes,
-      ...(state === 'FAILED' && { lastFailure: { reason, atMs: nowMs } }),
+      ...(state === 'FAILED' && { lastFailure: { reason, atMs } }),
       reason,
       state,
       ready: changes.ready,
@@ -240,7 +242,7 @@ export class InstanceOnNode {
       hasRun: (isUnready && this.#hasRun) || undefined,
       usage: isSame ? before.usage : undefined,
       load: isSame ? before.load : undefined,
-      sinceMs: isSame ? before.sinceMs : nowMs,
+      sinceMs: isSame ? before.sinceMs : atMs,
     };
   }
 
@@ -301,13 +303,9 @@ export class InstanceOnNode {
     this.#report = { ...this.#report, restarts: 0 };
   }
 
-  /**
-   * Whether the instance is in its restart back-off. A remaining time longer than the back-off
-   * means that the clock was set back, and ends the wait.
-   */
+  /** Whether the instance is in its restart back-off. */
   isPaused(nowMs: number): boolean {
-    const waitMs = this.nextStartAtMs - nowMs;
-    return waitMs > 0 && waitMs <= this.pauseMs;
+    return nowMs < this.nextStartAtMs;
   }
 
   /**
@@ -317,7 +315,7 @@ export class InstanceOnNode {
   endsAtMs(nowMs: number): number {
     if (this.state !== 'RUNNING' || this.withdrawal === null) return nowMs;
     const graceMs = this.users?.areConnected ? this.assignment.spec.stopGrace : 0;
-    return this.withdrawal.endsAtMs(nowMs, graceMs);
+    return this.withdrawal.endsAtMs(graceMs);
   }
 
   /** Whether the instance counts against the node's resources. A refused instance does not. */

@@ -412,7 +412,7 @@ export class InstanceLifecycle {
     instance.setState('TERMINATED', nowMs);
     this.#instances.delete(id);
     // The parent wants the instance again, or wants a different program under its id.
-    if (instance.isWanted) this.#components.desired.admit(instance.assignment, nowMs);
+    if (instance.isWanted) this.#components.desired.admit(instance.assignment);
   }
 
   /** Call this for each instance of a runtime that was missing when tendril started. */
@@ -482,8 +482,8 @@ export class InstanceLifecycle {
     const { restart } = instance.assignment.spec;
     const ranMs = instance.state === 'RUNNING' ? nowMs - instance.startedAtMs : 0;
     instance.failures = countFailures(instance.failures, ranMs, restart);
-    instance.pauseMs = restartBackOffMs(instance.failures, restart, this.#components.random);
-    instance.nextStartAtMs = nowMs + instance.pauseMs;
+    const pauseMs = restartBackOffMs(instance.failures, restart, this.#components.random);
+    instance.nextStartAtMs = nowMs + pauseMs;
     const endpoints = [...(instance.health?.endpoints ?? instance.endpoints)];
     instance.setState('FAILED', nowMs, { reason, exitCode, endpoints });
   }

@@ -6,6 +6,7 @@
  * agent/no-overcommit (removed instances keep their share of the node) and agent/durable-refusal (a
  * refusal survives a restart).
  */
+import type { ClockHistory } from '../base/clock-history.ts';
 import type { AgentInput, RecoveredInstance } from './contract.ts';
 import { InstanceOnNode } from './instance-on-node.ts';
 import type { StoredAssignments } from './stored-assignments.ts';
@@ -25,8 +26,9 @@ export interface RestoredInstances {
 export function restoreInstances(
   saved: StoredAssignments,
   { found, unready }: Pick<Extract<AgentInput, { type: 'restored' }>, 'found' | 'unready'>,
-  nowMs: number,
+  clock: ClockHistory,
 ): RestoredInstances {
+  const nowMs = clock.steadyMs;
   const instances = new Map<string, InstanceOnNode>();
   const strays: RecoveredInstance[] = [];
   const assignments = new Map(saved.assignments.map((assignment) => [assignment.id, assignment]));
@@ -39,7 +41,7 @@ export function restoreInstances(
       strays.push(recovered);
       continue;
     }
-    const instance = new InstanceOnNode(assignments.get(id) ?? runtimeAssignment, nowMs);
+    const instance = new InstanceOnNode(assignments.get(id) ?? runtimeAssignment, clock);
     instance.isWanted = assignments.has(id);
     instance.runtimeAssignment = runtimeAssignment;
     instance.areFilesWritten = false;
@@ -50,7 +52,7 @@ export function restoreInstances(
   for (const { id, ...exit } of saved.finished ?? []) {
     const assignment = assignments.get(id);
     if (!assignment || found.some((one) => one.id === id && one.running)) continue;
-    const instance = new InstanceOnNode(assignment, nowMs);
+    const instance = new InstanceOnNode(assignment, clock);
     // The runtime may become available only later, and still has the instance's output then.
     instance.runtimeAssignment = assignment;
     instance.finalExit = exit;
@@ -61,7 +63,7 @@ export function restoreInstances(
   for (const { id, reason } of saved.refused) {
     const assignment = assignments.get(id);
     if (!assignment) continue;
-    const instance = new InstanceOnNode(assignment, nowMs);
+    const instance = new InstanceOnNode(assignment, clock);
     // Keep the runtime's assignment, because a failed start may have left something to remove.
     instance.runtimeAssignment = instances.get(id)?.runtimeAssignment ?? null;
     instance.refusal = { reason, saveNumber: 0 };

@@ -65,8 +65,8 @@ export class InstanceStaging {
     } else if (failure.cause === 'node') desired.refuse(instance, failure.reason);
     else {
       instance.failures += 1;
-      instance.pauseMs = restartBackOffMs(instance.failures, assignment.spec.restart, random);
-      instance.nextStartAtMs = nowMs + instance.pauseMs;
+      const pauseMs = restartBackOffMs(instance.failures, assignment.spec.restart, random);
+      instance.nextStartAtMs = nowMs + pauseMs;
       // Do not mark an interrupted download as FAILED, because that state counts towards a
       // rollback, which a bad link must not cause.
       const state = failure.cause === 'link' ? 'SCHEDULED_NODE' : 'FAILED';

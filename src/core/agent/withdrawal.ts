@@ -36,10 +36,9 @@ export class Withdrawal {
    * Returns when the instance should be stopped. `graceMs` is the extra time that connected users
    * get to finish, or 0 if there are none.
    */
-  endsAtMs(nowMs: number, graceMs: number): number {
+  endsAtMs(graceMs: number): number {
     if (this.#isWaitingForUsers) return Number.POSITIVE_INFINITY;
-    // If the withdrawal began in the future, the clock was set back, so do not wait.
-    return nowMs < this.#sinceMs ? nowMs : this.#sinceMs + WITHDRAWN_MS + graceMs;
+    return this.#sinceMs + WITHDRAWN_MS + graceMs;
   }
 
   /**

@@ -69,6 +69,12 @@ export const CONDITION_RULES = {
     label: 'clock not set',
     advice: 'Check that the node can reach an NTP server.',
   },
+  ClockSkewed: {
+    severity: 'warning',
+    check: 'clock',
+    label: 'clock differs',
+    advice: 'Check NTP on the node, or on the root if all nodes report this.',
+  },
   LimitsNotEnforced: {
     severity: 'note',
     check: 'cgroups',

@@ -2,9 +2,11 @@
 
 import type { FeatureEffect } from '../../features/orchestrator.ts';
 import { Autoscaler } from '../../services/autoscaling/core/autoscaler.ts';
+import { ReferenceClock } from '../../services/conditions/core/reference-clock.ts';
 import { PublishedPorts } from '../../services/connections/core/published-ports.ts';
 import { isMetered } from '../../services/links/core/declared-links.ts';
 import { UserContext } from '../../services/self-organising/core/user-context.ts';
+import { ClockHistory } from '../base/clock-history.ts';
 import { LatestByOwner } from '../base/collections/latest-by-owner.ts';
 import { limits } from '../base/limits/limits.ts';
 import { RULES } from '../kinds/rules.ts';
@@ -42,6 +44,9 @@ export class OrchestratorContext {
   readonly init: OrchestratorInit;
   readonly state: OrchestratorState;
   readonly observations: Observations;
+  /** Durations since a timestamp come from `clock.ageOf`, because the wall clock may be set. */
+  readonly clock = new ClockHistory();
+  readonly referenceClock = new ReferenceClock(this.clock);
   readonly feed = new ChangeFeed();
   readonly protocol = new GroupProtocol(this);
   readonly diskQuotas = new DiskQuotaSender(this);
@@ -129,7 +134,9 @@ export class OrchestratorContext {
    * Advances the clock for a new step. A long gap since the previous step does not count as
    * silence, because children could not be heard during it (orchestrator/count-observed-silence).
    */
-  beginStep(nowMs: number): void {
+  beginStep(nowMs: number, elapsedMs?: number): void {
+    const stepMs = this.clock.read(nowMs, elapsedMs);
+    if (this.observingSinceMs !== 0) this.observingSinceMs += stepMs;
     const gapMs = nowMs - this.nowMs;
     const isGap = this.nowMs !== 0 && (gapMs > GAP_MS || gapMs < 0);
     this.nowMs = nowMs;

@@ -5,7 +5,6 @@
 
 import type { FeatureStatus } from '../../features/messages.ts';
 import type { FeatureCleanupStep } from '../../features/orchestrator.ts';
-import type { ClockProbation } from '../base/deadlines.ts';
 import type { ResourceRules } from '../kinds/kind.ts';
 import type { FeatureFields } from '../model/messages/feature-fields.ts';
 import type { DesiredMessage, Hello, Report } from '../model/messages/messages.ts';
@@ -71,7 +70,7 @@ export interface FeatureController extends Decider {
   timePassed?(): void;
   leadershipChanged?(): void;
   /** Called once a minute: returns steps that remove what has expired under the cleanup policy. */
-  findExpired?(probation: ClockProbation): readonly FeatureCleanupStep[];
+  findExpired?(): readonly FeatureCleanupStep[];
   helloReceived?(child: string, hello: Hello): void;
   reportReceived?(child: string, report: Report): void;
   /**

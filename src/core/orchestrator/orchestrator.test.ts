@@ -519,3 +519,16 @@ describe('a cluster', () => {
     expect(JSON.stringify(site.saidToParent)).toContain('REFUSED');
   });
 });
+
+it('sends a child the time with its greeting, and again only after a step', () => {
+  const site = new TestOrchestrator();
+  const times = () => site.saidToChildren.flatMap(({ clockMs }) => clockMs ?? []);
+  site.node('n1');
+  const greetedMs = site.nowMs;
+  const messages = site.saidToChildren.length;
+  site.pass(600_000, 'n1');
+  expect([times(), site.saidToChildren.length]).toEqual([[greetedMs], messages]);
+  site.setClock(site.nowMs + 3_600_000);
+  site.pass(10_000, 'n1');
+  expect(times()).toHaveLength(2);
+});

@@ -263,8 +263,9 @@ export class Orchestrator {
     return this.#context.eventsAfter(sequence);
   }
 
-  step(nowMs: number, input: OrchestratorInput): readonly OrchestratorEffect[] {
-    this.#context.beginStep(nowMs);
+  /** `elapsedMs` is the monotonic time, which reveals steps of the wall clock. */
+  step(nowMs: number, input: OrchestratorInput, elapsedMs?: number): readonly OrchestratorEffect[] {
+    this.#context.beginStep(nowMs, elapsedMs);
     this.#take(input);
     this.#children.sendDue();
     this.#handovers.sendDue();
@@ -345,6 +346,7 @@ export class Orchestrator {
   }
 
   #snapshotRestored(snapshot: string, index: number): void {
+    this.#context.clock.doubt();
     this.#children.disconnectAll();
     this.#snapshots.restored(snapshot, index);
     for (const feature of this.#features) feature.stateRestored?.();
@@ -356,6 +358,7 @@ export class Orchestrator {
     this.#snapshots.finish();
     const logged = this.#serviceRounds.entryOf(proposal) ?? decodeCommand(data);
     const changes = apply(this.state, logged);
+    if (proposal === undefined) this.#context.clock.compareWith(logged.atMs);
     if (proposal !== undefined) {
       for (const rounds of this.#allRounds) rounds.committed(proposal);
       this.#proposals.committed(proposal, changes.answer);
@@ -365,9 +368,9 @@ export class Orchestrator {
     else if (logged.command.type === 'recovered')
       this.#context.addOnce(changes.events, logged.atMs);
     if (changes.restartingChild !== null) {
-      const { nowMs, observations } = this.#context;
+      const { clock, nowMs, observations } = this.#context;
       // The lease of a replayed entry has usually expired long ago.
-      const sinceMs = this.#isReady ? nowMs : Math.min(logged.atMs, nowMs);
+      const sinceMs = this.#isReady ? nowMs : nowMs - clock.ageOf(logged.atMs);
       observations.restartExpected(changes.restartingChild, sinceMs);
     }
     this.#publish(changes);
@@ -412,7 +415,7 @@ export class Orchestrator {
   }
 
   #leadershipChanged(leadership: Leadership): void {
-    const { leadership: before, nowMs } = this.#context;
+    const { clock, leadership: before } = this.#context;
     this.#context.leadership = leadership;
     this.#isReady = true;
     this.#isInformed ||= leadership.leader !== null || leadership.leads;
@@ -420,7 +423,7 @@ export class Orchestrator {
     for (const rounds of this.#allRounds) rounds.resume();
     for (const feature of this.#features) feature.leadershipChanged?.();
     if (before.leads && !leadership.leads) this.#proposals.leadLost();
-    this.#parent.leadershipChanged(leadership, nowMs);
+    this.#parent.leadershipChanged(leadership, clock.steadyMs);
     this.#role.leadershipChanged(before);
     if (before.leads || !leadership.leads) return;
     this.#services.leadTaken(this.#hasFollowed);
@@ -445,6 +448,7 @@ export class Orchestrator {
     this.#context.isParentConnected = problem === null;
     if (problem === null) {
       this.#context.diskQuotas.ofParent.change(message.diskQuotas ?? []);
+      if (message.clockMs !== undefined) this.#context.referenceClock.parentSent(message.clockMs);
       if (message.siblings) this.#siblings.received(message.siblings);
       if (message.handover) this.#handovers.received(message.handover);
       for (const feature of this.#features) feature.desiredReceived?.(message);

@@ -358,7 +358,8 @@ export class LogReplication {
   #adaptElectionTimeout(): void {
     const { progress, voters, nowMs, electionTimeout } = this.#replica;
     const roundTripMs = progress.quorumRoundTripMs(voters, nowMs);
-    if (roundTripMs !== null) electionTimeout.adaptTo(roundTripMs, nowMs, this.#busyness.timeoutMs(nowMs));
+    if (roundTripMs !== null)
+      electionTimeout.adaptTo(roundTripMs, nowMs, this.#busyness.timeoutMs(nowMs));
   }
 
   #retryIfOverdue(progress: Progress): void {

@@ -83,7 +83,8 @@ export class AgentDriver {
   readonly #disk: DiskGuard;
   readonly #conditions: ConditionMonitor;
   readonly #inputs = new InputQueue<AgentInput>((input) => {
-    for (const effect of this.core.step(this.#components.clock.nowMs(), input))
+    const { clock } = this.#components;
+    for (const effect of this.core.step(clock.nowMs(), input, clock.elapsedMs()))
       this.#perform(effect);
   });
   /**
@@ -333,6 +334,7 @@ export class AgentDriver {
       },
       desiredReceived: (message) => {
         if (message.diskQuotas) this.#disk.quotas.change(message.diskQuotas);
+        if (message.clockMs !== undefined) this.#conditions.setParentTime(message.clockMs);
         if (message.labels) this.#changeLabels(message.labels);
         if (message.imageRetentionMs !== undefined)
           this.#components.onImageRetention(message.imageRetentionMs);
@@ -344,6 +346,7 @@ export class AgentDriver {
       streamRequested: (id) => this.#components.onStreamRequest(id),
       closed: (reason, silentMs) => {
         this.#setParentState(false, reason);
+        this.#conditions.setParentTime(null);
         this.#handle({ type: 'uplinkClosed', silentMs });
       },
     });

@@ -56,3 +56,23 @@ test('tokens are listed by last use, with their addresses, and without a write t
   expect(older?.lastUses).toHaveLength(limits.tokenAddresses);
   expect(site.entries).toHaveLength(entries);
 });
+
+test('a boot in 1970 revives no token that had expired, and refuses no other', () => {
+  const todayMs = Date.UTC(2027, 0);
+  const secretHash = site.core.state.hash(SECRET);
+  const create = (id: string, role: TokenRole, expiresAtMs: number) => {
+    site.request({ ...putToken(id, role), secretHash, expiresAtMs });
+    return `tdl1.${'0'.repeat(64)}.${id}.${SECRET}`;
+  };
+  site.setClock(todayMs);
+  const [expired, valid] = [create('aaaa', 'admin', todayMs), create('bbbb', 'admin', todayMs + 1)];
+  create('cccc', 'worker', todayMs);
+  site.setClock(clock.nowMs());
+  const created = tokenOf('dddd', 'admin');
+  const outcomes = [expired, valid, created].map((token) => outcomeOf(token));
+  expect(outcomes).toEqual(['token_expired', 'token bbbb', 'token dddd']);
+  const join = { name: 'n1', kind: 'node', publicKeyFingerprint: 'k', secretHash } as const;
+  expect(site.request({ type: 'registerChild', tokenId: 'cccc', ...join })).toMatchObject({
+    error: { code: 'token_expired' },
+  });
+});

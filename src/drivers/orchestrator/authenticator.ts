@@ -14,7 +14,11 @@ import type { TokenUse, TokenView } from '../../core/model/views/views.ts';
 import { accessIndexOf } from '../../core/orchestrator/access/access-state.ts';
 import { refuseEscalation } from '../../core/orchestrator/access/escalation.ts';
 import { refuseHostAccess } from '../../core/orchestrator/access/host-requests.ts';
-import { checkToken, type TokenRefusal } from '../../core/orchestrator/children/admission.ts';
+import {
+  checkToken,
+  type TokenRefusal,
+  timeForToken,
+} from '../../core/orchestrator/children/admission.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { refuseRequest } from '../../core/orchestrator/requests/request-handler.ts';
 import { tokenViews } from '../../core/orchestrator/views/views.ts';
@@ -102,13 +106,14 @@ export class Authenticator {
     const { clock, verifySiteToken } = this.#components;
     const state = this.#state;
     const ofUser = accessIndexOf(state).tokens.get(token.id);
+    const nowMs = timeForToken(state, this.#find(token.id), clock.nowMs());
     if (ofUser === undefined || ofUser.owner.level === 0) {
-      const own = checkToken(state.tokens.get(token.id), state.hash(token.secret), clock.nowMs());
+      const own = checkToken(state.tokens.get(token.id), state.hash(token.secret), nowMs);
       return own.ok ? ok(ofUser ?? own.value) : own;
     }
     if (ofUser.siteKey === undefined || !verifySiteToken?.(token, ofUser.siteKey))
       return refused('token_unknown');
-    return hasExpired(ofUser, clock.nowMs()) ? refused('token_expired') : ok(ofUser);
+    return hasExpired(ofUser, nowMs) ? refused('token_expired') : ok(ofUser);
   }
 
   #find(id: string) {

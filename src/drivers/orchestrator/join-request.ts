@@ -1,9 +1,10 @@
 /** Checks that are the same for joining children and joining replicas. */
 import * as z from 'zod/mini';
+import { CLOCK_SKEW_MAX_MS } from '../../core/base/clock-history.ts';
 import type { Result } from '../../core/base/result.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import { parseToken } from '../../core/model/token.ts';
-import { CLOCK_SKEW_MAX_MS, NO_TOKEN } from '../../core/orchestrator/children/admission.ts';
+import { NO_TOKEN } from '../../core/orchestrator/children/admission.ts';
 
 /** Parses a request body with `schema`. Throws `invalid_request` if it does not match. */
 export function parseBody<T extends z.core.$ZodType>(schema: T, body: unknown): z.output<T> {

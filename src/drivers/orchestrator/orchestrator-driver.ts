@@ -105,9 +105,10 @@ export class OrchestratorDriver {
   readonly core: Orchestrator;
   readonly #components: OrchestratorDriverComponents;
   #parentLink: ParentLink | null;
-  readonly #inputs = new InputQueue<OrchestratorInput>((input) =>
-    this.#drain(this.core.step(this.#components.clock.nowMs(), input)),
-  );
+  readonly #inputs = new InputQueue<OrchestratorInput>((input) => {
+    const { clock } = this.#components;
+    this.#drain(this.core.step(clock.nowMs(), input, clock.elapsedMs()));
+  });
   readonly #pacer: StepPacer;
   readonly #backlog: RequestBacklog;
   readonly #answers = new PendingReplies<Result<RequestOutcome, RequestRefusal>>();

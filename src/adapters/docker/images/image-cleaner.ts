@@ -5,7 +5,7 @@
  *    if no container of the engine uses it. Containers that have exited or that tendril did not
  *    start count as well.
  */
-import { ClockProbation } from '../../../core/base/deadlines.ts';
+import { ClockHistory } from '../../../core/base/clock-history.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { EngineApi } from '../engine/engine-api.ts';
@@ -23,7 +23,7 @@ export interface ImageCleanerComponents {
 export class ImageCleaner {
   readonly #components: ImageCleanerComponents;
   readonly #engine: EngineApi;
-  readonly #probation = new ClockProbation(CHECK_MS);
+  readonly #history = new ClockHistory();
   /** Null keeps images forever. */
   #retentionMs: number | null = null;
   #cancelTimer: (() => void) | null = null;
@@ -64,7 +64,7 @@ export class ImageCleaner {
   async #clean(retentionMs: number): Promise<void> {
     const { clock, images } = this.#components;
     const nowMs = clock.nowMs();
-    this.#probation.note(nowMs);
+    this.#history.read(nowMs, clock.elapsedMs());
     const pulled = await images.all();
     if (pulled.size === 0) return;
     const used = new Set((await this.#engine.listContainers()).map(({ ImageID }) => ImageID));
@@ -72,7 +72,7 @@ export class ImageCleaner {
       const { id, unusedSinceMs } = image;
       if (used.has(id)) await images.noteUse(name);
       else if (unusedSinceMs === null) await images.put(name, { ...image, unusedSinceMs: nowMs });
-      else if (nowMs - unusedSinceMs >= retentionMs && this.#probation.allows(retentionMs))
+      else if (this.#history.hasOutlived(unusedSinceMs, retentionMs))
         await this.#remove(name, image);
     }
   }

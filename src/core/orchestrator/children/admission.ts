@@ -13,6 +13,7 @@
  *    token, with the key that the formation names (ADR 0025).
  */
 
+import { isClockSet } from '../../base/clock-history.ts';
 import { ok, type Result, refused } from '../../base/result.ts';
 import type { ErrorCode } from '../../model/errors.ts';
 import type { ChildKind, ChildRecord, TokenRecord } from '../../model/messages/membership.ts';
@@ -20,9 +21,6 @@ import { hasExpired, type TokenRole } from '../../model/token.ts';
 import type { ReplicaRecord, ReplicaRole } from '../../model/views/replicas.ts';
 import { managedClusterOf } from '../state/queries.ts';
 import type { OrchestratorState } from '../state/state.ts';
-
-/** The tolerated clock skew between two machines. Certificates are backdated by this much. */
-export const CLOCK_SKEW_MAX_MS = 5 * 60_000;
 
 export interface AdmissionRequest {
   readonly tokenId: string;
@@ -63,6 +61,18 @@ export function checkToken<T extends Pick<TokenRecord, 'secretHash' | 'expiresAt
     return refused('token_unknown');
   if (hasExpired(token, nowMs)) return refused('token_expired');
   return ok(token);
+}
+
+/**
+ * The time at which a token's expiry is checked. A boot in 1970 would revive every expired token, so
+ * the last date in the log applies instead, except to tokens that were also created in 1970.
+ */
+export function timeForToken(
+  { lastDatedMs }: OrchestratorState,
+  token: Pick<TokenRecord, 'expiresAtMs'> | undefined,
+  nowMs: number,
+): number {
+  return !isClockSet(nowMs) && isClockSet(token?.expiresAtMs ?? 0) ? (lastDatedMs ?? nowMs) : nowMs;
 }
 
 /**

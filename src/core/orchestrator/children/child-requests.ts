@@ -21,7 +21,7 @@ import { removeReplica, replicaNamed } from '../state/apply-replicas.ts';
 import type { Changes } from '../state/changes.ts';
 import type { ChildState } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
-import { admit, findToken, storeToken } from './admission.ts';
+import { admit, findToken, storeToken, timeForToken } from './admission.ts';
 import { addChild, renewChild, subjectOf } from './children.ts';
 import { changeLabels } from './node-labels.ts';
 
@@ -30,7 +30,9 @@ export const registerChild: RequestHandler<'registerChild'> = (state, request, c
   const replica = replicaNamed(state, request.name);
   if (replica && replica.publicKeyFingerprint !== request.publicKeyFingerprint)
     return refuseRequest('name_taken', request.name);
-  const admission = admit({ ...request, nowMs: atMs }, findToken(state, request), member?.record);
+  const presented = findToken(state, request);
+  const nowMs = timeForToken(state, presented, atMs);
+  const admission = admit({ ...request, nowMs }, presented, member?.record);
   if (!admission.ok) return refuseRequest(admission.error, request.name);
   if (!member && admission.value.token.name === undefined) {
     const reservation = findReservation(state, request);

@@ -180,9 +180,11 @@ export class ChildSessions {
     for (const id of report.gone) this.#instanceHeardOf(name, id);
     // Each child gets new settings in response to its own heartbeat, which spreads the messages
     // over time.
-    if (newImageRetention(this.#context, link) === undefined)
-      this.#updateHeartbeat(member, link, report.session);
-    else this.#sendDesired(name, report.session, link.sentVersion);
+    const hasNewSettings =
+      newImageRetention(this.#context, link) !== undefined ||
+      this.#context.referenceClock.isDueFor(link);
+    if (hasNewSettings) this.#sendDesired(name, report.session, link.sentVersion);
+    else this.#updateHeartbeat(member, link, report.session);
   }
 
   #heartbeatMsOf(member: ChildState, link: ObservedChild): number {
@@ -454,13 +456,15 @@ function settingsUpdateFor(
   const labels = newLabels(context, member, link);
   const imageRetentionMs = newImageRetention(context, link);
   const isNothingNew = labels === null && ofFeatures === null && imageRetentionMs === undefined;
-  if (!orchestrators && isNothingNew) return null;
+  const clockMs = context.referenceClock.takeFor(link);
+  if (!orchestrators && isNothingNew && clockMs === undefined) return null;
   if (imageRetentionMs !== undefined) link.sentImageRetentionMs = imageRetentionMs;
   return {
     ...(orchestrators?.length ? { orchestrators: [...orchestrators] } : {}),
     ...(labels ? { labels } : {}),
     ...ofFeatures,
     ...(imageRetentionMs === undefined ? {} : { imageRetentionMs }),
+    ...(clockMs === undefined ? {} : { clockMs }),
   };
 }
 

@@ -1,6 +1,5 @@
 /** Once a minute, the leader looks for what has expired under the cleanup policy (cleanup.ts). */
 
-import { ClockProbation } from '../../base/deadlines.ts';
 import type { OrchestratorContext } from '../context.ts';
 import type { FeatureController } from '../feature.ts';
 import type { ParentSession } from '../parent/parent-session.ts';
@@ -14,7 +13,6 @@ export class CleanupDecider implements Decider {
   readonly #context: OrchestratorContext;
   readonly #parent: ParentSession;
   readonly #features: readonly FeatureController[];
-  readonly #probation = new ClockProbation(CHECK_MS);
   /** Whether the last check found anything to clean up. */
   #isDue = false;
   #checkedMs = 0;
@@ -52,10 +50,9 @@ export class CleanupDecider implements Decider {
   }
 
   #steps(): readonly CleanupStep[] {
-    const { nowMs, state } = this.#context;
+    const { state } = this.#context;
     const { imageRetentionMs: retentionMs } = this.#parent;
-    this.#probation.note(nowMs);
-    const steps = this.#features.flatMap((feature) => feature.findExpired?.(this.#probation) ?? []);
+    const steps = this.#features.flatMap((feature) => feature.findExpired?.() ?? []);
     return retentionMs === undefined || retentionMs === state.parentImageRetentionMs
       ? steps
       : [...steps, { do: 'setParentImages', retentionMs }];

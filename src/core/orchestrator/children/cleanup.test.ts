@@ -125,13 +125,14 @@ test('orphans end after the time of the policy, and not without one', () => {
   expect(phaseOf(site)).toBeUndefined();
 });
 
-test('a clock that jumps a year ahead for some hours ends no orphans', () => {
+test('a clock that jumps a year ahead and stays there for a day ends no orphans', () => {
   const site = formed();
   keep(site, { orphans: '7d' });
   site.request(orphan);
   passHours(site, 13);
-  site.nowMs += 365 * 24 * HOUR_MS;
-  passHours(site, 3);
+  site.setClock(site.nowMs + 365 * 24 * HOUR_MS);
+  passHours(site, 30);
+  passOnline(site, 2 * MINUTE_MS);
   expect(site.core.state.part(Formations).clusters.size).toBe(1);
   expect(phaseOf(site)).toBe('ORPHANED');
 });

@@ -112,7 +112,7 @@ export function withoutChanges(
 /** The settings that are sent to a child in addition to its assignments. */
 export type ChildSettingsUpdate = Pick<
   DesiredMessage,
-  'orchestrators' | 'labels' | 'imageRetentionMs'
+  'orchestrators' | 'labels' | 'imageRetentionMs' | 'clockMs'
 > &
   FeatureFields<'desired'>;
 

@@ -147,6 +147,7 @@ export class Observations {
     link.sentVersion = link.version;
     link.sentLabels = null;
     link.sentImageRetentionMs = undefined;
+    link.sentClockOffsetMs = null;
     link.software = hello.software;
     link.protocol = hello.protocol;
     link.features = observedFieldsOf(hello) ?? {};

@@ -28,6 +28,8 @@ export interface ObservedChild {
   sentLabels: ChildState['labels'] | null;
   /** The image retention last sent to the child. Undefined if none was sent in this session. */
   sentImageRetentionMs: number | null | undefined;
+  /** The time last sent to the child, minus the steady time. Null if none was sent in this session. */
+  sentClockOffsetMs: number | null;
   software: string;
   protocol: number;
   summary: Summary | null;
@@ -97,6 +99,7 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
     sentVersion: 0,
     sentLabels: null,
     sentImageRetentionMs: undefined,
+    sentClockOffsetMs: null,
     software: '',
     protocol: FIRST_PROTOCOL_VERSION,
     summary: null,

@@ -98,10 +98,10 @@ export class OnDemandRole implements LeadershipRole {
   }
 
   requestLeadForParent(): void {
-    const { leadership, nowMs, state } = this.#context;
+    const { clock, leadership, state } = this.#context;
     const isKept =
       state.upstream === null ||
-      !this.#components.parent.checkLeaderNeed(nowMs, this.preferredLeader !== null);
+      !this.#components.parent.checkLeaderNeed(clock.steadyMs, this.preferredLeader !== null);
     // The leader requests leadership too. Otherwise the group would quiesce, and the leader would
     // stop dialling the parent.
     if (!isKept && !leadership.leads) this.#isRequesting = true;

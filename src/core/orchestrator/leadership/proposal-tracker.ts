@@ -120,8 +120,8 @@ export class ProposalTracker {
    * partitioned replica may never learn the outcome, so its clients should try another replica.
    */
   timePassed(): void {
-    const { leadership, nowMs } = this.#context;
-    if (leadership.leads || nowMs - this.#lostLeadAtMs < UNANSWERED_MS) return;
+    const { clock, leadership } = this.#context;
+    if (leadership.leads || clock.ageOf(this.#lostLeadAtMs) < UNANSWERED_MS) return;
     for (const ticket of this.#tickets.values()) this.#refuse(ticket, OUTCOME_UNKNOWN);
     this.#tickets.clear();
   }

@@ -12,7 +12,7 @@ import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { ok } from '../../base/result.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
-import { admitReplica, findToken, storeToken } from '../children/admission.ts';
+import { admitReplica, findToken, storeToken, timeForToken } from '../children/admission.ts';
 import { addChild } from '../children/children.ts';
 import { type RequestHandler, refuseRequest } from '../requests/request-handler.ts';
 import type { Changes, RequestResult } from './changes.ts';
@@ -49,9 +49,10 @@ export const registerReplica: RequestHandler<'registerReplica'> = (
   const known = state.replicas.get(id);
   const named = replicaNamed(state, name);
   const member = state.children.get(name);
+  const presented = findToken(state, request);
   const admission = admitReplica(
-    { ...request, nowMs: atMs },
-    { token: findToken(state, request), replica: known ?? named, child: member?.record },
+    { ...request, nowMs: timeForToken(state, presented, atMs) },
+    { token: presented, replica: known ?? named, child: member?.record },
   );
   if (!admission.ok) return refuseRequest(admission.error, name);
   const { token, replica, child } = admission.value;

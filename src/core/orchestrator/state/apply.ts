@@ -10,6 +10,7 @@ import { applyVersionDecision } from '../../../services/applications/core/verdic
 import { applyDecision } from '../../../services/reconcile/core/apply-decision.ts';
 import { applyParentDesired } from '../../../services/reconcile/core/parent-desired.ts';
 import { recordVolumes } from '../../../services/volumes/core/volume-ids.ts';
+import { isClockSet } from '../../base/clock-history.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import { applyAudited } from '../audit/apply-audited.ts';
@@ -31,6 +32,7 @@ const FEATURE_HANDLERS: CommandHandlers<FeatureCommand> = Object.assign(
 export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand): AppliedChanges {
   const request = command.type === 'request' ? command : undefined;
   const changes = new Changes(request?.actor, request?.audit?.sender.trace);
+  if (isClockSet(atMs)) state.lastDatedMs = atMs;
   applyCommand(state, command, atMs, changes);
   shareManualRollback(state, changes.changedServices);
   followTraces(state, command, atMs, changes);

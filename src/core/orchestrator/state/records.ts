@@ -4,6 +4,7 @@
  */
 
 import type { SiteStatus } from '../../../services/sites/core/overview.ts';
+import type { ClockHistory } from '../../base/clock-history.ts';
 import type { CountChange } from '../../model/autoscale.ts';
 import type { LabelChanges } from '../../model/labels.ts';
 import type { LinkSettings } from '../../model/messages/link-settings.ts';
@@ -299,10 +300,8 @@ export interface RequestedMove {
   readonly live?: 'requested' | 'preparing' | 'transferring' | 'switched' | undefined;
 }
 
-export function isOverdue({ deadlineMs }: RequestedMove, nowMs: number): boolean {
-  const leftMs = deadlineMs - nowMs;
-  // If more time is left than a move is ever given, the clock was set back.
-  return leftMs < 0 || leftMs > MOVE_TIMEOUT_MS;
+export function isOverdue({ deadlineMs }: RequestedMove, clock: ClockHistory): boolean {
+  return clock.ageOf(deadlineMs - MOVE_TIMEOUT_MS) > MOVE_TIMEOUT_MS;
 }
 
 export interface InstanceRecord {

@@ -76,6 +76,7 @@ interface StoredState {
   firstEpoch: string;
   name: string;
   createdAtMs: number;
+  lastDatedMs?: number | undefined;
   nextNumber: number;
   upstream: ParentVersion | null;
   parentUrls: readonly string[];
@@ -114,6 +115,8 @@ export class OrchestratorState {
   firstEpoch = '';
   name = '';
   createdAtMs = 0;
+  /** The time of the last entry that was proposed with a clock that had been set. */
+  lastDatedMs: number | undefined;
   /** The number of the next instance. */
   nextNumber = 1;
   /** The version of the last desired state received from the parent. */
@@ -391,6 +394,7 @@ export class OrchestratorState {
       firstEpoch: this.firstEpoch,
       name: this.name,
       createdAtMs: this.createdAtMs,
+      lastDatedMs: this.lastDatedMs,
       nextNumber: this.nextNumber,
       upstream: this.upstream,
       parentUrls: this.parentUrls,
@@ -442,6 +446,7 @@ export class OrchestratorState {
     this.firstEpoch = stored.firstEpoch;
     this.name = stored.name;
     this.createdAtMs = stored.createdAtMs;
+    this.lastDatedMs = stored.lastDatedMs;
     this.nextNumber = stored.nextNumber;
     this.upstream = stored.upstream;
     this.parentUrls = stored.parentUrls;

@@ -56,6 +56,8 @@ export class TestOrchestrator {
   /** What it does while the leadership is handed over, or while no quorum takes part. */
   log: 'commits' | 'drops' | 'keeps' = 'commits';
   dropped = 0;
+  /** The sum of all steps of the wall clock. Null before the first. */
+  #clockStepsMs: number | null = null;
   #index = 0;
   #ticket = 0;
   readonly #sequences = new Map<string, number>();
@@ -77,10 +79,19 @@ export class TestOrchestrator {
     });
   }
 
+  /** Sets the wall clock, while no time passes. */
+  setClock(toMs: number): void {
+    this.step({ type: 'timePassed' });
+    this.#clockStepsMs = (this.#clockStepsMs ?? 0) + toMs - this.nowMs;
+    this.nowMs = toMs;
+    this.step({ type: 'timePassed' });
+  }
+
   step(input: OrchestratorInput): void {
     const inputs = [input];
+    const elapsedMs = this.#clockStepsMs === null ? undefined : this.nowMs - this.#clockStepsMs;
     for (let next = inputs.shift(); next !== undefined; next = inputs.shift()) {
-      for (const effect of this.core.step(this.nowMs, next)) this.#take(effect, inputs);
+      for (const effect of this.core.step(this.nowMs, next, elapsedMs)) this.#take(effect, inputs);
       assertState(this.core.state);
     }
   }

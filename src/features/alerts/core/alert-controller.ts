@@ -70,7 +70,8 @@ export class AlertController implements FeatureController {
     if (Math.abs(nowMs - this.#checkedMs) < CHECK_MS) return;
     this.#checkedMs = nowMs;
     this.#webhooks.repeatWhenDue();
-    const isObserving = observingSinceMs > 0 && (leadership.leads || init.leading === 'on-demand');
+    const isObserving =
+      observingSinceMs !== 0 && (leadership.leads || init.leading === 'on-demand');
     this.#hasProblemSteps = isObserving && this.#problems.check().length > 0;
     this.#changes = decideAlerts(this.#alertContext);
     // With leadership on demand, the leader may not have the readings that caused these changes.

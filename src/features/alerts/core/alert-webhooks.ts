@@ -143,14 +143,14 @@ export class AlertWebhooks {
   }
 
   #dueAlerts(): (readonly [string, AlertRecord])[] {
-    const { leadership, nowMs, state } = this.#context;
+    const { clock, leadership, nowMs, state } = this.#context;
     return [...state.part(AlertTable).records].filter(([name, alert]) => {
       const [oldest] = alert.undelivered;
       if (!oldest) return false;
       const calls = this.#callsOf(alert);
       const { failedAtMs, failures, isUnderWay, sentUpTo } = calls;
       const isOurs = leadership.leads || oldest.number <= sentUpTo;
-      if (isUnderWay || !(isOurs || nowMs - oldest.atMs > OTHERS_WAIT_MS)) return false;
+      if (isUnderWay || !(isOurs || clock.ageOf(oldest.atMs) > OTHERS_WAIT_MS)) return false;
       const maxMs = this.#specOf(name)?.format === 'alertmanager' ? REPEAT_MS : PAUSE_MAX_MS;
       const pauseMs = failures > 0 ? backOffMs(failures - 1, PAUSE_MS, maxMs) : 0;
       const isPaused = Math.abs(nowMs - failedAtMs) < pauseMs;

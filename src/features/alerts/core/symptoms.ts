@@ -170,7 +170,9 @@ function findFailedUpdate(
   if (rejected?.generation === failed.generation)
     return rolledBack(parentVersion, SITE_ROLLBACK_MS);
   const current = currentVersion(service);
-  const isRecent = current?.cause === 'failure' && nowMs - current.createdAtMs < ROLLBACK_SHOWN_MS;
+  // The rollback lies in the future if the clock was ahead at the time.
+  const isRecent =
+    current?.cause === 'failure' && Math.abs(nowMs - current.createdAtMs) < ROLLBACK_SHOWN_MS;
   return owner === 'user' && isRecent ? rolledBack(failed.generation, 0) : null;
 }
 

@@ -261,3 +261,14 @@ test('counts a block for each unused blob, however small', async () => {
   for (const text of texts) await cache.obtain(blobOf(text));
   expect(await store.list()).toHaveLength(3);
 });
+
+test('evicts a blob that was stored while the clock was years ahead, but not early', async () => {
+  const store = new MemoryBlobStore(new VirtualClock(Date.UTC(2040, 0)), 10);
+  const own = { blobCacheBytes: 10, blobKeptMs: 5_000, diskReserveBytes: 0, blockBytes: 1 };
+  const cache = new BlobCache({ clock, store, sources: () => [], used: () => [] }, own);
+  const upload = (text: string) => cache.receive(blobOf(text), 0, Buffer.from(text), ADMIN);
+  await upload('the old');
+  await expect(upload('the new')).rejects.toMatchObject({ code: 'disk_full' });
+  clock.advance(5_000);
+  expect(await upload('the new')).toBe(7);
+});

@@ -11,6 +11,7 @@
 
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
+import { ClockHistory } from '../../../core/base/clock-history.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
@@ -61,6 +62,7 @@ type CacheLimits = SpaceLimits & { readonly blockBytes: number };
 
 export class BlobCache {
   readonly #components: BlobCacheComponents;
+  readonly #history = new ClockHistory();
   readonly #limits: CacheLimits;
   /** The running fetches, by the name of their draft. */
   readonly #fetches = new Map<string, BlobFetch>();
@@ -78,6 +80,7 @@ export class BlobCache {
   ) {
     this.#components = components;
     this.#limits = spaceLimits;
+    this.#history.read(components.clock.nowMs(), components.clock.elapsedMs());
   }
 
   /** Whether the blob is complete here. For a folder, all of its files have to be. */
@@ -293,8 +296,11 @@ export class BlobCache {
     const used = await this.#usedHashes();
     const isUsed = ({ draft, hash }: StoredBlob) =>
       draft === undefined ? used.has(hash) : this.#openDrafts.has(draft);
-    const stored = (await store.list()).map((blob) => ({
+    const listed = await store.list();
+    this.#history.read(clock.nowMs(), clock.elapsedMs());
+    const stored = listed.map((blob) => ({
       ...blob,
+      usedMs: this.#history.correct(blob.usedMs),
       bytes: diskBytesOf(blob.bytes, this.#limits.blockBytes),
     }));
     const space = { freeBytes, isUsed, nowMs: clock.nowMs(), stored };

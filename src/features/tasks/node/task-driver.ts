@@ -6,6 +6,7 @@
 import { InputQueue } from '../../../async/input-queue.ts';
 import { scopeOfAttempt } from '../../../core/access/scopes.ts';
 import { must, unreachable } from '../../../core/base/assert.ts';
+import { ClockHistory } from '../../../core/base/clock-history.ts';
 import { ZERO } from '../../../core/capacity/vectors.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
 import type { DiskVerdict } from '../../../core/model/messages/disk-use.ts';
@@ -455,6 +456,8 @@ function writeNote(clock: Clock, note: TaskNote, { spec }: Assignment): string {
 
 function readNote(clock: Clock, text: string): StoredNote {
   const note = JSON.parse(text) as StoredNote; // this node has written it
-  const ranMs = Math.max(0, clock.nowMs() - note.startedMs);
+  const history = new ClockHistory();
+  history.read(clock.nowMs());
+  const ranMs = history.ageOf(note.startedMs);
   return { ...note, startedMs: clock.elapsedMs() - ranMs };
 }

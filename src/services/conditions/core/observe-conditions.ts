@@ -42,7 +42,7 @@ export function followFault(
   const hasFault = link.session !== null && findFault(link.summary) !== undefined;
   if (!hasFault && link.faultSinceMs === null) return;
   const hasChanged = hasFault === (link.faultSinceMs === null);
-  link.faultSinceMs = hasFault ? Math.min(link.faultSinceMs ?? nowMs, nowMs) : null;
+  link.faultSinceMs = hasFault ? (link.faultSinceMs ?? nowMs) : null;
   for (const instance of state.instancesOn(child)) {
     // A ready member may have to follow its application to another child.
     const isSettled = observations.isReady(instance) && !state.specOf(instance).application;

@@ -97,9 +97,9 @@ export function explainFault(context: FaultContext, instance: InstanceRecord): s
 
 /** Whether the instance should be replaced on another child (conditions/move-only-stateless). */
 export function isBlockedByFault(plan: ServicePlan, instance: InstanceRecord): boolean {
-  const { nowMs, observations } = plan.context;
+  const { clock, nowMs, observations } = plan.context;
   const sinceMs = observations.children.get(instance.child ?? '')?.faultSinceMs ?? nowMs;
-  if (nowMs - sinceMs < FAULT_DEADLINE_MS || plan.isReady(instance)) return false;
+  if (clock.ageOf(sinceMs) < FAULT_DEADLINE_MS || plan.isReady(instance)) return false;
   if (observations.isCompleted(instance) || observations.reportOf(instance)?.isFinal) return false;
   return plan.isReplaceable(instance) && findPreventingFault(plan.context, instance) !== undefined;
 }

@@ -5,6 +5,9 @@
  *  - conditions/warnings-linger: A warning ends only after it has been absent for five minutes, so
  *    a value near its threshold causes one event and one alert.
  */
+
+import { CLOCK_SKEW_MAX_MS } from '../../../core/base/clock-history.ts';
+import { formatDuration } from '../../../core/base/duration.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { type ConditionFindings, ruleOf } from '../../../core/model/conditions.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -14,6 +17,7 @@ const CHECK_INTERVAL_MS = 10_000;
 const WARNING_LINGER_MS = 300_000;
 /** A single slow response is normal while the engine unpacks an image on a small machine. */
 const ENGINE_FAILURES_MIN = 2;
+const SKEW_UNITS_MS = [86_400_000, 3_600_000, 60_000];
 
 export interface ConditionMonitorComponents {
   readonly clock: Clock;
@@ -30,6 +34,8 @@ export class ConditionMonitor {
   /** The present conditions by type, with the last time at which each was seen. */
   readonly #present = new Map<string, { readonly detail: string; readonly seenMs: number }>();
   #reported: ConditionFindings = {};
+  /** The parent's time minus the monotonic time. Null while the parent is offline. */
+  #parentOffsetMs: number | null = null;
   #engineFailures = 0;
   #isPinging = false;
   #cancelTimer: (() => void) | null = null;
@@ -51,6 +57,11 @@ export class ConditionMonitor {
     this.#cancelTimer = null;
   }
 
+  /** Notes the time that the parent has sent, or null if the link has closed. */
+  setParentTime(timeMs: number | null): void {
+    this.#parentOffsetMs = timeMs === null ? null : timeMs - this.#components.clock.elapsedMs();
+  }
+
   /** Runs the checks now, because one of their results is known to have changed. */
   check(): void {
     if (this.#cancelTimer === null) return;
@@ -59,6 +70,9 @@ export class ConditionMonitor {
     const found = new Map(Object.entries(inspect()));
     if (this.#engineFailures >= ENGINE_FAILURES_MIN)
       found.set('EngineDown', 'the container engine is not responding');
+    const skewMs = clock.nowMs() - seenMs - (this.#parentOffsetMs ?? Number.NaN);
+    if (Math.abs(skewMs) > CLOCK_SKEW_MAX_MS && !found.has('ClockUnset'))
+      found.set('ClockSkewed', describeSkew(skewMs));
     for (const [type, detail] of found) {
       // Keep the first description, because each new reading would send a new summary.
       const first = this.#present.get(type)?.detail;
@@ -112,4 +126,10 @@ export class ConditionMonitor {
       () => finish(true),
     );
   }
+}
+
+function describeSkew(skewMs: number): string {
+  const unitMs = SKEW_UNITS_MS.find((ms) => Math.abs(skewMs) >= 2 * ms) ?? 1;
+  const amount = formatDuration(Math.round(Math.abs(skewMs) / unitMs) * unitMs);
+  return `the clock was ${amount} ${skewMs > 0 ? 'ahead of' : 'behind'} the orchestrator's time`;
 }

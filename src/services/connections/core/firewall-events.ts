@@ -1,6 +1,7 @@
 /** The events about the firewall rules of a node (ADR 0055). */
+
+import { CLOCK_SKEW_MAX_MS } from '../../../core/base/clock-history.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
-import { CLOCK_SKEW_MAX_MS } from '../../../core/orchestrator/children/admission.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ChildState } from '../../../core/orchestrator/state/records.ts';
 

@@ -60,7 +60,7 @@ function advance(plan: ServicePlan, old: InstanceRecord, move: RequestedMove): s
   if (move.live === 'transferring') return transfer(plan, old, successor, move);
   // The successor already has the guest, so stop the old instance at the deadline even if the
   // successor is not ready.
-  if (isOverdue(move, plan.context.nowMs)) plan.stop(old, 'migrating');
+  if (isOverdue(move, plan.context.clock)) plan.stop(old, 'migrating');
   return null;
 }
 
@@ -84,7 +84,7 @@ function transfer(
   successor: InstanceRecord,
   move: RequestedMove,
 ): string | null {
-  const { nowMs, observations } = plan.context;
+  const { clock, observations } = plan.context;
   const source = reportOf(plan, old, successor.id);
   const target = reportOf(plan, successor, successor.id);
   const hasLeft = source?.phase === 'left';
@@ -107,7 +107,7 @@ function transfer(
   // source may have exited before it connected.
   const isHeard = observations.reportOf(old)?.isUnheard === undefined && plan.mayReport(old);
   const isAbandoned = hasLeft ? target?.phase === 'waiting' : isHeard;
-  if (isAbandoned && isOverdue(move, nowMs)) return 'the nodes are not copying the machine';
+  if (isAbandoned && isOverdue(move, clock)) return 'the nodes are not copying the machine';
   return targetProblem(plan, successor);
 }
 

@@ -5,6 +5,7 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
+import type { ClockHistory } from '../../../core/base/clock-history.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -41,6 +42,7 @@ export interface ReconcileQueueComponents {
   readonly state: OrchestratorState;
   readonly observations: Observations;
   readonly feed: ChangeFeed;
+  readonly clock: ClockHistory;
   readonly budget: StepBudget;
   readonly users: UserContext;
   readonly autoscaler: Autoscaler;
@@ -221,6 +223,7 @@ export class ReconcileQueue {
     return {
       state,
       observations,
+      clock: this.#components.clock,
       nowMs,
       unseenLostAfterMs: round.unseenLostAfterMs,
       nextNumber: round.nextNumber,

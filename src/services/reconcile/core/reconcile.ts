@@ -313,7 +313,7 @@ function hasMoveFailed(
   successor: InstanceRecord | undefined,
 ): boolean {
   if (successor && successor.child !== null) return failureOf(plan, successor) !== null;
-  return isOverdue(move, plan.context.nowMs);
+  return isOverdue(move, plan.context.clock);
 }
 
 function matchCount(plan: ServicePlan): void {

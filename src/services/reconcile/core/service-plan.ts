@@ -4,6 +4,7 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
+import type { ClockHistory } from '../../../core/base/clock-history.ts';
 import { assignmentIdOf } from '../../../core/base/ids.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
 import {
@@ -49,6 +50,7 @@ import type { Places } from './places.ts';
 export interface ReconcileContext {
   readonly state: OrchestratorState;
   readonly observations: Observations;
+  readonly clock: ClockHistory;
   readonly nowMs: number;
   /** How long a child that has not connected yet may stay offline. */
   readonly unseenLostAfterMs: number;

@@ -79,7 +79,7 @@ function isRestored(plan: ServicePlan): boolean {
 }
 
 function isOverdue({ context, service, spec }: ServicePlan): boolean {
-  return context.nowMs - service.updatedAtMs > spec.update.deadline;
+  return context.clock.ageOf(service.updatedAtMs) > spec.update.deadline;
 }
 
 function withSiblings(state: OrchestratorState, service: ServiceRecord): ServiceRecord[] {

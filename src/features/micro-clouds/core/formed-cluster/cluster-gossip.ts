@@ -8,6 +8,7 @@
  *    unreachable over UDP. It never vouches without a session, because its node would then never
  *    declare the member dead.
  */
+import type { ClockHistory } from '../../../../core/base/clock-history.ts';
 import { isEqual } from '../../../../core/base/equal.ts';
 import { isLate } from '../../../../core/orchestrator/children/failure-detection.ts';
 import type { Observations } from '../../../../core/orchestrator/children/observations.ts';
@@ -29,6 +30,7 @@ export interface ClusterGossipContext {
   readonly state: OrchestratorState;
   readonly observations: Observations;
   readonly feed: ChangeFeed;
+  readonly clock: ClockHistory;
   readonly nowMs: number;
   emit(effect: OrchestratorEffect): void;
   addEvent(event: NewEvent): void;
@@ -100,7 +102,7 @@ export class ClusterGossip {
   }
 
   #follow(member: string): void {
-    const { nowMs, observations } = this.#context;
+    const { clock, nowMs, observations } = this.#context;
     const link = observations.children.get(member);
     if (!link) return;
     const isAlive = this.#isAlive.get(member) ?? null;
@@ -108,7 +110,7 @@ export class ClusterGossip {
     const isConnected = link.session !== null && !isLate(link, nowMs);
     if (!isConnected || isAlive) this.#unheardSinceMs.delete(member);
     else if (!this.#unheardSinceMs.has(member)) this.#unheardSinceMs.set(member, nowMs);
-    const unheardMs = nowMs - (this.#unheardSinceMs.get(member) ?? nowMs);
+    const unheardMs = clock.ageOf(this.#unheardSinceMs.get(member) ?? nowMs);
     if (isConnected && unheardMs > HEARD_WITHIN_MS) this.#vouch(member, true);
     else if (!isConnected) this.#vouch(member, false);
   }

@@ -1,5 +1,5 @@
 /** Removes old operations and orphaned clusters under the cleanup policy. */
-import type { ClockProbation } from '../../../../core/base/deadlines.ts';
+import type { ClockHistory } from '../../../../core/base/clock-history.ts';
 import {
   type CleanupStep,
   cleanupPolicyOf,
@@ -11,27 +11,25 @@ import { whyNotEmpty } from './kept-data.ts';
 import { beginOperation, type ChangeContext } from './topology-operations.ts';
 
 export type FormationCleanupStep =
-  | { readonly do: 'forgetOperations'; readonly endedBeforeMs: number }
+  | { readonly do: 'forgetOperations'; readonly ids: readonly string[] }
   /** Dissolves the clusters of a deleted topology. */
   | { readonly do: 'endOrphans'; readonly topology: string };
 
 export function decideCleanup(
   context: FormationView,
-  nowMs: number,
-  probation: ClockProbation,
+  clock: ClockHistory,
 ): readonly FormationCleanupStep[] {
   const { state } = context;
   const formations = state.part(Formations);
-  const policy = cleanupPolicyOf(state);
+  const { operations, orphans } = cleanupPolicyOf(state);
   const steps: FormationCleanupStep[] = [];
-  if (policy.operations !== undefined && probation.allows(policy.operations)) {
-    const endedBeforeMs = nowMs - policy.operations;
-    if (formations.operationsEndedBefore(endedBeforeMs).length > 0)
-      steps.push({ do: 'forgetOperations', endedBeforeMs });
+  if (operations !== undefined) {
+    const ids = formations.endedOperations((endedAtMs) => clock.hasOutlived(endedAtMs, operations));
+    if (ids.length > 0) steps.push({ do: 'forgetOperations', ids });
   }
-  if (policy.orphans !== undefined && probation.allows(policy.orphans))
+  if (orphans !== undefined)
     for (const [topology, { orphanedAtMs }] of formations.goals)
-      if (orphanedAtMs !== undefined && orphanedAtMs < nowMs - policy.orphans)
+      if (orphanedAtMs !== undefined && clock.hasOutlived(orphanedAtMs, orphans))
         if (!mayHaveVolumes(context, topology)) steps.push({ do: 'endOrphans', topology });
   return steps;
 }
@@ -49,8 +47,8 @@ export function applyCleanupStep(context: ChangeContext, step: CleanupStep): voi
   const formations = state.part(Formations);
   switch (step.do) {
     case 'forgetOperations':
-      for (const id of formations.operationsEndedBefore(step.endedBeforeMs))
-        formations.removeOperation(id);
+      for (const id of formations.endedOperations(() => true))
+        if (step.ids.includes(id)) formations.removeOperation(id);
       return;
     case 'endOrphans': {
       const { topology } = step;

@@ -5,8 +5,10 @@
  *
  *  - formation/idempotent-decisions: Deciding again on the result of all steps decides nothing.
  */
+
 import { must } from '../../../../core/base/assert.ts';
 import { backOffMs } from '../../../../core/base/back-off.ts';
+import type { ClockHistory } from '../../../../core/base/clock-history.ts';
 import { isEqual } from '../../../../core/base/equal.ts';
 import {
   type Formation,
@@ -53,6 +55,7 @@ const GATHER_MS = 5_000;
 const STALLED_MS = 300_000;
 
 export interface FormationContext extends PlanContext {
+  readonly clock: Pick<ClockHistory, 'ageOf'>;
   readonly nowMs: number;
   /** When this leader began to observe nodes and clusters. */
   readonly observingSinceMs: number;
@@ -461,11 +464,11 @@ class TopologySteps {
 
   /**
    * Whether `ms` have passed since `sinceMs`, counting only the time during which this leader could
-   * observe nodes. The clock may have been adjusted in the meantime.
+   * observe nodes.
    */
   #hasPassed(ms: number, sinceMs: number): boolean {
-    const { nowMs, observingSinceMs } = this.#context;
-    return Math.abs(nowMs - Math.max(sinceMs, observingSinceMs)) > ms;
+    const { clock, nowMs, observingSinceMs } = this.#context;
+    return Math.min(clock.ageOf(sinceMs), nowMs - observingSinceMs) > ms;
   }
 }
 

@@ -3,7 +3,6 @@
  * itself. As for services (orchestrator/one-round-in-flight), one round is in flight at a time.
  */
 
-import type { ClockProbation } from '../../../../core/base/deadlines.ts';
 import { isEqual } from '../../../../core/base/equal.ts';
 import type { DesiredMessage } from '../../../../core/model/messages/messages.ts';
 import type { ObservedChild } from '../../../../core/orchestrator/children/observed-child.ts';
@@ -116,8 +115,8 @@ export class FormationController implements FeatureController {
     if (formation) this.#received = formation;
   }
 
-  findExpired(probation: ClockProbation): readonly FormationCleanupStep[] {
-    return decideCleanup(this.#context, this.#context.nowMs, probation);
+  findExpired(): readonly FormationCleanupStep[] {
+    return decideCleanup(this.#context, this.#context.clock);
   }
 
   get isAnyDue(): boolean {
@@ -168,13 +167,14 @@ export class FormationController implements FeatureController {
   }
 
   #steps(): readonly FormationStep[] {
-    const { areChildrenKnown, nowMs, observations, observingSinceMs, state } = this.#context;
+    const { areChildrenKnown, clock, nowMs, observations, observingSinceMs, state } = this.#context;
     const progress = this.#progress;
     progress.update({ observations, state }, nowMs);
     const lost = this.#lost.names;
     const context = {
       state,
       observations,
+      clock,
       nowMs,
       observingSinceMs,
       areChildrenKnown,

@@ -161,14 +161,11 @@ export class Formations implements StatePart {
     }
   }
 
-  /**
-   * Returns the ids of the operations that ended before `ms`, except for each topology's latest
-   * one.
-   */
-  operationsEndedBefore(ms: number): readonly string[] {
+  /** Returns the ids of the old operations that have ended, except each topology's latest one. */
+  endedOperations(isOld: (endedAtMs: number) => boolean): readonly string[] {
     const last = new Set([...this.#goals.values()].map((goal) => goal.operation));
     return [...this.#operations.values()].flatMap(({ endedAtMs, id }) =>
-      endedAtMs !== null && endedAtMs < ms && !last.has(id) ? [id] : [],
+      endedAtMs !== null && isOld(endedAtMs) && !last.has(id) ? [id] : [],
     );
   }
 

@@ -250,6 +250,18 @@ describe('a site that is offline when a run starts', () => {
     expect(root.started('ulm')).toEqual([]);
   });
 
+  it.each([2_000, -5])('misses no run early when the clock is set by %d days', (days) => {
+    const root = withoutUlm();
+    root.wait(10 * DAY_MS);
+    root.submit('a', { ...PER_SITE, offlineDeadline: '2h' });
+    root.wait(HOUR_MS);
+    root.setClock(root.nowMs + days * DAY_MS);
+    root.wait(HOUR_MS / 2);
+    expect(root.run('a').parts.at(-1)?.state).not.toBe('MISSED');
+    root.wait(HOUR_MS);
+    expect(root.run('a').parts.at(-1)?.state).toBe('MISSED');
+  });
+
   it('gives up its turn in a rolling run, and gets another one', () => {
     const root = new Level('root');
     root.cut('jena');

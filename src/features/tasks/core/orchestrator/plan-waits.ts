@@ -2,7 +2,6 @@
  * Decides which parts wait for offline children, and for how long (ADR 0069). A part moves to
  * another child if a connected one can run it. Otherwise it waits until its `offlineDeadline`.
  */
-import { isPending } from '../../../../core/base/deadlines.ts';
 import { fits } from '../../../../core/capacity/vectors.ts';
 import { reportedReason } from '../../../../core/model/messages/messages.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
@@ -16,8 +15,6 @@ import { belongsAt, isCandidate, type KnownChild, mayReturn } from './task-place
 
 /** How long a cluster waits for its offline nodes while that holds up work at its parent. */
 const BRIEF_WAIT_MS = 60_000;
-/** How far the clock may be set back before a stored deadline is no longer trusted. */
-const CLOCK_SLACK_MS = 24 * 3_600_000;
 /** How many offline children a reason names. */
 const NAMES_MAX = 3;
 
@@ -74,11 +71,11 @@ class WaitPlanner {
   #decideLeased(one: PartOfRun, child: KnownChild | undefined): WaitStep | null {
     if (!child) return { do: 'reclaim', attempt: attemptId(one) };
     const { progress, wait } = one.part;
-    const { areChildrenKnown, nowMs } = this.#context;
+    const { areChildrenKnown, clock } = this.#context;
     if (child.isConnected && progress?.reason === undefined) return changeWait(one, null);
     if (!child.isConnected && !areChildrenKnown) return null;
     const canMove = this.#canMoveFrom(child, one);
-    const hasStalled = !!wait && nowMs - wait.sinceMs > BRIEF_WAIT_MS;
+    const hasStalled = !!wait && clock.ageOf(wait.sinceMs) > BRIEF_WAIT_MS;
     if (canMove && (child.isConnected ? hasStalled : child.isLost))
       return { do: 'reclaim', attempt: attemptId(one) };
     // A connected cluster applies the deadline by itself.
@@ -147,7 +144,7 @@ class WaitPlanner {
     // With `rolling`, the parent starts no other site until this cluster has finished.
     const isBrief = run.isOfParent && rolling !== undefined && child === undefined;
     const waitMs = isBrief ? Math.min(offlineDeadline, BRIEF_WAIT_MS) : offlineDeadline;
-    return !isPending(wait.sinceMs + waitMs, this.#context.nowMs, waitMs + CLOCK_SLACK_MS);
+    return this.#context.clock.ageOf(wait.sinceMs) >= waitMs;
   }
 }
 

@@ -205,11 +205,12 @@ export class TaskController implements FeatureController {
   }
 
   #notePace(child: string, ended: number): void {
-    const { nowMs } = this.#context;
+    const { clock, nowMs } = this.#context;
     const pace = this.#paces.get(child) ?? { sinceMs: nowMs, ended: 0, before: 0 };
     this.#paces.set(child, pace);
-    if (nowMs - pace.sinceMs >= AHEAD_MS) {
-      pace.before = nowMs - pace.sinceMs < 2 * AHEAD_MS ? pace.ended : 0;
+    const ageMs = clock.ageOf(pace.sinceMs);
+    if (ageMs >= AHEAD_MS) {
+      pace.before = ageMs < 2 * AHEAD_MS ? pace.ended : 0;
       pace.ended = 0;
       pace.sinceMs = nowMs;
     }
@@ -217,9 +218,8 @@ export class TaskController implements FeatureController {
   }
 
   #aheadOf(child: string): number {
-    const { nowMs } = this.#context;
     const pace = this.#paces.get(child);
-    if (!pace || nowMs - pace.sinceMs > 2 * AHEAD_MS) return 0;
+    if (!pace || this.#context.clock.ageOf(pace.sinceMs) > 2 * AHEAD_MS) return 0;
     const ended = Math.max(pace.before, pace.ended);
     return ended < AHEAD_FROM ? 0 : ended;
   }

@@ -189,7 +189,7 @@ function causeToGiveUp(
     const needs = [...devicesOf(demand), 'the labels and the runtime'].join(', ');
     return { outcome: 'refused', reason: reportedReason(`no node has ${needs} that it needs`) };
   }
-  return mayReturn(context, one) && context.nowMs - run.createdAtMs > RETURN_AFTER_MS
+  return mayReturn(context, one) && context.clock.ageOf(run.createdAtMs) > RETURN_AFTER_MS
     ? { outcome: 'returned', reason: 'no capacity' }
     : null;
 }

@@ -15,6 +15,13 @@ import { TaskQueue } from '../task-queue.ts';
  */
 export type NextStart = (schedule: TaskSchedule, afterMs: number) => number | null;
 
+/**
+ * A clock that was set back by up to this much passes start times again without starting the task,
+ * as in cron. After a longer step, the earlier time was probably wrong, so the schedule follows the
+ * new one.
+ */
+const REPEATED_MS = 3 * 3_600_000;
+
 export class TaskSchedules {
   readonly #context: OrchestratorContext;
   /**
@@ -25,7 +32,6 @@ export class TaskSchedules {
     string,
     {
       readonly record: ResourceRecord;
-      readonly handledMs: number;
       /** `startMs` is the first start after this time. */
       readonly afterMs: number;
       readonly startMs: number | null;
@@ -45,21 +51,16 @@ export class TaskSchedules {
   }
 
   #nextStartOf(record: ResourceRecord): number | null {
-    const { init, nowMs, state } = this.#context;
+    const { clock, init, nowMs, state } = this.#context;
     const { schedule } = record.spec as DeclaredTask;
     if (!schedule) return null;
     const handledMs = state.part(TaskQueue).triggers.handledMsOf(record.name);
     const known = this.#next.get(record.name);
-    if (known?.record === record && known.handledMs === handledMs) {
-      // Recompute if the clock was set back, because the next start is then sooner. Also recompute
-      // once the clock is corrected, as after a boot in 1970, so that times that were already
-      // handled do not start the task again.
-      const hasCaughtUp = known.afterMs < handledMs && handledMs <= nowMs;
-      if (known.afterMs <= nowMs && !hasCaughtUp) return known.startMs;
-    }
-    const afterMs = Math.min(handledMs, nowMs);
+    const isRepeating = handledMs > nowMs && handledMs - nowMs <= REPEATED_MS;
+    const afterMs = isRepeating ? handledMs : clock.correct(handledMs);
+    if (known?.record === record && known.afterMs === afterMs) return known.startMs;
     const startMs = init.nextStart?.(schedule, afterMs) ?? null;
-    this.#next.set(record.name, { record, handledMs, afterMs, startMs });
+    this.#next.set(record.name, { record, afterMs, startMs });
     return startMs;
   }
 }

@@ -1,0 +1,64 @@
+/** Clocks that are set under running processes (ADR 0084), with libfaketime. */
+import { chmod, mkdtemp } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Deployment } from '../rig/deployment.ts';
+import { boot, epoch, setClock } from '../rig/fake-clocks.ts';
+import { freePort } from '../rig/free-port.ts';
+import { ensureBuilt, type TendrilProcess } from '../rig/tendril-process.ts';
+
+const DAY_S = 86_400;
+const STOP_AFTER_MS = 20_000;
+
+let site: Deployment;
+let root: TendrilProcess;
+let worker: TendrilProcess;
+
+beforeAll(async () => {
+  await ensureBuilt();
+  site = new Deployment(await mkdtemp(join(tmpdir(), 'tendril-e2e-')), {});
+  await chmod(site.directory, 0o755);
+  const port = await freePort();
+  for (const name of ['root', 'till']) await setClock(site, name, 0);
+  root = await boot(site, 'root', port, ['--listen', `127.0.0.1:${port}`, '--no-worker']);
+  await site.enter(root, 'root');
+  const { token } = await site.api('root').createToken({ role: 'worker' });
+  worker = await boot(site, 'till', null, [
+    '--join',
+    `https://127.0.0.1:${port}`,
+    '--token',
+    token,
+  ]);
+});
+afterAll(() => site?.close());
+
+test('a node whose clock is set years ahead shows a warning', async () => {
+  await setClock(site, 'till', 1_000 * DAY_S);
+  const findWarning = async () => {
+    const { summary } = await site.api('root').child('node', 'till');
+    return summary?.conditions?.find(({ type }) => type === 'ClockSkewed') ?? null;
+  };
+  expect(await site.until('the root knows of the clock', findWarning, 60_000)).toMatchObject({
+    detail: "the clock was 1000d ahead of the orchestrator's time",
+  });
+});
+
+test.each([
+  ['back to 1970', epoch],
+  ['from 1970 to today', () => 0],
+])('`stopOnNodeAfter` keeps its time when the clock is set %s', async (_, offsetS) => {
+  if (!root.isRunning) await root.start();
+  await site.apply('root', 'pos', { disconnect: { stopOnNodeAfter: STOP_AFTER_MS } });
+  await site.running('root', 'pos', 1);
+  await site.until('the service runs', () => worker.instances().length > 0, 60_000);
+  const linesBefore = worker.log.length;
+  const stoppedMs = performance.now();
+  await root.stop();
+  const isOffline = () => worker.log.slice(linesBefore).some((line) => line.connected === false);
+  await site.until('the worker is offline', isOffline, 30_000);
+  await setClock(site, 'till', offsetS());
+  await site.until('the service has stopped', () => worker.instances().length === 0, 60_000);
+  // The limit counts from the last message of the parent.
+  expect(performance.now() - stoppedMs).toBeGreaterThan(STOP_AFTER_MS - 5_000);
+});
