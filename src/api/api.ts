@@ -46,6 +46,7 @@ import type { Backend } from './backend.ts';
 import { schemaController } from './compilers.ts';
 import type { Api, ApiComponents, ApiLimits, RouteContext } from './context.ts';
 import { errorBody, knownError, statusOf } from './errors.ts';
+import { addLargeBodyTurns } from './large-bodies.ts';
 import { addRateLimits } from './rate-limits.ts';
 import { hasUnreadBody, limitBody, parseJson, refuseUnread } from './request-body.ts';
 import { applyRoutes } from './routes/apply.ts';
@@ -125,6 +126,7 @@ export async function createApi(
   addBodyParser(app);
   addHooks(app, context, senders);
   addRateLimits(app, components);
+  addLargeBodyTurns(app, components.expectWork);
   app.setErrorHandler((error, request, reply) => respondWithError(context, error, request, reply));
   app.setNotFoundHandler(refuseUnknownRoute);
 

@@ -149,6 +149,8 @@ export interface ApiComponents {
   readonly gate?: RequestListener;
   /** Serves a tunnel that the parent opens to connect services. */
   readonly serveTunnel?: ((socket: Duplex, head: Buffer) => void) | undefined;
+  /** Warns the log that requests of this total size are about to block the event loop. */
+  readonly expectWork?: ((bytes: number) => void) | undefined;
   /** Reports an unexpected error. The client does not see its details. */
   readonly defect: (error: unknown, where: string) => void;
 }

@@ -63,6 +63,8 @@ export interface Log {
    * `index` must already have been delivered.
    */
   compact(snapshot: Uint8Array, index: number): Promise<void>;
+  /** Warns that requests of this total size are about to block the event loop (ADR 0085). */
+  expectWork?(bytes: number): void;
   /** Finishes the write in progress, drops the waiting proposals, and then resolves. */
   close(): Promise<void>;
 }

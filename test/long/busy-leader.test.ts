@@ -46,13 +46,15 @@ test('the leader stays while thousands of runs are submitted', async () => {
     for (const name of group.names) lifts.push(await limitToQuarterCore(site.node(name).pid));
     const leader = await group.leader();
     const { term } = await group.view(leader);
-    await Promise.all(
-      Array.from({ length: REQUESTS }, (_, at) => submit(leader, `b${at}`, RUNS_PER_REQUEST)),
-    );
-    await submit(leader, 'c', 1);
+    // A client of a slow machine may time out or be pushed back, and then tries again.
+    const insist = (request: string, length: number) =>
+      site.until(`${request} is accepted`, () => submit(leader, request, length).catch(() => null), 90_000);
+    await Promise.all(Array.from({ length: REQUESTS }, (_, at) => insist(`b${at}`, RUNS_PER_REQUEST)));
+    await insist('c', 1);
+    for (const lift of lifts.splice(0)) await lift();
     for (const name of group.names) expect((await group.view(name)).term).toBe(term);
   } finally {
     for (const lift of lifts) await lift();
     await group.close();
   }
-});
+}, 240_000);

@@ -218,7 +218,7 @@ test.each([-3_600_000, 3_600_000])(
     const instance = new CheckedInstance(health, passes('startup', 'readiness', 'liveness'));
     instance.run(30);
     instance.checks.length = 0;
-    instance.node.nowMs += jumpMs;
+    instance.node.pass(jumpMs); // the driver's timer fires regardless of the wall clock
     instance.run(15);
     expect(instance.checks.length).toBeGreaterThanOrEqual(2);
     expect(instance.checks.length).toBeLessThanOrEqual(4);

@@ -56,6 +56,8 @@ export type RaftInput =
   | { readonly type: 'transferRequested'; readonly to: ReplicaId }
   /** Called when this replica has something to decide, or a request for the leader. */
   | { readonly type: 'leadershipWanted' }
+  /** Requests of this total size are about to block the event loop. */
+  | { readonly type: 'workExpected'; readonly bytes: number }
   /** All writes up to this number are durable. */
   | { readonly type: 'persisted'; readonly write: number }
   /**

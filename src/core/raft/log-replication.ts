@@ -285,6 +285,14 @@ export class LogReplication {
     this.#growElectionTimeout();
   }
 
+  /** Like `expectEntries`, for requests that block the leader before they become entries. */
+  announceWork(bytes: number): void {
+    const { electionTimeout } = this.#replica;
+    const beforeMs = electionTimeout.ms;
+    this.expectEntries(bytes);
+    if (electionTimeout.ms > beforeMs) this.sendHeartbeats({ quiesce: false });
+  }
+
   #growElectionTimeout(): void {
     const { electionTimeout, nowMs } = this.#replica;
     const [beforeMs, neededMs] = [electionTimeout.ms, this.#busyness.timeoutMs(nowMs)];

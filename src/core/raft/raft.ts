@@ -248,6 +248,9 @@ export class Raft {
       case 'leadershipWanted':
         this.#quiescence.leadershipWanted();
         return;
+      case 'workExpected':
+        if (replica.role === 'leader') this.#replication.announceWork(input.bytes);
+        return;
       case 'persisted':
         replica.writes.ended(input.write, replica.log.lastIndex);
         return;

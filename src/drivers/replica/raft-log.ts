@@ -160,6 +160,10 @@ export class RaftLog implements Log {
     return this.#reads.wait(read);
   }
 
+  expectWork(bytes: number): void {
+    this.#queue.addLater({ type: 'workExpected', bytes });
+  }
+
   transferTo(to: ReplicaId): void {
     this.#queue.addLater({ type: 'transferRequested', to });
   }

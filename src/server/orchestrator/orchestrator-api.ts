@@ -94,6 +94,7 @@ export class OrchestratorApi implements Subsystem {
       addressOf: clientAddressOf,
       replicaUrls: () => core.orchestrators(),
       readInstanceMetrics: (id, signal) => readInstanceMetrics(this.#components, id, signal),
+      expectWork: (bytes) => group.log.expectWork?.(bytes),
       gate: (request, response) => this.handle(request, response),
     });
     const router = new RequestRouter(

@@ -3,7 +3,7 @@
  * (raft/busy-leader-stays).
  */
 import { assert, must } from '../../base/assert.ts';
-import { integerBetween, Prng, pick } from '../../base/prng.ts';
+import { chance, integerBetween, Prng, pick } from '../../base/prng.ts';
 import type { Cluster } from './cluster.ts';
 import type { Print } from './digest.ts';
 import { begin, elected, others, timeoutMs } from './directed-run.ts';
@@ -42,6 +42,12 @@ export function largeEntries(seed: number, print: Print = null): Cluster {
   const { term } = must(leader.status, 'a leader');
   const applyMs = pick(random, [200, 400, 700]);
   const paidIndices = new Map([...cluster.members.values()].map((one) => [one, one.appliedIndex]));
+  if (chance(random, 0.5)) {
+    // The leader first has to validate a request, while its followers are waiting for heartbeats.
+    cluster.step(leader, { type: 'workExpected', bytes: 2 * ENTRY_BYTES });
+    stall(cluster, leader, applyMs);
+    cluster.run(applyMs);
+  }
   const names = cluster.propose(leader.id, integerBetween(random, 1, 20), ENTRY_BYTES);
   cluster.runUntil(() => {
     for (const [member, index] of paidIndices) {

@@ -1,0 +1,30 @@
+/**
+ * Keeps large requests from costing a replica its leadership (ADR 0085). Validating a thousand runs
+ * blocks a small machine for most of a second, so such requests are announced to the log first, and
+ * are then validated one per turn of the event loop.
+ */
+import { Readable } from 'node:stream';
+import { ANONYMOUS } from '../core/access/principal.ts';
+import { FairQueue } from '../core/base/collections/fair-queue.ts';
+import type { Api, ApiComponents } from './context.ts';
+
+/** Smaller bodies take less time than the shortest election timeout allows for. */
+const LARGE_BYTES = 8_192;
+
+export function addLargeBodyTurns(api: Api, expectWork: ApiComponents['expectWork']): void {
+  const turns = new FairQueue(setImmediate);
+  let waitingBytes = 0;
+  api.addHook('preValidation', (request, _reply, done) => {
+    const bytes = Number(request.headers['content-length'] ?? 0);
+    // Bytes and streams are not validated, and unauthenticated clients must not change the timeout.
+    const { body } = request;
+    const isCheap = body === undefined || body instanceof Uint8Array || body instanceof Readable;
+    if (bytes < LARGE_BYTES || isCheap || request.principal === ANONYMOUS) return done();
+    waitingBytes += bytes;
+    expectWork?.(waitingBytes);
+    turns.add(request.principal.name, () => {
+      waitingBytes -= bytes;
+      done();
+    });
+  });
+}
