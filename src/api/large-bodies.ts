@@ -9,7 +9,7 @@ import { FairQueue } from '../core/base/collections/fair-queue.ts';
 import type { Api, ApiComponents } from './context.ts';
 
 /** Smaller bodies take less time than the shortest election timeout allows for. */
-const LARGE_BYTES = 8_192;
+const LARGE_BYTES = 4_096;
 
 export function addLargeBodyTurns(api: Api, expectWork: ApiComponents['expectWork']): void {
   const turns = new FairQueue(setImmediate);

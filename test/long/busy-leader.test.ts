@@ -20,6 +20,8 @@ async function limitToQuarterCore(pid: number): Promise<() => Promise<void>> {
   const limited = join(isVersion2 ? mount : before, `tendril-slow-${pid}`);
   await mkdir(limited);
   await writeFile(join(limited, isVersion2 ? 'cpu.max' : 'cpu.cfs_quota_us'), '25000');
+  // Without a higher weight, other tests could leave the process far less than its quarter.
+  await writeFile(join(limited, isVersion2 ? 'cpu.weight' : 'cpu.shares'), '8000');
   await writeFile(join(limited, 'cgroup.procs'), String(pid));
   return async () => {
     for (const one of (await readFile(join(limited, 'cgroup.procs'), 'utf8')).match(/\d+/g) ?? [])
@@ -48,8 +50,14 @@ test('the leader stays while thousands of runs are submitted', async () => {
     const { term } = await group.view(leader);
     // A client of a slow machine may time out or be pushed back, and then tries again.
     const insist = (request: string, length: number) =>
-      site.until(`${request} is accepted`, () => submit(leader, request, length).catch(() => null), 90_000);
-    await Promise.all(Array.from({ length: REQUESTS }, (_, at) => insist(`b${at}`, RUNS_PER_REQUEST)));
+      site.until(
+        `${request} is accepted`,
+        () => submit(leader, request, length).catch(() => null),
+        90_000,
+      );
+    await Promise.all(
+      Array.from({ length: REQUESTS }, (_, at) => insist(`b${at}`, RUNS_PER_REQUEST)),
+    );
     await insist('c', 1);
     for (const lift of lifts.splice(0)) await lift();
     for (const name of group.names) expect((await group.view(name)).term).toBe(term);

@@ -1,8 +1,8 @@
 /**
  * The election timeout that a busy leader needs (ADR 0085). Followers cannot tell a leader whose
  * event loop is blocked from one that has lost power, so the leader has to ask for their patience
- * in advance. Two things predict a stall: the entries that it is about to apply, and its recent
- * stalls.
+ * in advance. Two things predict a stall: the requests and entries that it is about to handle,
+ * and its recent stalls.
  */
 import { decayed } from './round-trip.ts';
 
@@ -11,6 +11,8 @@ import { decayed } from './round-trip.ts';
  * machine that is dozens of times slower, and small requests stay below the shortest timeout.
  */
 const APPLIED_BYTES_PER_MS = 64;
+/** Validating a request takes longer than applying an entry of the same size. */
+const VALIDATED_BYTES_PER_MS = 32;
 /**
  * The timeout, measured in stalls. A heartbeat is late only by the part of a stall that follows its
  * due time, and the next stall may be longer.
@@ -39,6 +41,11 @@ export class Busyness {
   /** Entries of this total size have been proposed and are not applied yet. */
   expectEntries(bytes: number, nowMs: number): void {
     this.#need(bytes / APPLIED_BYTES_PER_MS, nowMs);
+  }
+
+  /** Requests of this total size are about to be validated. */
+  expectRequests(bytes: number, nowMs: number): void {
+    this.#need(bytes / VALIDATED_BYTES_PER_MS, nowMs);
   }
 
   /** A leader that was replaced may have been suspended, which says nothing about its load. */

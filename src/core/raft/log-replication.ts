@@ -287,9 +287,11 @@ export class LogReplication {
 
   /** Like `expectEntries`, for requests that block the leader before they become entries. */
   announceWork(bytes: number): void {
-    const { electionTimeout } = this.#replica;
+    const { electionTimeout, nowMs, progress } = this.#replica;
+    if (progress.isEmpty) return;
     const beforeMs = electionTimeout.ms;
-    this.expectEntries(bytes);
+    this.#busyness.expectRequests(bytes, nowMs);
+    this.#growElectionTimeout();
     if (electionTimeout.ms > beforeMs) this.sendHeartbeats({ quiesce: false });
   }
 
