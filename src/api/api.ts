@@ -126,7 +126,6 @@ export async function createApi(
   addBodyParser(app);
   addHooks(app, context, senders);
   addRateLimits(app, components);
-  addLargeBodyTurns(app, components.expectWork);
   app.setErrorHandler((error, request, reply) => respondWithError(context, error, request, reply));
   app.setNotFoundHandler(refuseUnknownRoute);
 
@@ -275,6 +274,7 @@ function addHooks(
     const replicas = isTrusted(request.raw) ? [] : (context.replicaUrls?.() ?? []);
     if (replicas.length > 0) reply.header(REPLICAS_HEADER, replicas.join(' '));
   });
+  addLargeBodyTurns(app, context.expectWork);
   const unauthenticatedLimits = { ...limits, requestBodyBytes: limits.unauthenticatedBodyBytes };
   app.addHook('preParsing', async (request, _reply, payload) => {
     const { config } = request.routeOptions;

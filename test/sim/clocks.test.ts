@@ -96,7 +96,7 @@ describe('the condition `clock differs`', () => {
     const s = await Scenario.boot({ clusters: 1 }, 1);
     await s.world.run(5 * SECOND);
     setClock(s.root, YEAR);
-    await s.world.run(20 * SECOND);
+    await s.world.run(70 * SECOND); // each level answers its child's next heartbeat
     expect(warnings(s)).toEqual(["c1: the clock was 365d behind the orchestrator's time"]);
   });
 });

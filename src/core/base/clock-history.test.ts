@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { ClockHistory } from './clock-history.ts';
+import { ClockHistory, isPending } from './clock-history.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -91,4 +91,9 @@ it('delays deletions for 12 hours after a start and after a step', () => {
   expect(hoursUntilDeleted()).toBe(12);
   set(time.wallMs + 30 * DAY_MS);
   expect(hoursUntilDeleted()).toBe(12);
+});
+
+it('treats a deadline that a clock a year ahead has stored as over', () => {
+  const untilMs = [0, 1, HOUR_MS, YEAR_MS];
+  expect(untilMs.map((ms) => isPending(ms, 0, HOUR_MS))).toEqual([false, true, true, false]);
 });

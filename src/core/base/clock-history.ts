@@ -96,7 +96,7 @@ export class ClockHistory {
   }
 
   /**
-   * What the wall clock, as it is set now, would have shown when the timestamp was taken. If that is
+   * What the wall clock, as it is set now, would have shown at the timestamp. If that is
    * unknown, the timestamp counts from the moment of doubt: a deadline is then late, but it is
    * neither early nor stuck.
    */
@@ -118,7 +118,7 @@ export class ClockHistory {
 
   /**
    * Whether data may be deleted for its age. A clock that is a few weeks ahead at boot looks like a
-   * long power cut, so deletions also wait for the probation, or for the retention if it is shorter.
+   * long power cut, so deletions also wait for the probation, or for a shorter retention.
    */
   hasOutlived(stampMs: number, retentionMs: number): boolean {
     const hasWaited = this.#trustedForMs >= Math.min(retentionMs, PROBATION_MS);
@@ -135,4 +135,12 @@ export class ClockHistory {
     if (ageMs < -DISAGREEMENT_MS || isClockSet(stampMs) !== isClockSet(this.#wallMs)) return false;
     return ageMs <= PLAUSIBLE_AGE_MS || this.#trustedForMs >= PROBATION_MS;
   }
+}
+
+/**
+ * Whether the deadline `untilMs` is still ahead. A deadline more than `longestMs` away must have
+ * been set by a clock that was ahead, so it is treated as expired.
+ */
+export function isPending(untilMs: number, nowMs: number, longestMs: number): boolean {
+  return untilMs > nowMs && untilMs - nowMs <= longestMs;
 }

@@ -17,7 +17,7 @@
  *   snapshot-receiver.ts     section 7     the follower
  *   membership-changes.ts    4.1           one replica at a time; learners (4.2.1)
  *   reads.ts                 6.4           linearizable reads without writing to the log
- *   busyness.ts              ADR 0085      a busy leader asks for a longer election timeout
+ *   busyness.ts              ADR 0088      a busy leader asks for a longer election timeout
  *   idleness.ts              ADR 0045      standing leadership: an idle leader sends few heartbeats
  *   quiescence.ts            ADR 0013      leadership on demand: an idle group has no leader
  *

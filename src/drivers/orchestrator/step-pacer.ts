@@ -2,8 +2,8 @@
  * Lets an orchestrator do long work in many short steps (ADR 0045). Between them the process reads
  * heartbeats and requests. During a snapshot, committed entries wait, because the core would
  * complete the snapshot in one long step before it applies an entry (snapshot/state-at-index).
- * Entries also wait once a turn of the event loop has applied others for too long, so that a replica
- * with a backlog still sends and answers heartbeats (ADR 0085).
+ * Entries also wait once a turn of the event loop has applied others for too long, so that a
+ * replica with a backlog still sends and answers heartbeats (ADR 0088).
  *
  * Invariants:
  *  - snapshot/only-entries-wait: The core receives the inputs of the log in their order. Only

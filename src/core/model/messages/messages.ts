@@ -413,7 +413,7 @@ export const desiredSchema = z.strictObject({
   imageRetentionMs: z.optional(
     z.nullable(z.int().check(z.minimum(0), z.maximum(limits.cleanupMs))),
   ),
-  /** The root's time, as far as the parent knows it. Sent in response to a hello, and after steps. */
+  /** The root's time, as the parent knows it. Sent in response to a hello, and after steps. */
   clockMs: z.optional(z.int()),
   /** Changed `disk` quotas of the namespaces that run on the child. Sent again in each session. */
   diskQuotas: z.optional(diskQuotasSchema),

@@ -64,7 +64,7 @@ export function checkToken<T extends Pick<TokenRecord, 'secretHash' | 'expiresAt
 }
 
 /**
- * The time at which a token's expiry is checked. A boot in 1970 would revive every expired token, so
+ * The time for checking a token's expiry. A boot in 1970 would revive every expired token, so
  * the last date in the log applies instead, except to tokens that were also created in 1970.
  */
 export function timeForToken(

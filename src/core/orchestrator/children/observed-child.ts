@@ -28,7 +28,7 @@ export interface ObservedChild {
   sentLabels: ChildState['labels'] | null;
   /** The image retention last sent to the child. Undefined if none was sent in this session. */
   sentImageRetentionMs: number | null | undefined;
-  /** The time last sent to the child, minus the steady time. Null if none was sent in this session. */
+  /** The time last sent to the child, minus the steady time. Null at the start of a session. */
   sentClockOffsetMs: number | null;
   software: string;
   protocol: number;

@@ -67,7 +67,7 @@ export function largeEntries(seed: number, print: Print = null): Cluster {
 }
 
 /**
- * Work that the log does not see, such as garbage collection or a CPU limit, blocks the replicas for
+ * Work that the log does not see, such as garbage collection, blocks the replicas for
  * ever longer times. Once the load has ended, a silent leader is replaced as quickly as before.
  */
 export function growingStalls(seed: number, print: Print = null): Cluster {

@@ -3,7 +3,7 @@
  * how many operations run at once. A deletion waits for no queue, because it frees
  * nodes.
  */
-import { isPending } from '../../../../core/base/deadlines.ts';
+import { isPending } from '../../../../core/base/clock-history.ts';
 import {
   DEFAULT_OPERATION_LIMITS,
   type OperationLimits,

@@ -4,7 +4,7 @@
  * at a time, so a busy leader decides about many tasks at once.
  */
 
-import { isPending } from '../../../../core/base/deadlines.ts';
+import { isPending } from '../../../../core/base/clock-history.ts';
 import type { DesiredMessage, Hello, Report } from '../../../../core/model/messages/messages.ts';
 import type { PeerReport } from '../../../../core/model/messages/peer-report.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
