@@ -3,8 +3,8 @@
  * far, and what the instances will be if all of it is committed.
  */
 
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import { must } from '../../../core/base/assert.ts';
-import type { ClockHistory } from '../../../core/base/clock-history.ts';
 import { assignmentIdOf } from '../../../core/base/ids.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
 import {
@@ -47,11 +47,9 @@ import { groupsOf, type InstanceGroup, placementHintsOf, wantedCopies } from './
 import { placeOfInstance } from './instance-place.ts';
 import type { Places } from './places.ts';
 
-export interface ReconcileContext {
+export interface ReconcileContext extends Pick<OrchestratorContext, 'clock' | 'nowMs'> {
   readonly state: OrchestratorState;
   readonly observations: Observations;
-  readonly clock: ClockHistory;
-  readonly nowMs: number;
   /** How long a child that has not connected yet may stay offline. */
   readonly unseenLostAfterMs: number;
   /**
