@@ -3,7 +3,6 @@
  * far, and what the instances will be if all of it is committed.
  */
 
-import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import { must } from '../../../core/base/assert.ts';
 import { assignmentIdOf } from '../../../core/base/ids.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
@@ -19,6 +18,7 @@ import type { RefusalView } from '../../../core/model/views/views.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import { isMisplaced } from '../../../core/orchestrator/children/dedication.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type {
   Addition,
