@@ -1,5 +1,5 @@
 /** The buffer, its sender and the reader of output, with real files in virtual time. */
-import { appendFile, mkdtemp, readdir, rm, stat } from 'node:fs/promises';
+import { appendFile, mkdtemp, readdir, rename, rm, stat, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -52,6 +52,85 @@ test('a batch that is rejected after its buffer was discarded leaves no file', a
   await buffer.discard();
   await batch?.finish(1);
   await expect(readdir(directory)).rejects.toThrow('ENOENT');
+});
+
+/** Makes reads of the path fail with ELOOP until the result is called. */
+async function obstruct(path: string): Promise<() => Promise<void>> {
+  await rename(path, `${path}.aside`);
+  await symlink(path, path);
+  return async () => {
+    await rm(path, { force: true });
+    await rename(`${path}.aside`, path);
+  };
+}
+
+/** Writes one file for each number, as a node does that restarts in between. */
+async function writeBatches(...numbers: number[]): Promise<void> {
+  for (const number of numbers) {
+    const buffer = openBuffer();
+    buffer.add({ number });
+    await buffer.flush();
+  }
+}
+
+async function takeNumber(buffer: DiskBuffer): Promise<number | null> {
+  const batch = await buffer.take();
+  await batch?.finish(0);
+  return batch && JSON.parse(Buffer.from(batch.lines).toString()).number;
+}
+
+test('a read error deletes no batch, and the exporter shows it', async () => {
+  await writeBatches(1, 2);
+  const buffer = openBuffer();
+  await buffer.flush();
+  const repairs = [];
+  for (const name of ['1.jsonl', '2.jsonl']) repairs.push(await obstruct(join(directory, name)));
+  const exporter = new SignalExporter({
+    clock,
+    buffer,
+    intervalMs: () => 30_000,
+    findObstacle: () => null,
+    send: async () => ({ isDeferred: false, rejected: 0, problem: '' }),
+  });
+  await runUntil(() => exporter.problem !== '' || buffer.counts.records === 0);
+  expect(buffer.counts).toMatchObject({ records: 2, dropped: 0 });
+  expect(exporter.problem).toContain('1.jsonl');
+  for (const repair of repairs) await repair();
+  await runUntil(() => buffer.counts.records === 0);
+  exporter.stop();
+  expect([exporter.problem, buffer.counts.dropped]).toEqual(['', 0]);
+});
+
+test('a batch that is unreadable at the start is kept, and delays no other', async () => {
+  await writeBatches(1, 2);
+  const repair = await obstruct(join(directory, '1.jsonl'));
+  const buffer = openBuffer();
+  expect(await takeNumber(buffer)).toBe(2);
+  expect(buffer.counts.records).toBe(1);
+  await repair();
+  expect(await takeNumber(buffer)).toBe(1);
+});
+
+test('a directory that is unreadable at the start is read later', async () => {
+  await writeBatches(1, 2);
+  const repair = await obstruct(directory);
+  const buffer = openBuffer();
+  await buffer.flush();
+  await repair();
+  buffer.add({ number: 3 });
+  await buffer.flush();
+  expect(buffer.counts.records).toBe(3);
+  for (const number of [1, 2, 3]) expect(await takeNumber(buffer)).toBe(number);
+});
+
+test('a batch that is missing or too large is given up', async () => {
+  await writeBatches(1, 2, 3);
+  await appendFile(join(directory, '2.jsonl'), Buffer.alloc(telemetryLimits.exportBatchBytes));
+  const buffer = openBuffer();
+  await buffer.flush();
+  await rm(join(directory, '1.jsonl'));
+  expect(await takeNumber(buffer)).toBe(3);
+  expect(await readdir(directory)).toEqual(['dropped']);
 });
 
 test('telemetry/bounded-buffer: a collector that is down for a day gets the newest records', async () => {

@@ -5,8 +5,9 @@
  *
  *  - telemetry/bounded-buffer: The files never exceed the capacity by more than one batch. The
  *    oldest file makes room, and every record that is given up is counted.
+ *  - telemetry/keep-unreadable-batches: A read error may be transient, so it deletes no file.
  */
-import { appendFile, readdir, rm } from 'node:fs/promises';
+import { appendFile, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makePrivateDirectory, readWhole, writeWhole } from '../../../adapters/file-store/files.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
@@ -43,6 +44,7 @@ export class DiskBuffer {
   #files: BatchFile[] = [];
   /** The file that takes new records. One from before a restart does not, as it may be torn. */
   #open: BatchFile | null = null;
+  #isLoaded = false;
   #nextNumber = 1;
   #unwritten: string[] = [];
   #unwrittenBytes = 0;
@@ -71,16 +73,28 @@ export class DiskBuffer {
     if (this.#unwritten.push(line) === 1) void this.#queue.run(() => this.#write());
   }
 
-  /** Returns the oldest batch, which stays in the buffer until it is finished. */
+  /**
+   * Returns the oldest readable batch, which stays in the buffer until it is finished. Rejects if
+   * only unreadable batches are left (telemetry/keep-unreadable-batches).
+   */
   take(): Promise<TakenBatch | null> {
     return this.#queue.run(async () => {
-      for (let [file] = this.#files; file; [file] = this.#files) {
+      const errors: unknown[] = [];
+      for (const file of this.#files) {
         if (file === this.#open) this.#open = null;
-        const lines = await this.#read(file.number);
-        const taken = file;
-        if (lines) return { lines, finish: (rejected) => this.#finish(taken, rejected) };
-        await this.#remove(file, file.records);
+        try {
+          const isDamaged = file.bytes > telemetryLimits.exportBatchBytes;
+          const lines = isDamaged ? null : await this.#read(file.number);
+          if (lines) {
+            [file.bytes, file.records] = [lines.length, countLines(lines)];
+            return { lines, finish: (rejected) => this.#finish(file, rejected) };
+          }
+          await this.#remove(file, file.records);
+        } catch (error) {
+          errors.push(error);
+        }
       }
+      if (errors.length > 0) throw errors[0];
       return null;
     });
   }
@@ -110,12 +124,16 @@ export class DiskBuffer {
     return this.#files.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
+  /** If the directory cannot be listed, the next write tries again. */
   async #load(): Promise<void> {
-    const names = await readdir(this.#directory).catch(() => []);
+    const names = await readdir(this.#directory).catch((error: NodeJS.ErrnoException) =>
+      error.code === 'ENOENT' ? [] : null,
+    );
+    if (names === null) return;
+    this.#isLoaded = true;
     const numbers = names.flatMap((name) => BATCH_FILE.exec(name)?.[1] ?? []).map(Number);
     for (const number of numbers.sort((a, b) => a - b)) {
-      const lines = (await this.#read(number)) ?? new Uint8Array();
-      this.#files.push({ number, bytes: lines.length, records: countLines(lines) });
+      this.#files.push(await this.#measure(number));
       this.#nextNumber = number + 1;
     }
     const saved = await readWhole(join(this.#directory, DROPPED_FILE), 32).catch(() => null);
@@ -123,7 +141,16 @@ export class DiskBuffer {
     this.#dropped += this.#savedDropped;
   }
 
+  /** An unreadable file counts as one record until it is taken, so that the exporter tries it. */
+  async #measure(number: number): Promise<BatchFile> {
+    const lines = await this.#read(number).catch(() => null);
+    if (lines) return { number, bytes: lines.length, records: countLines(lines) };
+    const stats = await stat(this.#pathOf(number)).catch(() => null);
+    return { number, bytes: stats?.size ?? 1, records: 1 };
+  }
+
   async #write(): Promise<void> {
+    if (!this.#isLoaded) await this.#load();
     const lines = this.#unwritten;
     this.#unwritten = [];
     this.#unwrittenBytes = 0;
@@ -147,7 +174,9 @@ export class DiskBuffer {
 
   async #append(lines: readonly string[]): Promise<void> {
     const bytes = Buffer.from(lines.join(''));
-    if (this.#components.isDiskLow() || bytes.length > telemetryLimits.exportBatchBytes) {
+    // Without the listing, a new file could get the number of an existing one.
+    const mayWrite = this.#isLoaded && !this.#components.isDiskLow();
+    if (!mayWrite || bytes.length > telemetryLimits.exportBatchBytes) {
       this.#drop(lines.length);
       return;
     }
@@ -183,7 +212,7 @@ export class DiskBuffer {
 
   async #saveDropped(): Promise<void> {
     const dropped = this.#dropped;
-    if (dropped === this.#savedDropped || this.#components.isDiskLow()) return;
+    if (!this.#isLoaded || dropped === this.#savedDropped || this.#components.isDiskLow()) return;
     try {
       await writeWhole(this.#directory, DROPPED_FILE, Buffer.from(String(dropped)));
       this.#savedDropped = dropped;
@@ -193,7 +222,7 @@ export class DiskBuffer {
   }
 
   #read(number: number): Promise<Uint8Array | null> {
-    return readWhole(this.#pathOf(number), telemetryLimits.exportBatchBytes).catch(() => null);
+    return readWhole(this.#pathOf(number), telemetryLimits.exportBatchBytes);
   }
 
   #delete({ number }: BatchFile): Promise<void> {
