@@ -167,6 +167,51 @@ it('a group stays on the own nodes, even if a cluster has capacity', () => {
   expect([site.service.wanted, site.on('east')]).toEqual([3, []]);
 });
 
+describe('a group whose only node is silent, next to a site', () => {
+  function loseBox(more: object = {}) {
+    const site = new LoadedSite();
+    site.apply({}, more);
+    site.carry(60, 40_000);
+    const ids = site.on('box');
+    expect(ids).toHaveLength(6);
+    site.cluster('east', ['a']);
+    site.pass(20_000, 'east');
+    return { site, ids };
+  }
+
+  it.each([
+    ['cannot run it', { placement: { node: 'box' } }, 0],
+    ['is still starting it', {}, 1],
+  ])('keeps its count if the site %s', (_, more, atSite) => {
+    const { ids, site } = loseBox(more);
+    expect([site.service.wanted, site.on('east').length]).toEqual([6, atSite]);
+    site.hello(
+      'box',
+      ids.map((id) => reportOf(id, 'RUNNING')),
+    );
+    site.pass(3_000, 'box', 'east');
+    expect([site.service.wanted, site.on('box'), site.on('east')]).toEqual([6, ids, []]);
+  });
+
+  it('fails over to the site with one instance', () => {
+    const { site } = loseBox();
+    const ids = site.on('east');
+    site.converge('east');
+    site.pass(20_000, 'east');
+    expect([site.service.wanted, ids.length, site.on('east')]).toEqual([1, 1, ids]);
+  });
+
+  it('fails over to another own node as a whole', () => {
+    const site = new LoadedSite();
+    site.apply();
+    site.carry(60, 40_000);
+    site.cluster('east', ['a']);
+    site.node('spare');
+    site.pass(20_000, 'east', 'spare');
+    expect([site.on('spare').length, site.on('east')]).toEqual([6, []]);
+  });
+});
+
 it('a container whose image has a VOLUME keeps its one instance', () => {
   const site = new LoadedSite('container');
   site.apply({ min: 2 }, { runtime: 'container', image: 'db', ports: [{ containerPort: 5432 }] });

@@ -6,6 +6,8 @@
  *  - autoscaling/within-bounds: No decision sets a count above `max`, and the load never takes it
  *    below `min`.
  *  - autoscaling/no-pending-growth: The load raises the count only by instances that have a node.
+ *  - autoscaling/count-outlasts-silence: A group whose nodes are offline keeps its count until a
+ *    site has a ready instance in its place.
  */
 
 import { add, fits } from '../../../core/capacity/vectors.ts';
@@ -13,6 +15,7 @@ import type { Autoscale, LoadMetric } from '../../../core/model/autoscale.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import { keepsImageVolumes } from '../../../core/model/spec/volume.ts';
+import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -20,6 +23,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { isLackOfCapacity } from '../../../core/placement/explain.ts';
 import { siblingsOf } from '../../applications/core/members.ts';
 import { needOnNode } from '../../applications/core/switch-capacity.ts';
+import { isNode } from '../../connections/core/site-scope.ts';
 import { isDisplaced } from '../../preemption/core/displaced.ts';
 import { recountReplicas, wantedSpec } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
@@ -42,7 +46,7 @@ export function scaleGroup(plan: ServicePlan): void {
   };
   const group = findGroup(context.state, service, assignment);
   if (!group) {
-    if (!isForEachPlace(spec)) setCount(1, 'the site that runs it scales it');
+    if (!isForEachPlace(spec) && !mayResumeHere(plan)) setCount(1, 'the site that runs it scales it');
     return;
   }
   const { max, min } = group.rules;
@@ -57,6 +61,17 @@ export function scaleGroup(plan: ServicePlan): void {
     const to = target > from ? from + addInstances(plan, group, target - from) : target;
     setCount(Math.max(to, min), describeLoad(group.rules, recommendation), true);
   }
+}
+
+/** Whether the own nodes have instances, even lost ones, that no site has taken over yet. */
+function mayResumeHere(plan: ServicePlan): boolean {
+  const { state } = plan.context;
+  const isAtSite = (one: InstanceRecord) => !isNode(state, one.child) && plan.isReady(one);
+  const isOnOwnNode = ({ child }: InstanceRecord) => {
+    const member = state.children.get(child ?? '');
+    return member?.record.kind === 'node' && mayHaveWork(member);
+  };
+  return plan.kept.some(isOnOwnNode) && !plan.kept.some(isAtSite);
 }
 
 /**

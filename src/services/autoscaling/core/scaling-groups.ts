@@ -48,10 +48,7 @@ export function findGroup(
   const spec = wantedSpec(service, assignment);
   if (!spec.autoscale || spec.application?.isAbsent || service.deleting || assignment?.removal)
     return null;
-  const all = assignment
-    ? state.instancesOfAssignment(assignment.id)
-    : state.instancesOf(service.key);
-  const kept = all.filter(({ leaving }) => leaving === null);
+  const kept = keptInstances(state, service, assignment);
   const instances = isForEachPlace(spec)
     ? kept.filter((one) => placeOfInstance(state, spec, one) === OWN_NODES)
     : kept;
@@ -91,11 +88,38 @@ function hasClusters({ children }: OrchestratorState): boolean {
   return false;
 }
 
-/** Keeps a group on the own nodes, because a cluster would scale its instance as a second group. */
+/**
+ * Keeps a group on the own nodes, because a cluster would scale its instance as a second group.
+ * The exception is the one instance with which a lost group fails over.
+ */
 export function keepInGroup(state: OrchestratorState, request: PlacementRequest): PlacementRequest {
   const service = state.services.get(request.service);
   if (request.place !== undefined || !service) return request;
   const assignment = state.assignmentOf({ id: request.instance, service: service.key });
   const isBound = groupCountOf(service, assignment) > 1 && hasClusters(state);
-  return isBound ? { ...request, place: OWN_NODES } : request;
+  if (!isBound || mayFailOver(state, keptInstances(state, service, assignment), request.instance))
+    return request;
+  return { ...request, place: OWN_NODES };
+}
+
+/** Whether the whole group is lost, and `id` is the first replacement that no own node took. */
+function mayFailOver(
+  state: OrchestratorState,
+  kept: readonly InstanceRecord[],
+  id: string,
+): boolean {
+  const placed = kept.filter(({ child }) => child !== null);
+  const isLost = placed.length > 0 && placed.every((one) => one.lost && isNode(state, one.child));
+  return isLost && kept.find(({ child }) => child === null)?.id === id;
+}
+
+function keptInstances(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  assignment: AssignmentRecord | undefined,
+): InstanceRecord[] {
+  const all = assignment
+    ? state.instancesOfAssignment(assignment.id)
+    : state.instancesOf(service.key);
+  return all.filter(({ leaving }) => leaving === null);
 }
