@@ -7,13 +7,14 @@ import type { OrchestratorContext } from '../../../core/orchestrator/context.ts'
 import type { AssignmentRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { activeAssignments, wantedGeneration } from '../../reconcile/core/assignments.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
+import { hasData } from '../../volumes/core/reported-data.ts';
 import {
   downWindowMs,
   type Recommendation,
   RecommendationWindow,
   recommend,
 } from './recommendation.ts';
-import { findGroup, hasData, type ScalingGroup } from './scaling-groups.ts';
+import { findGroup, type ScalingGroup } from './scaling-groups.ts';
 
 /** Ticks are half a second apart. A longer gap is a suspension, or a jump of the clock. */
 const TICK_MAX_MS = 2_000;
@@ -89,7 +90,8 @@ export class Autoscaler {
       .map((one) => observations.hasSession(one.child ?? '') && observations.reportOf(one)?.load)
       .map((load) => load || {});
     const recommendation = recommend(rules, count, loads);
-    const fixed = stopOf(service) ? 'stopped' : hasData(this.#context, group) ? 'has-data' : null;
+    const keepsData = instances.some((one) => hasData(this.#context, one, group.spec));
+    const fixed = stopOf(service) ? 'stopped' : keepsData ? 'has-data' : null;
     const watched = this.#watch(group);
     watched.window.add(fixed ? count : recommendation.count, count, this.#observedMs);
     const verdict = fixed

@@ -31,9 +31,10 @@ import { isAvailable } from '../../rollouts/core/availability.ts';
 import { findHeldCapacity } from '../../rollouts/core/rollback-capacity.ts';
 import { isRecreating } from '../../rollouts/core/update-progress.ts';
 import { specOf } from '../../rollouts/core/versions.ts';
+import { hasData } from '../../volumes/core/reported-data.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { countReversals, type Recommendation } from './recommendation.ts';
-import { findGroup, groupCountOf, hasData, type ScalingGroup } from './scaling-groups.ts';
+import { findGroup, groupCountOf, type ScalingGroup } from './scaling-groups.ts';
 
 export function scaleGroup(plan: ServicePlan): void {
   const { assignment, context, decisions, service, spec } = plan;
@@ -126,7 +127,7 @@ function holdsCapacity({ context: { state }, service }: ServicePlan): boolean {
 
 /** Only a started container shows whether its image has a `VOLUME`. */
 function mayGrow(plan: ServicePlan, group: ScalingGroup): boolean {
-  if (hasData(plan.context, group)) return false;
+  if (group.instances.some((one) => hasData(plan.context, one, group.spec))) return false;
   return !keepsImageVolumes(plan.spec) || group.instances.some((one) => plan.isReady(one));
 }
 

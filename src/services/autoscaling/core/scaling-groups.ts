@@ -6,7 +6,6 @@
 import type { Autoscale, CountChange } from '../../../core/model/autoscale.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { IMAGE_VOLUMES, keepsImageVolumes } from '../../../core/model/spec/volume.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type {
   AssignmentRecord,
@@ -14,12 +13,10 @@ import type {
   ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
 import { wantedSpec } from '../../reconcile/core/assignments.ts';
 import { placeOfInstance } from '../../reconcile/core/instance-place.ts';
 import type { PlacementRequest } from '../../scheduling/core/placer.ts';
-import { isStateful, ownerOfService } from '../../volumes/core/volumes.ts';
 
 export interface ScalingGroup {
   readonly service: ServiceRecord;
@@ -56,21 +53,6 @@ export function findGroup(
   const count = groupCountOf(service, assignment);
   const lastChange = (assignment ?? service).lastCountChange;
   return { service, assignment, spec, rules: spec.autoscale, count, lastChange, instances };
-}
-
-/**
- * Whether the instances keep data. A node reports the volume of an image before the instance is
- * ready, but the log may record it later, so the reports count too.
- */
-export function hasData(
-  { observations, state }: Pick<ViewContext, 'observations' | 'state'>,
-  { instances, service, spec }: ScalingGroup,
-): boolean {
-  if (isStateful(state, service.key, spec)) return true;
-  const volume = `${ownerOfService(service)}/${IMAGE_VOLUMES}`;
-  const isReportedBy = ({ child }: InstanceRecord) =>
-    observations.children.get(child ?? '')?.volumes?.some(({ name }) => name === volume);
-  return keepsImageVolumes(spec) && instances.some(isReportedBy);
 }
 
 /** Whether a service with one group has it here, rather than at a cluster or on its way to one. */

@@ -14,6 +14,7 @@ import { explainFault } from '../../conditions/core/steering.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
+import { hasData } from '../../volumes/core/reported-data.ts';
 import { isStaying, mayPreempt, occupantsOf } from './occupants.ts';
 
 /** Evicts the victims of staged instances, and ends preemptions whose victims have places again. */
@@ -22,22 +23,21 @@ export function advancePreemptions(plan: ServicePlan): void {
   const { observations, state } = context;
   for (const instance of plan.kept) {
     const { displaces, id } = instance;
-    if (!displaces?.some((victim) => isStillThere(state, victim))) continue;
+    const victims = displaces?.flatMap((one) => state.instances.get(one) ?? []).filter(isStaying);
+    if (!victims?.length) continue;
     if (!plan.isHere(instance) || plan.unplaced.has(id) || !plan.mayReport(instance)) continue;
     if (explainFault(context, instance) !== '') continue; // it could not start
-    if (observations.reportOf(instance)?.isStaged && !plan.isStoppedByOperator(instance))
-      decisions.push({ do: 'evict', instance: id });
+    if (!observations.reportOf(instance)?.isStaged || plan.isStoppedByOperator(instance)) continue;
+    // preemption/never-data: a victim may have reported a volume since it was chosen.
+    if (victims.some((one) => hasData(context, one)))
+      decisions.push({ do: 'unplace', instance: id });
+    else decisions.push({ do: 'evict', instance: id });
   }
   // Any other decision of this round may create the victim's replacement.
   if (decisions.length > 0 || !plan.mayPlaceMore) return;
   for (const { assignment, kept } of plan.parts)
     if ((assignment ?? service).preemption && kept.every(({ child }) => child !== null))
       decisions.push({ do: 'endPreemption', service: service.key, assignment: assignment?.id });
-}
-
-function isStillThere(state: OrchestratorState, id: string): boolean {
-  const instance = state.instances.get(id);
-  return instance !== undefined && isStaying(instance);
 }
 
 /**

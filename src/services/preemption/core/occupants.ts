@@ -5,6 +5,7 @@
  *  - preemption/lower-priority-only: A victim has a strictly lower priority than the instance that
  *    displaces it, so two services never preempt each other.
  *  - preemption/never-data: An instance that is bound to data on its node is never a victim.
+ *    This file knows the log, so the leader also checks the nodes' reports with `hasData`.
  *  - preemption/whole-applications: The members of an application that have to share a node are
  *    preempted together or not at all.
  *  - preemption/spare-dependencies: An instance displaces no service that it uses or depends on,

@@ -14,12 +14,14 @@ import { withReclaimed } from '../../../core/capacity/reclaimable.ts';
 import { add, subtract, withDevices } from '../../../core/capacity/vectors.ts';
 import type { ResourceVector, Summary } from '../../../core/model/messages/summary.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { Observations } from '../../../core/orchestrator/children/observations.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { evaluate } from '../../../core/placement/filter.ts';
 import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
 import { findImpaired } from '../../conditions/core/steering.ts';
 import type { Candidates } from '../../scheduling/core/candidates.ts';
+import { hasData } from '../../volumes/core/reported-data.ts';
 import { isStaying, mayPreempt, occupantsOf, reservedBy, withReclaimable } from './occupants.ts';
 import { chooseVictims, compareCosts, costOf, type PreemptionCost } from './victims.ts';
 
@@ -41,12 +43,14 @@ export interface PreemptionOffer {
 
 export class Preemptor {
   readonly #state: OrchestratorState;
+  readonly #observations: Observations;
   readonly #candidates: Candidates;
   /** A candidate is replaced whenever its instances change, so it is the key of this cache. */
   readonly #summaries = new WeakMap<Candidate, Summary>();
 
-  constructor(state: OrchestratorState, candidates: Candidates) {
+  constructor(state: OrchestratorState, observations: Observations, candidates: Candidates) {
     this.#state = state;
+    this.#observations = observations;
     this.#candidates = candidates;
   }
 
@@ -121,8 +125,10 @@ export class Preemptor {
     ]);
     // An instance that stops anyway, or for another urgent instance, is no additional victim.
     const isNewVictim = (one: InstanceRecord) => isStaying(one) && !claimed.has(one.id);
+    const context = { state: this.#state, observations: this.#observations };
+    const keepsData = (one: InstanceRecord) => isStaying(one) && hasData(context, one);
     const possible = occupants
-      .filter((one) => mayPreempt(this.#state, urgent, one))
+      .filter((one) => mayPreempt(this.#state, urgent, one) && !one.instances.some(keepsData))
       .map((one) => ({ ...one, count: one.instances.filter(isNewVictim).length }));
     const required = possible.filter(holdsPort);
     if (required.length < occupants.filter(holdsPort).length) return null;

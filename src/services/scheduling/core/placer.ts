@@ -134,7 +134,7 @@ export class Placer {
     this.#demands = new DemandCache(state, init.policy);
     this.#homes = new ApplicationHomes({ observations: observed, state }, this.#demands);
     this.#candidates = new Candidates(state, observed, this.#demands);
-    this.#preemptor = new Preemptor(state, this.#candidates);
+    this.#preemptor = new Preemptor(state, observed, this.#candidates);
     this.#rollbacks = new RollbackCapacity(state, this.#candidates);
     this.#rankings = new RankingCache(this.#candidates);
     this.#near = new NearPlaces(state, observed, this.#demands);
