@@ -177,15 +177,11 @@ export type Decision =
   /** Records that the cluster has confirmed its share of instances, and runs no more than that. */
   | { readonly do: 'confirmShare'; readonly instance: string }
   /** Marks the version as successful, because all instances run it and are ready. */
-  | {
+  | (CompletedVersion & {
       readonly do: 'completeVersion';
-      readonly service: string;
-      readonly generation: number;
       /** The other members of its application whose versions have worked together with this one. */
-      readonly siblings?:
-        | readonly { readonly service: string; readonly generation: number }[]
-        | undefined;
-    }
+      readonly siblings?: readonly CompletedVersion[] | undefined;
+    })
   /** Deletes a service that was removed from its application, once no site runs it. */
   | { readonly do: 'deleteRemoved'; readonly service: string; readonly generation: number }
   /** Restores the last version that worked, because an earlier one than the current has failed. */
@@ -206,6 +202,13 @@ export type Decision =
       /** The version to which the service rolls back. */
       readonly to?: number | undefined;
     };
+
+interface CompletedVersion {
+  readonly service: string;
+  readonly generation: number;
+  /** See `VersionRecord.hasRunWithoutData`. */
+  readonly hasRunWithoutData?: true | undefined;
+}
 
 const VERSION_DECISIONS = [
   'completeVersion',

@@ -37,6 +37,8 @@ export interface VersionRecord {
    * How the rollout of this version ended. `worked` means that all instances ran it and were ready.
    */
   outcome: 'open' | 'worked' | 'failed';
+  /** A container of this version has worked on the own nodes, and its image has no `VOLUME`. */
+  hasRunWithoutData?: true | undefined;
   /** For a service of the parent: the number that the parent has given this version. */
   parentVersion?: number | undefined;
   /** For a service of the parent: the parent has returned to this version after a failure. */

@@ -45,12 +45,8 @@ import {
   isNeeded,
   redirectUsers,
 } from '../../self-organising/core/apply-users.ts';
-import {
-  claimVolumes,
-  findVolumeConflict,
-  keepVolumes,
-  leaveVolumes,
-} from '../../volumes/core/volumes.ts';
+import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
+import { claimVolumes, keepVolumes, leaveVolumes } from '../../volumes/core/volumes.ts';
 import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
 
 /**

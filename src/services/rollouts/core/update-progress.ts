@@ -6,6 +6,7 @@
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { isSamePlace, isSameProcess, isSameProgram } from '../../../core/model/spec/spec-change.ts';
+import { keepsImageVolumes } from '../../../core/model/spec/volume.ts';
 import type {
   InstanceRecord,
   ServiceRecord,
@@ -17,9 +18,11 @@ import { releaseSiblings } from '../../applications/core/site-releases.ts';
 import { hasSwitched } from '../../applications/core/switchover.ts';
 import { isDeferred } from '../../conditions/core/excuses.ts';
 import { isBlockedByFault, mayConfirmStop } from '../../conditions/core/steering.ts';
+import { isNode } from '../../connections/core/site-scope.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
+import { hasData } from '../../volumes/core/reported-data.ts';
 import { explainCausedFaults, failureOf, rollbackAtSite } from './failures.ts';
 import { keepsRollback, withoutHalted } from './halts.ts';
 import { canClusterUpdate, isOnCluster, isPlaceless, runsAtOneChild } from './site-updates.ts';
@@ -70,14 +73,24 @@ function completeTrial(plan: ServicePlan): boolean {
   // A removal proves nothing, so it is complete only together with the other changes.
   if (isAbsent(plan.spec) && others.some(wantsInstances)) return true;
   if (others.some((one) => !hasProvedItself(one) && isAwaitedByTrial(one))) return true;
-  const versionIn = ({ generation, service }: ServicePlan) => ({
-    service: service.key,
-    generation,
+  const versionIn = (member: ServicePlan) => ({
+    service: member.service.key,
+    generation: member.generation,
+    hasRunWithoutData: runsWithoutData(member) || undefined,
   });
   // A member that stayed on trial would later roll back alone, or take all others back with it.
   const siblings = others.length > 0 ? others.map(versionIn) : undefined;
   plan.decisions.push({ do: 'completeVersion', ...versionIn(plan), siblings });
   return true;
+}
+
+/** Whether a container is ready on an own node, which would have reported its `VOLUME` by now. */
+function runsWithoutData(plan: ServicePlan): boolean {
+  const { context, generation, kept, spec } = plan;
+  if (!keepsImageVolumes(spec) || kept.some((one) => hasData(context, one))) return false;
+  return kept.some(
+    (one) => one.generation === generation && isNode(context.state, one.child) && plan.isReady(one),
+  );
 }
 
 function hasProvedItself(plan: ServicePlan): boolean {

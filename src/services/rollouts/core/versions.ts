@@ -72,7 +72,8 @@ export function noteVersion(
   const source = versions.find((version) => version.generation === sameAs);
   const outcome = source?.outcome === 'worked' ? 'worked' : 'open';
   const { generation } = service;
-  versions.push({ generation, createdAtMs: atMs, cause, sameAs, declared, outcome });
+  const proof = source?.hasRunWithoutData && { hasRunWithoutData: true as const };
+  versions.push({ generation, createdAtMs: atMs, cause, sameAs, declared, outcome, ...proof });
   service.versions = recentVersions(service, versions);
 }
 
@@ -177,6 +178,7 @@ export function applyVerdict(
   if (!service || service.generation !== decision.generation || version?.outcome !== 'open') return;
   if (decision.do === 'completeVersion') {
     version.outcome = 'worked';
+    if (decision.hasRunWithoutData) version.hasRunWithoutData = true;
     changes.changedServices.add(service.key);
     return;
   }

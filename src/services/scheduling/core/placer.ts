@@ -50,8 +50,8 @@ import {
   specForPlacement,
 } from '../../values/core/child-specs.ts';
 import { excludeClosedChildren } from '../../volumes/core/closed-children.ts';
+import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
 import { VolumePlacer } from '../../volumes/core/volume-placer.ts';
-import { findVolumeConflict } from '../../volumes/core/volumes.ts';
 import { Candidates } from './candidates.ts';
 import { DemandCache, type PlacementDemand } from './demands.ts';
 import { EXCLUDED_BY_MODULE, type ModulePlacer } from './module-placer.ts';
@@ -324,7 +324,7 @@ export class Placer {
     );
     const allowed = this.#homes.restrict(request, lacking, all());
     if (!allowed.ok) return allowed;
-    const open = excludeClosedChildren(this.#state, spec, allowed.value);
+    const open = excludeClosedChildren(this.#state, request.service, spec, allowed.value);
     const exclude = this.#rollbacks.restrict(request.service, spec, open);
     const own = specForPlacement(spec, pathOfChild(this.#state, place));
     const demanded = this.#demands.of(own, request);

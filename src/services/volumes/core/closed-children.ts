@@ -3,33 +3,47 @@
  * any data (topology/closed-before-release).
  */
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import { hasState, keepsImageVolumes } from '../../../core/model/spec/volume.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { specOf } from '../../rollouts/core/versions.ts';
+import { isStateful } from './volumes.ts';
 
-/** Any container counts, because only its start shows whether its image has a `VOLUME`. */
-function mayKeepData(spec: ServiceSpec): boolean {
-  return hasState(spec) || keepsImageVolumes(spec);
+/** Whether this program has run on the own nodes, and has created no volume there. */
+function isKnownStateless(state: OrchestratorState, key: string, spec: ServiceSpec): boolean {
+  const service = state.services.get(key);
+  // Another node may choose another variant, whose image has never run here.
+  if (!service || 'variants' in spec || isStateful(state, key, spec)) return false;
+  return (service.versions ?? []).some(
+    (version) => version.hasRunWithoutData && isSameProgram(specOf(service, version), spec),
+  );
 }
 
-function findClosed(state: OrchestratorState, spec: ServiceSpec): [string, string][] {
-  if (!mayKeepData(spec)) return [];
-  return state.queries.flatMap((feature) => feature.closedChildren?.(state) ?? []);
+/** Any new container counts, because only its start shows whether its image has a `VOLUME`. */
+function findClosed(state: OrchestratorState, key: string, spec: ServiceSpec): [string, string][] {
+  if (!hasState(spec) && !keepsImageVolumes(spec)) return [];
+  const closed = state.queries.flatMap((feature) => feature.closedChildren?.(state) ?? []);
+  if (closed.length === 0 || !isKnownStateless(state, key, spec)) return closed;
+  // The own nodes prove nothing about a cluster, whose site values may name another image.
+  return closed.filter(([name]) => state.children.get(name)?.record.kind !== 'node');
 }
 
 /** Why the child takes no instance with this spec now, or null if it does. */
 export function whyClosed(
   state: OrchestratorState,
+  service: string,
   spec: ServiceSpec,
   child: string,
 ): string | null {
-  return findClosed(state, spec).find(([name]) => name === child)?.[1] ?? null;
+  return findClosed(state, service, spec).find(([name]) => name === child)?.[1] ?? null;
 }
 
 export function excludeClosedChildren(
   state: OrchestratorState,
+  service: string,
   spec: ServiceSpec,
   excluded: ReadonlyMap<string, string>,
 ): ReadonlyMap<string, string> {
-  const closed = findClosed(state, spec);
+  const closed = findClosed(state, service, spec);
   return closed.length === 0 ? excluded : new Map([...excluded, ...closed]);
 }

@@ -35,7 +35,6 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { replacedInstances } from '../../rollouts/core/versions.ts';
-import { whyClosed } from './closed-children.ts';
 import { claimSharedVolume, sharedSetsAt } from './shared-sets.ts';
 import { VolumeIdTable } from './volume-id-table.ts';
 
@@ -334,25 +333,6 @@ export function deletingVolume(
     state.volumes.isDeleting(ownerOfVolume(owner, one), one.name, child),
   );
   return volume ? fullVolumeName(owner, volume) : null;
-}
-
-/**
- * Why the instance cannot have its volumes at the child now (state/exclusive-volumes,
- * topology/closed-before-release), or null if it can.
- */
-export function findVolumeConflict(
-  state: OrchestratorState,
-  instance: InstanceRecord,
-  { kind, name: child }: { readonly kind: 'node' | 'cluster'; readonly name: string },
-): string | null {
-  const spec = state.specOf(instance);
-  const closed = whyClosed(state, spec, child);
-  if (closed !== null || !hasVolumes(state, instance)) return closed;
-  const deleting = deletingVolume(state, ownerOf(state, instance), spec, child);
-  if (deleting !== null) return `is deleting the volume ${deleting}`;
-  if (inheritsVolumes(state, instance, child)) return null;
-  const user = volumePlaces(state, instance).userAt(child, kind, spec);
-  return user && `still runs ${user}, which uses the same volumes`;
 }
 
 export interface VolumePlaces {

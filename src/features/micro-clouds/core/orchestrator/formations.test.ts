@@ -4,6 +4,8 @@ import { BUILT_IN_ROLES } from '../../../../core/access/permissions.ts';
 import { must } from '../../../../core/base/assert.ts';
 import { namespaceOf } from '../../../../core/base/namespaces.ts';
 import { withFullNames } from '../../../../core/kinds/references.ts';
+import type { SentAssignment } from '../../../../core/model/messages/messages.ts';
+import { serviceSpecSchema } from '../../../../core/model/spec/service.ts';
 import { refuseEscalation } from '../../../../core/orchestrator/access/escalation.ts';
 import { summary, TestOrchestrator, web } from '../../../../core/orchestrator/testing/site.ts';
 import { queueSchema } from '../../../tasks/core/kinds/queue/schema.ts';
@@ -310,12 +312,12 @@ describe('a queue', () => {
 });
 
 /** A formed cluster hears from its home. */
-function receive(site: TestOrchestrator, formation: Formation): void {
+function receive(site: TestOrchestrator, formation: Formation, set: SentAssignment[] = []): void {
   site.step({ type: 'uplinkOpened', session: 'up' });
   const message = { type: 'desired', session: 'up', epoch: 'p', from: 0, to: 1 } as const;
   site.step({
     type: 'uplinkMessageReceived',
-    message: { ...message, more: false, set: [], unset: [], heartbeatMs: 1_000, formation },
+    message: { ...message, more: false, set, unset: [], heartbeatMs: 1_000, formation },
   });
 }
 
@@ -343,6 +345,61 @@ test('a formed cluster forgets a member that has joined, but could never connect
   expect([...site.core.state.children.keys()]).toEqual(['a', 'b']);
   site.pass(70_000, 'a');
   expect([...site.core.state.children.keys()]).toEqual(['a']);
+});
+
+const container = (image: string) => ({ runtime: 'container', image, replicas: 1 });
+const volume = { id: 'a'.repeat(16), state: 'present' } as const;
+
+/** `web` runs on `a`, and then the home closes the cluster. */
+function closedCluster(owner: string, { hasVolume = false, hasRun = true } = {}): TestOrchestrator {
+  const site = new TestOrchestrator({ formation: formationOf(1, ['a', 'b']) });
+  site.runtimes = ['container'];
+  site.node('a');
+  const spec = serviceSpecSchema.parse(container('web:1'));
+  const set = owner === 'parent' ? [{ id: 'web-1', service: 'web', spec }] : [];
+  if (owner === 'parent') site.fromParent(...set);
+  else site.request(web(container('web:1')));
+  const name = `${owner === 'parent' ? 'web.1' : 'web'}/image-volumes`;
+  if (hasVolume) site.report('a', [], [], { volumes: [{ ...volume, name }] });
+  if (hasRun) site.converge('a');
+  site.pass(60_000, 'a');
+  site.node('b');
+  receive(site, formationOf(2, ['a', 'b'], { closed: 'all' }), set);
+  expect(site.on('a')).toHaveLength(1);
+  return site;
+}
+
+describe.each(['user', 'parent'])('a closed cluster without its home, for a %s', (owner) => {
+  test('replaces a container that has run there without data', () => {
+    const site = closedCluster(owner);
+    site.pass(30_000, 'b');
+    expect(site.on('b')).toHaveLength(1);
+  });
+
+  test('does not replace one that has never run (topology/closed-before-release)', () => {
+    const site = closedCluster(owner, { hasRun: false });
+    site.pass(30_000, 'b');
+    expect(site.on('b')).toEqual([]);
+  });
+
+  test('does not replace one with a VOLUME, even after its data was given up', () => {
+    const site = closedCluster(owner, { hasVolume: true });
+    site.pass(30_000, 'b');
+    const { volumes } = site.core.state;
+    expect(volumes.size).toBe(1);
+    for (const set of volumes.all()) volumes.remove(set);
+    site.request({ type: 'removeChild', child: 'a' });
+    site.pass(30_000, 'b');
+    expect([site.core.state.children.has('a'), site.on('b')]).toEqual([false, []]);
+  });
+});
+
+test('a closed cluster starts no other image', () => {
+  const site = closedCluster('user');
+  const before = site.on('a');
+  site.request(web(container('web:2')));
+  site.pass(5_000, 'a', 'b');
+  expect([site.on('a'), site.on('b')]).toEqual([before, []]);
 });
 
 test('a topology that ends is told to stop its work at once', () => {
