@@ -47,14 +47,15 @@ export function scaleGroup(plan: ServicePlan): void {
   };
   const group = findGroup(context.state, service, assignment);
   if (!group) {
-    if (!isForEachPlace(spec) && !mayResumeHere(plan)) setCount(1, 'the site that runs it scales it');
+    if (!isForEachPlace(spec) && !mayResumeHere(plan))
+      setCount(1, 'the site that runs it scales it');
     return;
   }
   const { max, min } = group.rules;
   const { recommendation, target } = context.autoscaler.assess(group);
   if (from > max) setCount(max, `autoscale.max is ${max}`);
   else if (from < min) setCount(mayGrow(plan, group) ? min : from, `autoscale.min is ${min}`);
-  else if (hasOutgrownNodes(plan, group)) {
+  else if (mustYieldCapacity(plan, group)) {
     // The group must not grow into the capacity that it is freeing, either.
     const isFreeing = plan.group.instances.some((one) => one.leaving && plan.mayReport(one));
     if (from > min && plan.mayPlaceMore && !isFreeing) setCount(from - 1, 'no capacity');
@@ -79,7 +80,7 @@ function mayResumeHere(plan: ServicePlan): boolean {
  * Whether the count no longer fits, after a preemption or because an update needs more
  * capacity. The group would otherwise stay degraded, or never finish the update.
  */
-function hasOutgrownNodes(plan: ServicePlan, group: ScalingGroup): boolean {
+function mustYieldCapacity(plan: ServicePlan, group: ScalingGroup): boolean {
   const { state } = plan.context;
   return group.instances.some((one) => {
     if (one.child !== null) return false;

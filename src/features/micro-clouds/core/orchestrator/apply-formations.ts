@@ -82,7 +82,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
       formation,
       changedAtMs: atMs,
       isSettled: false,
-      isNew: true,
+      wasNeverOpen: true,
       attempts: (before?.attempts ?? 0) + 1,
       former: formerOf(before, members),
       problems: [],
@@ -116,7 +116,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
         members: [...members],
         retention,
         dedicatedTo,
-        closed: before.isNew ? 'all' : undefined,
+        closed: before.wasNeverOpen ? 'all' : undefined,
         ...(meetingPoint && url ? { meetingPoint: { ...meetingPoint, url } } : {}),
       },
     });
@@ -128,7 +128,11 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
     if (!cluster) return;
     formations.nextNumber = Math.max(formations.nextNumber, seenNumber + 1);
     const formation = { ...cluster.formation, closed, number: formations.takeNumber() };
-    formations.putCluster({ ...cluster, formation, isNew: cluster.isNew && closed === 'all' });
+    formations.putCluster({
+      ...cluster,
+      formation,
+      wasNeverOpen: cluster.wasNeverOpen && closed === 'all',
+    });
     noteAdmission(context.state, name, context.changes);
     notifyMembers(context, name);
   },

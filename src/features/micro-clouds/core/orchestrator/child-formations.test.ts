@@ -16,7 +16,7 @@ function clusterThatReports(report: { readonly ownServices: number; readonly url
     formation,
     changedAtMs: 0,
     isSettled: true,
-    isNew: false,
+    wasNeverOpen: false,
     attempts: 0,
     former: [],
     problems: [],

@@ -280,7 +280,7 @@ class TopologySteps {
 
   /** A new cluster stays closed for as long as its operation may have to found it again. */
   #mayOpen(cluster: FormedCluster, report: FormationReport): boolean {
-    if (!cluster.isNew || !this.#operation) return true;
+    if (!cluster.wasNeverOpen || !this.#operation) return true;
     return isDone(cluster, report) || holdsVolumes(this.#context, cluster.formation.cluster);
   }
 
@@ -319,12 +319,12 @@ class TopologySteps {
    * member, and otherwise the members are sent their roles again.
    */
   #tryAgain(cluster: FormedCluster, target: Target): void {
-    const { attempts, formation, isNew } = cluster;
+    const { attempts, formation, wasNeverOpen } = cluster;
     const { members } = formation;
     const isAlive = reportOfCluster(this.#context, formation.cluster) !== null;
     // Without an operation, the cluster is refounded only if it is not connected, so that a partly
     // working one keeps running.
-    const isReplaceable = isNew && !holdsVolumes(this.#context, formation.cluster);
+    const isReplaceable = wasNeverOpen && !holdsVolumes(this.#context, formation.cluster);
     if (isReplaceable && (this.#operation || !isAlive)) this.#found(target, attempts);
     else if (this.#operation || members.some(({ node }) => this.#isAtHome(node)))
       this.#change(cluster, target);

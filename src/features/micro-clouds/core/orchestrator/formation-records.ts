@@ -20,7 +20,7 @@ export interface FormedCluster {
   /** Whether all members have assumed their roles since the last change. */
   readonly isSettled: boolean;
   /** Whether the cluster has been closed to data since its founding, so that it cannot have any. */
-  readonly isNew: boolean;
+  readonly wasNeverOpen: boolean;
   /**
    * How many times these members have been sent their roles since the cluster was last complete.
    */

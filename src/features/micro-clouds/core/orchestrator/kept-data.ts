@@ -23,7 +23,7 @@ import { Formations } from './formations.ts';
 
 /** False for a cluster that has always been closed, and for one that a user has removed. */
 function mayHaveData({ state }: FormationView, cluster: string): boolean {
-  return !state.part(Formations).clusters.get(cluster)?.isNew && state.children.has(cluster);
+  return !state.part(Formations).clusters.get(cluster)?.wasNeverOpen && state.children.has(cluster);
 }
 
 /** Whether the cluster may have volumes that its home does not know. */
@@ -45,8 +45,9 @@ export function hasClosed(
 export function closedChildren(state: OrchestratorState): [string, string][] {
   const { clusters, own } = state.part(Formations);
   const found: [string, string][] = [];
-  for (const [name, { formation, isNew }] of clusters)
-    if (formation.closed === 'all') found.push([name, isNew ? 'is still forming' : 'is ending']);
+  for (const [name, { formation, wasNeverOpen }] of clusters)
+    if (formation.closed === 'all')
+      found.push([name, wasNeverOpen ? 'is still forming' : 'is ending']);
   if (own === null) return found;
   for (const [name, { record }] of state.children) {
     if (own.closed === 'all') {
