@@ -154,3 +154,16 @@ test('a cluster passes these addresses on, and answers for a service that runs e
   ]);
   expect(cluster.core.directoryOf('shop', cluster.nowMs)?.published).toHaveLength(1);
 });
+
+test("a cluster shows the open ports of its parent's service, and not those of a namesake", () => {
+  const cluster = clusterWith([known('munich', 81, '../shop'), known('munich', 82, '../../shop')]);
+  const publish = [{ at: ['region/munich'], port: 81 }];
+  const spec = serviceSpecSchema.parse({ runtime: 'process', command: ['x'], publish });
+  cluster.fromParent({ id: 'shop-1', service: 'shop', spec });
+  cluster.request(web({ publish: [{ at: ['munich'], port: 83 }] }, 'shop'));
+  cluster.report('munich', [], [], { publishedAt: [{ at: '', address: '198.51.100.1' }] });
+  const shop = cluster.core.state.services.get('parent:shop') ?? expect.fail();
+  expect(serviceView(shop, cluster.core.viewContext(cluster.nowMs)).openPorts).toEqual([
+    { at: 'munich', address: '198.51.100.1', port: 81 },
+  ]);
+});

@@ -9,6 +9,7 @@
 
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { ABOVE } from '../../../core/model/messages/connections.ts';
 import type { OpenPort, PortFailure, PublishedPort } from '../../../core/model/spec/publish.ts';
@@ -126,8 +127,20 @@ export class PublishedPorts {
    * the same name from an orchestrator above.
    */
   openPortsOf(name: string): readonly OpenPort[] {
+    return this.#whereOpen(this.#portsNamed(name));
+  }
+
+  /** Like `openPortsOf`, but for exactly one service, which may be from an orchestrator above. */
+  openPortsOfKey(key: string): readonly OpenPort[] {
+    this.#refresh();
+    const { level, name } = splitServiceKey(key);
+    const path = ABOVE.repeat(level) + name;
+    return this.#whereOpen(this.#all.filter(({ service }) => service === path));
+  }
+
+  #whereOpen(ports: readonly PublishedPort[]): readonly OpenPort[] {
     const closed = [...this.#closed.values()].flat();
-    return this.#portsNamed(name)
+    return ports
       .filter((one) => !closed.some(({ reason: _, ...port }) => isEqual(port, one)))
       .flatMap(({ at, host, port }) =>
         this.addresses.at(at).map((address) => ({ at, address, port, ...(host && { host }) })),

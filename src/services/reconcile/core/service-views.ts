@@ -72,7 +72,9 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     ...(halted && { halted }),
     ...(skipped && { skipped }),
     ...(stoppedSites && { stoppedSites }),
-    ...(spec.publish.length > 0 && { openPorts: [...context.published.openPortsOf(service.key)] }),
+    ...(spec.publish.length > 0 && {
+      openPorts: [...context.published.openPortsOfKey(service.key)],
+    }),
   };
 }
 
