@@ -17,6 +17,11 @@ export interface CliFeature {
   readonly commands: readonly CommandEntry[];
   readonly listings?: readonly ListingEntry[];
   readonly resources?: readonly ResourceEntry[];
+  /**
+   * For a resource kind whose name also means something that `get` does not list: where to find
+   * that. `program` is the start of a command, such as `tendril --site ulm`.
+   */
+  readonly listNotes?: Readonly<Record<string, (program: string) => string>>;
   /** Reads what the feature adds to `tendril status`. */
   statusPart?(
     client: ApiClient,

@@ -54,6 +54,10 @@ export function findListing(kind: KindName): ListingEntry | undefined {
   return LISTINGS.find((listing) => listing.kind === kind);
 }
 
+export function findListNote(kind: KindName, program: string): string | undefined {
+  return CLI_FEATURES.flatMap(({ listNotes }) => listNotes?.[kind]?.(program) ?? [])[0];
+}
+
 /** Loads the hooks of a kind. Most kinds have none, so nothing is loaded for them. */
 export async function loadHooks(kind: KindName): Promise<ResourceHooks> {
   const entry = RESOURCE_ENTRIES.find((resource) => resource.kind === kind);

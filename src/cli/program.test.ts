@@ -177,6 +177,13 @@ describe('tables', () => {
     expect((await rig.run('get topo')).stderr).toBe('There are no topologies.\n');
     expect(await ok('get svc -o json')).toBe('{\n  "items": []\n}\n');
   });
+
+  it('of alerts point to the default alerts, which are not resources', async () => {
+    expect((await rig.run('get alerts')).stderr).toBe(
+      'There are no Alert resources.\nnote: to see all firing alerts, including the default ones: tendril status\n',
+    );
+    await ok('get alerts -o json');
+  });
 });
 
 describe('documents', () => {

@@ -11,7 +11,16 @@ import { withKind } from '../../services/applications/cli/find-target.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { follow } from '../api/follow.ts';
 import { withClient } from '../connect.ts';
-import { KINDS, type KindName, kindNames, parseKind, parseReferences, pluralOf } from '../kinds.ts';
+import {
+  findListNote,
+  KINDS,
+  type KindName,
+  kindNames,
+  parseKind,
+  parseReferences,
+  pluralOf,
+  resourceKind,
+} from '../kinds.ts';
 import { fullNameIn, namesOfKind } from '../namespaces.ts';
 import {
   addExamples,
@@ -158,10 +167,14 @@ export async function show(
   shell.stdout.write(output);
   if (shell.stdout.isTTY && flags.output === 'table' && output.includes('…'))
     shell.stderr.write('note: add -o wide to see the full reasons\n');
+  const listNote = findListNote(kind, client.transport.program);
+  const listed = listNote ? `${resourceKind(kind).kind} resources` : pluralOf(kind);
   if (entries.length === 0 && isTable(flags.output))
     shell.stderr.write(
-      `There are no ${pluralOf(kind)}${filterText(names, flags)}${placeText(kind, within)}.\n`,
+      `There are no ${listed}${filterText(names, flags)}${placeText(kind, within)}.\n`,
     );
+  if (listNote && isTable(flags.output) && (entries.length === 0 || shell.stdout.isTTY))
+    shell.stderr.write(`note: ${listNote}\n`);
   for (const note of notes) shell.stderr.write(`warning: ${printable(note)}\n`);
 }
 
