@@ -60,8 +60,14 @@ function applyRoute(api: Api): void {
         const { metadata, spec } = resource;
         backend.checkRequest(ofResource(resource).applyRequest({ ...metadata, spec }));
       }
+      const respond = (results: ApplyResult[]) => {
+        // The status is 200 even if a resource is refused, so the trace needs the error code.
+        const code = results.find(({ error }) => error)?.error?.code;
+        if (request.trace && code) request.trace.error = code;
+        return { items: results };
+      };
       if (request.query.dryRun)
-        return { items: resources.map((resource) => difference(backend, resource)) };
+        return respond(resources.map((resource) => difference(backend, resource)));
       const key = idempotencyKey(request);
       const items = new Map<Resource, ApplyResult>();
       for (const group of inOrder(resources)) {
@@ -74,7 +80,7 @@ function applyRoute(api: Api): void {
         for (const [index, result] of results.entries())
           items.set(must(group[index], 'a resource'), result);
       }
-      return { items: resources.flatMap((resource) => items.get(resource) ?? []) };
+      return respond(resources.flatMap((resource) => items.get(resource) ?? []));
     },
   );
 }

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { systemClock as clock } from '../../../adapters/system-clock/clock.ts';
 import { type CallOptions, call } from '../../../api/testing/api-rig.ts';
 import { startTeams, type TeamRig } from '../../../api/testing/team-rig.ts';
+import { refused } from '../../../core/base/result.ts';
 import type { TraceView } from '../core/trace-views.ts';
 import { SpanRecorder } from '../node/span-recorder.ts';
 
@@ -98,4 +99,18 @@ test('telemetry/no-secrets: a span has nothing of the path, query, headers or bo
   const { json, text } = await call(teams.root, `/v1/traces/${id}`, { token: 'admin' });
   expect(json.problem).toBe('invalid_request');
   expect(text).not.toContain('hunter2');
+});
+
+test('a refused resource is the problem of an apply, although the status is 200', async () => {
+  const metadata = { name: 'urgent', namespace: 'team-a' };
+  const spec = { runtime: 'process', command: ['x'], priority: 100 };
+  const body = { resources: [{ apiVersion: 'tendril/v1', kind: 'Service', metadata, spec }] };
+  const { backend } = teams.root;
+  const { submit } = backend;
+  const error = 'priority_not_allowed';
+  backend.submit = async () => refused({ code: error, what: '', details: [] });
+  const id = await send('admin', '/v1/apply', { body });
+  backend.submit = submit;
+  const { json } = await call(teams.root, `/v1/traces/${id}`, { token: 'admin' });
+  expect(json).toMatchObject({ problem: error, spans: [{ status: 200, error }] });
 });
