@@ -16,17 +16,16 @@ async function ok(words: string, options = {}): Promise<string> {
 }
 
 describe('exit codes and errors', () => {
-  it.each(['scale web-1 0', 'delete service web-1'])(
-    '%s is refused, because the parent owns the service',
-    async (words) => {
-      rig.backend.putService(assignedServiceView('web-1'));
-      expect(await rig.run(words)).toMatchObject({
-        code: 4,
-        stderr:
-          'error: Conflict: the parent owns service web-1; change it there\n  hint: Check the current state: tendril describe KIND NAME.\n',
-      });
-    },
-  );
+  it.each([
+    ['scale web-1 0', 'service web-1'],
+    ['delete service web-1', 'KIND NAME.'],
+  ])('%s is refused, because the parent owns the service', async (words, described) => {
+    rig.backend.putService(assignedServiceView('web-1'));
+    expect(await rig.run(words)).toMatchObject({
+      code: 4,
+      stderr: `error: Conflict: the parent owns service web-1; change it there\n  hint: Check the current state: tendril describe ${described}\n`,
+    });
+  });
 
   it.each<[string, number, string]>([
     ['gte', 2, "error: unknown command 'gte'\n(Did you mean get?)\n  hint: tendril --help\n"],

@@ -1,8 +1,9 @@
 /** `tendril scale SERVICE REPLICAS` */
 
 import type { Command } from 'commander';
-import { CodedError } from '../../core/model/errors.ts';
+import { CodedError, withoutTitle } from '../../core/model/errors.ts';
 import { withClient } from '../connect.ts';
+import { HintedError } from '../hinted-error.ts';
 import { addExamples, addWaitOptions, type WaitFlags } from '../options.ts';
 import { ownService } from '../own-service.ts';
 import type { Shell } from '../shell.ts';
@@ -42,7 +43,12 @@ export function register(program: Command, shell: Shell): void {
       }
       await withClient(shell, called, async (client) => {
         const name = await ownService(client, service);
-        const { effect } = await client.scale(name, replicas);
+        const { effect } = await client.scale(name, replicas).catch((error: unknown) => {
+          if (!(error instanceof CodedError) || error.code !== 'conflict') throw error;
+          const { code, details, message } = error;
+          const hint = `Check the current state: ${client.transport.program} describe service ${name}`;
+          throw new HintedError(code, withoutTitle(code, message), details, hint);
+        });
         shell.stdout.write(
           `service/${name} ${effect === 'unchanged' ? 'is already ' : ''}scaled to ${replicas}\n`,
         );

@@ -4,7 +4,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { shortName } from '../../core/base/namespaces.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
-import { CodedError } from '../../core/model/errors.ts';
+import { CodedError, withoutTitle } from '../../core/model/errors.ts';
 import { scopeName } from '../../services/applications/core/scoped-names.ts';
 import type { Manifest } from './parse-manifests.ts';
 
@@ -56,11 +56,15 @@ export function refuse(results: readonly ApplyResult[], manifests: readonly Mani
     const manifest = manifests.find(
       ({ resource }) => resource.kind === kind && resource.metadata.name === name,
     );
-    const own = error.details.length > 0 ? error.details : [{ field: '', message: error.message }];
+    // The first line of the error already has the title.
+    const message = withoutTitle(first.error.code, error.message) || error.message;
+    const own = error.details.length > 0 ? error.details : [{ field: '', message }];
+    const isNamed =
+      error.details.length === 0 && message.startsWith(`${kind.toLowerCase()} ${name} `);
     return own.map((detail) => ({
       ...detail,
       ...(manifest && placeOf(manifest, `${detail.field} ${detail.message}`)),
-      field: detail.field ? `${name}: ${detail.field}` : name,
+      field: detail.field ? `${name}: ${detail.field}` : isNamed ? '' : name,
     }));
   });
   throw new CodedError(
