@@ -365,7 +365,15 @@ export class NodeTasks {
     const outcome = exitCode === null ? 'interrupted' : isComplete ? 'succeeded' : 'failed';
     const isForDisk = task.stopping === 'diskLow';
     if (isForDisk) this.#oversized.add(id);
-    const reason = [isForDisk ? '' : exit.reason, task.diskNotice].filter(Boolean).join('; ');
+    // Any other exit code already reads as a failure.
+    const isZeroFailure = exitCode === 0 && !isForDisk && !isSuccessfulExit(task.note, 0);
+    const reason = [
+      isForDisk ? '' : exit.reason,
+      isZeroFailure ? '0 is not in successExitCodes' : '',
+      task.diskNotice,
+    ]
+      .filter(Boolean)
+      .join('; ');
     const isLate = task.stopping === 'timedOut';
     this.#report(id, {
       outcome: isLate ? 'timedOut' : isForDisk ? 'failed' : outcome,

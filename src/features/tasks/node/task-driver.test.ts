@@ -130,6 +130,9 @@ test.each([
   await driver.start();
   if (isUp) listener.exited(ID, { exitCode, reason: `exited with code ${exitCode}` });
   expect(await reported).toMatchObject({ ...end, exitCode });
+  expect(JSON.stringify(await reported).includes('0 is not in successExitCodes')).toBe(
+    exitCode === 0,
+  );
 });
 
 test('a failed start leaves no secret files', async () => {
