@@ -233,3 +233,27 @@ it('restores a running instance before one that waits for its victims (agent/no-
   const node = agent({ epoch: 'e', version: 3, assignments, refused: [], leaving: [] });
   expect(startsIn(node.restored)).toEqual(['a-1', 'db-4']);
 });
+
+it('says that a staged instance waits for its victims, and not for an old instance', () => {
+  const urgent = { ...assignment('b-2', 0.5), isStaging: true as const, displaces: ['a-1'] };
+  const assignments = [assignment('a-1', 1), urgent];
+  const core = new Agent(testNodeInit);
+  const saved = { epoch: 'e', version: 3, assignments, refused: [], leaving: [] };
+  const effects = core.step(NOW_MS, {
+    type: 'restored',
+    saved,
+    found: [],
+    startCrashes: new Map(),
+  });
+  for (const effect of effects.filter((one) => one.type === 'stageInstance'))
+    core.step(NOW_MS, {
+      type: 'instanceStaged',
+      id: 'b-2',
+      assignment: effect.assignment,
+      failure: null,
+    });
+  const sent = core.step(NOW_MS, { type: 'uplinkOpened', session: 's' });
+  expect(JSON.stringify(sent)).toContain(
+    'staged; starts when the instances that it preempts have stopped',
+  );
+});

@@ -42,7 +42,10 @@ export class InstanceStaging {
     if (!instance.stage?.isDone) return;
     if (absence) instance.reportWait(absence, nowMs);
     else if (instance.report.isQueued)
-      instance.setState('SCHEDULED_NODE', nowMs, { reason: STAGED, isStaged: true });
+      instance.setState('SCHEDULED_NODE', nowMs, {
+        reason: stagedReason(instance),
+        isStaged: true,
+      });
   }
 
   /** When a failed download is tried again. */
@@ -61,7 +64,11 @@ export class InstanceStaging {
     instance.isVolumeMissing = failure?.cause === 'volume';
     if (failure === null) {
       instance.failures = 0;
-      instance.setState('SCHEDULED_NODE', nowMs, { reason: STAGED, restarts: 0, isStaged: true });
+      instance.setState('SCHEDULED_NODE', nowMs, {
+        reason: stagedReason(instance),
+        restarts: 0,
+        isStaged: true,
+      });
     } else if (failure.cause === 'node') desired.refuse(instance, failure.reason);
     else {
       instance.failures += 1;
@@ -78,3 +85,8 @@ export class InstanceStaging {
 const DOWNLOADING = 'downloading while the old instance keeps running';
 const DOWNLOADING_TO_PREEMPT = 'downloading before it preempts other instances';
 const STAGED = 'staged; starts when the old instance has stopped';
+const STAGED_TO_PREEMPT = 'staged; starts when the instances that it preempts have stopped';
+
+function stagedReason({ assignment }: InstanceOnNode): string {
+  return assignment.displaces ? STAGED_TO_PREEMPT : STAGED;
+}
