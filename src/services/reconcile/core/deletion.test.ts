@@ -157,3 +157,19 @@ test('a deleted service blocks neither its quota nor its namespace', () => {
   const deletion = { type: 'deleteResource', kind: 'Namespace', name: 'shop' } as const;
   expect(site.request(deletion)).toMatchObject({ ok: true });
 });
+
+test('a site does not call a service deleted that its parent has only withdrawn', () => {
+  const site = new TestOrchestrator();
+  const spec = serviceSpecSchema.parse({ runtime: 'process', command: ['x'] });
+  site.node('n1');
+  site.fromParent({ id: 'batch-1', service: 'batch', spec });
+  const ids = site.on('n1');
+  site.fromParent();
+  site.report('n1', [], ids);
+  site.pass(2_000, 'n1');
+  const events = site.core.eventsAfter(0).filter(({ subject }) => subject.startsWith('service/'));
+  expect(events.map(({ message }) => message).slice(-2)).toEqual([
+    'is no longer assigned to this site',
+    'no longer runs at this site',
+  ]);
+});

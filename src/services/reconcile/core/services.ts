@@ -207,7 +207,10 @@ export function markDeleting(service: ServiceRecord, changes: Changes): void {
   // A service that is applied under the same name is a new one (reconcile/deleted-stays-deleted).
   if (service.owner === 'user') service.stop = undefined;
   changes.changedServices.add(service.key);
-  changes.event(`service/${service.key}`, 'is being deleted');
+  // A site cannot tell whether its parent has deleted, moved or preempted the service.
+  const message =
+    service.owner === 'user' ? 'is being deleted' : 'is no longer assigned to this site';
+  changes.event(`service/${service.key}`, message);
 }
 
 /** Removes an assignment that the parent has removed, once its last instance is gone. */
@@ -231,5 +234,8 @@ export function finishService(state: OrchestratorState, key: string, changes: Ch
   state.removeService(key);
   changes.removedServices.push(key);
   changes.changedServices.delete(key);
-  changes.event(`service/${key}`, 'is gone');
+  changes.event(
+    `service/${key}`,
+    service.owner === 'user' ? 'is gone' : 'no longer runs at this site',
+  );
 }
