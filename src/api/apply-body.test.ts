@@ -48,3 +48,13 @@ test.each([
   expect(status).toBeLessThan(500);
   expect(rig.backend.submitted).toEqual([]);
 });
+
+test.each(['application/yaml', 'application/json'])(
+  'a Compose file as %s is refused with the command that applies it',
+  async (type) => {
+    const { json } = await post(JSON.stringify({ services: { web: { image: 'nginx' } } }), type);
+    expect(json.error.details).toEqual([
+      { field: '', message: 'the API does not accept Compose files; use tendril apply -f FILE' },
+    ]);
+  },
+);

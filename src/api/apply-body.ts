@@ -8,6 +8,7 @@ import { FairQueue } from '../core/base/collections/fair-queue.ts';
 import { limits } from '../core/base/limits/limits.ts';
 import { convertForeign } from '../core/kinds/convert-foreign.ts';
 import { CodedError } from '../core/model/errors.ts';
+import { CLI_ONLY_FORMATS } from '../features/foreign-formats.ts';
 import type { YamlDocument } from '../formats/yaml-documents.ts';
 import type { Api } from './context.ts';
 import { invalid } from './errors.ts';
@@ -23,7 +24,9 @@ export function acceptFiles(scope: Api): void {
     async (_request: FastifyRequest, text: string) => {
       const value = parseJson(text);
       const isManifest = typeof value === 'object' && value !== null && 'apiVersion' in value;
-      return isManifest || convertForeign(value) ? { resources: manifestsOf({ value }) } : value;
+      if (isManifest || convertForeign(value)) return { resources: manifestsOf({ value }) };
+      checkFormat(value);
+      return value;
     },
   );
   // Every other type counts as YAML, because curl and wget label a file as a form by default.
@@ -58,7 +61,10 @@ function manifestsOf({
   value,
 }: Pick<YamlDocument, 'value'> & Partial<YamlDocument>): readonly unknown[] {
   const converted = convertForeign(value);
-  if (converted === null) return [value];
+  if (converted === null) {
+    checkFormat(value);
+    return [value];
+  }
   if (converted.ok) return converted.value;
   const details = converted.error.map(({ field, message, path }) => ({
     field,
@@ -66,4 +72,10 @@ function manifestsOf({
     ...placeOf?.(path, true),
   }));
   throw new CodedError('invalid_manifest', '', details);
+}
+
+function checkFormat(document: unknown): void {
+  const format = CLI_ONLY_FORMATS.find(({ matches }) => matches(document));
+  if (format)
+    throw invalid('', `the API does not accept ${format.name} files; use tendril apply -f FILE`);
 }
