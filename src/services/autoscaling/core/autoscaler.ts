@@ -93,7 +93,7 @@ export class Autoscaler {
     const keepsData = instances.some((one) => hasData(this.#context, one, group.spec));
     const fixed = stopOf(service) ? 'stopped' : keepsData ? 'has-data' : null;
     const watched = this.#watch(group);
-    watched.window.add(fixed ? count : recommendation.count, count, this.#observedMs);
+    watched.window.add(fixed ? count : recommendation.count, count, this.#observedMs, rules.max);
     const verdict = fixed
       ? ({ target: count, state: fixed } as const)
       : this.#judge(group, watched, recommendation);

@@ -128,6 +128,13 @@ oscillating: the load rises and falls, so the count does not follow it;
     );
   });
 
+  it('is at its maximum, not oscillating, while the load varies only above it', () => {
+    const site = start();
+    site.carry(90, 25_000);
+    for (const connections of [60, 90, 60, 90]) site.carry(connections, 3_000);
+    expect(site.service.scaling).toMatchObject([{ count: 6, state: 'at-max' }]);
+  });
+
   it('keeps its count while it is stopped', () => {
     const site = start();
     site.carry(30, 15_000);

@@ -83,15 +83,17 @@ export class RecommendationWindow {
   #turnsAtMs: readonly number[] = [];
 
   /** `count` is the group's current count. Each new count has to last for a whole window. */
-  add(recommended: number, count: number, nowMs: number): void {
+  add(recommended: number, count: number, nowMs: number, max = Number.POSITIVE_INFINITY): void {
     if (count !== this.#count) this.#seenAtMs.set(count, nowMs);
     this.#count = count;
     this.#seenAtMs.set(recommended, nowMs);
-    const direction = Math.sign(recommended - (this.#latest ?? recommended));
+    // A load that varies only at or above `max` always gets the same count, so it makes no turn.
+    const allowed = Math.min(recommended, max);
+    const direction = Math.sign(allowed - (this.#latest ?? allowed));
     if (direction * this.#direction < 0)
       this.#turnsAtMs = [...this.#turnsAtMs, nowMs].slice(-OSCILLATION_TURNS);
     this.#direction = direction || this.#direction;
-    this.#latest = recommended;
+    this.#latest = allowed;
   }
 
   /** The recommendations from `sinceMs` on. The latest one is always among them. */
