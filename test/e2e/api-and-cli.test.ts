@@ -423,7 +423,7 @@ test('a node of a site reports at the interval that the root has set', async () 
     },
     20_000,
   );
-  expect((await root('describe', 'node', node)).stdout).toMatch(/Reports: +every 4s/);
+  expect((await root('describe', 'node', node)).stdout).toMatch(/Heartbeat: +every 4s, set/);
 });
 
 test("curl posts edgeIO's file to the root and to a site", async () => {
