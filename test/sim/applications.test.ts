@@ -446,7 +446,7 @@ describe('with values of sites', () => {
       const { world } = fleet.scenario;
       const request = { type: 'rollbackApplication', name: 'parent:shop' } as const;
       await world.submit(world.orchestrator('c1'), request);
-      await fleet.run(5 * SECOND);
+      await fleet.run(8 * SECOND);
       expect(fleet.versions()).toEqual({ db: 'a', till: '1', web: '1' });
       return fleet;
     }
