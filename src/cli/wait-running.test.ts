@@ -46,17 +46,6 @@ test('rollback needs --to after an automatic rollback', async () => {
   expect((await rig.run('rollback web --to 1')).code).toBe(0);
 });
 
-test('rollback at a site needs --to after the parent has rolled back', async () => {
-  const { spec } = serviceView();
-  rig.backend.putService(serviceView());
-  const version = { generation: 3, createdAtMs: 1, change: '', reason: '', spec };
-  rig.backend.versionsOfServices = [
-    { ...version, outcome: 'worked', isPresent: true, isFallback: true },
-  ];
-  expect((await rig.run('rollback web')).stderr).toContain('already been rolled back');
-  expect(rig.backend.submitted).toEqual([]);
-});
-
 test('--wait succeeds without an offline site, and names it', async () => {
   const skipped = { count: 1, reasons: ['ulm has been offline for 3h'] };
   rig.backend.putService(serviceView({ phase: 'DEGRADED', wanted: 2, running: 1, skipped }));

@@ -105,8 +105,6 @@ export const versionViewSchema = z.strictObject({
    */
   outcome: z.enum(['open', 'worked', 'failed']),
   isPresent: z.boolean(),
-  /** Set for the automatic rollback of a failed version, here or further up the tree. */
-  isFallback: z.optional(z.literal(true)),
   /** How the version differs from the previous one, or why it was created. */
   change: z.string(),
   /** Why the version failed. Empty if it has not failed. */

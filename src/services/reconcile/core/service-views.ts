@@ -19,7 +19,7 @@ import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { isRemoved } from '../../applications/core/members.ts';
 import { scalingView } from '../../autoscaling/core/scaling-views.ts';
 import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
-import { currentVersion, isFallback, specOf } from '../../rollouts/core/versions.ts';
+import { currentVersion, specOf } from '../../rollouts/core/versions.ts';
 import { explainRevertedSources } from '../../values/core/rollouts.ts';
 import { explainSkippedSites } from '../../values/core/skipped-sites.ts';
 import { activeAssignments } from './assignments.ts';
@@ -139,7 +139,6 @@ export function versionViews(service: ServiceRecord): VersionView[] {
       createdAtMs,
       outcome,
       isPresent: generation === service.generation,
-      isFallback: isFallback(version) || undefined,
       change: isAbsent(specOf(service, version))
         ? 'not part of its application'
         : changeTo(

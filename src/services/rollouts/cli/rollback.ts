@@ -50,26 +50,12 @@ async function refuseSecondRollback(client: ApiClient, { kind, name }: Reference
 }
 
 async function findUndoneUpdate(client: ApiClient, { kind, name }: Reference) {
-  if (kind === 'service') return findUndoneAmong(client, [name]);
+  if (kind === 'service') return (await client.service(name)).failedUpdate;
   const { failedUpdate, owner, services, versions } = await readApplication(client, name);
   if (owner === 'user') return versions.at(-1)?.cause === 'failure' ? failedUpdate : null;
   // The history at a site has only the versions that have worked there.
-  return findUndoneAmong(
-    client,
-    services.map((one) => one.name),
-  );
-}
-
-async function findUndoneAmong(client: ApiClient, names: readonly string[]) {
-  const services = await Promise.all(names.map((name) => client.service(name)));
-  const own = services.find((one) => one.failedUpdate)?.failedUpdate;
-  if (own) return own;
-  // A site has no failed update of its own once its parent has rolled back.
-  const versions = (await Promise.all(names.map((name) => client.versions(name)))).flat();
-  const present = versions.filter(({ isPresent }) => isPresent);
-  const lastMs = Math.max(...present.map(({ createdAtMs }) => createdAtMs));
-  const isUndone = present.some((one) => one.isFallback && one.createdAtMs === lastMs);
-  return isUndone ? { reason: 'it was rolled back at all sites' } : null;
+  const members = await Promise.all(services.map((one) => client.service(one.name)));
+  return members.find((one) => one.failedUpdate)?.failedUpdate ?? null;
 }
 
 export function register(program: Command, shell: Shell): void {
