@@ -32,7 +32,7 @@ const FEATURE_HANDLERS: CommandHandlers<FeatureCommand> = Object.assign(
 export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand): AppliedChanges {
   const request = command.type === 'request' ? command : undefined;
   const changes = new Changes(request?.actor, request?.audit?.sender.trace);
-  if (isClockSet(atMs)) state.lastDatedMs = atMs;
+  if (!request) noteDate(state, atMs); // a repeated request has to change nothing
   applyCommand(state, command, atMs, changes);
   shareManualRollback(state, changes.changedServices);
   followTraces(state, command, atMs, changes);
@@ -43,6 +43,10 @@ export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand
     stampVersions(member, atMs);
   }
   return changes;
+}
+
+function noteDate(state: OrchestratorState, atMs: number): void {
+  if (isClockSet(atMs)) state.lastDatedMs = atMs;
 }
 
 function applyCommand(
@@ -68,6 +72,7 @@ function applyCommand(
     case 'request':
       changes.answer = answerOnce(state, command.idempotencyKey, () => {
         const { audit, request } = command;
+        noteDate(state, atMs);
         const run = () => applyRequest(state, request, atMs, changes);
         const answer = audit ? applyAudited(state, request, audit, atMs, run) : run();
         if (answer.ok && answer.value.effect !== 'unchanged')
