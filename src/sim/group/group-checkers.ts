@@ -57,6 +57,7 @@ export class GroupCheckers {
   leaderIndex = 0;
   /** How many instances were declared lost. */
   losses = 0;
+  alertEntries = 0;
   readonly #trace: Trace;
   readonly #hosts: () => readonly Host[];
   readonly #committed = new Map<number, CommittedEntry>();
@@ -127,6 +128,7 @@ export class GroupCheckers {
   }
 
   #follow(command: Command): void {
+    if (command.type === 'alert') this.alertEntries += 1;
     if (command.type === 'request' && command.request.type === 'removeChild')
       this.#removed(command.request.child);
     for (const decision of command.type === 'decide' ? command.decisions : []) {

@@ -112,7 +112,7 @@ async function settle(world: GroupWorld, faults: GroupFaults | null = null): Pro
  * replica that has started while the group was quiesced takes the children that it has not seen for
  * lost, and learns in an election that others are connected to them.
  */
-async function idle(world: GroupWorld): Promise<void> {
+async function idle(world: GroupWorld, repeats = 3): Promise<void> {
   const isOnDemand = world.knobs.leadership === 'on-demand';
   const children = world.nodes.length + world.replicas.length;
   if (isOnDemand) await world.run(unseenLostAfterMs(children, false) + ELECTION_MS);
@@ -122,6 +122,7 @@ async function idle(world: GroupWorld): Promise<void> {
       (service) => service.replicas === 0 || currentVersion(service)?.outcome !== 'open',
     );
   await world.until(areVersionsJudged, SETTLED_WITHIN_MS, 'all rollouts are complete');
+  const { alertEntries } = world.checkers;
   await world.run(2_000); // the last acknowledgements
   const isStored = (): boolean => world.parent?.hasStoredSites ?? true;
   await world.until(isStored, SETTLED_WITHIN_MS, 'the parent has stored the status of the group');
@@ -129,6 +130,8 @@ async function idle(world: GroupWorld): Promise<void> {
   const frames = world.replicas.map((replica) => ({ replica, before: replica.frames }));
   const syncs = world.machines().map(({ name, disk }) => ({ name, disk, before: disk.syncs }));
   await world.run(IDLE_MS);
+  // An alert follows its cause, such as a wrong clock, with a delay.
+  if (world.checkers.alertEntries > alertEntries && repeats > 0) return idle(world, repeats - 1);
   for (const { replica, before } of isOnDemand ? frames : []) {
     const { name, process } = replica;
     if (process?.isVoter && !process.log.status?.isQuiesced)
