@@ -42,15 +42,18 @@ describe('peer links through relays', () => {
     return { link, heard, until: (text: string) => heard.until(1, (one) => one === text) };
   };
   /** Resolves when a frame arrives. One may be lost: if both have dialled, one connection ends. */
-  const converse = (from: ReturnType<typeof start>, to: ReturnType<typeof start>, text: string) =>
-    until(
-      `${text} arrives`,
-      () => {
+  const converse = (from: ReturnType<typeof start>, to: ReturnType<typeof start>, text: string) => {
+    let resendAtMs = 0;
+    const hasArrived = () => {
+      // A large frame with every poll would congest the relays on a busy machine.
+      if (performance.now() >= resendAtMs) {
         from.link.send('r2', Buffer.from(text));
-        return to.heard.all.includes(`r1 says ${text}`);
-      },
-      10_000,
-    );
+        resendAtMs = performance.now() + 1_000;
+      }
+      return to.heard.all.includes(`r1 says ${text}`);
+    };
+    return until(`${text.slice(0, 20)} arrives`, hasArrived, 10_000);
+  };
   /** Asks r3 for a stream to `to`, with the certificate of `from`. */
   const ask = (from: ReplicaId, to: ReplicaId) => {
     const tls = dialReplicaOptions(site.identityOf(from), 'r3');
