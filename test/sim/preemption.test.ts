@@ -12,6 +12,9 @@ import { Scenario, specOf } from './scenario.ts';
 const SECOND = 1_000;
 const VOLUME = { volumes: [{ name: 'data', path: 'data' }] };
 const cpu = (cores: number, more: object = {}) => ({ resources: { cpu: cores }, ...more });
+const perSite = (cores: number, VERSION: string, more: object = {}) =>
+  cpu(cores, { replicas: 'per-site', env: { VERSION }, ...more });
+const upTo = (max: number) => ({ autoscale: { max, cpu: '50%', upAfter: '6s' } });
 
 /** Nodes of two cores. The namespaces `default` and `city` allow priorities up to 100. */
 class Tree extends Scenario {
@@ -28,8 +31,8 @@ class Tree extends Scenario {
     await this.submit({ type: 'applyResource', kind: 'Namespace', name, labels: {}, spec });
   }
 
-  async submit(request: ClientRequest): Promise<void> {
-    const answer = await this.world.submit(this.root, request);
+  async submit(request: ClientRequest, at = this.root): Promise<void> {
+    const answer = await this.world.submit(at, request);
     expect(answer.ok || answer.error).toBe(true);
   }
 
@@ -53,6 +56,31 @@ class Tree extends Scenario {
     });
     host.download = (one) => (one.service === service ? finished : download(one));
     return finish;
+  }
+
+  /** Fails the downloads of this `VERSION` on the first node until the result is called. */
+  breakVersion(version: string, code: CodedError['code'] = 'image_not_found'): () => void {
+    const { host } = must(this.world.nodes[0], 'a node');
+    const [download, start] = [host.download, host.start.bind(host)];
+    const fail = () => Promise.reject(new CodedError(code, version));
+    host.download = (one) => (one.spec.env.VERSION === version ? fail() : download(one));
+    host.start = (runtime, request) =>
+      request.assignment.spec.env.VERSION === version ? fail() : start(runtime, request);
+    return () => Object.assign(host, { download, start });
+  }
+
+  /** Makes each instance of the service use a whole core on the first node. */
+  overload(service: string): void {
+    const { host } = must(this.world.nodes[0], 'a node');
+    host.cpuMsOf = (id) => (id.startsWith(service) ? this.world.clock.nowMs() : 0);
+  }
+
+  /** The running programs as `SERVICE@VERSION`, sorted. */
+  versions(): string[] {
+    return this.#monitor
+      .programs()
+      .map(({ service, spec }) => `${service}@${spec.env.VERSION}`)
+      .sort();
   }
 
   run(seconds: number): Promise<void> {
@@ -133,6 +161,26 @@ describe.each([
     await t.deploy('triage', sized(1, { priority: 10 }));
     expect([t.running(), t.starts()]).toEqual([['web'], 1]);
   });
+
+  it.each(['service', 'application'])(
+    'keeps the priority of a failed %s (preemption/rollback-keeps-priority)',
+    async (kind) => {
+      const t = await Tree.start(clusters, 1);
+      const apply = async (VERSION: string, priority: number, seconds: number) => {
+        const spec = sized(1, { priority, env: { VERSION }, update: { deadline: '20s' } });
+        if (kind === 'service') await t.deploy('till', { ...spec, ...cpu(2) }, 0);
+        else await t.submit(applicationRequest('till', { app: spec, ui: sized(1, { priority }) }));
+        await t.run(seconds);
+      };
+      t.breakVersion('2');
+      await apply('1', 0, 20);
+      const before = t.versions();
+      await apply('2', 50, 45);
+      expect(t.outcomes(kind === 'service' ? 'till' : 'till-app')).toContain('failed');
+      await t.deploy('ads', sized(1, { priority: 10 }), 10);
+      expect(t.versions()).toEqual(before);
+    },
+  );
 
   it('stops nothing for a program that cannot be downloaded (preemption/stage-before-evict)', async () => {
     const t = await Tree.start(clusters, 1);
@@ -311,6 +359,44 @@ it('refuses different priorities in an application on one node (preemption/one-p
     error: { what: expect.stringContaining('the same priority') },
   });
   await t.submit(applicationRequest('shop', members, true));
+});
+
+describe('a rollback at a site (preemption/rollback-keeps-priority)', () => {
+  const rollBack = async (t: Tree, name: string) => {
+    await t.submit({ type: 'rollbackService', name: `parent:${name}` }, t.world.orchestrator('c1'));
+    await t.run(25);
+  };
+
+  it('restores neither an earlier priority nor an earlier maximum count', async () => {
+    const t = await Tree.start(1, 1);
+    await t.deploy('web', perSite(0.25, '1', { priority: 50, ...upTo(6) }), 20);
+    await t.deploy('web', perSite(0.25, '2', upTo(2)), 40);
+    expect(t.outcomes('web')).toEqual(['worked', 'worked']);
+    t.overload('web');
+    await rollBack(t, 'web');
+    expect(t.versions()).toEqual(['web@1', 'web@1']);
+    await t.deploy('till', perSite(2, '1', { priority: 10 }), 10);
+    expect(t.running()).toEqual(['till']);
+  });
+
+  it('preempts nothing for a version that had a higher priority', async () => {
+    const t = await Tree.start(1, 1);
+    await t.deploy('ads', perSite(2, '1', { priority: 50 }), 20);
+    await t.deploy('ads', perSite(0.25, '2'), 20);
+    await t.deploy('till', perSite(1.5, '1', { priority: 10 }));
+    await rollBack(t, 'ads');
+    expect(t.versions()).toEqual(['ads@2', 'till@1']);
+  });
+
+  it('follows the priority and the maximum count that the parent sets afterwards', async () => {
+    const t = await Tree.start(1, 1);
+    t.overload('web');
+    for (const version of ['1', '2']) await t.deploy('web', perSite(0.5, version, upTo(2)), 30);
+    await rollBack(t, 'web');
+    await t.deploy('web', perSite(0.5, '2', { priority: 50, ...upTo(1) }), 10);
+    await t.deploy('ads', perSite(2, '1', { priority: 10 }), 10);
+    expect(t.versions()).toEqual(['web@1']);
+  });
 });
 
 const SEEDS = Array.from({ length: series(2, 40) }, (_, at) => at + 1);

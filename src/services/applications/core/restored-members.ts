@@ -5,6 +5,7 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Shared } from '../../../core/model/spec/sharing.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { withCurrentPriority } from '../../preemption/core/admission.ts';
 import { findOwnService } from '../../reconcile/core/services.ts';
 import { withoutPatches } from '../../values/core/site-patches.ts';
 import { isServiceMember } from './member-requests.ts';
@@ -27,6 +28,18 @@ export function restoreMembers(
     // The casts are safe: the spec of every member is an object, and `sharedWith` is optional.
     const current = state.resource(member.kind, member.name)?.spec as Shared | undefined;
     return { ...member, spec: withSharing(member.spec as Shared, current) };
+  });
+}
+
+/** The members for an automatic rollback (preemption/rollback-keeps-priority). */
+export function withCurrentPriorities(
+  state: OrchestratorState,
+  members: readonly MemberRequest[],
+): MemberRequest[] {
+  return members.map((member) => {
+    if (!isServiceMember(member)) return member;
+    const service = findOwnService(state, member.name);
+    return service ? { ...member, spec: withCurrentPriority(state, service, member.spec) } : member;
   });
 }
 

@@ -12,7 +12,7 @@ import { hasOpenVersions } from './application-requests.ts';
 import { checkMembers } from './check-members.ts';
 import { generationsOf, isRemoved } from './members.ts';
 import { historyOf, nextVersionOf, storeHistory, writeMember } from './records.ts';
-import { isDeclaredIn, restoreMembers } from './restored-members.ts';
+import { isDeclaredIn, restoreMembers, withCurrentPriorities } from './restored-members.ts';
 import { noteWorkingVersions } from './site-history.ts';
 import { ApplicationUpdate } from './store-members.ts';
 import { siblingsOnTrial } from './trials.ts';
@@ -107,7 +107,7 @@ function failTrial(
   const versions = history.with(-1, { ...current, outcome: 'failed', reason });
   const earlier = versions.filter(({ outcome }) => outcome !== 'failed');
   const target = earlier.findLast(({ outcome }) => outcome === 'worked') ?? earlier.at(-1);
-  const members = restoreMembers(state, target);
+  const members = withCurrentPriorities(state, restoreMembers(state, target));
   // Something else may have taken a name or the quota since, and the services return regardless.
   if (target && checkMembers(state, key, members) === null) {
     const update = new ApplicationUpdate(state, { name: key, members }, atMs, changes);

@@ -90,7 +90,7 @@ export const SERVICE_REQUESTS = {
     needs,
     audit: (request) => ({ ...ofService(request), action: 'rollback' }),
     refuse(state, { name, to }) {
-      // A site may return to any version of its parent, which has admitted them all.
+      // A site keeps the priority that its parent has admitted (`returnTo`).
       const service = findOwnService(state, name);
       const target = service && rollbackTarget(service, to);
       return target ? refusePriority(state, name, specOf(service, target)) : null;

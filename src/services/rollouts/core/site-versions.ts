@@ -21,6 +21,7 @@ import {
   type SentAssignment,
 } from '../../../core/model/messages/messages.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changeOf, isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type {
@@ -30,6 +31,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { withPriority } from '../../preemption/core/admission.ts';
 import {
   activeAssignments,
   recountReplicas,
@@ -46,6 +48,7 @@ import {
   specOf,
   unusedGeneration,
   versionOf,
+  withMaximumOf,
 } from './versions.ts';
 
 type AssignedVersion = Pick<
@@ -103,13 +106,17 @@ function acceptVersion(
   const hasSkippedManual = manualVersion > (service.parentVersion ?? 0);
   const isSameRelease = (assigned.sameReleaseSince ?? Infinity) <= (service.parentVersion ?? 0);
   // Compare the program too, because a parent that was restored from a backup reuses its numbers.
-  if (service.rejected && version === service.parentVersion && isAssignedProgram(service, assigned))
+  const isHeld = service.rejected && version === service.parentVersion;
+  if (isHeld && isAssignedProgram(service, assigned)) {
+    followLimits(state, service, assigned.spec, changes);
     return; // site-versions/rollback-holds
+  }
   const rejected = findRejectedFallback(service, assigned);
   if (rejected && currentVersion(service)?.outcome !== 'open') {
     service.rejected = rejected;
     service.parentVersion = version;
     service.parentRestart = restart;
+    followLimits(state, service, assigned.spec, changes);
     return;
   }
   const spec = specOfAssignment(assigned.spec);
@@ -138,6 +145,23 @@ function acceptVersion(
   if (change === 'settings') changeSettings(state, service, spec, changes);
   else service.specs.set(service.generation, spec);
   recordParentVersion(service, assigned);
+}
+
+/** Applies the parent's priority and maximum count to a service that this site has rolled back. */
+function followLimits(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  assigned: ServiceSpec,
+  changes: Changes,
+): void {
+  const { autoscale, priority } = assigned;
+  const { generation } = must(service.rejected, 'a rollback');
+  // A retry and a further rollback take their limits from this spec.
+  const rejected = must(service.specs.get(generation), 'rejected spec');
+  service.specs.set(generation, { ...rejected, autoscale, priority });
+  const current = wantedSpec(service);
+  const spec = withPriority(withMaximumOf(assigned, current), priority);
+  if (changeOf(current, spec) === 'settings') changeSettings(state, service, spec, changes);
 }
 
 function recordParentVersion(service: ServiceRecord, assigned?: AssignedVersion): void {

@@ -25,6 +25,7 @@ import type {
   VersionRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { withCurrentPriority } from '../../preemption/core/admission.ts';
 import { recountReplicas } from '../../reconcile/core/assignments.ts';
 import { missingContents, withoutUnshared } from '../../reconcile/core/contents.ts';
 import { findRevertedSources, withRowsForRollback } from '../../values/core/rollouts.ts';
@@ -120,15 +121,19 @@ export function returnTo(
 ): void {
   const sameAs = target.generation;
   const present = must(service.specs.get(service.generation), 'present spec');
+  const isAdmitted = service.owner === 'user' && cause === 'rollback';
   // A rollback does not restore access that has been revoked (namespaces/owner-shares).
-  const declared = target.declared && withSharingOf(present, target.declared);
+  const withSettings = (one: ServiceSpec) =>
+    withSharingOf(present, isAdmitted ? one : withCurrentPriority(state, service, one));
+  const declared = target.declared && withSettings(target.declared);
   const earlier = withRowsForRollback(state, service, target);
-  // A site leaves namespaces and the kind of `replicas` to the parent, which has declared them.
+  const assigned = service.specs.get(service.rejected?.generation ?? 0) ?? present;
+  // A site leaves namespaces and the number of instances to the parent, which has declared them.
   const allowed =
     service.owner === 'parent'
-      ? { ...earlier, replicas: present.replicas }
+      ? { ...withMaximumOf(assigned, earlier), replicas: present.replicas }
       : withoutUnshared(state, earlier);
-  const spec = withSharingOf(present, allowed);
+  const spec = withSettings(allowed);
   if (service.owner === 'parent') service.rejected ??= { generation: service.generation, reason };
   else service.replicas = replicasAfterRollback(service, spec);
   const version = {
@@ -160,6 +165,13 @@ export function replicasAfterRollback(service: ServiceRecord, spec: ServiceSpec)
   if (spec.selfOrganising) return clampReplicas(spec.selfOrganising, service.replicas);
   if (spec.autoscale) return Math.min(service.replicas || 1, spec.autoscale.max);
   return present.autoscale ? replicasOf(spec) : service.replicas;
+}
+
+/** Keeps an earlier spec within the number of instances that the parent's quota has counted. */
+export function withMaximumOf({ autoscale }: ServiceSpec, spec: ServiceSpec): ServiceSpec {
+  if (!spec.autoscale) return spec;
+  const max = autoscale?.max ?? 1;
+  return { ...spec, autoscale: { ...spec.autoscale, min: Math.min(spec.autoscale.min, max), max } };
 }
 
 function withSharingOf({ sharedWith }: ServiceSpec, spec: ServiceSpec): ServiceSpec {
