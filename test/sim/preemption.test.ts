@@ -399,6 +399,33 @@ describe('a rollback at a site (preemption/rollback-keeps-priority)', () => {
   });
 });
 
+it.each([1.5, 0.75])(
+  'a victim of %d cores returns with the version that its offline site has (site-versions/resume-before-update)',
+  async (cores) => {
+    const t = await Tree.start(1, 1);
+    const site = t.world.orchestrator('c1');
+    const spec = { maxPriority: 10 };
+    await t.submit(
+      { type: 'applyResource', kind: 'Namespace', name: 'default', labels: {}, spec },
+      site,
+    );
+    await t.deploy('till', perSite(cores, '1'), 20);
+    const repair = t.breakVersion('2', 'image_unavailable');
+    await t.deploy('till', perSite(cores, '2'));
+    t.cutOff('c1');
+    const aid = specOf(cpu(2, { priority: 10 }));
+    await t.submit({ type: 'applyService', name: 'aid', labels: {}, spec: aid }, site);
+    await t.run(20);
+    expect(t.running()).toEqual(['aid']);
+    await t.submit({ type: 'deleteService', name: 'aid' }, site);
+    await t.run(20);
+    expect(t.versions()).toEqual(['till@1']);
+    repair();
+    await t.run(60);
+    expect(t.versions()).toEqual(['till@2']);
+  },
+);
+
 const SEEDS = Array.from({ length: series(2, 40) }, (_, at) => at + 1);
 
 it.each(SEEDS)('random services and faults keep the invariants, seed %i', async (seed) => {

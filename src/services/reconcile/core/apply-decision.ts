@@ -258,6 +258,8 @@ function evictVictims(
   const preemption = { by: id, priority: priorityOf(state, instance), atMs };
   for (const victim of victims ?? []) {
     notePreemption(state, victim, preemption);
+    // The successor may still be downloading (site-versions/resume-before-update).
+    if (state.successorOf(victim.id)) noteStart(state, victim);
     stopInstance(state, victim, { do: 'stop', instance: victim.id, leaving: 'preempted' }, changes);
     changes.events.push(...eventsOfPreemption(victim.id, preemption, `node/${child}`));
   }

@@ -60,6 +60,7 @@ import { advancePreemptions } from '../../preemption/core/evictions.ts';
 import { failureOf, pauseDeadlines } from '../../rollouts/core/failures.ts';
 import { recordHalts } from '../../rollouts/core/halts.ts';
 import { decidePostponement } from '../../rollouts/core/postponement.ts';
+import { resumeWaiting } from '../../rollouts/core/site-versions.ts';
 import { advanceStaging, placeInstance } from '../../rollouts/core/staging.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import {
@@ -119,6 +120,7 @@ function reconcileGroup(plan: ServicePlan): void {
   for (const part of parts) (isForEachPlace(plan.spec) ? matchPlaces : matchCount)(part);
   updateOutdated(plan);
   advanceStaging(plan);
+  for (const part of parts) resumeWaiting(part);
   placeWaiting(plan);
   advancePreemptions(plan);
   if (!stopOf(plan.service)) for (const part of parts) organiseForUsers(part);

@@ -11,7 +11,8 @@
  *  - site-versions/offline-is-no-failure: A version never fails at a site merely because its
  *    downloads cannot finish.
  *  - site-versions/resume-before-update: A site that has lost an instance before a new version has
- *    started there, for example to a drain, starts the version that worked and then updates it.
+ *    started there, for example to a drain or a preemption, starts the version that worked and
+ *    then updates it.
  */
 
 import { must } from '../../../core/base/assert.ts';
@@ -242,6 +243,22 @@ export function findResumedGeneration({
   if (started?.outcome !== 'worked' || versionOf(service, generation)?.outcome !== 'open')
     return undefined;
   return isSameProgram(specOf(service, started), spec) ? undefined : started.generation;
+}
+
+/**
+ * Replaces the instances that have waited for capacity with the earlier generation, as soon as that
+ * has a place (site-versions/resume-before-update).
+ */
+export function resumeWaiting(plan: ServicePlan): void {
+  for (const instance of plan.kept) {
+    const { child, isStaging, migration, replaces } = instance;
+    if (child !== null || isStaging || migration || plan.find(replaces ?? '')) continue;
+    if (!plan.isHere(instance) || !plan.hasCurrentVersion(instance)) continue;
+    const generation = findResumedGeneration(plan);
+    if (generation === undefined || !plan.mayPlaceMore) return;
+    if (plan.tryCreate(null, generation, { place: plan.placeOf(instance) }))
+      plan.stop(instance, 'surplus');
+  }
 }
 
 /** Tries the version that this site has rolled back once more. Does nothing without one. */
