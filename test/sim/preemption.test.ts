@@ -276,6 +276,39 @@ describe.each([
     await t.checkQuiet();
   });
 
+  it.each([
+    { free: 0, broken: 'db' },
+    { free: 0.5, broken: 'db' },
+    { free: 0, broken: 'web' },
+  ])(
+    'stops nothing until $broken of an application is downloaded, with $free cores free (preemption/stage-before-evict)',
+    async ({ broken, free }) => {
+      const t = await Tree.start(clusters, 1);
+      await t.deploy('till', sized(2 - free));
+      t.breakVersion('typo');
+      const apply = async (VERSION: string) => {
+        const member = (name: string, more: object = {}) =>
+          sized(0.5, { priority: 10, env: name === broken ? { VERSION } : {}, ...more });
+        const web = member('web', { dependsOn: [{ service: 'db' }] });
+        await t.submit(applicationRequest('aid', { db: member('db'), web }));
+        await t.run(30);
+      };
+      await apply('typo');
+      expect([t.running(), t.starts()]).toEqual([['till'], 1]);
+      await apply('1');
+      expect(t.running()).toEqual(['aid-db', 'aid-web']);
+    },
+  );
+
+  it('preempts for a member that another one waits for in free capacity', async () => {
+    const t = await Tree.start(clusters, 1);
+    await t.deploy('till', sized(1.5));
+    const app = sized(0.5, { priority: 10, dependsOn: [{ service: 'db' }] });
+    await t.submit(applicationRequest('aid', { app, db: sized(1, { priority: 10 }) }));
+    await t.run(15);
+    expect(t.running()).toEqual(['aid-app', 'aid-db']);
+  });
+
   it('names no instance of another namespace (preemption/names-stay-private)', async () => {
     const t = await Tree.start(clusters, 1);
     await t.deploy('web', sized(2));

@@ -4,12 +4,18 @@
  *
  * Invariants:
  *  - preemption/stage-before-evict: No victim stops before the node has accepted the urgent
- *    instance, reserved its resources and downloaded its program.
+ *    instance, reserved its resources and downloaded its program. The same goes for the other
+ *    members of its application on that node.
  *  - preemption/start-after-victims: The urgent instance stays staged until its victims are gone.
  */
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import {
+  isColocated,
+  isOutdatedInstance,
+  siblingInstancesOn,
+} from '../../applications/core/members.ts';
 import { explainFault } from '../../conditions/core/steering.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
@@ -28,16 +34,29 @@ export function advancePreemptions(plan: ServicePlan): void {
     if (!plan.isHere(instance) || plan.unplaced.has(id) || !plan.mayReport(instance)) continue;
     if (explainFault(context, instance) !== '') continue; // it could not start
     if (!observations.reportOf(instance)?.isStaged || plan.isStoppedByOperator(instance)) continue;
+    const siblings = siblingInstancesOn(state, service, instance.child ?? '');
     // preemption/never-data: a victim may have reported a volume since it was chosen.
     if (victims.some((one) => hasData(context, one)))
       decisions.push({ do: 'unplace', instance: id });
-    else decisions.push({ do: 'evict', instance: id });
+    else if (!siblings.some((one) => isDownloading(plan, one)))
+      decisions.push({ do: 'evict', instance: id });
   }
   // Any other decision of this round may create the victim's replacement.
   if (decisions.length > 0 || !plan.mayPlaceMore) return;
   for (const { assignment, kept } of plan.parts)
     if ((assignment ?? service).preemption && kept.every(({ child }) => child !== null))
       decisions.push({ do: 'endPreemption', service: service.key, assignment: assignment?.id });
+}
+
+/** Whether the node has yet to get the program of a member that is meant to start. */
+function isDownloading(plan: ServicePlan, member: InstanceRecord): boolean {
+  const { observations, state } = plan.context;
+  if (member.leaving !== null || isOutdatedInstance(state, member)) return false;
+  if (!isColocated(state.specOf(member)) || plan.isStoppedByOperator(member)) return false;
+  const { hasRun, isQueued, isStaged, exitCode = null } = observations.reportOf(member) ?? {};
+  if (member.isStaging || member.displaces) return !isStaged;
+  // A member that waits for a dependency downloads only afterwards, and may wait for the urgent one.
+  return !(observations.isReady(member) || hasRun || isQueued || exitCode !== null);
 }
 
 /**

@@ -177,8 +177,9 @@ function returnTarget(plan: ServicePlan): number | undefined {
 
 /** Whether the service's next step may depend on the time, or on its application. */
 export function isUpdating(state: OrchestratorState, service: ServiceRecord): boolean {
-  const isPending = ({ generation, isStaging }: InstanceRecord) =>
-    generation !== service.generation || (isStaging && service.application !== undefined);
+  const isPending = ({ displaces, generation, isStaging }: InstanceRecord) =>
+    generation !== service.generation ||
+    ((isStaging || displaces) && service.application !== undefined);
   return (
     currentVersion(service)?.outcome === 'open' ||
     service.rejected?.isPostponed === true ||
