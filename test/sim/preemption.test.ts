@@ -459,6 +459,24 @@ it.each([1.5, 0.75])(
   },
 );
 
+it.each([0, 1])(
+  'an autoscaler leaves freed capacity to a victim, with %i sites (autoscaling/victims-first)',
+  async (clusters) => {
+    const t = await Tree.start(clusters, 1);
+    await t.deploy('till', perSite(1, '1'));
+    t.overload('ads');
+    await t.deploy('ads', perSite(0.5, '1', upTo(4)), 30);
+    await t.deploy('aid', perSite(1, '1', { priority: 10 }), 30);
+    expect(t.running()).toEqual(['ads', 'ads', 'aid']);
+    await t.delete('aid');
+    expect(t.running()).toEqual(['ads', 'ads', 'till']);
+    await t.deploy('aid', perSite(0.75, '1', { priority: 10 }), 30);
+    await t.delete('till');
+    await t.delete('aid');
+    expect(t.running()).toEqual(['ads', 'ads', 'ads', 'ads']);
+  },
+);
+
 const SEEDS = Array.from({ length: series(2, 40) }, (_, at) => at + 1);
 
 it.each(SEEDS)('random services and faults keep the invariants, seed %i', async (seed) => {

@@ -8,6 +8,8 @@
  *  - autoscaling/no-pending-growth: The load raises the count only by instances that have a node.
  *  - autoscaling/count-outlasts-silence: A group whose nodes are offline keeps its count until a
  *    site has a ready instance in its place.
+ *  - autoscaling/victims-first: The load adds no instance while a preempted instance with the same
+ *    or a higher priority waits for capacity on the own nodes.
  */
 
 import { add, fits } from '../../../core/capacity/vectors.ts';
@@ -25,6 +27,7 @@ import { siblingsOf } from '../../applications/core/members.ts';
 import { needOnNode } from '../../applications/core/switch-capacity.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
 import { isDisplaced } from '../../preemption/core/displaced.ts';
+import { priorityOf } from '../../preemption/core/occupants.ts';
 import { recountReplicas, wantedSpec } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isAvailable } from '../../rollouts/core/availability.ts';
@@ -126,6 +129,24 @@ function holdsCapacity({ context: { state }, service }: ServicePlan): boolean {
   return members.some((one) => findHeldCapacity(state, one).size > 0);
 }
 
+/** autoscaling/victims-first */
+function isVictimWaiting({ context: { refusalsOf, state }, spec }: ServicePlan): boolean {
+  const lacksCapacity = (one: InstanceRecord) => {
+    const refusals = refusalsOf(one); // none until this leader has tried to place the instance
+    return (
+      refusals.length === 0 ||
+      refusals.some((by) => isNode(state, by.child) && isLackOfCapacity(by))
+    );
+  };
+  for (const { assignments, key, preemption } of state.services.values()) {
+    if (!preemption && ![...(assignments?.values() ?? [])].some((one) => one.preemption)) continue;
+    const victims = state.instancesOf(key).filter((one) => !one.leaving && isDisplaced(state, one));
+    if (victims.some((one) => priorityOf(state, one) >= (spec.priority ?? 0) && lacksCapacity(one)))
+      return true;
+  }
+  return false;
+}
+
 /** Only a started container shows whether its image has a `VOLUME`. */
 function mayGrow(plan: ServicePlan, group: ScalingGroup): boolean {
   if (group.instances.some((one) => hasData(plan.context, one, group.spec))) return false;
@@ -139,9 +160,10 @@ function addInstances(plan: ServicePlan, group: ScalingGroup, wanted: number): n
   if (!oldest || isRecreating(plan) || holdsCapacity(plan)) return 0;
   // An unproven version may be broken, or impossible to download at an offline site.
   const generation = isKnownToWork(plan) ? plan.generation : oldest.generation;
+  const allowed = isVictimWaiting(plan) ? 0 : wanted;
   let added = 0;
   while (
-    added < wanted &&
+    added < allowed &&
     plan.mayPlaceMore &&
     plan.tryCreate(null, generation, { place: OWN_NODES, isOptional: true })
   )
