@@ -477,6 +477,31 @@ it.each([0, 1])(
   },
 );
 
+it('does not leave a victim with only its downloading successor', async () => {
+  const t = await Tree.start(1, 1);
+  await t.deploy('till', perSite(1, '1'), 20);
+  t.breakVersion('2', 'image_unavailable');
+  await t.deploy('till', perSite(0.5, '2'));
+  await t.deploy('aid', perSite(1.25, '1', { priority: 10 }), 20);
+  expect(t.running()).toEqual(['aid']);
+  await t.delete('aid');
+  expect(t.versions()).toEqual(['till@1']);
+});
+
+it('a preempted application returns with the version that its site has', async () => {
+  const t = await Tree.start(1, 1);
+  t.breakVersion('2', 'image_unavailable');
+  for (const version of ['1', '2']) {
+    const member = perSite(0.75, version);
+    await t.submit(applicationRequest('till', { app: member, ui: member }));
+    await t.run(30);
+  }
+  await t.deploy('aid', perSite(2, '1', { priority: 10 }), 20);
+  expect(t.running()).toEqual(['aid']);
+  await t.delete('aid');
+  expect(t.versions()).toEqual(['till-app@1', 'till-ui@1']);
+});
+
 const SEEDS = Array.from({ length: series(2, 40) }, (_, at) => at + 1);
 
 it.each(SEEDS)('random services and faults keep the invariants, seed %i', async (seed) => {
