@@ -55,7 +55,7 @@ function isDownloading(plan: ServicePlan, member: InstanceRecord): boolean {
   if (!isColocated(state.specOf(member)) || plan.isStoppedByOperator(member)) return false;
   const { hasRun, isQueued, isStaged, exitCode = null } = observations.reportOf(member) ?? {};
   if (member.isStaging || member.displaces) return !isStaged;
-  // A member that waits for a dependency downloads only afterwards, and may wait for the urgent one.
+  // A queued member downloads only after its dependency has started, which may be the urgent one.
   return !(observations.isReady(member) || hasRun || isQueued || exitCode !== null);
 }
 
