@@ -103,7 +103,7 @@ test('the root has the measured use of a cluster, and of a service that runs the
         );
         return series[figure].findLast((value) => value !== null);
       },
-      30_000,
+      60_000, // a site sends its readings with a heartbeat, every 24 s
     );
   expect(await lastOf(`${IN_GARCHING}/readings/nodes/garching-1`, 'totalCpuMilli')).toBe(2000);
   expect(await lastOf('/v1/readings/clusters/garching', 'totalMemoryBytes')).toBe(2 ** 31);
@@ -128,5 +128,5 @@ test('each metric that the Grafana dashboard queries has a value', async () => {
     const present = answers.flatMap(({ text }) => text.match(/^\w+/gm) ?? []);
     return [...queried].filter((name) => !present.includes(name));
   };
-  await expect.poll(missing, { timeout: 30_000 }).toEqual([]);
+  await expect.poll(missing, { timeout: 60_000 }).toEqual([]);
 });

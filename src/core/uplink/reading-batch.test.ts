@@ -35,3 +35,11 @@ it.each([
   });
   expect(sent.filter(Boolean)).toHaveLength(count);
 });
+
+it('sends the first reading of a new instance with the next heartbeat', () => {
+  const batch = new ReadingBatch();
+  batch.add(undefined, { instances: [] }, 0);
+  take(batch, 24_000, 0);
+  batch.add(undefined, readings(5), 3_000);
+  expect(take(batch, 24_000, 24_000).readings).toEqual(readings(5));
+});

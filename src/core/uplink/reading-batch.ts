@@ -14,6 +14,8 @@ export class ReadingBatch {
   /** The unsent readings, at most one for each minute. */
   readonly #readings = new Map<number, ChildReadings>();
   #sentAtMs = Number.NEGATIVE_INFINITY;
+  /** What the last readings that were sent were about. */
+  #sentSubjects = '';
 
   /** Notes the child's latest readings. Those that are unchanged are ignored. */
   add(use: NodeUse | undefined, readings: ChildReadings | undefined, nowMs: number): void {
@@ -29,9 +31,13 @@ export class ReadingBatch {
     if (this.#lastUse && this.#cpus.length > 0)
       report.use = { ...this.#lastUse, cpu: meanOf(this.#cpus) };
     this.#cpus = [];
-    // A cluster adds up its readings several times a minute.
-    const isTooSoon = isFrugal(heartbeatMs) && Math.abs(nowMs - this.#sentAtMs) < READING_MS;
-    if (!this.#lastReadings || this.#readings.size === 0 || isTooSoon) return;
+    if (!this.#lastReadings || this.#readings.size === 0) return;
+    // A cluster adds up its readings several times a minute, but only a first reading is urgent.
+    const { instances, total } = this.#lastReadings;
+    const subjects = [total !== undefined, ...instances.map(({ id }) => id)].join();
+    const isRecent = Math.abs(nowMs - this.#sentAtMs) < READING_MS;
+    if (isFrugal(heartbeatMs) && isRecent && subjects === this.#sentSubjects) return;
+    this.#sentSubjects = subjects;
     const all = [...this.#readings.values()];
     report.readings = isFrugal(heartbeatMs) ? withMeanCpu(this.#lastReadings, all) : all.at(-1);
     this.#readings.clear();
