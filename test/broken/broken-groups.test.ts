@@ -6,11 +6,13 @@
  */
 import { expect, it } from 'vitest';
 import type { LeadershipMode } from '../../src/core/model/views/replicas.ts';
+import type { GroupKnobs } from '../../src/sim/group/group-knobs.ts';
 import { firstFound, loadBroken, type SourceFault } from '../sim/broken-program.ts';
 
 interface BrokenGroup extends SourceFault {
   readonly rule: string;
   readonly mode: LeadershipMode;
+  readonly knobs?: Partial<GroupKnobs>;
   readonly seed: number;
   readonly caught: RegExp;
 }
@@ -26,7 +28,9 @@ const BROKEN_GROUPS: Readonly<Record<string, BrokenGroup>> = {
     find: 'return quiescedLeader !== null && leader === null && !this.#isOurs && !isKeptElsewhere;',
     replace: 'return false;',
     mode: 'on-demand',
-    seed: 626,
+    // Any later request or fault would start an election, and hide the mistake.
+    knobs: { faults: [], faultsMs: 200_000, requests: 1, clients: 1, nodes: 2, replicas: 3 },
+    seed: 1,
     caught: /no link with the group/,
   },
   'takes the children of a lost replica for lost at once': {
@@ -81,7 +85,7 @@ it.each(Object.entries(BROKEN_GROUPS))('a group that %s is found', async (_, bro
     'test/sim/framed-group.ts',
     broken,
   );
-  const run = (seed: number) => runFramedGroup(seed, broken.mode);
+  const run = (seed: number) => runFramedGroup(seed, broken.mode, broken.knobs);
   expect(
     await firstFound([broken.seed, ...SEEDS], run, broken.caught),
     `${broken.rule}; no seed finds it`,
