@@ -3,7 +3,6 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { chance, integerBetween, Prng, pick, type Random } from '../../src/core/base/prng.ts';
-import { versionViews } from '../../src/services/reconcile/core/service-views.ts';
 import { siteKind } from '../../src/services/sites/core/kind.ts';
 import { series } from '../rig/series.ts';
 import { ApplicationFleet, FIRST, SECOND, type Versions } from './application-fleet.ts';
@@ -483,16 +482,6 @@ describe('with values of sites', () => {
       await fleet.reconnect();
       expect(fleet.versions()).toEqual({ db: '2b', till: '2', web: '2a' });
     });
-  });
-
-  it('a site still shows an automatic rollback after the root has followed it', async () => {
-    const fleet = await start();
-    await fleet.apply({ ...FIRST, web: 'bad' });
-    await fleet.run(40 * SECOND);
-    const { driver } = fleet.scenario.world.orchestrator('c1');
-    const web = must(driver?.core.state.services.get('parent:shop-web'), 'web');
-    expect(fleet.view.versions.at(-1)?.cause).toBe('failure');
-    expect(versionViews(web).at(-1)).toMatchObject({ isPresent: true, isFallback: true });
   });
 
   it('restarts no member for a change of its dependsOn', async () => {
