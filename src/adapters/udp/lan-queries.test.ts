@@ -16,7 +16,7 @@ test.each([
   ['192.168.2.77', undefined],
   ['fe80::77%wwan0', undefined],
   ['2001:db8::77', undefined],
-])('discovery/on-link-only: %s is told %s', (sender, own) => {
+])('discovery/on-link-only: a query from %s gets the address %s', (sender, own) => {
   expect(findAddressFacing(sender, LANS)).toBe(own);
 });
 

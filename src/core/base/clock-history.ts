@@ -21,7 +21,7 @@ const DISAGREEMENT_MS = HOUR_MS;
 /** A longer time since a stored timestamp is more likely a wrong clock than a power cut. */
 const PLAUSIBLE_AGE_MS = 180 * 24 * HOUR_MS;
 /**
- * A wrong clock is usually corrected within minutes, so a clock is believed after this time. It is
+ * A wrong clock is usually corrected within minutes, so a clock is trusted after this time. It is
  * short enough that a machine that restarts every night still gets to clean up.
  */
 const PROBATION_MS = 12 * HOUR_MS;
@@ -80,7 +80,7 @@ export class ClockHistory {
     return stepMs;
   }
 
-  /** Begins the probation anew, because timestamps of an unknown clock have arrived. */
+  /** Restarts the probation, because timestamps of an unknown clock have arrived. */
   doubt(): void {
     this.#doubtedAtMs = this.steadyMs;
   }

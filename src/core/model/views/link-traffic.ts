@@ -31,7 +31,7 @@ export function trafficOfMonth(
   return traffic && monthOf(traffic.sinceMs) === monthOf(nowMs) ? traffic : undefined;
 }
 
-/** Adds `more` to `traffic`, or starts anew if `more` is from another month. */
+/** Adds `more` to `traffic`, or resets the count if `more` is from another month. */
 export function addTraffic(
   traffic: LinkTraffic | undefined,
   more: LinkTraffic,

@@ -155,7 +155,7 @@ test('a cluster passes these addresses on, and answers for a service that runs e
   expect(cluster.core.directoryOf('shop', cluster.nowMs)?.published).toHaveLength(1);
 });
 
-test("a cluster shows the open ports of its parent's service, and not those of a namesake", () => {
+test("a cluster shows the open ports of its parent's service, not of one with the same name", () => {
   const cluster = clusterWith([known('munich', 81, '../shop'), known('munich', 82, '../../shop')]);
   const publish = [{ at: ['region/munich'], port: 81 }];
   const spec = serviceSpecSchema.parse({ runtime: 'process', command: ['x'], publish });
