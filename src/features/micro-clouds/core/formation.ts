@@ -89,6 +89,11 @@ export const formationReportSchema = z.strictObject({
   missing: z.array(nameSchema).check(maxItems(formationLimits.formationMembers)),
   /** The members that hold a volume, by their names at home. Omitted if there are none. */
   holders: z.optional(z.array(nameSchema).check(maxItems(formationLimits.formationMembers))),
+  /**
+   * The closed members with a container that has yet to start, and whose image may have a `VOLUME`.
+   * Omitted if there are none.
+   */
+  starting: z.optional(z.array(nameSchema).check(maxItems(formationLimits.formationMembers))),
   /** Where further members can join now. Missing if the cluster does not know. */
   url: z.optional(urlSchema),
   /** The number of services that the cluster's own users have declared in it. */

@@ -7,6 +7,7 @@ import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import { hasState, keepsImageVolumes } from '../../../core/model/spec/volume.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { specOf } from '../../rollouts/core/versions.ts';
+import { type DataContext, hasData } from './reported-data.ts';
 import { isStateful } from './volumes.ts';
 
 /** Whether this program has run on the own nodes, and has created no volume there. */
@@ -46,4 +47,20 @@ export function excludeClosedChildren(
 ): ReadonlyMap<string, string> {
   const closed = findClosed(state, service, spec);
   return closed.length === 0 ? excluded : new Map([...excluded, ...closed]);
+}
+
+/**
+ * Whether a container that was placed before the node closed may still add a volume to the log. A
+ * lost node does not count, because its replacement would otherwise wait forever.
+ */
+export function mayStillGetData(context: DataContext, node: string): boolean {
+  const { observations, state } = context;
+  if (state.volumes.hasAnyAt(node)) return false;
+  return state.instancesOn(node).some((instance) => {
+    const spec = state.specOf(instance);
+    if (instance.lost || !keepsImageVolumes(spec)) return false;
+    if (hasData(context, instance)) return true;
+    const hasRun = observations.isReady(instance) || observations.reportOf(instance)?.hasRun;
+    return !hasRun && !isKnownStateless(state, instance.service, spec);
+  });
 }

@@ -6,7 +6,7 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { isStateful, ownerOf } from './volumes.ts';
 
-interface DataContext {
+export interface DataContext {
   readonly state: OrchestratorState;
   readonly observations: Observations;
 }

@@ -4,6 +4,7 @@ import type { Observations } from '../../../../core/orchestrator/children/observ
 import { replicaNamed } from '../../../../core/orchestrator/state/apply-replicas.ts';
 import type { ChildState } from '../../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import { mayStillGetData } from '../../../../services/volumes/core/closed-children.ts';
 import { hasVolumes } from '../../../../services/volumes/core/volumes.ts';
 import type { Formation, FormationReport } from '../formation.ts';
 import type { ClusterGossip } from '../formed-cluster/cluster-gossip.ts';
@@ -128,11 +129,16 @@ export function formationReport(
   const url = state.replicas.get(self ?? '')?.url;
   const withVolumes = new Set(state.volumes.all().map(({ child }) => child));
   const holders = own.members.flatMap(({ name, node }) => (withVolumes.has(name) ? node : []));
+  const starting = own.members.flatMap(({ name, node }) => {
+    const isClosed = own.closed === 'all' || own.closed?.includes(node);
+    return isClosed && mayStillGetData(context, name) ? node : [];
+  });
   const report = {
     number: own.number,
     missing,
     ownServices: declared.length,
     ...(holders.length > 0 && { holders }),
+    ...(starting.length > 0 && { starting }),
   };
   return url === undefined ? report : { ...report, url };
 }

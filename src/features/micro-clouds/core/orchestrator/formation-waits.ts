@@ -25,6 +25,9 @@ function explainKeptData(context: FormationView, { formation, topology }: Formed
   const { cluster, members } = formation;
   const { clusters = [] } = context.state.part(Formations).goals.get(topology) ?? {};
   const planned = clusters.find(({ name }) => name === cluster);
+  const [starting] = reportOfCluster(context, cluster)?.starting ?? [];
+  if (starting !== undefined && formation.closed)
+    return `${starting} is still starting a container in ${cluster}, and its image may have a VOLUME`;
   if (!planned || context.state.children.get(cluster)?.draining)
     return whyNotDissolved(context, topology, cluster) ?? '';
   const kept = new Set(planned.members.map(({ node }) => node));

@@ -9,7 +9,7 @@ import { serviceSpecSchema } from '../../../../core/model/spec/service.ts';
 import { refuseEscalation } from '../../../../core/orchestrator/access/escalation.ts';
 import { summary, TestOrchestrator, web } from '../../../../core/orchestrator/testing/site.ts';
 import { queueSchema } from '../../../tasks/core/kinds/queue/schema.ts';
-import type { Formation } from '../formation.ts';
+import type { Formation, FormationReport } from '../formation.ts';
 import { formationOf } from '../testing.ts';
 import { topologySpecSchema } from '../topology.ts';
 import { explainWait } from './formation-waits.ts';
@@ -119,7 +119,7 @@ function siteWithCluster(...nodes: readonly string[]) {
   site.request({ type: 'foundCluster', node, number, url: 'https://a:7443', ...keys });
   const hello = { type: 'hello', protocol: 1, kind: 'cluster', epoch: 'e1', version: 0 } as const;
   /** The cluster reports that it follows its current formation. */
-  const confirm = () =>
+  const confirm = (more: Partial<FormationReport> = {}) =>
     site.step({
       type: 'childMessageReceived',
       child: 'milan-north-m1',
@@ -129,7 +129,7 @@ function siteWithCluster(...nodes: readonly string[]) {
         software: site.software,
         instances: [],
         summary: summary('a'),
-        formation: { number: formed().formation.number, missing: [], ownServices: 0 },
+        formation: { number: formed().formation.number, missing: [], ownServices: 0, ...more },
       },
     });
   confirm();
@@ -143,6 +143,18 @@ test('a node that is removed from the home gets a successor at once', () => {
   const { confirm, formed, site } = siteWithCluster('a', 'b', 'c');
   site.request({ type: 'removeChild', child: 'b' });
   expect(formed().formation.closed).toEqual(['b']); // topology/closed-before-release
+  confirm();
+  expect(formed().formation.members.map((member) => member.node)).toEqual(['a', 'c']);
+});
+
+test('a closed node is not released while a container is starting on it', () => {
+  const { confirm, formed, site } = siteWithCluster('a', 'b', 'c');
+  site.request({ type: 'removeChild', child: 'b' });
+  confirm({ starting: ['b'] });
+  expect(formed().formation.members.map((member) => member.node)).toEqual(['a', 'b']);
+  expect(explainWait(site.core.viewContext(site.nowMs), 'milan')).toContain(
+    'b is still starting a container',
+  );
   confirm();
   expect(formed().formation.members.map((member) => member.node)).toEqual(['a', 'c']);
 });
@@ -392,6 +404,17 @@ describe.each(['user', 'parent'])('a closed cluster without its home, for a %s',
     site.pass(30_000, 'b');
     expect([site.core.state.children.has('a'), site.on('b')]).toEqual([false, []]);
   });
+});
+
+test('a closed cluster names the members with a container that has yet to start', () => {
+  const startingAt = ({ saidToParent }: TestOrchestrator) =>
+    saidToParent.flatMap((one) => ('formation' in one && one.formation) || []).at(-1)?.starting;
+  const site = closedCluster('user', { hasRun: false });
+  site.pass(2_000, 'a', 'b');
+  expect(startingAt(site)).toEqual(['a']);
+  site.converge('a');
+  site.pass(2_000, 'a', 'b');
+  expect(startingAt(site)).toBeUndefined();
 });
 
 test('a closed cluster starts no other image', () => {

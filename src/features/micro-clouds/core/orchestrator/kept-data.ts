@@ -7,7 +7,8 @@
  *  - topology/closed-before-release: A report is out of date by the time a decision arrives. Unless
  *    a user gives up the data, the home therefore dissolves a cluster or releases a node only after
  *    the cluster has committed that it places no data there, and has then reported that there is
- *    none. A new cluster starts closed, so that a failed attempt can be undone without it.
+ *    none, and that no container has yet to show its image's `VOLUME`. A new cluster starts closed,
+ *    so that a failed attempt can be undone without it.
  */
 import { isEqual } from '../../../../core/base/equal.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
@@ -38,7 +39,8 @@ export function hasClosed(
   members: Formation['closed'],
 ): boolean {
   if (!mayHaveData(context, cluster)) return true;
-  return isEqual(closed, members) && reportOfCluster(context, cluster)?.number === number;
+  const report = reportOfCluster(context, cluster);
+  return isEqual(closed, members) && report?.number === number && !report.starting?.length;
 }
 
 /** At the home, the closed clusters. In a formed cluster, its closed and its departing nodes. */
