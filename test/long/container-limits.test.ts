@@ -1,5 +1,6 @@
 /** Tests what only containers have: images, limits and mounts, and an engine that may be away. */
 
+import { execFileSync } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -269,6 +270,25 @@ test('a container that is killed or removed from outside is reported as ended', 
     runtime.start(request('victim-2', idle)),
   ]);
   expect((await runtime.list()).filter(({ running }) => running)).toHaveLength(2);
+});
+
+test('a container whose files the engine cannot delete is not in the way', async () => {
+  const name = containerName(node, 'stuck-1');
+  await runtime.start(request('stuck-1', idle));
+  const layer = await rig.docker('inspect', '--format', '{{.GraphDriver.Data.UpperDir}}', name);
+  const file = join(layer.trim(), 'immutable');
+  await writeFile(file, '');
+  execFileSync('chattr', ['+i', file]);
+  try {
+    await runtime.remove('stuck-1');
+    expect(await runtime.list()).toEqual([]);
+    expect(await rig.docker('ps', '--all', '--filter', 'status=dead')).toContain('tendril-dead-');
+    await runtime.start(request('stuck-1', idle));
+    expect(await runtime.list()).toMatchObject([{ id: 'stuck-1', running: true }]);
+  } finally {
+    execFileSync('chattr', ['-i', file]);
+    await rig.docker('container', 'prune', '--force');
+  }
 });
 
 // After SIGTERM the engine reports the end of its containers before it ends. After SIGKILL it does

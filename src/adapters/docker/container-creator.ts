@@ -72,7 +72,7 @@ export class ContainerCreator {
       const adopted = await this.#instances.adopt(id, present.Id, present.Config.Labels);
       if (adopted.phase === 'running') return adopted;
       // The node may have lost power between creating this container and inspecting it.
-      const isSame = fingerprint === config.fingerprint;
+      const isSame = fingerprint === config.fingerprint && present.State.Status !== 'dead';
       if (isSame && (await this.#compare(outcome.config, present)).length === 0) return adopted;
       this.#instances.delete(id);
       await engine.removeContainer(present.Id);

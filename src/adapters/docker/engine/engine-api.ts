@@ -92,6 +92,8 @@ const LOG_ATTEMPTS = 20;
 /** `ModeSymlink` of Go's package io/fs. */
 const LINK_MODE = 2 ** 27;
 
+const DEAD_PREFIX = 'tendril-dead-';
+
 export class EngineApi {
   /** For the API calls that are implemented in other files. */
   readonly calls: EngineCalls = {
@@ -196,8 +198,22 @@ export class EngineApi {
       path: `/containers/${container}`,
       query: { force: 'true', v: 'true' },
     });
+    if (reply.status >= 500 && (await this.#setAsideIfDead(container))) return true;
     // 409: another request is removing it.
     return reply.status === 409 || found(reply);
+  }
+
+  /**
+   * Docker keeps a container as `dead` if it cannot delete its files, typically because of a stale
+   * mount that lasts until a reboot. Its processes are gone, so it must not hold up a successor, and
+   * only its name is in the way.
+   */
+  async #setAsideIfDead(container: string): Promise<boolean> {
+    const inspected = await this.inspectContainer(container);
+    if (inspected?.State.Status !== 'dead') return false;
+    const path = `/containers/${inspected.Id}/rename`;
+    const query = { name: `${DEAD_PREFIX}${inspected.Id.slice(0, 12)}` };
+    return (await this.#call({ method: 'POST', path, query })).status < 400;
   }
 
   /** Copies files into a container, creating missing folders. The container need not be running. */
@@ -252,14 +268,17 @@ export class EngineApi {
     return bridges.find(({ gateway }) => isIPv4(gateway)) ?? null;
   }
 
-  /** Includes stopped containers. Without `label`, lists all containers. */
+  /**
+   * Includes stopped containers, but not the dead ones that `removeContainer` has set aside. Without
+   * `label`, lists all others.
+   */
   async listContainers(label?: string): Promise<readonly ListedContainer[]> {
     const filters = label === undefined ? {} : { label: [label] };
     const query = { all: 'true', filters: JSON.stringify(filters) };
     return parseReply(
       containerListSchema,
       succeeded(await this.#call({ method: 'GET', path: '/containers/json', query })).text,
-    );
+    ).filter(({ Names }) => !Names?.some((name) => name.startsWith(`/${DEAD_PREFIX}`)));
   }
 
   /**

@@ -29,7 +29,13 @@ const labels = z.nullable(z.record(text, text));
 
 /** GET /containers/json */
 export const containerListSchema = z.array(
-  z.looseObject({ Id: text, ImageID: z._default(text, ''), State: text, Labels: labels }),
+  z.looseObject({
+    Id: text,
+    Names: z.nullish(z.array(text)),
+    ImageID: z._default(text, ''),
+    State: text,
+    Labels: labels,
+  }),
 );
 export type ListedContainer = z.output<typeof containerListSchema>[number];
 
