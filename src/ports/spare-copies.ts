@@ -32,14 +32,23 @@ export function warnOfRestored(logger: Pick<Logger, 'warn'>, document: string): 
   logger.warn({ document }, 'a document was damaged and has been restored; check the disk');
 }
 
-/** Makes the spare equal to the document. Writes nothing if it already is, and never rejects. */
-export async function updateSpare(store: Store, name: string): Promise<void> {
+/**
+ * Makes the spare equal to the document, unless the document fails `check`. Writes nothing if they
+ * are equal, and never rejects.
+ */
+export async function updateSpare(
+  store: Store,
+  name: string,
+  check?: DocumentCheck,
+): Promise<void> {
   await orDropSpare(store, name, async () => {
     const content = await store.read(name);
     const spare = await readEvenIfDamaged(store, spareOf(name));
     if (content === null) {
       if (spare !== null) await store.remove(spareOf(name));
-    } else if (spare === null || !isSame(content, spare)) await store.write(spareOf(name), content);
+    } else if (spare === null || !isSame(content, spare)) {
+      if (!check || passes(check, content)) await store.write(spareOf(name), content);
+    }
   });
 }
 

@@ -22,23 +22,14 @@ import type { ParentLinkComponents } from '../drivers/parent-link.ts';
 import { Renewal } from '../drivers/renewal.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
-import { updateSpare } from '../ports/spare-copies.ts';
 import type { Store } from '../ports/store.ts';
 import { KeepaliveSearch } from '../services/links/core/keepalive.ts';
 import { readParentUrls, readText, writeParentUrls, writeText } from './documents.ts';
 import { systemRandom } from './random.ts';
 import { isLoopbackUrl } from './up/listen.ts';
+import { CERTIFICATE, KEY, PARENT_CA, updateOwnSpares } from './up/own-documents.ts';
 import { optional, readProfile, writeProfile } from './up/profile.ts';
 
-const KEY = 'member-key.pem';
-const CERTIFICATE = 'member.pem';
-const PARENT_CA = 'parent-ca.pem';
-/** Each function throws if its document is damaged. */
-export const IDENTITY_CHECKS = {
-  [KEY]: (pem: string) => createPrivateKey(pem),
-  [CERTIFICATE]: (pem: string) => new X509Certificate(pem),
-  [PARENT_CA]: (pem: string) => new X509Certificate(pem),
-};
 /** The errors of a request to an address at which the parent no longer is. */
 const ADDRESS_ERRORS: readonly string[] = ['unreachable', 'wrong_ca'];
 
@@ -98,6 +89,7 @@ export async function writeParentIdentity(store: Store, parent: ParentIdentity):
       ...profile,
       parent: { url, name, ...(broker === undefined ? {} : { broker }) },
     });
+  await updateOwnSpares(store);
 }
 
 /** Deletes the stored parent identity. Called when a replica is no longer a voter. */
@@ -106,9 +98,9 @@ export async function removeParentIdentity(store: Store): Promise<void> {
   if (profile?.parent) await writeProfile(store, { ...profile, parent: null });
   for (const name of [CERTIFICATE, KEY, PARENT_CA]) {
     await store.remove(name);
-    await updateSpare(store, name);
     await store.remove(`${name}.damaged`);
   }
+  await updateOwnSpares(store);
 }
 
 /**
@@ -371,7 +363,7 @@ class RenewedIdentity {
     checkNotExpired(renewed.certificatePem, clock.nowMs(), current);
     this.#present = renewed;
     await writeText(store, CERTIFICATE, renewed.certificatePem);
-    await updateSpare(store, CERTIFICATE);
+    await updateOwnSpares(store);
     const validity = validityOf(renewed.certificatePem);
     const validUntil = new Date(validity.notAfterMs).toISOString();
     logger.info({ validUntil }, 'certificate renewed');
@@ -400,10 +392,10 @@ async function tryEach<T>(
 }
 
 async function readIdentity(store: Store): Promise<ChildIdentity> {
-  const read = async (name: keyof typeof IDENTITY_CHECKS) => {
+  const read = async (name: string, parse: (pem: string) => unknown) => {
     const pem = (await readText(store, name)) ?? '';
     try {
-      IDENTITY_CHECKS[name](pem);
+      parse(pem);
       return pem;
     } catch (cause) {
       const problem = `this node has joined, but documents/${name} is missing or unreadable`;
@@ -411,9 +403,9 @@ async function readIdentity(store: Store): Promise<ChildIdentity> {
     }
   };
   const [keyPem, certificatePem, caPem] = await Promise.all([
-    read(KEY),
-    read(CERTIFICATE),
-    read(PARENT_CA),
+    read(KEY, createPrivateKey),
+    read(CERTIFICATE, (pem) => new X509Certificate(pem)),
+    read(PARENT_CA, (pem) => new X509Certificate(pem)),
   ]);
   return { keyPem, certificatePem, caPem };
 }
