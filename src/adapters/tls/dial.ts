@@ -5,7 +5,7 @@
  *
  * Invariant:
  *  - tls/distrust-own-clock: If a member's own certificate looks out of date, its clock may be
- *    wrong. It then accepts a server's certificate unless that had expired when its own was issued.
+ *    wrong. It then accepts an expired server certificate that was valid when its own was issued.
  */
 import { X509Certificate } from 'node:crypto';
 import { checkServerIdentity, type PeerCertificate, type TLSSocket } from 'node:tls';

@@ -9,6 +9,7 @@ const ID = '0123456789abcdef';
 const URL = 'https://10.1.1.2:7443';
 
 let replica: ChildIdentity;
+let learner: ChildIdentity;
 let worker: ChildIdentity;
 let foreign: ChildIdentity;
 let messages: DiscoveryMessages;
@@ -18,16 +19,18 @@ async function createMembers() {
   const { caPem } = authority;
   const keyPem = await makeKey();
   const request = { csrPem: makeCertificateRequest(keyPem, 'box'), name: 'box', nowMs: 0 };
-  const ofReplica = await authority.signReplica({ ...request, id: ID, serverNames: [] });
+  const names = { ...request, id: ID, serverNames: [] };
+  const ofReplica = await authority.signReplica({ ...names, lifetimeMs: Number.POSITIVE_INFINITY });
   const ofWorker = await authority.signChild({ ...request, kind: 'node' });
   return {
     replica: { caPem, keyPem, certificatePem: ofReplica },
+    learner: { caPem, keyPem, certificatePem: await authority.signReplica(names) },
     worker: { caPem, keyPem, certificatePem: ofWorker },
   };
 }
 
 beforeAll(async () => {
-  ({ replica, worker } = await createMembers());
+  ({ learner, replica, worker } = await createMembers());
   foreign = (await createMembers()).replica;
   messages = new DiscoveryMessages(replica.caPem);
 });
@@ -38,6 +41,11 @@ const respond = (query: Buffer, as: ChildIdentity, url = URL) =>
 test('a replica tells its address, whatever the clocks say', () => {
   const query = messages.createQuery();
   expect(messages.readResponse(query, respond(query, replica))).toEqual({ id: ID, url: URL });
+});
+
+test('the response of a learner does not count', () => {
+  const query = messages.createQuery();
+  expect(messages.readResponse(query, respond(query, learner))).toBeNull();
 });
 
 test('a replica responds only to a query for its own authority', () => {

@@ -2,7 +2,7 @@
  * The query with which a member searches its LAN for the replicas of its orchestrator, and their
  * response (ADR 0083).
  *
- *  - discovery/signed-addresses: A response counts only if a replica of the member's authority has
+ *  - discovery/signed-addresses: A response counts only if a voter of the member's authority has
  *    signed its address for this query. Another host can neither name itself nor replay a response.
  */
 import { createHmac, randomBytes, sign, verify, X509Certificate } from 'node:crypto';
@@ -57,7 +57,10 @@ export class DiscoveryMessages {
     return Buffer.from(JSON.stringify(response));
   }
 
-  /** Returns null for an invalid response. Validity dates are left to the TLS handshake. */
+  /**
+   * Returns null for an invalid response. Only a voter's certificate lasts as long as the authority.
+   * A learner's is refused, because it may be stolen and this member's clock may hide its expiry.
+   */
   readResponse(query: Buffer, datagram: Buffer): FoundReplica | null {
     try {
       const { url, ...proof } = responseSchema.parse(JSON.parse(datagram.toString()));
@@ -66,6 +69,7 @@ export class DiscoveryMessages {
       const replica = replicaOf(certificate.subjectAltName);
       if (replica === null || !isServerAddress(url)) return null;
       const isAuthentic =
+        certificate.validTo === this.#ca.validTo &&
         certificate.verify(this.#ca.publicKey) &&
         verify('sha256', signedBytes(query, url), certificate.publicKey, signature);
       return isAuthentic ? { id: replica.id, url } : null;
