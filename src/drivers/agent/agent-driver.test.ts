@@ -77,7 +77,7 @@ test('agent/damage-stops-nothing: a node fetches damaged assignments before it a
       listener.opened();
       listener.received({ ...desired, more: false, set, unset: [], heartbeatMs: 1_000 });
     },
-    send: ({ type }) => steps.push(type),
+    send: (message) => steps.push('isRecovering' in message ? 'recovering hello' : message.type),
     reopen: () => steps.push('reopen'),
     close: async () => undefined,
   };
@@ -92,7 +92,7 @@ test('agent/damage-stops-nothing: a node fetches damaged assignments before it a
   });
   await driver.start();
   await driver.close();
-  expect(steps).toEqual(['hello', 'reopen']);
+  expect(steps).toEqual(['recovering hello', 'reopen']);
   expect(driver.core.assignments).toMatchObject([{ id: 'web-1' }]);
   expect(new TextDecoder().decode(documents.get('assignments.json'))).toContain('web-1');
 });

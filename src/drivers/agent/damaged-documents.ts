@@ -8,6 +8,7 @@
 import { Agent, type AgentInit } from '../../core/agent/agent.ts';
 import type { AgentInput } from '../../core/agent/contract.ts';
 import type { StoredAssignments } from '../../core/agent/stored-assignments.ts';
+import type { UpMessage } from '../../core/model/messages/messages.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import { readEvenIfDamaged, type Store } from '../../ports/store.ts';
@@ -67,7 +68,7 @@ export function fetchAssignments(
   return new Promise((resolve) => {
     const handle = (input: AgentInput): void => {
       for (const effect of isDone ? [] : agent.step(clock.nowMs(), input))
-        if (effect.type === 'sendToParent') link.send(effect.message);
+        if (effect.type === 'sendToParent') link.send(asRecovering(effect.message));
         else if (effect.type === 'restartUplink') link.reopen(effect.reason);
         else if (effect.type === 'saveAssignments') {
           isDone = true;
@@ -86,4 +87,8 @@ export function fetchAssignments(
       },
     });
   });
+}
+
+function asRecovering(message: UpMessage): UpMessage {
+  return message.type === 'hello' ? { ...message, isRecovering: true } : message;
 }

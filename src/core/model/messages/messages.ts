@@ -303,6 +303,11 @@ export const helloSchema = z.strictObject({
    */
   volumes: z.optional(volumeReportsSchema),
   /**
+   * Set by a node that only fetches its damaged assignments again. It has not looked at its volumes
+   * and tasks yet, so their absence from this session means nothing.
+   */
+  isRecovering: z.optional(z.literal(true)),
+  /**
    * Sent by a cluster: the digest of the users and role bindings that it received from above, if
    * any.
    */

@@ -33,6 +33,7 @@ const childReportSchema = z.strictObject({
   /** The configs and secrets that the child has as files, as in `Hello`. */
   contents: z.optional(z.array(contentsReportSchema)),
   volumes: z.optional(volumeReportsSchema),
+  isRecovering: z.optional(z.literal(true)),
   /** The last reading, if the child is a node. */
   use: z.optional(nodeUseSchema),
   readings: z.optional(childReadingsSchema),

@@ -156,6 +156,7 @@ export class Observations {
     for (const { digest, id } of link.contents.values()) link.sentContents.set(id, digest);
     link.summary = hello.summary;
     link.volumes = hello.volumes;
+    link.isRecovering = hello.isRecovering;
     link.lastHeardMs = link.confirmedMs = nowMs;
     link.hasConnected = true;
     const present = new Set(hello.instances.map(({ id }) => id));
@@ -384,6 +385,7 @@ export class Observations {
             heardAgoMs: Math.max(0, nowMs - link.lastHeardMs),
             ...link.features,
             ...(link.volumes ? { volumes: [...link.volumes] } : {}),
+            ...(link.isRecovering && { isRecovering: true }),
             ...(link.contents.size > 0 ? { contents: [...link.contents.values()] } : {}),
           },
         ];
@@ -414,6 +416,7 @@ export class Observations {
       link.sentVersion = child.version;
       link.summary = child.summary;
       link.volumes = child.volumes;
+      link.isRecovering = child.isRecovering;
       link.features = observedFieldsOf(child) ?? {};
       noteContents(link, child.contents);
       link.lastHeardMs = link.confirmedMs = heardMs;

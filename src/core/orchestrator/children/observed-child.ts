@@ -47,6 +47,8 @@ export interface ObservedChild {
   readonly sentContents: Map<string, string>;
   /** The volumes that the child last reported. Undefined if there are none. */
   volumes?: readonly VolumeReport[] | undefined;
+  /** See `Hello.isRecovering`. */
+  isRecovering?: true | undefined;
   readonly instances: Map<string, InstanceReport>;
   /** For each ready instance, since when it has been ready without a restart. */
   readonly runs: Map<string, { readonly restarts: number; sinceMs: number }>;
@@ -109,6 +111,7 @@ export function newObservedChild(startedAtMs: number): ObservedChild {
     contents: new Map(),
     sentContents: new Map(),
     volumes: undefined,
+    isRecovering: undefined,
     instances: new Map(),
     runs: new Map(),
     lastHeardMs: startedAtMs,

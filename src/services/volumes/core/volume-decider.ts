@@ -56,7 +56,7 @@ export class VolumeDecider implements Decider {
     let count = 0;
     for (const [child, link] of observations.children) {
       const hasLeft = claimOn(state, child)?.isMember === true;
-      if (link.session === null && !hasLeft) continue;
+      if ((link.session === null || link.isRecovering) && !hasLeft) continue;
       const reports = (hasLeft ? NONE : link.volumes) ?? NONE;
       const records = state.volumes.ids.of(child);
       const agreed = this.#agreed.get(link);

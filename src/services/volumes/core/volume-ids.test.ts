@@ -5,7 +5,7 @@ import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { encodeCommand } from '../../../core/orchestrator/state/commands.ts';
 import { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { INIT, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
+import { INIT, summary, TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { volumeViews } from './volume-requests.ts';
 
 const [X, Y] = ['a'.repeat(16), 'b'.repeat(16)];
@@ -49,6 +49,20 @@ test('a reported id is written once, survives a snapshot, and returns with the a
   expect(site.entries).toHaveLength(length);
   const copy = OrchestratorState.fromJSON(JSON.parse(JSON.stringify(site.core.state)), INIT.hash);
   expect(volumeViews(copy)).toMatchObject([{ id: X }]);
+});
+
+test('a node that only fetches its assignments again has not reported its volumes', () => {
+  const site = used();
+  restore(site);
+  const hello = { type: 'hello', protocol: 1, kind: 'node', epoch: '', version: 0 } as const;
+  const empty = { ...hello, software: 'test', summary: summary('n1'), instances: [] };
+  const greet = (more: { session: string; isRecovering?: true }) => {
+    site.step({ type: 'childMessageReceived', child: 'n1', message: { ...empty, ...more } });
+    site.pass(1_000);
+    return [...problems(site), site.core.state.children.get('n1')?.awaitsVolumeReport];
+  };
+  expect(greet({ session: 's1', isRecovering: true })).toEqual(['n1 ok', true]);
+  expect(greet({ session: 's2' })).toEqual(['n1 missing', undefined]);
 });
 
 test('only a missing volume can be given up, and data that returns in time is kept', () => {

@@ -97,7 +97,7 @@ export class TaskController implements FeatureController {
   }
 
   helloReceived(child: string, hello: Hello): void {
-    this.#sessions.helloReceived(child, hello.tasks ?? []);
+    if (!hello.isRecovering) this.#sessions.helloReceived(child, hello.tasks ?? []);
   }
 
   reportReceived(child: string, report: Report): void {
