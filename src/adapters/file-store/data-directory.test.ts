@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { pbkdf2 } from 'node:crypto';
 import { readdirSync, readlinkSync, rmSync } from 'node:fs';
 import {
@@ -14,7 +15,7 @@ import {
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { buildProgram, type ProgramRun, runProgram } from '../../../test/rig/child-program.ts';
 import { until } from '../../../test/rig/until.ts';
 import { chooseDataDirectory, type HostEnvironment } from './choose-directory.ts';
@@ -244,5 +245,26 @@ describe('two processes', () => {
     const path = join(root, 'x'.repeat(200), 'y'.repeat(200));
     await (await openDataDirectory(path)).release();
     expect(await readdir(path)).toEqual(['format.json', 'format.json.spare']);
+  });
+});
+
+describe('a disk without free inodes', () => {
+  it.each(['reserve/0', '.lock-crashed'])('is opened with the inode of %s', async (name) => {
+    const disk = await mkdtemp(join(tmpdir(), 'tendril-inodes-'));
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'nr_inodes=16,mode=700', 'tendril-test', disk]);
+    onTestFinished(async () => {
+      execFileSync('umount', ['--lazy', disk]);
+      await rm(disk, { recursive: true });
+    });
+    await (await openDataDirectory(disk)).release();
+    await mkdir(join(disk, 'reserve'));
+    await writeFile(join(disk, name), '');
+    const fill = async () => {
+      for (let count = 0; ; count++) await writeFile(join(disk, `other-${count}`), '');
+    };
+    await expect(fill()).rejects.toMatchObject({ code: 'ENOSPC' });
+    const directory = await openDataDirectory(disk);
+    await expect(openDataDirectory(disk)).rejects.toMatchObject({ code: 'data_dir_locked' });
+    await directory.release();
   });
 });

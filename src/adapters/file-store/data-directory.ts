@@ -11,7 +11,8 @@ import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { draftName } from '../../io/replace-file.ts';
 import { restoreFromSpare, updateSpare } from '../../ports/spare-copies.ts';
-import { isLockFile, lockDirectory } from './directory-lock.ts';
+import { isLockedByOther, isLockFile, lockDirectory } from './directory-lock.ts';
+import { releaseLastPiece } from './disk-reserve.ts';
 import { codedFileError, makePrivateDirectory, readWhole, writeWhole } from './files.ts';
 import { FileStore } from './store.ts';
 
@@ -48,7 +49,13 @@ export async function openDataDirectory(directory: string): Promise<DataDirector
     throw codedFileError(error);
   });
   await checkOwner(path);
-  const release = await lockDirectory(path);
+  const release = await lockDirectory(path).catch(async (error: unknown) => {
+    if (!(error instanceof CodedError && error.code === 'disk_full')) throw error;
+    // The lock needs an inode, which the lock of a crashed process or the reserve can provide.
+    if (await isLockedByOther(path)) throw new CodedError('data_dir_locked', path);
+    await releaseLastPiece(path);
+    return lockDirectory(path);
+  });
   try {
     const store = new FileStore(path);
     const check = (text: string) => formatSchema.parse(JSON.parse(text));

@@ -60,6 +60,13 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
   }
 }
 
+/** Creates no file, and removes the locks of processes that have exited. */
+export async function isLockedByOther(directory: string): Promise<boolean> {
+  const handle = await open(directory, 'r');
+  const others = await findOthers(shortPathOf(directory, handle), '').finally(() => handle.close());
+  return others.length > 0;
+}
+
 /**
  * Returns a short path to the open directory, through /proc on Linux, because socket paths are
  * limited to about a hundred characters.

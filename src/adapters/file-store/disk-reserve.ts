@@ -8,7 +8,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { readdirSync, statfsSync, statSync } from 'node:fs';
-import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { freeBytesOf } from '../../core/base/free-space.ts';
@@ -38,6 +38,15 @@ const REFILL_MS = 5_000;
  */
 const RESIZE_MS = 600_000;
 
+const FOLDER = 'reserve';
+
+/** Frees one inode for the lock of the data directory, which is taken before the reserve opens. */
+export async function releaseLastPiece(directory: string): Promise<void> {
+  const names = await readdir(join(directory, FOLDER)).catch(() => []);
+  const last = names.sort((a, b) => Number(a) - Number(b)).at(-1);
+  if (last !== undefined) await rm(join(directory, FOLDER, last), { force: true });
+}
+
 export class DiskReserve {
   readonly #clock: Clock;
   readonly #directory: string;
@@ -51,7 +60,7 @@ export class DiskReserve {
   constructor(clock: Clock, directory: string) {
     this.#clock = clock;
     this.#directory = directory;
-    this.#folder = join(directory, 'reserve');
+    this.#folder = join(directory, FOLDER);
   }
 
   /**
