@@ -24,12 +24,13 @@ const CHOSEN_SUBNETS = {
 let rig: DockerRig;
 
 /** Each call acts as a node that has just started. */
-const openNetworks = (node = 'node') => new ContainerNetworks(new EngineApi(rig.socketPath), node);
+const openNetworks = (node = 'node', servers: readonly string[] = []) =>
+  new ContainerNetworks(new EngineApi(rig.socketPath), node, () => servers);
 
-function create(definition: object, node?: string): Promise<void> {
+function create(definition: object, node?: string, servers?: readonly string[]): Promise<void> {
   const networks = [{ name: 'back', ...definition }];
   const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', networks });
-  return openNetworks(node).stage({ assignment: { id: 'db-1', service: 'db', spec } });
+  return openNetworks(node, servers).stage({ assignment: { id: 'db-1', service: 'db', spec } });
 }
 
 const removeAll = () => openNetworks().prune();
@@ -110,6 +111,22 @@ inOwnNetwork('Docker survives a crash while it changes a network', import.meta.f
   }, async () => {
     expect(await crashAfter(1, () => create(CHOSEN_SUBNETS))).toBe(true);
     await expect(create(CHOSEN_SUBNETS)).rejects.toThrow(/br-\w{12}, a bridge without a network/);
+  });
+
+  test('no network covers the address of the parent (docker/no-shadowed-routes)', async () => {
+    const createdSubnet = async (servers: readonly string[]) => {
+      await create({}, 'node', servers);
+      const format = ['--format', '{{(index .IPAM.Config 0).Subnet}}'];
+      const subnet = await rig.docker('network', 'inspect', ...format, ...(await listNetworks()));
+      await removeAll();
+      return subnet.trim();
+    };
+    const usual = await createdSubnet([]);
+    const parent = usual.replace(/0\/\d+$/, '10');
+    expect(await createdSubnet([parent])).not.toBe(usual);
+    await expect(create({ subnets: [{ subnet: usual }] }, 'node', [parent])).rejects.toThrow(
+      `overlaps ${parent}, through which the node reaches its orchestrator`,
+    );
   });
 
   test('nodes that share an engine get different subnets at the same time', async () => {

@@ -84,6 +84,8 @@ export interface ContainerRuntimeComponents {
   readonly endProcesses: EndProcesses;
   /** Records what this runtime pulls. */
   readonly images: PulledImages;
+  /** The hosts through which the node reaches its orchestrators, which networks must not cover. */
+  readonly listServers?: () => readonly string[];
 }
 
 export interface ContainerRuntimeInit {
@@ -145,7 +147,7 @@ export class ContainerRuntime implements Runtime {
     });
     const own = { engine: this.#engine, imageVolumes: this.#imageVolumes };
     this.#creator = new ContainerCreator({ ...components, ...own }, this.#instances);
-    this.#networks = new ContainerNetworks(this.#engine, init.node);
+    this.#networks = new ContainerNetworks(this.#engine, init.node, components.listServers);
     const known = { engine: this.#engine, instances: this.#instances, queue: this.#queue };
     this.#shared = new SharedNetworks(known, init.node);
     this.#watch = new EngineWatch(

@@ -35,6 +35,7 @@ import { MIGRATION } from '../../core/model/messages/live-migration.ts';
 import { AgentDriver } from '../../drivers/agent/agent-driver.ts';
 import type { ParentLinkComponents } from '../../drivers/parent-link.ts';
 import { type NodeCallHandler, NodeServer } from '../../io/node-server.ts';
+import { findProxy, type HostAndPort } from '../../io/proxy-settings.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { LatencyProbe } from '../../ports/latency-probe.ts';
 import type { Logger } from '../../ports/logger.ts';
@@ -344,9 +345,10 @@ interface RuntimeComponents {
 
 function createRuntimes(
   { clock, images }: RuntimeComponents,
-  { profile, machine, dockerHost }: AgentSettings,
+  settings: AgentSettings,
   createWasm = createWasmRuntime,
 ): readonly Runtime[] {
+  const { profile, machine, dockerHost } = settings;
   const { directory, uid: nodeUid } = machine;
   const volumes = join(directory, 'volumes');
   const native = { nodeUid, volumes, isIsolationOptional: profile.isolation === 'optional' };
@@ -363,10 +365,28 @@ function createRuntimes(
         images,
         listeningPorts: (pid) => listeners.portsOf(pid),
         endProcesses: (pid) => endProcesses(clock, pid),
+        listServers: () => listServers(settings),
       },
       { node: nodeUid, dockerHost },
     ),
   ];
+}
+
+/** The node's orchestrator, the parent of a site on this machine, and the proxies on the way. */
+function listServers({ parentHost, profile: { parent } }: AgentSettings): string[] {
+  const urls = [parent?.url, parent?.broker].flatMap((url) => (url ? new URL(url) : []));
+  const servers = [{ host: withoutBrackets(parentHost()), port: 0 }];
+  for (const url of urls)
+    servers.push({ host: withoutBrackets(url.hostname), port: Number(url.port || 443) });
+  return servers.flatMap((server) => [server.host, findProxyHost(server) ?? []].flat());
+}
+
+function findProxyHost(server: HostAndPort): string | undefined {
+  try {
+    return findProxy('https', server)?.host;
+  } catch {
+    return undefined; // The link reports an invalid proxy, and containers must start regardless.
+  }
 }
 
 /**

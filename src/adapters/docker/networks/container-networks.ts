@@ -3,7 +3,7 @@
  * user (ADR 0072). The engine's labels are the only record, so nothing is lost in a power cut.
  *
  *  - docker/no-shadowed-routes: A bridge network is never created with a subnet that overlaps a
- *    route of the node.
+ *    route of the node, or that contains the address of its orchestrator or its proxy.
  *  - docker/update-keeps-network: An update does not remove a network that its new instances use.
  *    Docker does not create a network atomically, so a power cut can leave its subnet blocked.
  */
@@ -36,6 +36,7 @@ import {
   scopeOf,
 } from './network-config.ts';
 import { readBridgeRoutes, readNodeRoutes } from './node-routes.ts';
+import { ServerAddresses } from './server-addresses.ts';
 
 type NetworkStep = 'staging' | 'starting';
 
@@ -43,6 +44,7 @@ export class ContainerNetworks {
   readonly #engine: EngineApi;
   readonly #networks: EngineNetworks;
   readonly #node: string;
+  readonly #servers: ServerAddresses;
   /** Creations and removals run one at a time, so that each sees the result of the previous one. */
   readonly #queue = new SerialQueue();
   /** The networks of instances that are being staged or started, and may have no container yet. */
@@ -55,7 +57,9 @@ export class ContainerNetworks {
   /** False if the node is known to have no networks, which saves the engine calls of `prune`. */
   #mayHaveNetworks = true;
 
-  constructor(engine: EngineApi, node: string) {
+  /** `listServers` returns the hosts through which the node reaches its orchestrators. */
+  constructor(engine: EngineApi, node: string, listServers: () => readonly string[] = () => []) {
+    this.#servers = new ServerAddresses(listServers);
     this.#engine = engine;
     this.#networks = new EngineNetworks(engine);
     this.#node = node;
@@ -200,12 +204,13 @@ export class ContainerNetworks {
     const missing = wanted
       .filter((one) => !this.#find(all, scope, one))
       .sort((a, b) => (b.subnets?.length ?? 0) - (a.subnets?.length ?? 0));
+    const servers = missing.length > 0 ? await this.#servers.listUnrouted() : [];
     for (const network of missing) {
-      const replaced = await this.#checkSubnets(scope, network, all);
+      const replaced = await this.#checkSubnets(scope, network, all, servers);
       if (replaced.length > 0 && step === 'staging') continue;
       for (const old of replaced) await this.#removeReplaced(old, network);
       this.#mayHaveNetworks = true;
-      await this.#networks.create(network, networkConfig(this.#node, scope, network));
+      await this.#networks.create(network, networkConfig(this.#node, scope, network), servers);
       all = await this.#networks.list();
     }
     return all;
@@ -219,6 +224,7 @@ export class ContainerNetworks {
     scope: string,
     { driver = 'bridge', name, subnets = [] }: NetworkSpec,
     all: readonly EngineNetwork[],
+    servers: readonly string[],
   ): Promise<EngineNetwork[]> {
     if (subnets.length === 0) return [];
     const overlapping = (other: string) =>
@@ -234,6 +240,8 @@ export class ContainerNetworks {
     refuseOverlap(foreign.flatMap(subnetsOf), 'which another network on the node has');
     // Other drivers, such as macvlan, add no route, and are meant to have the subnet of the LAN.
     const routes = driver === 'bridge' ? await readNodeRoutes() : [];
+    if (driver === 'bridge')
+      refuseOverlap(servers, 'through which the node reaches its orchestrator');
     const stale = (driver === 'bridge' ? await readBridgeRoutes() : []).find(
       ({ address, bridge }) =>
         subnets.some(({ subnet }) => subnetContains(subnet, address)) &&

@@ -5,8 +5,10 @@
  *    after a crash during its removal. See `address-plans.ts`.
  */
 import * as z from 'zod/mini';
+import { subnetContains } from '../../../core/base/subnets.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { NetworkSpec } from '../../../core/model/spec/container-networks.ts';
+import { readNameServers } from '../../../io/name-servers.ts';
 import type { EngineApi } from '../engine/engine-api.ts';
 import {
   type EngineCalls,
@@ -23,12 +25,14 @@ import {
   type SubnetSpec,
   withGateway,
 } from './address-plans.ts';
-import { readNameServers, readNodeRoutes } from './node-routes.ts';
+import { readNodeRoutes } from './node-routes.ts';
 
 /** The APIs of Docker 19.03, 20.10 and 23, which may lack the fix for moby/moby#45057. */
 const APIS_THAT_NEED_GATEWAYS = ['1.40', '1.41', '1.42'];
 /** Docker 19.03 does not report its pools, so a subnet chosen here might lie outside them. */
 const API_WITHOUT_POOLS = '1.40';
+/** The first of Podman's default pools, which has 256 subnets. Podman does not report its pools. */
+const PODMAN_POOL = '10.89.0.0/16';
 /** Another client of the engine may take a subnet between its choice and the request. */
 const CREATION_ATTEMPTS = 8;
 
@@ -67,14 +71,20 @@ export class EngineNetworks {
     return parseReply(z.array(namedNetworkSchema), reply.text);
   }
 
-  /** `config` is the body of the request, without the subnets. */
-  async create(network: NetworkSpec, config: object): Promise<void> {
+  /**
+   * `config` is the body of the request, without the subnets. The subnets that `network` leaves
+   * open contain none of the addresses in `avoided`.
+   */
+  async create(network: NetworkSpec, config: object, avoided: readonly string[]): Promise<void> {
     const { api, isPodman } = await this.#engine.version();
     const needsGateways = !isPodman && APIS_THAT_NEED_GATEWAYS.includes(api);
-    const choosesSubnets = needsGateways && api !== API_WITHOUT_POOLS;
-    const refused: string[] = [];
+    const choosesAll = needsGateways && api !== API_WITHOUT_POOLS;
+    const choosesSubnets = choosesAll || (await this.#mayCover(avoided, isPodman));
+    // Newer engines assign IPv6 subnets from a random prefix, which is not among their pools.
+    const open = choosesAll ? network : { ...network, enableIpv6: false };
+    const refused = [...avoided];
     for (let attempt = 1; ; attempt++) {
-      const chosen = choosesSubnets ? await this.#chooseSubnets(network, refused) : [];
+      const chosen = choosesSubnets ? await this.#chooseSubnets(open, refused) : [];
       const subnets = [...(network.subnets ?? []), ...chosen];
       const body = { ...config, IPAM: ipamOf(needsGateways ? subnets.map(withGateway) : subnets) };
       const reply = await this.#calls.call({ method: 'POST', path: '/networks/create', body });
@@ -85,13 +95,20 @@ export class EngineNetworks {
     }
   }
 
+  /** Whether the engine might choose a subnet that contains one of the addresses. */
+  async #mayCover(addresses: readonly string[], isPodman: boolean): Promise<boolean> {
+    if (addresses.length === 0) return false;
+    const pools = isPodman ? [PODMAN_POOL] : (await this.#readPools()).map(({ Base }) => Base);
+    return pools.some((pool) => addresses.some((address) => subnetContains(pool, address)));
+  }
+
   /** Avoids what Docker avoids: its networks, and the node's routes and name servers. */
   async #chooseSubnets(network: NetworkSpec, refused: readonly string[]): Promise<SubnetSpec[]> {
     const chosen = chooseMissingSubnets(network, await this.#readPools(), [
       ...refused,
       ...(await this.list()).flatMap(subnetsOf),
       ...(await readNodeRoutes()),
-      ...(await readNameServers()),
+      ...readNameServers(),
     ]);
     if (chosen === null) throw noFreeSubnet(network.name);
     return chosen;

@@ -1,4 +1,4 @@
-/** The routes and name servers of this machine, which a container network must not overlap. */
+/** The routes of this machine, which a container network must not overlap. */
 import { readFile } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
 import { addressText } from '../../../core/base/networks.ts';
@@ -34,11 +34,6 @@ export async function readBridgeRoutes(): Promise<{ bridge: string; address: str
       ? { bridge, address: addressText(Buffer.from(target, 'hex').reverse()) }
       : [],
   );
-}
-
-export async function readNameServers(): Promise<string[]> {
-  const rows = await readRows('/etc/resolv.conf');
-  return rows.flatMap(([keyword, address = '']) => (keyword === 'nameserver' ? [address] : []));
 }
 
 /** A file in /proc is missing if the kernel lacks the protocol. */
