@@ -55,6 +55,8 @@ export interface Meter {
   nodeUse(): NodeUse;
   /** The conditions that the kernel reports. Cheap, and writes nothing: called every 10 s. */
   inspect?(): ConditionFindings;
+  /** The addresses of the machine's name servers. Cheap, like `inspect`. */
+  nameServers?(): readonly string[];
   /** Where the machine is now, if it moves. */
   position?(): Position | undefined;
 }

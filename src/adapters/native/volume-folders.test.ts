@@ -1,9 +1,12 @@
 /** A node tells a new volume from a lost one (volumes/no-substitute-folder). */
+import { execFileSync } from 'node:child_process';
 import {
+  closeSync,
   cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
+  openSync,
   readdirSync,
   renameSync,
   rmSync,
@@ -208,4 +211,19 @@ test('volumes/seed-once: any user completes a seed that a power cut has interrup
   expect(readdirSync(folder, { recursive: true }).toSorted()).toEqual(['a', 'sub', 'sub/b']);
   expect(statSync(folder).ino).toBe(ino);
   expect(existsSync(`${folder}.filled`)).toBe(false);
+});
+
+test('a volume that hangs delays no other one (volumes/hang-stays-local)', async () => {
+  const { id, reboot, volumes } = await usedNode();
+  // Opening a named pipe blocks until it has a writer.
+  const pipe = join(volumes, 'db/data.id');
+  remove(pipe);
+  execFileSync('mkfifo', [pipe]);
+  onTestFinished(() => closeSync(openSync(pipe, 'r+')));
+  const folders = reboot();
+  expect(await folders.list()).toEqual([{ name: 'db/data', id, state: 'present' }]);
+  const other = { ...db, id: 'mqtt-2', service: 'mqtt' };
+  await folders.place(other);
+  await folders.markUsed(other);
+  expect((await folders.list()).map(({ name }) => name)).toEqual(['db/data', 'mqtt/data']);
 });

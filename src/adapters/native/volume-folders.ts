@@ -5,6 +5,7 @@
  *
  *  - volumes/seed-once: No instance starts with a part of a seed. A volume that has been seeded, or
  *    that had files when it met its seed, is never seeded again.
+ *  - volumes/hang-stays-local: A volume whose file system hangs delays only its own instances.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -70,6 +71,10 @@ export class FileVolumeFolders implements VolumeFolders {
    * deleted.
    */
   readonly #queue = new KeyedQueue();
+  /** When each pending `stat` of a volume began. */
+  readonly #statsSinceMs = new Map<string, number>();
+  #listed: readonly VolumeReport[] = [];
+  #overdueReports = 0;
 
   /**
    * `openStore` opens a store of durable files in a given directory. `dataDirectory` is the node's
@@ -183,13 +188,47 @@ export class FileVolumeFolders implements VolumeFolders {
         if (VOLUME_PATTERN.test(`${owner}/${name}`)) volumes.add(`${owner}/${name}`);
     const reports: VolumeReport[] = [];
     for (const name of [...volumes].slice(0, limits.reportedVolumes).sort()) {
-      const report = await this.#run(name, () => this.#report(name, used.get(name))).catch(() => {
-        const id = used.get(name)?.id;
-        return id === undefined ? null : ({ name, id, state: 'missing' } as const);
-      });
+      const report = await this.#reportInTime(name, used.get(name));
       if (report) reports.push(report);
     }
+    this.#listed = reports;
     return limitFolders(reports);
+  }
+
+  isAnyHung(): boolean {
+    const limitMs = performance.now() - limits.hostFolderTimeoutMs;
+    return [...this.#statsSinceMs.values()].some((sinceMs) => sinceMs < limitMs);
+  }
+
+  /**
+   * Enforces volumes/hang-stays-local. A call that hangs blocks one of Node's four I/O threads, so
+   * while one report is overdue, all volumes keep their previous reports.
+   */
+  async #reportInTime(name: string, used: UsedVolume | undefined): Promise<VolumeReport | null> {
+    const reportAs = (state: VolumeReport['state']) => (used ? { name, id: used.id, state } : null);
+    const assume = () => {
+      const previous = this.#listed.find((one) => one.name === name);
+      const isCurrent =
+        previous && (!used || (used.id === previous.id && previous.state !== 'found'));
+      return isCurrent ? previous : reportAs('present');
+    };
+    const report = () =>
+      this.#run(name, () => this.#report(name, used)).catch(() => reportAs('missing'));
+    if (isHostFolders(name)) return await report(); // the probe has its own timeout
+    if (this.#overdueReports > 0) return assume();
+    return await new Promise((resolve) => {
+      let isOverdue = false;
+      const timer = setTimeout(() => {
+        isOverdue = true;
+        this.#overdueReports += 1;
+        resolve(assume());
+      }, limits.hostFolderTimeoutMs);
+      void report().then((found) => {
+        clearTimeout(timer);
+        if (isOverdue) this.#overdueReports -= 1;
+        resolve(found);
+      });
+    });
   }
 
   remove(owner: string, name: string): Promise<void> {
@@ -297,7 +336,8 @@ export class FileVolumeFolders implements VolumeFolders {
   async #inspect(volume: string, used: UsedVolume | undefined): Promise<VolumeOnDisk> {
     const path = join(this.#directory, volume);
     const id = await this.#readId(volume);
-    const inode = await inodeOf(path);
+    this.#statsSinceMs.set(volume, performance.now());
+    const inode = await inodeOf(path).finally(() => this.#statsSinceMs.delete(volume));
     if (inode === null) return { id, folder: 'absent' };
     // A program may empty its own folder, so the contents matter only if the inode has changed.
     if (used === undefined || used.inode === inode) return { id, folder: 'present' };

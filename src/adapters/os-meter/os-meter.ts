@@ -12,6 +12,7 @@ import { LOAD_MAX_PERCENT, type NodeUse } from '../../core/model/messages/node-u
 import type { ResourceUse } from '../../core/model/spec/self-organising.ts';
 import type { Position } from '../../core/model/spec/service.ts';
 import { readField } from '../../formats/proc-fields.ts';
+import { readNameServers } from '../../io/name-servers.ts';
 import type { DiskMeter, MachineInventory, Meter } from '../../ports/meter.ts';
 import { findGpu } from './find-gpu.ts';
 import type { GpuMeter } from './gpu-meter.ts';
@@ -133,6 +134,10 @@ export class OsMeter implements Meter {
 
   inspect(): ConditionFindings {
     return this.#inspector.inspect(readMemoryUse(), Date.now());
+  }
+
+  nameServers(): readonly string[] {
+    return readNameServers();
   }
 
   position(): Position | undefined {

@@ -51,6 +51,18 @@ export const CONDITION_RULES = {
     label: 'low memory',
     advice: 'Find the largest instances with `tendril top`, and limit or move them.',
   },
+  VolumeHung: {
+    severity: 'warning',
+    check: 'volumes',
+    label: 'volume hangs',
+    advice: 'Check the disk or the server that is mounted there.',
+  },
+  DnsOutdated: {
+    severity: 'warning',
+    check: 'name servers',
+    label: 'outdated DNS',
+    advice: 'If its lookups fail, restart the service with `tendril restart`.',
+  },
   UnderVoltage: {
     severity: 'warning',
     check: 'power',

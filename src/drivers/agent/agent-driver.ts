@@ -19,10 +19,12 @@ import { Agent, type AgentInit } from '../../core/agent/agent.ts';
 import type { AgentEffect, AgentInput } from '../../core/agent/contract.ts';
 import type { StoredAssignments } from '../../core/agent/stored-assignments.ts';
 import { unreachable } from '../../core/base/assert.ts';
+import type { ConditionFindings } from '../../core/model/conditions.ts';
 import type { LabelChanges } from '../../core/model/labels.ts';
 import type { RuntimeName } from '../../core/model/spec/service.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
 import { sampleLoads } from '../../services/autoscaling/node/sample-loads.ts';
+import { ContainerNameServers } from '../../services/conditions/core/name-servers.ts';
 import { ConditionMonitor } from '../../services/conditions/node/condition-monitor.ts';
 import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import { createNetworkHook } from '../../services/connections/node/network-hook.ts';
@@ -82,6 +84,9 @@ export class AgentDriver {
   readonly volumes: NodeVolumes;
   readonly #disk: DiskGuard;
   readonly #conditions: ConditionMonitor;
+  readonly #nameServers = new ContainerNameServers(
+    () => this.#components.meter.nameServers?.() ?? [],
+  );
   readonly #inputs = new InputQueue<AgentInput>((input) => {
     const { clock } = this.#components;
     for (const effect of this.core.step(clock.nowMs(), input, clock.elapsedMs()))
@@ -118,7 +123,7 @@ export class AgentDriver {
     this.#starts = new StartTracker(clock, startNotes);
     this.#secrets = new SecretOpener(secrets);
     this.#retries = new Retries({ clock, logger });
-    const documents = { logger, store, retries: this.#retries };
+    const documents = { clock, logger, store, retries: this.#retries };
     this.#file = new AssignmentsFile(documents, () => this.#measureDisk());
     this.#runtimes = new NodeRuntimes(
       { ...components, output },
@@ -228,24 +233,31 @@ export class AgentDriver {
   }
 
   #createConditionMonitor(): ConditionMonitor {
-    const { clock, logger, meter, unlimitedRuntimes = [] } = this.#components;
     return new ConditionMonitor({
-      clock,
-      logger,
-      inspect: () => ({
-        // After an error, a file system may refuse writes without calling itself read-only.
-        ...(this.#file.failure === 'other' && { DiskUnwritable: 'writes to the disk are failing' }),
-        ...meter.inspect?.(),
-        ...(this.#lacksDockerRules && {
-          DockerRulesMissing: "Docker's firewall rules are missing, so containers have no network",
-        }),
-        ...(unlimitedRuntimes.length > 0 && {
-          LimitsNotEnforced: `memory limits are not enforced for ${unlimitedRuntimes.join(', ')}`,
-        }),
-      }),
+      ...this.#components,
+      inspect: () => this.#inspect(),
       pingEngine: () => this.#runtimes.ping('container', this.#hasContainers),
       changed: (findings) => this.#handle({ type: 'conditionsChanged', findings }),
     });
+  }
+
+  #inspect(): ConditionFindings {
+    const { meter, unlimitedRuntimes = [], volumes } = this.#components;
+    const oldDns = this.#nameServers.findOutdated((id) => this.core.runtimeOf(id) === 'container');
+    return {
+      // After an error, a file system may refuse writes without calling itself read-only.
+      ...(this.#file.failure === 'other' && { DiskUnwritable: 'writes to the disk are failing' }),
+      ...(this.#file.isHung && { DiskUnwritable: 'a write to the disk is not finishing' }),
+      ...meter.inspect?.(),
+      ...(volumes.isAnyHung?.() && { VolumeHung: 'the file system of a volume is not responding' }),
+      ...(oldDns !== null && { DnsOutdated: oldDns }),
+      ...(this.#lacksDockerRules && {
+        DockerRulesMissing: "Docker's firewall rules are missing, so containers have no network",
+      }),
+      ...(unlimitedRuntimes.length > 0 && {
+        LimitsNotEnforced: `memory limits are not enforced for ${unlimitedRuntimes.join(', ')}`,
+      }),
+    };
   }
 
   #createVolumes(): NodeVolumes {
@@ -362,6 +374,7 @@ export class AgentDriver {
   #handle(input: AgentInput): void {
     if (this.#isClosed) return;
     if (isFailure(input)) this.#conditions.investigate();
+    if (input.type === 'instanceStartFailed') this.#networks.dockerRules.checkNow();
     if (!this.#inputs.take(input)) return;
     this.#sleep();
     if (input.type === 'instanceRemoved') this.workloads?.capacityChanged();
@@ -405,10 +418,13 @@ export class AgentDriver {
   }
 
   #measureDisk(): void {
-    const { clock, meter } = this.#components;
+    const { clock, logger, meter } = this.#components;
+    const wasFull = this.core.isDiskFull;
     this.#diskMeasuredMs = clock.nowMs();
     const freeBytes = this.#file.failure === 'disk-full' ? 0 : meter.freeDiskBytes();
     this.#handle({ type: 'diskMeasured', freeBytes });
+    if (this.core.isDiskFull && !wasFull)
+      logger.warn({ condition: 'DiskFull' }, 'the disk is full');
     if (this.core.isDiskFull) this.workloads?.diskFull();
     void this.volumes.refresh();
   }
@@ -476,6 +492,7 @@ export class AgentDriver {
   #start(effect: Extract<AgentEffect, { type: 'startInstance' }>): void {
     const { id } = effect.assignment;
     this.#earlyExits.set(id, null);
+    this.#nameServers.noteStart(effect.assignment);
     this.#runner
       .start(effect, (input) => this.#handle(input))
       .then((outcome) => {

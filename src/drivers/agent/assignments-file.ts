@@ -5,10 +5,14 @@ import {
   writeStoredAssignments,
 } from '../../core/agent/stored-assignments.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import type { Clock } from '../../ports/clock.ts';
 import type { Retries } from '../retries.ts';
 import { type DocumentComponents, readCopy } from './damaged-documents.ts';
 
 const DOCUMENT = 'assignments.json';
+
+/** A worn SD card can take several seconds for one write, and a failed one never finishes it. */
+const HUNG_MS = 20_000;
 
 type SaveFailure = 'disk-full' | 'other' | null;
 
@@ -16,21 +20,30 @@ export class AssignmentsFile {
   readonly #documents: DocumentComponents;
   readonly #retries: Retries;
   readonly #failureChanged: () => void;
+  readonly #clock: Pick<Clock, 'elapsedMs'>;
   #failure: SaveFailure = null;
+  #writingSinceMs: number | null = null;
 
   /** `failureChanged` is called whenever `failure` has changed. */
   constructor(
-    components: DocumentComponents & { readonly retries: Retries },
+    components: DocumentComponents & { readonly retries: Retries; readonly clock: Clock },
     failureChanged: () => void,
   ) {
     this.#documents = components;
     this.#retries = components.retries;
+    this.#clock = components.clock;
     this.#failureChanged = failureChanged;
   }
 
   /** Why the last attempt to save has failed, or null if it has succeeded. */
   get failure(): SaveFailure {
     return this.#failure;
+  }
+
+  /** Whether a write has neither succeeded nor failed for a long time. */
+  get isHung(): boolean {
+    const sinceMs = this.#writingSinceMs;
+    return sinceMs !== null && this.#clock.elapsedMs() - sinceMs >= HUNG_MS;
   }
 
   /**
@@ -56,6 +69,7 @@ export class AssignmentsFile {
 
   async #tryWrite(content: Uint8Array): Promise<void> {
     const before = this.#failure;
+    this.#writingSinceMs = this.#clock.elapsedMs();
     try {
       await this.#documents.store.write(DOCUMENT, content);
       this.#failure = null;
@@ -64,6 +78,7 @@ export class AssignmentsFile {
       this.#failure = isFull ? 'disk-full' : 'other';
       throw error;
     } finally {
+      this.#writingSinceMs = null;
       if (this.#failure !== before) this.#failureChanged();
     }
   }

@@ -23,7 +23,7 @@ export const volumeLimits = {
    * its disk.
    */
   searchedSubfolders: 64,
-  /** How long a node waits for the file system of a host folder. Protects its other services. */
+  /** How long a node waits for a volume or a host folder. Protects its other services. */
   hostFolderTimeoutMs: 10_000,
   /** Volume ids in one assignment. Protects the messages to a cluster with many nodes. */
   assignedVolumeIds: 256,
