@@ -40,7 +40,7 @@ test('a node whose clock is set years ahead shows a warning', async () => {
     return summary?.conditions?.find(({ type }) => type === 'ClockSkewed') ?? null;
   };
   expect(await site.until('the root knows of the clock', findWarning, 60_000)).toMatchObject({
-    detail: "the clock was 1000d ahead of the orchestrator's time",
+    detail: "the clock is 1000d ahead of the root's",
   });
 });
 

@@ -47,7 +47,7 @@ test('the root shows that Docker is down at a one-box site, until it is back', a
   };
 
   await docker.halt();
-  await untilShown('get sites', /ulm +degraded .*node ulm is faulty/);
+  await untilShown('get sites', /ulm +degraded .*node ulm: engine down/);
   await untilShown('doctor ulm/ulm', /fail +containers +the container engine is not responding/);
   await untilShown('status', /node ulm\/ulm has a fault/);
   await docker.resume();

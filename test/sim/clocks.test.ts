@@ -86,7 +86,7 @@ describe('the condition `clock differs`', () => {
     const box = [must(s.world.clusters[0], 'a site'), s.world.node('c1/n1')];
     for (const machine of box) setClock(machine, 3 * HOUR);
     await s.world.run(20 * SECOND);
-    expect(warnings(s)).toEqual(["c1: the clock was 3h ahead of the orchestrator's time"]);
+    expect(warnings(s)).toEqual(["c1: the clock is 3h ahead of the root's"]);
     for (const machine of box) setClock(machine, -3 * HOUR);
     await s.world.run(320 * SECOND);
     expect(warnings(s)).toEqual([]);
@@ -97,6 +97,6 @@ describe('the condition `clock differs`', () => {
     await s.world.run(5 * SECOND);
     setClock(s.root, YEAR);
     await s.world.run(70 * SECOND); // each level answers its child's next heartbeat
-    expect(warnings(s)).toEqual(["c1: the clock was 365d behind the orchestrator's time"]);
+    expect(warnings(s)).toEqual(["c1: the clock is 365d behind the root's"]);
   });
 });

@@ -401,7 +401,7 @@ it('an offline site moves a per-site service by itself, and the root learns why'
   const context = must(s.root.driver, 'the root').core.viewContext(s.root.clock.nowMs());
   expect(siteKind.view('c1', context)).toMatchObject({
     health: 'degraded',
-    reason: `node ${own.slice('c1/'.length)} is faulty`,
+    reason: `node ${own.slice('c1/'.length)}: engine down`,
   });
 });
 

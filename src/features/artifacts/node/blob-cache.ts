@@ -13,6 +13,7 @@ import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { ClockHistory } from '../../../core/base/clock-history.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
   type BlobReference,
@@ -308,7 +309,7 @@ export class BlobCache {
     if (removed === null)
       throw new CodedError(
         'disk_full',
-        `no space for the remaining ${restBytes} bytes of an artifact`,
+        `an artifact needs ${roundBytes(restBytes)} and must leave ${roundBytes(diskReserveBytes)} free, but the disk has ${roundBytes(freeBytes)}`,
       );
     for (const { draft, hash } of removed) await store.remove(hash, draft);
   }

@@ -131,5 +131,5 @@ export class ConditionMonitor {
 function describeSkew(skewMs: number): string {
   const unitMs = SKEW_UNITS_MS.find((ms) => Math.abs(skewMs) >= 2 * ms) ?? 1;
   const amount = formatDuration(Math.round(Math.abs(skewMs) / unitMs) * unitMs);
-  return `the clock was ${amount} ${skewMs > 0 ? 'ahead of' : 'behind'} the orchestrator's time`;
+  return `the clock is ${amount} ${skewMs > 0 ? 'ahead of' : 'behind'} the root's`;
 }

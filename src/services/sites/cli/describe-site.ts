@@ -13,6 +13,7 @@ import type { SiteServiceView, SiteView } from '../core/schema.ts';
 const NODE_COLUMNS: readonly KindColumn<SiteView['nodes'][number]>[] = [
   { head: 'NAME', value: ({ name }) => name },
   { head: 'STATE', value: ({ state }) => ({ state }) },
+  { head: 'CONDITION', value: ({ condition }) => condition ?? '' },
 ];
 
 const DECLARED_AT = {

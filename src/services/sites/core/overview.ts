@@ -39,7 +39,7 @@ export const overviewSchema = z.strictObject({
   }),
   /** The cluster's own nodes. A region has none. */
   nodes: z
-    .array(z.strictObject({ name: nameSchema, state }))
+    .array(z.strictObject({ name: nameSchema, state, condition: z.optional(reason) }))
     .check(maxItems(siteLimits.listedItems)),
   services: z.array(overviewServiceSchema).check(maxItems(siteLimits.listedItems)),
   failedTasks: z

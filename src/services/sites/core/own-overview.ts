@@ -3,7 +3,7 @@
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { minBy } from '../../../core/base/collections/min-by.ts';
 import { isEqual } from '../../../core/base/equal.ts';
-import { findFault } from '../../../core/model/conditions.ts';
+import { findFault, problemsIn, ruleOf } from '../../../core/model/conditions.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import { withoutOfflineAges } from '../../../core/orchestrator/children/offline.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
@@ -16,8 +16,10 @@ import { siteLimits } from './limits.ts';
 import { EMPTY_OVERVIEW, type OverviewService, type SiteOverview } from './overview.ts';
 import { healthOfService, isNodeDown, isServiceReady } from './site-health.ts';
 
+type OverviewNode = SiteOverview['nodes'][number];
+
 export class OwnOverview {
-  readonly #nodes = new Map<string, string>();
+  readonly #nodes = new Map<string, OverviewNode>();
   /** By service key. */
   readonly #services = new Map<string, OverviewService>();
   readonly #touchedChildren: Set<string>;
@@ -57,7 +59,7 @@ export class OwnOverview {
     this.#hasNewEntries = false;
     const isSame = isEqual([failedTasks, alerts], [before.failedTasks, before.alerts]);
     if (!hasNewNodes && !hasNewServices && isSame) return before;
-    const nodes = [...this.#nodes].map(([name, state]) => ({ name, state }));
+    const nodes = [...this.#nodes.values()];
     // A region only passes its parent's services on, and its sites report them.
     const services = [...this.#services.values()].filter(
       ({ level }) => nodes.length > 0 || level === 0,
@@ -81,11 +83,11 @@ export class OwnOverview {
   #refreshNodes(context: ViewContext): boolean {
     let hasChanged = false;
     for (const name of this.#touchedChildren) {
-      const state = stateOfNode(name, context);
-      if (state === this.#nodes.get(name)) continue;
+      const node = overviewOfNode(name, context);
+      if (isEqual(node, this.#nodes.get(name))) continue;
       hasChanged = true;
-      if (state === undefined) this.#nodes.delete(name);
-      else this.#nodes.set(name, state);
+      if (node === undefined) this.#nodes.delete(name);
+      else this.#nodes.set(name, node);
       for (const { service } of context.state.instancesOn(name)) this.#touchedServices.add(service);
     }
     this.#touchedChildren.clear();
@@ -123,13 +125,16 @@ function listWorst<Item extends { readonly name: string }>(
 }
 
 /** Returns undefined unless the child is a node that runs this cluster's work. */
-function stateOfNode(name: string, context: ViewContext): string | undefined {
+function overviewOfNode(name: string, context: ViewContext): OverviewNode | undefined {
   const record = context.state.children.get(name)?.record;
   if (record?.kind !== 'node' || record.isFree) return undefined;
   const state = childState(name, context);
   const summary = context.observations.children.get(name)?.summary;
-  if (state === 'ready' && findFault(summary)) return 'faulty';
-  return state === 'ready' || state === 'cordoned' || state === 'draining' ? state : 'offline';
+  if (!['ready', 'cordoned', 'draining'].includes(state)) return { name, state: 'offline' };
+  const [worst] = problemsIn(summary);
+  if (!worst) return { name, state };
+  const isFaulty = state === 'ready' && findFault(summary) !== undefined;
+  return { name, state: isFaulty ? 'faulty' : state, condition: ruleOf(worst).label };
 }
 
 function overviewOfService(service: ServiceRecord, context: ViewContext): OverviewService {

@@ -155,8 +155,13 @@ export const siteViewSchema = z.strictObject({
     services: z.int(),
     readyServices: z.int(),
   }),
-  /** The state of a node is `ready`, `cordoned`, `draining` or `offline`. */
-  nodes: z.array(z.strictObject({ name: z.string(), state: z.string() })),
+  /**
+   * The state of a node is `ready`, `cordoned`, `draining`, `faulty` or `offline`. `condition` is
+   * its most important fault or warning, such as `disk full`.
+   */
+  nodes: z.array(
+    z.strictObject({ name: z.string(), state: z.string(), condition: z.optional(z.string()) }),
+  ),
   services: z.array(siteServiceViewSchema),
   /** The services whose current version the site does not get, because it lacks an input. */
   skippedServices: z.optional(z.array(z.strictObject({ name: z.string(), reason: z.string() }))),

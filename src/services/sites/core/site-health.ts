@@ -36,9 +36,7 @@ export function healthOfSite(site: SiteFacts): Pick<SiteView, 'health' | 'reason
     services.filter((service) => healthOfService(service) === health).map(describeService);
   const failed = having('failed');
   const problems = [
-    ...nodes
-      .filter(({ state }) => isNodeDown(state))
-      .map(({ name, state }) => `node ${name} is ${state}`),
+    ...nodes.filter(({ state }) => isNodeDown(state)).map(describeNode),
     ...failed,
     ...having('degraded'),
     ...skippedServices.map(({ name, reason }) => `${reason} for ${name}`),
@@ -49,7 +47,13 @@ export function healthOfSite(site: SiteFacts): Pick<SiteView, 'health' | 'reason
     return { health: isDown ? 'failed' : 'degraded', reason: firstOf(problems) };
   }
   const changes = having('updating');
-  return { health: changes.length > 0 ? 'updating' : 'healthy', reason: firstOf(changes) };
+  if (changes.length > 0) return { health: 'updating', reason: firstOf(changes) };
+  const warned = nodes.filter(({ condition }) => condition !== undefined);
+  return { health: 'healthy', reason: firstOf(warned.map(describeNode)) };
+}
+
+function describeNode({ condition, name, state }: SiteView['nodes'][number]): string {
+  return condition === undefined ? `node ${name} is ${state}` : `node ${name}: ${condition}`;
 }
 
 function describeService({ name, ready, reason, wanted }: ServiceFacts): string {

@@ -6,11 +6,19 @@ type Link = Pick<ChildView, 'link' | 'downloadRate' | 'monthlyBudget' | 'heartbe
 
 export function linkFacts({ downloadRate, heartbeatMs, link, monthlyBudget, traffic }: Link) {
   const purposes = Object.entries(traffic?.bytes ?? {});
+  const total = purposes.reduce((sum, [, bytes]) => sum + bytes, 0);
+  const share = monthlyBudget
+    ? `, ${Math.round((100 * total) / monthlyBudget)}% of the budget`
+    : '';
   return {
     Link: link,
     Heartbeat: heartbeatMs !== undefined && `every ${heartbeatMs / 1_000} s`,
     'Download rate': downloadRate !== undefined && `${roundBytes(downloadRate)}/s`,
     'Monthly budget': monthlyBudget !== undefined && roundBytes(monthlyBudget),
-    Traffic: purposes.map(([purpose, bytes]) => `${roundBytes(bytes)} ${purpose}`).join(', '),
+    Traffic: purposes.length > 0 && `${roundBytes(total)}${share}`,
+    // A line must not break between a number and its purpose.
+    'Traffic by purpose': purposes
+      .map(([name, bytes]) => `${roundBytes(bytes)}\u00a0${name}`)
+      .join(', '),
   };
 }

@@ -1,6 +1,6 @@
 /** The page for one of this orchestrator's nodes, showing its resources and what it runs. */
 import { isConnected } from '../../../../src/core/model/child-state.ts';
-import { describeCondition } from '../../../../src/core/model/conditions.ts';
+import { ruleOf } from '../../../../src/core/model/conditions.ts';
 import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { DrainButton } from '../../actions/drain-button.tsx';
 import { Usage } from '../../charts/usage.tsx';
@@ -41,6 +41,11 @@ export function NodePage({ name }: { readonly name: string }) {
           <code>tendril doctor</code>
         </Notice>
       )}
+      {node.summary?.conditions?.map((one) => (
+        <Notice key={one.type} health={CONDITION_HEALTH[ruleOf(one).severity]} title={one.detail}>
+          {ruleOf(one).advice}
+        </Notice>
+      ))}
       <Facts facts={factsOf(node)} />
       <Usage path={`/v1/readings/nodes/${encodeURIComponent(name)}`} />
       {may('services.read') && (
@@ -57,12 +62,13 @@ export function NodePage({ name }: { readonly name: string }) {
   );
 }
 
+const CONDITION_HEALTH = { fault: 'bad', warning: 'warning', note: 'idle' } as const;
+
 function factsOf(node: ChildView) {
   const { summary, software, registeredAtMs, lastHeardMs } = node;
   const { architecture, runtimes, position } = summary?.groups[0] ?? {};
   const roundTripMs = summary?.roundTripMs;
   return {
-    Conditions: summary?.conditions?.map((one) => describeCondition(one, 'node')).join(' '),
     'CPU reserved': summary && <Reserved of={[node]} resource="cpuMilli" />,
     'Memory reserved': summary && <Reserved of={[node]} resource="memoryBytes" />,
     'Disk reserved': summary && <Reserved of={[node]} resource="diskBytes" />,

@@ -170,16 +170,13 @@ function alertProblem(alert: ActiveAlert): OpenProblem | [] {
   const { id, type, kind, name, namespace, declaredAt, summary } = alert;
   if (namespace !== null && !isChosen({ namespace, level: 0 })) return [];
   // An alert has the same subject as the problem that the watch shows for it, if there is one.
-  const isWatched = type !== 'Declared' && declaredAt !== 'below';
+  const isTraffic = type === 'SiteTraffic' || type === 'NodeTraffic';
+  const isWatched =
+    !isTraffic && (kind === 'node' || (type !== 'Declared' && declaredAt !== 'below'));
   const isOwnUpdate = type === 'UpdateFailed' && declaredAt === 'here';
   if (isOwnUpdate && isCoveredByApplication(name, applications.value)) return [];
   return {
-    subject:
-      type === 'SiteOffline'
-        ? OFFLINE_SITES
-        : isWatched || kind === 'node'
-          ? `${kind}/${name}`
-          : id,
+    subject: type === 'SiteOffline' ? OFFLINE_SITES : isWatched ? `${kind}/${name}` : id,
     health: alert.severity === 'critical' ? 'bad' : 'warning',
     title: summary.charAt(0).toUpperCase() + summary.slice(1),
     detail: alert.reason,

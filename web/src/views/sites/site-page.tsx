@@ -97,6 +97,7 @@ function SiteNotices({ site }: SiteProps) {
   return (
     <>
       {isProblem(health) && <Notice health={health} title={reason} />}
+      {site.health === 'healthy' && reason !== '' && <Notice health="warning" title={reason} />}
       {failedTasks.map((task) => (
         <Notice key={task.run} health="warning" title={`Task ${task.name} failed`}>
           <a href={href('runs', task.run, name.split('/'))}>{task.run}</a>,{' '}
@@ -200,9 +201,12 @@ function serviceHref({ declaredAt, name }: SiteServiceView, site: SiteView): str
 function Nodes({ site }: SiteProps) {
   type Node = SiteView['nodes'][number];
   const isOnline = site.state === 'online';
-  const conditionOf = ({ state }: Node): HealthCondition =>
+  const conditionOf = ({ condition, state }: Node): HealthCondition =>
     isOnline
-      ? { health: NODE_HEALTH[state] ?? 'idle', label: state }
+      ? {
+          health: condition ? 'warning' : (NODE_HEALTH[state] ?? 'idle'),
+          label: condition ?? state,
+        }
       : { health: 'idle', label: `was ${state}` };
   const columns: readonly TableColumn<Node>[] = [
     isOnline
@@ -212,7 +216,7 @@ function Nodes({ site }: SiteProps) {
           ({ name }) => href('nodes', name, site.name.split('/')),
         )
       : { title: 'Node', value: ({ name }) => name },
-    { ...stateColumn(conditionOf), width: '9rem' },
+    { ...stateColumn(conditionOf), width: '12rem' },
   ];
   return (
     <>
@@ -226,7 +230,6 @@ const NODE_HEALTH: Readonly<Record<string, HealthCondition['health']>> = {
   ready: 'good',
   draining: 'busy',
   offline: 'bad',
-  faulty: 'warning',
 };
 
 function Unlisted({ count }: { readonly count: number }) {
