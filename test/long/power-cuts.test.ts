@@ -80,11 +80,17 @@ class OneBoxSite {
     this.#hq = this.#add('hq', hqHost);
     this.box = this.#add('ulm', await this.#network.addBehind('router', 'ulm'));
     await Promise.all([this.#hq.powerOn(), this.box.powerOn()]);
-    await this.#hq.startTendril('--name', 'hq', '--no-worker', '--advertise', this.#hq.address);
+    await this.#hq.startTendril(
+      '--name',
+      'hq',
+      '--no-worker',
+      '--advertise',
+      this.#hq.firstAddress,
+    );
     const token = (await this.cli('token', 'create', '--role', 'site')).trim();
     await this.box.startTendril(
-      ...['--name', 'ulm', '--token', token, '--advertise', this.box.address],
-      ...['--parent', `https://${this.#hq.address}:7443`],
+      ...['--name', 'ulm', '--token', token, '--advertise', this.box.firstAddress],
+      ...['--parent', `https://${this.#hq.firstAddress}:7443`],
     );
     await this.connect();
   }
@@ -98,7 +104,7 @@ class OneBoxSite {
 
   cli(...words: string[]): Promise<string> {
     const token = this.#hq.readDocument('admin-token').trim();
-    const env = [`TENDRIL_SERVER=https://${this.#hq.address}:7443`, `TENDRIL_TOKEN=${token}`];
+    const env = [`TENDRIL_SERVER=https://${this.#hq.firstAddress}:7443`, `TENDRIL_TOKEN=${token}`];
     return this.#hq.run('env', ...env, 'HOME=/run', process.execPath, PROGRAM, ...words);
   }
 

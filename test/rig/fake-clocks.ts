@@ -16,8 +16,23 @@ const clockFile = (site: Deployment, name: string) => join(site.directory, `${na
 export const epoch = () => 10 - Math.floor(Date.now() / 1000);
 
 /** Also while the process runs. */
-export async function setClock(site: Deployment, name: string, offsetS: number): Promise<void> {
-  const file = clockFile(site, name);
+export function setClock(site: Deployment, name: string, offsetS: number): Promise<void> {
+  return writeClockOffset(clockFile(site, name), offsetS);
+}
+
+/** The environment of a process whose wall clock has the offset in `file`. */
+export function fakeClockVariables(file: string): Record<string, string> {
+  return {
+    LD_PRELOAD: must(LIBRARY, 'an installed libfaketime'),
+    FAKETIME_TIMESTAMP_FILE: file,
+    FAKETIME_CACHE_DURATION: '1',
+    FAKETIME_DONT_FAKE_MONOTONIC: '1',
+    FAKETIME_FORCE_MONOTONIC_FIX: '0',
+    NO_FAKE_STAT: '1',
+  };
+}
+
+export async function writeClockOffset(file: string, offsetS: number): Promise<void> {
   await writeFile(`${file}.new`, `${offsetS < 0 ? '' : '+'}${offsetS}\n`);
   await rename(`${file}.new`, file);
 }
@@ -29,15 +44,7 @@ export async function boot(
   port: number | null,
   flags: readonly string[],
 ): Promise<TendrilProcess> {
-  const env = {
-    ...site.env,
-    LD_PRELOAD: must(LIBRARY, 'an installed libfaketime'),
-    FAKETIME_TIMESTAMP_FILE: clockFile(site, name),
-    FAKETIME_CACHE_DURATION: '1',
-    FAKETIME_DONT_FAKE_MONOTONIC: '1',
-    FAKETIME_FORCE_MONOTONIC_FIX: '0',
-    NO_FAKE_STAT: '1',
-  };
+  const env = { ...site.env, ...fakeClockVariables(clockFile(site, name)) };
   const directory = join(site.directory, name);
   const firstFlags = ['--name', name, ...flags];
   const node = new TendrilProcess({

@@ -22,7 +22,8 @@ const run = promisify(execFile);
 const RIG = join(import.meta.dirname, '../../test/rig');
 const GUARD = join(RIG, 'network-guard.cjs');
 
-const ROUTER_ADDRESS = '192.168.1.1';
+/** The private network of each router, until it is renumbered. */
+const FIRST_PREFIX = '192.168.1.';
 /** Without its own address, a bridge takes that of a port, which changes in `plugIn`. */
 const ROUTER_MAC = '02:00:00:00:00:01';
 
@@ -63,6 +64,8 @@ export class Network {
   readonly #sites = new Map<string, Promise<string[]>>();
   /** Where each host behind a router is plugged in. */
   readonly #sockets = new Map<string, { readonly router: string; readonly number: number }>();
+  /** The networks of renumbered routers. Null while a router gives out no addresses. */
+  readonly #prefixes = new Map<string, string | null>();
   readonly #relays: ChildProcess[] = [];
   readonly #servers: Server[] = [];
 
@@ -110,7 +113,7 @@ export class Network {
     const number = (await site).push(name) + 1;
     this.#sockets.set(name, { router, number });
     await this.plugIn(name);
-    return this.#host(name, `192.168.1.${number}`);
+    return this.#host(name, `${FIRST_PREFIX}${number}`);
   }
 
   /** Disconnects a host without notice to its peers, as a power cut does. */
@@ -137,9 +140,8 @@ export class Network {
     await ip('-n', outside, 'link', 'add', device, 'type', 'veth', 'peer', 'out', 'netns', space);
     await ip('-n', outside, 'link', 'set', device, 'master', 'lan', 'up');
     await ip('-n', space, 'link', 'set', 'lo', 'up');
-    await ip('-n', space, 'address', 'add', `192.168.1.${socket.number}/24`, 'dev', 'out');
     await ip('-n', space, 'link', 'set', 'out', 'address', hardwareAddress, 'up');
-    await ip('-n', space, 'route', 'add', 'default', 'via', ROUTER_ADDRESS);
+    await this.#assignAddress(socket.router, name, socket.number);
   }
 
   /**
@@ -147,20 +149,21 @@ export class Network {
    * router does. With null, the hosts have no address, as before DHCP.
    */
   async renumber(router: string, prefix: string | null): Promise<void> {
-    const suffix = prefix?.includes(':') ? ['64', 'nodad'] : ['24'];
-    const move = async (name: string, device: string, number: number) => {
-      const space = this.#space(name);
-      await ip('-n', space, 'address', 'flush', 'dev', device, 'scope', 'global');
-      const address = `${prefix}${number}/${suffix.join(' ')}`.split(' ');
-      if (prefix !== null) await ip('-n', space, 'address', 'add', ...address, 'dev', device);
-    };
-    await move(router, 'lan', 1);
-    for (const [name, socket] of this.#sockets) {
-      if (socket.router !== router) continue;
-      await move(name, 'out', socket.number);
-      if (prefix !== null)
-        await ip('-n', this.#space(name), 'route', 'replace', 'default', 'via', `${prefix}1`);
-    }
+    this.#prefixes.set(router, prefix);
+    await this.#assignAddress(router, router, 1);
+    for (const [name, socket] of this.#sockets)
+      if (socket.router === router) await this.#assignAddress(router, name, socket.number);
+  }
+
+  /** Gives the router or one of its hosts its address in the router's current network. */
+  async #assignAddress(router: string, name: string, number: number): Promise<void> {
+    const prefix = this.#prefixes.has(router) ? this.#prefixes.get(router) : FIRST_PREFIX;
+    const [space, device] = [this.#space(name), name === router ? 'lan' : 'out'];
+    await ip('-n', space, 'address', 'flush', 'dev', device, 'scope', 'global');
+    if (!prefix) return;
+    const address = `${prefix}${number}/${prefix.includes(':') ? '64 nodad' : '24'}`.split(' ');
+    await ip('-n', space, 'address', 'add', ...address, 'dev', device);
+    if (name !== router) await ip('-n', space, 'route', 'replace', 'default', 'via', `${prefix}1`);
   }
 
   /** Like the `entrance` of a host, but it keeps working when the host's address changes. */
@@ -172,7 +175,7 @@ export class Network {
     await this.add(name);
     const space = this.#space(name);
     await ip('-n', space, 'link', 'add', 'lan', 'up', 'address', ROUTER_MAC, 'type', 'bridge');
-    await ip('-n', space, 'address', 'add', `${ROUTER_ADDRESS}/24`, 'dev', 'lan');
+    await this.#assignAddress(name, name, 1);
     await this.#runAt(name, 'sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward');
     const chain = 'type nat hook postrouting priority 100; oifname "out" masquerade;';
     await this.#runAt(name, 'nft', `table ip router { chain out { ${chain} }; }`);

@@ -21,6 +21,8 @@ import { HOST_FOLDERS } from './machine.ts';
 
 const METERED = { link: 'metered', downloadRate: '20Mi', monthlyBudget: '1Gi' };
 
+const URGENT_PRIORITY = 100;
+
 /** Each release has an artifact of this size, which takes several seconds on a slow link. */
 const PAYLOAD_BYTES = 256 * 1024;
 
@@ -113,7 +115,21 @@ echo "closed the books of $SHOP"`;
       retries: 3,
       retryAfter: '100ms',
     });
-    return this.#apply('sites', [...SITES.flatMap((site) => this.#manifestsOf(site)), nightly]);
+    const namespace = manifestOf('Namespace', 'default', { maxPriority: URGENT_PRIORITY });
+    const sites = SITES.flatMap((site) => this.#manifestsOf(site));
+    return this.#apply('sites', [namespace, ...sites, nightly]);
+  }
+
+  /** Applies a service of which only one fits on the site's first box, beside the shop. */
+  applyLarge(name: LargeService, site: ShopName): Promise<void> {
+    const manifest = manifestOf('Service', name, {
+      runtime: 'process',
+      command: largeCommandOf(name),
+      priority: name === 'urgent' ? URGENT_PRIORITY : 0,
+      placement: { site, node: site },
+      resources: { memory: '2200Mi' },
+    });
+    return this.#apply(name, [manifest]);
   }
 
   /** Gives one shop a new payment key and a new tax rate. */
@@ -187,6 +203,12 @@ export const COMMANDS: Readonly<Record<ShopService, readonly string[]>> = {
   till: ['/usr/bin/python3', 'release/till.py'],
   reports: ['/usr/bin/sleep', 'infinity'],
 };
+
+export type LargeService = 'batch' | 'urgent';
+
+export function largeCommandOf(name: LargeService): readonly string[] {
+  return ['/usr/bin/sleep', name === 'batch' ? '1d' : '2d'];
+}
 
 function manifestOf(kind: string, name: string, spec: object): string {
   return JSON.stringify({ apiVersion: 'tendril/v1', kind, metadata: { name }, spec });

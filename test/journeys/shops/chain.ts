@@ -42,27 +42,29 @@ export function routerOf(site: ShopName): string {
   return `${site}-router`;
 }
 
-interface ChainPaths {
+interface ShopChainInit {
   readonly disks: string;
   readonly logs: string;
   /** The `tendril` that the machines and the operator run. */
   readonly program: string;
+  /** See `ShopMachineInit`. The root has no limit. */
+  readonly cores: number | undefined;
 }
 
 export class ShopChain {
   readonly network: Network;
   readonly #timeline: Timeline;
-  readonly #paths: ChainPaths;
+  readonly #init: ShopChainInit;
   readonly #machines = new Map<MachineName, ShopMachine>();
   #access = { address: '', localPort: 0, token: '', caPem: '' };
 
   constructor(
     components: { readonly network: Network; readonly timeline: Timeline },
-    paths: ChainPaths,
+    init: ShopChainInit,
   ) {
     this.network = components.network;
     this.#timeline = components.timeline;
-    this.#paths = paths;
+    this.#init = init;
   }
 
   machine(name: MachineName): ShopMachine {
@@ -86,9 +88,9 @@ export class ShopChain {
     const host = await this.network.add(HQ);
     const hq = this.#add(HQ, host);
     await hq.powerOn();
-    await hq.startTendril('--name', HQ, '--no-worker', '--advertise', hq.address);
+    await hq.startTendril('--name', HQ, '--no-worker', '--advertise', hq.firstAddress);
     this.#access = {
-      address: hq.address,
+      address: hq.firstAddress,
       localPort: await host.entrance(PORT),
       token: hq.readDocument('admin-token').trim(),
       caPem: hq.readDocument('ca.pem'),
@@ -104,14 +106,13 @@ export class ShopChain {
           ? ['--label', `${BROKER_LABEL}=yes`]
           : []),
       );
-    const { address } = this.machine(site);
-    await start(site, siteToken, '--parent', urlOf(this.#access.address), '--advertise', address);
+    await start(site, siteToken, '--parent', urlOf(this.#access.address));
     // One site has the default heartbeat. More would make each round wait for an outage to show.
     if (site === 'graz') await this.network.forgetIdle(routerOf(site), NAT_TIMEOUT_S);
     else await this.tendril('site', 'report-interval', site, '1s');
     for (const worker of BOXES[site].slice(1)) {
       const token = await this.tendril('--site', site, 'token', 'create', '--role', 'worker');
-      await start(worker, token, '--join', urlOf(address));
+      await start(worker, token, '--join', urlOf(this.machine(site).firstAddress));
     }
   }
 
@@ -119,9 +120,10 @@ export class ShopChain {
     const machine = new ShopMachine(this.network, {
       name,
       host,
-      program: this.#paths.program,
-      folder: join(this.#paths.disks, name),
-      logPath: join(this.#paths.logs, `${name}.log`),
+      program: this.#init.program,
+      folder: join(this.#init.disks, name),
+      logPath: join(this.#init.logs, `${name}.log`),
+      cores: name === HQ ? undefined : this.#init.cores,
       onCrash: (status) => this.#timeline.reportViolation(`tendril exited on ${name} (${status})`),
     });
     this.#machines.set(name, machine);
@@ -139,8 +141,8 @@ export class ShopChain {
   }
 
   async #run(name: MachineName, token: string, words: readonly string[]): Promise<string> {
-    const { address } = this.machine(name);
-    const command = `${name}$ tendril ${words.join(' ')}`.replaceAll(`${this.#paths.disks}/`, '');
+    const address = name === HQ ? this.#access.address : '127.0.0.1';
+    const command = `${name}$ tendril ${words.join(' ')}`.replaceAll(`${this.#init.disks}/`, '');
     const env = [`TENDRIL_SERVER=${urlOf(address)}`, `TENDRIL_TOKEN=${token}`, 'HOME=/run'];
     this.#timeline.note(command);
     try {
@@ -148,7 +150,7 @@ export class ShopChain {
         'env',
         ...env,
         process.execPath,
-        this.#paths.program,
+        this.#init.program,
         ...words,
       );
     } catch (error) {

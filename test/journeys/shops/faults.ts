@@ -1,25 +1,43 @@
 /** What goes wrong. A fault starts during a round, and is healed before the round's checks. */
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { chance, pick, type Random } from '../../../src/core/base/prng.ts';
+import { chance, integerBetween, pick, type Random } from '../../../src/core/base/prng.ts';
+import { epoch } from '../../rig/fake-clocks.ts';
 import { routerOf } from './chain.ts';
 import type { Journey } from './journey.ts';
-import { BOXES, HQ, type MachineName, type ShopName, servicesAt, siteOf } from './layout.ts';
+import {
+  BOXES,
+  type BoxName,
+  HQ,
+  isContainer,
+  type MachineName,
+  type ShopName,
+  servicesAt,
+  siteOf,
+} from './layout.ts';
+import { HOST_FOLDERS, type ShopMachine } from './machine.ts';
 
 /** How long a rebooted box may take to try starting its database, on a loaded machine. */
 const START_ATTEMPT_MS = 60_000;
+
+/** A version is blamed if the engines of two boxes fail while it is on trial. */
+const ENGINE_LOCK = 'engine';
+const AHEAD_S = 5 * 365 * 86_400;
+const COPIES = ['assignments.json', 'labels.json', 'contents.json', 'devices.json'];
 
 /** One occurrence of a fault. */
 export interface ShopFault {
   readonly target: string;
   /** As for `OperatorAction`. */
   readonly locks: readonly string[];
-  /** `uplink`: a site runs, but cannot reach the root. `box`: a box is down or has no `tendril`. */
+  /** `uplink`: a site runs, but cannot reach the root. `box`: a box cannot start instances. */
   readonly outage?: 'uplink' | 'box';
   /** The site that cannot reach the root, or whose orchestrator is down. */
   readonly isolates?: ShopName | undefined;
   /** The site that is not expected to sell until this fault heals. */
   readonly closes?: ShopName;
+  /** Whether it always strikes before the operator acts. */
+  readonly isEarly?: true;
   /** Runs before the operator acts. */
   prepare?(journey: Journey): Promise<void>;
   strike?(journey: Journey): Promise<void>;
@@ -101,6 +119,103 @@ export const FAULTS = {
       },
     };
   },
+
+  /** Docker is stopped, and its containers with it, or it hangs while they keep running. */
+  'engine failure'(random, site) {
+    const name = pick(random, BOXES[site]);
+    const isHang = chance(random, 0.5);
+    let thaw: () => void;
+    return {
+      ...impairment(name, site),
+      locks: [name, ENGINE_LOCK],
+      target: `${isHang ? 'hang' : 'stop'} on ${name}`,
+      async strike(journey) {
+        journey.impaired.add(site);
+        if (isHang) thaw = journey.chain.machine(name).freezeDocker();
+        else await stopDocker(journey, name);
+      },
+      heal: async ({ chain }) => (isHang ? thaw() : chain.machine(name).startDocker()),
+    };
+  },
+
+  /** Tendril restores its own rules, but only a restart of Docker restores Docker's. */
+  'firewall reload'(random, site) {
+    const name = pick(random, BOXES[site]);
+    return {
+      ...impairment(name, site),
+      locks: [name, ENGINE_LOCK],
+      async strike({ chain, impaired }) {
+        impaired.add(site);
+        await chain.machine(name).run('nft', 'flush', 'ruleset');
+      },
+      async heal(journey) {
+        await stopDocker(journey, name);
+        await journey.chain.machine(name).startDocker();
+      },
+    };
+  },
+
+  /**
+   * Another program takes all free space. A version is blamed for a disk that fills up after its
+   * release, so the node has to notice the full disk first.
+   */
+  'full disk'(random, site) {
+    const name = pick(random, BOXES[site]);
+    const file = `${HOST_FOLDERS}/filler`;
+    return {
+      ...impairment(name, site),
+      isEarly: true,
+      async strike({ chain, impaired, monitor, timeline }) {
+        const machine = chain.machine(name);
+        const { length: logged } = machine.readLog();
+        impaired.add(site);
+        // Postgres exits if it cannot write its log.
+        monitor.permit(({ box, service }) => box === name && service === 'db');
+        // It keeps the blocks that it has allocated before it fails.
+        await machine.run('sh', '-c', `fallocate --length 1T ${file} || true`);
+        await timeline.waitFor('the node notices its full disk', () =>
+          machine.readLog().includes('DiskFull', logged) ? [] : ['it has logged nothing'],
+        );
+      },
+      heal: async ({ chain }) => void (await chain.machine(name).run('rm', file)),
+    };
+  },
+
+  /** The box boots in 1970 or years ahead, and NTP later steps its clock. */
+  'wrong clock'(random, site) {
+    const name = pick(random, BOXES[site]);
+    const isAhead = chance(random, 0.5);
+    return {
+      ...reboot(site),
+      target: `${isAhead ? 'years ahead' : '1970'} on ${name}`,
+      async strike(journey) {
+        journey.impaired.add(site);
+        await bootWith(journey, name, (machine) => machine.setClock(isAhead ? AHEAD_S : epoch()));
+      },
+      heal: ({ chain }) => chain.machine(name).setClock(0),
+    };
+  },
+
+  /** After a power cut, a worn card has lost the documents that the node keeps as copies. */
+  'damaged card'(random, site) {
+    const name = pick(random, BOXES[site]);
+    const damage = (machine: ShopMachine) =>
+      machine.run(
+        ...['truncate', '--no-create', '--size', '5'],
+        ...COPIES.map((file) => join(machine.dataDirectory, 'documents', file)),
+      );
+    return { ...reboot(site), target: name, strike: (journey) => bootWith(journey, name, damage) };
+  },
+
+  /** Every box of the site gets another address, and keeps it. */
+  'new router'(random, site) {
+    const prefix = `10.${integerBetween(random, 1, 250)}.${integerBetween(random, 1, 250)}.`;
+    return {
+      target: site,
+      locks: [routerOf(site), ...BOXES[site]],
+      strike: ({ chain }) => chain.network.renumber(routerOf(site), prefix),
+    };
+  },
 } satisfies Record<string, FaultKind>;
 
 export type FaultName = keyof typeof FAULTS;
@@ -153,6 +268,38 @@ function machineOutage(name: MachineName): ShopFault {
   const fault = { target: name, locks: [name] };
   if (!site) return { ...fault, outage: 'uplink' };
   return { ...fault, outage: 'box', closes: site, isolates: name === site ? site : undefined };
+}
+
+/** The box stays connected, but an instance that an update stops there cannot start again. */
+function impairment(name: BoxName, site: ShopName): ShopFault {
+  return { target: name, locks: [name], outage: 'box', closes: site };
+}
+
+/** The box is back by the time the fault has struck, provided that its orchestrator is up. */
+function reboot(site: ShopName): Pick<ShopFault, 'locks' | 'outage'> {
+  return { locks: BOXES[site], outage: 'box' };
+}
+
+async function bootWith(
+  journey: Journey,
+  name: BoxName,
+  change: (machine: ShopMachine) => Promise<unknown>,
+): Promise<void> {
+  const machine = journey.chain.machine(name);
+  await cutPower(journey, name);
+  await machine.powerOn();
+  await change(machine);
+  await machine.startTendril();
+}
+
+async function stopDocker({ application, chain, monitor }: Journey, name: BoxName): Promise<void> {
+  let isStopping = true;
+  monitor.permit(
+    ({ box, service }) => isStopping && box === name && isContainer(service, application.format),
+  );
+  await chain.machine(name).stopDocker();
+  monitor.scan();
+  isStopping = false;
 }
 
 async function cutPower({ chain, monitor }: Journey, name: MachineName): Promise<void> {

@@ -9,7 +9,7 @@ import { ensureBuilt, PROGRAM } from '../../rig/tendril-process.ts';
 import { Application, type ShopSettings } from './application.ts';
 import { ShopChain, settleAll } from './chain.ts';
 import type { ShopFault } from './faults.ts';
-import { BOXES, SERVICES, SITES } from './layout.ts';
+import { BOXES, SERVICES, type ShopName, SITES } from './layout.ts';
 import { HOST_FOLDERS } from './machine.ts';
 import { Monitor } from './monitor.ts';
 import { describeRound, type JourneyRound, type PlannedFault, planJourney } from './plan.ts';
@@ -40,6 +40,8 @@ export interface Journey {
   readonly timeline: Timeline;
   /** The faults that have struck, and have not healed yet. */
   readonly faults: Set<ShopFault>;
+  /** The sites at which a node has had a reason to report a condition. */
+  readonly impaired: Set<ShopName>;
   /** The folder with the files that the tills write. */
   readonly evidence: string;
   /** A folder for the operator's files, which all machines can read. */
@@ -51,10 +53,12 @@ export interface JourneyOptions {
   readonly onlyRounds?: readonly number[] | undefined;
   /** The path of the `tendril` to test. By default it is the one that this checkout builds. */
   readonly program?: string;
+  /** The CPU of each box. By default there is no limit. */
+  readonly cores?: number | undefined;
 }
 
 export async function runJourney(seed: number, options: JourneyOptions = {}): Promise<void> {
-  const { onlyRounds, program = PROGRAM } = options;
+  const { cores, onlyRounds, program = PROGRAM } = options;
   if (program === PROGRAM) await ensureBuilt();
   const { rounds, settings } = planJourney(seed);
   const folder = await mkdtemp(join(tmpdir(), `tendril-shops-${seed}-`));
@@ -64,7 +68,7 @@ export async function runJourney(seed: number, options: JourneyOptions = {}): Pr
   const timeline = new Timeline(join(logs, 'timeline'));
   const chain = new ShopChain(
     { network: await Network.open(), timeline },
-    { disks, logs, program },
+    { disks, logs, program, cores },
   );
   let journey: Journey | undefined;
   const play = async () => {
@@ -107,7 +111,16 @@ async function createJourney(
   await chmod(evidence, 0o777);
   const application = new Application(chain, { ...settings, folder: scratch, evidence });
   const monitor = new Monitor(chain, timeline, settings.format);
-  return { chain, timeline, application, monitor, faults: new Set(), evidence, scratch };
+  return {
+    chain,
+    timeline,
+    application,
+    monitor,
+    faults: new Set(),
+    impaired: new Set(),
+    evidence,
+    scratch,
+  };
 }
 
 async function deploy(journey: Journey): Promise<void> {

@@ -66,6 +66,10 @@ export function isStateful(service: ShopService, format: ShopFormat): boolean {
   return service !== 'till' || format === 'compose';
 }
 
+export function isContainer(service: ShopService, format: ShopFormat): boolean {
+  return service === 'db' || service === 'mqtt' || isMember(service, format);
+}
+
 /** The broker needs a label that only the last box of a site has. */
 export function listSuitableBoxes(site: ShopName, service: ShopService): readonly BoxName[] {
   return service === 'mqtt' ? BOXES[site].slice(-1) : BOXES[site];

@@ -2,15 +2,16 @@
  * A machine whose power can be cut. It has its own network, process ids, `/run` and boot id,
  * so a power cut ends all of its processes at once. Only what was synced to its disk survives.
  */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, execFile, type SpawnOptions, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { appendFileSync, closeSync, openSync, readFileSync } from 'node:fs';
+import { appendFileSync, closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { must } from '../../../src/core/base/assert.ts';
 import { answers } from '../../rig/docker.ts';
+import { fakeClockVariables, writeClockOffset } from '../../rig/fake-clocks.ts';
 import { removeInstanceGroups } from '../../rig/instance-processes.ts';
 import type { Network, NetworkHost } from '../../rig/network.ts';
 import { until } from '../../rig/until.ts';
@@ -21,6 +22,9 @@ const run = promisify(execFile);
 
 /** Bounds a hang. A healthy wait takes a few seconds, and much longer on a loaded machine. */
 export const WAIT_LIMIT_MS = 180_000;
+
+/** The kernel's default period for CPU quotas. */
+const CPU_PERIOD_US = 100_000;
 
 /** A folder on each machine's own disk, for the `mounts` of containers. */
 export const HOST_FOLDERS = '/srv';
@@ -42,13 +46,16 @@ export interface ShopMachineInit {
   /** Contains the image of its disk, and the mount point `disk`. */
   readonly folder: string;
   readonly logPath: string;
+  /** Limits the CPU of `tendril`, Docker and the containers together. */
+  readonly cores?: number | undefined;
   /** Called if `tendril` exits although the journey did not stop it. */
   readonly onCrash: (status: string) => void;
 }
 
 export class ShopMachine {
   readonly name: MachineName;
-  readonly address: string;
+  /** A new router changes it. */
+  readonly firstAddress: string;
   /** Exists only on the machine. The test finds it below `root`. */
   readonly dataDirectory: string;
   readonly #network: Network;
@@ -60,13 +67,15 @@ export class ShopMachine {
   #cuts = 0;
   #power: { readonly unshare: ChildProcess; readonly initPid: number } | null = null;
   #tendril: ChildProcess | null = null;
+  #docker: ChildProcess | null = null;
   #uid: string | null = null;
+  #clockVariables: Record<string, string> = {};
 
   constructor(network: Network, init: ShopMachineInit) {
     this.#network = network;
     this.#init = init;
     this.name = init.name;
-    this.address = init.host.address;
+    this.firstAddress = init.host.address;
     this.#mountPoint = join(init.folder, 'disk');
     this.dataDirectory = join(this.#mountPoint, 'tendril');
   }
@@ -103,19 +112,20 @@ export class ShopMachine {
     this.#power = { unshare, initPid: childOf(unshare) };
     if (images) await this.run('cp', '--archive', images, this.dockerDataRoot);
     if (images) await this.run('sync', '--file-system', this.#mountPoint);
-    if (this.name !== HQ) await this.#startDocker();
+    if (this.#init.cores !== undefined) await limitCpu(this.#cgroup, this.#init.cores);
+    if (this.name !== HQ) await this.startDocker();
   }
 
   get dockerDataRoot(): string {
     return join(this.#mountPoint, 'docker');
   }
 
-  async #startDocker(): Promise<void> {
+  async startDocker(): Promise<void> {
     const logPath = `${this.#init.logPath}.docker`;
     const log = openSync(logPath, 'a');
     const flags = ['--data-root', this.dockerDataRoot];
-    const words = [...this.#enter(), 'dockerd', ...flags, '--cgroup-parent', `/${this.#cgroup}`];
-    spawn('nsenter', words, { stdio: ['ignore', log, log] });
+    const words = ['dockerd', ...flags, '--cgroup-parent', `/${this.#cgroup}`];
+    this.#docker = this.#spawnDaemon(words, { stdio: ['ignore', log, log] });
     closeSync(log);
     await until(
       `Docker answers on ${this.name}`,
@@ -123,6 +133,34 @@ export class ShopMachine {
       WAIT_LIMIT_MS,
       () => readFileSync(logPath, 'utf8').slice(-2000),
     );
+  }
+
+  /** Like `systemctl stop docker`, this stops the containers too. */
+  async stopDocker(): Promise<void> {
+    const docker = must(this.#docker, `Docker running on ${this.name}`);
+    process.kill(childOf(docker), 'SIGTERM');
+    await until(`Docker exits on ${this.name}`, () => hasEnded(docker), WAIT_LIMIT_MS);
+  }
+
+  /** Freezes the engine, but not its containers, until the result is called. */
+  freezeDocker(): () => void {
+    const docker = must(this.#docker, `Docker running on ${this.name}`);
+    const pid = childOf(docker);
+    process.kill(pid, 'SIGSTOP');
+    return () => {
+      process.kill(pid, 'SIGCONT');
+      docker.kill('SIGCONT'); // `nsenter` freezes with its child.
+    };
+  }
+
+  /**
+   * Sets the wall clock of `tendril`. After a boot, the first call has to come before
+   * `startTendril`.
+   */
+  async setClock(offsetS: number): Promise<void> {
+    const file = join(this.#init.folder, 'clock');
+    await writeClockOffset(file, offsetS);
+    this.#clockVariables = fakeClockVariables(file);
   }
 
   /** By default, the cuts of a machine alternate between the two kinds of loss. */
@@ -135,9 +173,11 @@ export class ShopMachine {
     const tendril = this.#tendril;
     this.#power = null;
     this.#tendril = null;
+    this.#clockVariables = {};
     const ended = once(unshare, 'exit');
     await this.#disk.cutPower(mounted, loss).finally(() => process.kill(initPid, 'SIGKILL'));
-    tendril?.kill('SIGCONT'); // `nsenter` freezes with its child, which it now has to reap.
+    // `nsenter` freezes with its child, which it now has to reap.
+    for (const daemon of [tendril, this.#docker]) daemon?.kill('SIGCONT');
     await ended;
     await this.#disk.untilUnmounted();
     if (this.#uid !== null) removeInstanceGroups(this.#uid);
@@ -149,15 +189,16 @@ export class ShopMachine {
   async startTendril(...flags: string[]): Promise<void> {
     const up = ['up', '--data-dir', this.dataDirectory, '--no-save-context', ...flags];
     const { program } = this.#init;
-    const words = [...this.#enter(), process.execPath, program, ...up, '--log-format', 'json'];
-    const tendril = spawn('nsenter', words, {
+    const variables = Object.entries(this.#clockVariables).map((entry) => entry.join('='));
+    const words = ['env', ...variables, process.execPath, program, ...up, '--log-format', 'json'];
+    const tendril = this.#spawnDaemon(words, {
       env: { PATH: process.env.PATH },
       stdio: ['ignore', 'ignore', 'pipe'],
     });
     this.#tendril = tendril;
     let output = '';
     let isUp = false;
-    tendril.stderr.setEncoding('utf8').on('data', (text: string) => {
+    tendril.stderr?.setEncoding('utf8').on('data', (text: string) => {
       appendFileSync(this.#init.logPath, text);
       if (!isUp) output += text;
       isUp ||= output.includes('"msg":"up"');
@@ -178,8 +219,7 @@ export class ShopMachine {
     const tendril = must(this.#tendril, `tendril running on ${this.name}`);
     this.#tendril = null;
     process.kill(childOf(tendril), signal);
-    const hasExited = () => tendril.exitCode !== null || tendril.signalCode !== null;
-    await until(`tendril exits on ${this.name}`, hasExited, WAIT_LIMIT_MS);
+    await until(`tendril exits on ${this.name}`, () => hasEnded(tendril), WAIT_LIMIT_MS);
   }
 
   /** Freezes `tendril` until the next power cut. */
@@ -203,10 +243,33 @@ export class ShopMachine {
     return readFileSync(join(root, this.dataDirectory, 'documents', name), 'utf8');
   }
 
+  #spawnDaemon(words: readonly string[], options: SpawnOptions): ChildProcess {
+    const command = [...this.#enter(), ...words];
+    if (this.#init.cores === undefined) return spawn('nsenter', command, options);
+    const script = `echo $$ > ${daemonGroupOf(this.#cgroup)}/cgroup.procs && exec nsenter "$@"`;
+    return spawn('sh', ['-c', script, 'sh', ...command], options);
+  }
+
   #enter(): string[] {
     const { initPid } = must(this.#power, `power on ${this.name}`);
     return ['--target', String(initPid), '--net', '--pid', '--mount'];
   }
+}
+
+const HAS_CGROUP_V1 = existsSync('/sys/fs/cgroup/cpu/tasks');
+
+function daemonGroupOf(cgroup: string): string {
+  return join('/sys/fs/cgroup', HAS_CGROUP_V1 ? 'cpu' : '', cgroup, 'daemons');
+}
+
+async function limitCpu(cgroup: string, cores: number): Promise<void> {
+  await mkdir(daemonGroupOf(cgroup), { recursive: true });
+  const file = join(daemonGroupOf(cgroup), '..', HAS_CGROUP_V1 ? 'cpu.cfs_quota_us' : 'cpu.max');
+  await writeFile(file, String(cores * CPU_PERIOD_US));
+}
+
+function hasEnded({ exitCode, signalCode }: ChildProcess): boolean {
+  return exitCode !== null || signalCode !== null;
 }
 
 /** `unshare` and `nsenter` fork to enter a PID namespace, and forward no signals. */

@@ -89,7 +89,7 @@ function takeFaults(
   site: ShopName,
   actions: readonly PlannedAction[],
 ): PlannedFault[] {
-  const count = integerBetween(random, 1, 3);
+  const count = integerBetween(random, 2, 4);
   const faults: PlannedFault[] = [];
   for (const { needs } of actions) {
     // Two actions that need the same cut share it.
@@ -104,7 +104,7 @@ function takeFaults(
     );
     if (faults.length >= count || sharesLock(fault, [...actions, ...faults])) continue;
     // The operator's commands need the root, and a fault that was prepared strikes later.
-    const isEarly = !fault.prepare && fault.target !== HQ && chance(random, 0.4);
+    const isEarly = fault.isEarly ?? (!fault.prepare && fault.target !== HQ && chance(random, 0.4));
     faults.push({ name, ...fault, delayMs: isEarly ? null : integerBetween(random, 0, 2000) });
     queue.push(...queue.splice(queue.indexOf(name), 1));
   }

@@ -120,11 +120,14 @@ export function waitForAlert(journey: Journey, type: AlertType, name: string): P
 export async function checkAlerts({
   application,
   chain,
+  impaired,
   monitor,
   timeline,
 }: Journey): Promise<void> {
   const hasCause = ({ name, sites, type }: ActiveAlert): boolean => {
     const service = SERVICES.find((one) => nameOf(one, application.format) === name);
+    if (type === 'NodeFault' || type === 'NodeWarning')
+      return [...impaired].some((site) => name.startsWith(`${site}/`));
     if (!service) return type === 'SiteOffline' || type === 'NodeOffline';
     if (application.rolledBack.has(service)) return true;
     const restarted: readonly string[] = SITES.filter(

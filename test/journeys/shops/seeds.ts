@@ -4,7 +4,7 @@
  * The seed of `npm test`. Every seed covers all operations and faults. This one needs few rounds,
  * and aims most of them at services with data.
  */
-export const MAIN_SEED = 24514;
+export const MAIN_SEED = 3068;
 
 /** Parses a list such as `3,7-9`. Returns undefined for an unset or empty variable. */
 export function parseNumbers(list: string | undefined): number[] | undefined {

@@ -8,12 +8,13 @@ const seeds =
   parseNumbers(process.env.TENDRIL_JOURNEY_SEEDS) ??
   Array.from({ length: series(1, 20) }, (_, index) => (index === 0 ? MAIN_SEED : index));
 const onlyRounds = parseNumbers(process.env.TENDRIL_JOURNEY_ROUNDS);
+const cores = Number(process.env.TENDRIL_JOURNEY_CORES) || undefined;
 
 // A journey mostly waits, so three fit on two cores.
 vi.setConfig({ maxConcurrency: 3 });
 
 test.concurrent.each(seeds)(
   'the shops keep selling and lose no sale, with seed %i',
-  (seed) => runJourney(seed, { onlyRounds }),
+  (seed) => runJourney(seed, { onlyRounds, cores }),
   2 * JOURNEY_LIMIT_MS,
 );

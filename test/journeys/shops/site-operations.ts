@@ -6,7 +6,7 @@ import type { ServiceView, VersionView } from '../../../src/core/model/views/vie
 import type { RunView } from '../../../src/features/tasks/core/run-view.ts';
 import type { SiteView } from '../../../src/services/sites/core/schema.ts';
 import { type Operation, type OperatorAction, update } from './action.ts';
-import { HOLD_FILE } from './application.ts';
+import { HOLD_FILE, type LargeService, largeCommandOf } from './application.ts';
 import { cutLink, powerCut } from './faults.ts';
 import type { Journey } from './journey.ts';
 import {
@@ -112,6 +112,35 @@ export const SITE_OPERATIONS = {
         if (monitor.countStarts(site, service) > starts)
           timeline.reportViolation(`property 2: ${service} has run at ${site} despite the stop`);
         await chain.tendril('start', nameOf(service, format), '--site', site);
+      },
+    };
+  },
+
+  /** The monitor shows that the shop's own services, which have no priority either, keep running. */
+  'preempt a batch job'(_, site) {
+    const waitForOnly = ({ chain, timeline }: Journey, wanted: LargeService | null) =>
+      timeline.waitFor(`of the large services, ${site} runs ${wanted ?? 'none'}`, async () => {
+        const commands = await chain.machine(site).run('sh', '-c', 'cat /proc/*/cmdline || true');
+        const running = (['batch', 'urgent'] as const).filter((name) =>
+          commands.includes(largeCommandOf(name).join('\0')),
+        );
+        if (running.length > 1) timeline.reportViolation(`${site} runs both large services`);
+        return running.join() === (wanted ?? '') ? [] : [`it runs [${running}]`];
+      });
+    return {
+      target: site,
+      locks: ['first start'],
+      async prepare(journey) {
+        await journey.application.applyLarge('batch', site);
+        await waitForOnly(journey, 'batch');
+      },
+      run: ({ application }) => application.applyLarge('urgent', site),
+      async finish(journey) {
+        await waitForOnly(journey, 'urgent');
+        await journey.chain.tendril('delete', 'service/urgent', '--ignore-not-found');
+        await waitForOnly(journey, 'batch');
+        await journey.chain.tendril('delete', 'service/batch', '--ignore-not-found');
+        await waitForOnly(journey, null);
       },
     };
   },
