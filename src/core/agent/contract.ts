@@ -90,6 +90,7 @@ export type AgentInput =
       readonly reason: string;
       readonly isNodeUnable: boolean;
       readonly isVolumeMissing?: boolean;
+      readonly isDownloadInterrupted?: boolean;
     }
   /**
    * The result of the `checkHealth` with this number. `unknown` means that the check could not be

@@ -62,6 +62,8 @@ export class InstanceOnNode {
    * (volumes/no-substitute-folder).
    */
   isVolumeMissing = false;
+  /** Whether its last start has failed because its image or an artifact did not arrive. */
+  isDownloadInterrupted = false;
   /** Why the instance was restarted. */
   restartReason = '';
   /** A warning about something that this node cannot provide for the instance. */

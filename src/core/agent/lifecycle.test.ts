@@ -116,6 +116,25 @@ describe('restart policies', () => {
     expect(node.starts).toHaveLength(2);
   });
 
+  test.each([
+    [true, 0],
+    [false, 1],
+  ])(
+    'the retry of an interrupted download (%s) is no restart',
+    (isDownloadInterrupted, restarts) => {
+      const node = LifecycleNode.with(instance('web-1'));
+      const failure = {
+        id: 'web-1',
+        reason: 'no link',
+        isNodeUnable: false,
+        isDownloadInterrupted,
+      };
+      node.step({ type: 'instanceStartFailed', ...failure });
+      expect(node.starts).toHaveLength(2);
+      expect(node.core.reports.get('web-1')).toMatchObject({ restarts });
+    },
+  );
+
   test('a completed instance runs again after a stop and a start, or with the policy always', () => {
     const job = instance('job-1', NEVER);
     for (const updates of [[{ ...job, stop: { id: 1, by: 'ada' } }, job], [instance('job-1')]]) {

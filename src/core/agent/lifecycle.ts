@@ -282,6 +282,7 @@ export class InstanceLifecycle {
     if (!instance) return;
     instance.startCrashes = 0;
     instance.isVolumeMissing = isVolumeMissing;
+    instance.isDownloadInterrupted = input.isDownloadInterrupted === true;
     // If the parent now wants a different program, the old program's failure says nothing about it.
     if (isNodeUnable && instance.isWanted && !instance.isOutdated && !this.#hasDataOf(instance))
       this.#components.desired.refuse(instance, reason);
@@ -429,7 +430,9 @@ export class InstanceLifecycle {
   }
 
   #start(instance: InstanceOnNode, nowMs: number): void {
-    const hasRun = instance.runtimeAssignment !== null && !instance.isVolumeMissing;
+    // Restarts count towards a rollback, which neither missing data nor a bad link may cause.
+    const hasWaited = instance.isVolumeMissing || instance.isDownloadInterrupted;
+    const hasRun = instance.runtimeAssignment !== null && !hasWaited;
     const isRestart = instance.state === 'FAILED' && hasRun;
     const { assignment, endpoints, report } = instance;
     instance.isBusy = true;
@@ -438,6 +441,7 @@ export class InstanceLifecycle {
     instance.lostDevice = null;
     instance.knownDependencies.clear();
     instance.isVolumeMissing = false;
+    instance.isDownloadInterrupted = false;
     this.#crashedStarts.startBegins(instance, nowMs);
     if (isRestart) instance.restartReason = `${report.reason}, restarted`;
     instance.setState('STARTING', nowMs, {

@@ -50,16 +50,12 @@ export const NODE_UNABLE: readonly ErrorCode[] = [
 ];
 
 /** A download that fails with one of these codes may succeed when the link is better. */
-const INTERRUPTED: readonly ErrorCode[] = [
-  'artifact_unavailable',
-  'image_unavailable',
-  'unavailable',
-];
+const DOWNLOAD_FAILED: readonly ErrorCode[] = ['artifact_unavailable', 'image_unavailable'];
 
 function causeOfStagingError(code: ErrorCode): StagingFailure['cause'] {
   if (code === 'volume_missing') return 'volume';
   if (NODE_UNABLE.includes(code)) return 'node';
-  return INTERRUPTED.includes(code) ? 'link' : 'version';
+  return DOWNLOAD_FAILED.includes(code) || code === 'unavailable' ? 'link' : 'version';
 }
 
 type StartedInput = Extract<AgentInput, { type: 'instanceStarted' }>;
@@ -105,7 +101,12 @@ export class InstanceRunner {
       const isNodeUnable =
         code === 'device_missing' ? isParentConnected() : NODE_UNABLE.includes(code);
       const isVolumeMissing = code === 'volume_missing';
-      return { type: 'instanceStartFailed', id, reason, isNodeUnable, isVolumeMissing };
+      const causes = {
+        isNodeUnable,
+        isVolumeMissing,
+        isDownloadInterrupted: DOWNLOAD_FAILED.includes(code),
+      };
+      return { type: 'instanceStartFailed', id, reason, ...causes };
     } finally {
       starts.finish(id); // before the outcome is handled, which may start it again
     }
