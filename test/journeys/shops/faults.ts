@@ -169,8 +169,8 @@ export const FAULTS = {
         const machine = chain.machine(name);
         const { length: logged } = machine.readLog();
         impaired.add(site);
-        // Postgres exits if it cannot write its log.
-        monitor.permit(({ box, service }) => box === name && service === 'db');
+        // Postgres and Python exit by themselves if they cannot write their logs.
+        monitor.permit(({ box, service }) => box === name && ['db', 'till'].includes(service));
         // It keeps the blocks that it has allocated before it fails.
         await machine.run('sh', '-c', `fallocate --length 1T ${file} || true`);
         await timeline.waitFor('the node notices its full disk', () =>
