@@ -3,6 +3,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { wordForUsers } from '../core/base/site-word.ts';
 import { isConnected } from '../core/model/child-state.ts';
+import { findFault, ruleOf } from '../core/model/conditions.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { ChildView, InstanceView, ServiceView } from '../core/model/views/views.ts';
 import type { ApiClient } from './api/api-client.ts';
@@ -165,9 +166,15 @@ function deleting(instance: InstanceView, watched: Watched): Remainder {
 function stopping({ child, id, node }: InstanceView, watched: Watched): Remainder {
   const subject = `instance/${id}`;
   const view = watched.child.get(child ?? '');
-  return view && !isConnected(view)
-    ? { subject, reason: `cannot be stopped while ${child} is ${view.state}`, obstacle: 'now' }
-    : { subject, reason: `is stopping${node === '' ? '' : ` on ${node}`}`, obstacle: 'none' };
+  if (view && !isConnected(view))
+    return {
+      subject,
+      reason: `cannot be stopped while ${child} is ${view.state}`,
+      obstacle: 'now',
+    };
+  const fault = findFault(view?.summary);
+  const cause = fault ? `; ${child} reports: ${ruleOf(fault).label}` : '';
+  return { subject, reason: `is stopping${node && ` on ${node}`}${cause}`, obstacle: 'none' };
 }
 
 /** Resolves to what remains after the timeout, or as soon as waiting no longer helps. */

@@ -21,7 +21,7 @@ import { HOST_FOLDERS, type ShopMachine } from './machine.ts';
 const START_ATTEMPT_MS = 60_000;
 
 /** A version is blamed if the engines of two boxes fail while it is on trial. */
-const ENGINE_LOCK = 'engine';
+export const ENGINE_LOCK = 'engine';
 const AHEAD_S = 5 * 365 * 86_400;
 const COPIES = ['assignments.json', 'labels.json', 'contents.json', 'devices.json'];
 

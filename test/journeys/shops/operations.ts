@@ -6,6 +6,7 @@ import type { ServiceView, VersionView } from '../../../src/core/model/views/vie
 import { readBackupGuide } from '../../rig/backup-guide.ts';
 import { buildPackage, changePackage } from '../../rig/packages.ts';
 import { type Operation, permitReplacement, update } from './action.ts';
+import { ENGINE_LOCK } from './faults.ts';
 import type { Journey } from './journey.ts';
 import {
   BOXES,
@@ -188,13 +189,12 @@ export const OPERATIONS = {
         for (const one of deleted) permitReplacement(journey, one);
         const findDeleted = () => deleted.flatMap((one) => monitor.find({ service: one }));
         const old = findDeleted();
-        const output = await chain.tendril(
-          'delete',
-          referenceTo(service, format),
-          '--ignore-not-found',
-        );
+        // A box without its engine cannot confirm a stop, so the command would time out.
+        const mayWait = ![...faults].some(({ locks }) => locks.includes(ENGINE_LOCK));
+        const flags = ['--ignore-not-found', ...(mayWait ? [] : ['--no-wait'])];
+        const output = await chain.tendril('delete', referenceTo(service, format), ...flags);
         monitor.scan();
-        for (const one of findDeleted())
+        for (const one of mayWait ? findDeleted() : [])
           if (!output.includes(`will stop when ${one.site}`))
             timeline.reportViolation(`property 3: deleted, but ${describeProcess(one)} runs`);
         await application.reapply(service);
