@@ -58,8 +58,8 @@ export class DiscoveryMessages {
   }
 
   /**
-   * Returns null for an invalid response. Only a voter's certificate lasts as long as the authority.
-   * A learner's is refused, because it may be stolen and this member's clock may hide its expiry.
+   * Returns null for an invalid response. Only a voter's certificate lasts as long as the
+   * authority. A learner's may be stolen, and this member's clock may hide that it has expired.
    */
   readResponse(query: Buffer, datagram: Buffer): FoundReplica | null {
     try {

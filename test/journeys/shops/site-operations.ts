@@ -116,7 +116,7 @@ export const SITE_OPERATIONS = {
     };
   },
 
-  /** The monitor shows that the shop's own services, which have no priority either, keep running. */
+  /** The shop's own services have no priority either, but have to keep running. */
   'preempt a batch job'(_, site) {
     const waitForOnly = ({ chain, timeline }: Journey, wanted: LargeService | null) =>
       timeline.waitFor(`of the large services, ${site} runs ${wanted ?? 'none'}`, async () => {

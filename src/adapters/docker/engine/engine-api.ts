@@ -205,8 +205,8 @@ export class EngineApi {
 
   /**
    * Docker keeps a container as `dead` if it cannot delete its files, typically because of a stale
-   * mount that lasts until a reboot. Its processes are gone, so it must not hold up a successor, and
-   * only its name is in the way.
+   * mount that lasts until a reboot. Its processes are gone, so it must not hold up a successor,
+   * and only its name is in the way.
    */
   async #setAsideIfDead(container: string): Promise<boolean> {
     const inspected = await this.inspectContainer(container);
@@ -269,8 +269,8 @@ export class EngineApi {
   }
 
   /**
-   * Includes stopped containers, but not the dead ones that `removeContainer` has set aside. Without
-   * `label`, lists all others.
+   * Includes stopped containers, but not the dead ones that `removeContainer` has set aside.
+   * Without `label`, lists all others.
    */
   async listContainers(label?: string): Promise<readonly ListedContainer[]> {
     const filters = label === undefined ? {} : { label: [label] };

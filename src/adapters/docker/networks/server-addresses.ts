@@ -1,6 +1,6 @@
 /**
  * The addresses through which a node reaches its orchestrators. A container network that covered
- * one would cut the node off, and nobody could undo that remotely.
+ * one would cut the node off, and that could not be undone remotely.
  */
 import { lookup } from 'node:dns/promises';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -19,7 +19,7 @@ export class ServerAddresses {
     this.#listHosts = listHosts;
   }
 
-  /** The addresses behind the default gateway. The engine already avoids the node's other routes. */
+  /** The addresses behind the default gateway. The engine avoids other routes by itself. */
   async listUnrouted(): Promise<string[]> {
     const hosts = this.#listHosts();
     const resolved = Promise.allSettled(hosts.map((host) => this.#resolve(host)));
