@@ -246,13 +246,15 @@ export function findResumedGeneration({
 }
 
 /**
- * Replaces the instances that have waited for capacity with the earlier generation, as soon as that
- * has a place (site-versions/resume-before-update).
+ * Replaces the instances that have waited for capacity, or cannot get their program, with the
+ * earlier generation, as soon as that has a place (site-versions/resume-before-update).
  */
 export function resumeWaiting(plan: ServicePlan): void {
   for (const instance of plan.kept) {
     const { child, isStaging, migration, replaces } = instance;
-    if (child !== null || isStaging || migration || plan.find(replaces ?? '')) continue;
+    const { state, hasRun } = plan.context.observations.reportOf(instance) ?? {};
+    const isWaiting = child === null || (state === 'FAILED' && !hasRun);
+    if (!isWaiting || isStaging || migration || plan.find(replaces ?? '')) continue;
     if (!plan.isHere(instance) || !plan.hasCurrentVersion(instance)) continue;
     const generation = findResumedGeneration(plan);
     if (generation === undefined || !plan.mayPlaceMore) return;
