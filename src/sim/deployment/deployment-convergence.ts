@@ -15,6 +15,7 @@ import type {
   InstanceRecord,
   ServiceRecord,
 } from '../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { instanceView, type ViewContext } from '../../core/orchestrator/views/views.ts';
 import { isOutdatedInstance } from '../../services/applications/core/members.ts';
 import { groupCountOf } from '../../services/autoscaling/core/scaling-groups.ts';
@@ -61,7 +62,7 @@ function checkService(
   const context = coreOf(machine).viewContext(machine.clock.nowMs());
   const problem = (what: string, instance?: InstanceRecord): string =>
     `${machine.name}: service ${service.key}: ${what}${instance ? `\n    ${describe(world, machine, instance)}` : ''}`;
-  const instances = state.instancesOf(service.key);
+  const instances = state.instancesOf(service.key).filter((one) => !awaitsRecreate(state, one));
   if (service.deleting) return [problem('is not deleted', instances[0])];
   const leaving = instances.filter((one) => one.leaving !== null);
   if (leaving.length > 0) return leaving.map((one) => problem('has not ended', one));
@@ -80,7 +81,8 @@ function checkService(
   const count = instances.length - successors.length;
   if (isForEachPlace(spec))
     problems.push(...checkPlaces(service, instances).map((what) => problem(what)));
-  else if (count !== service.replicas)
+  // A recreate adds instances only after the old ones have stopped.
+  else if (count !== service.replicas && instances.length === state.instancesOf(service.key).length)
     problems.push(problem(`has ${count} of ${service.replicas}`));
   if (isUpdateOpen(service, instances, context)) problems.push(problem('is being updated'));
   for (const one of instances) {
@@ -107,6 +109,18 @@ function checkService(
       problems.push(problem('is still on a draining child', one));
   }
   return problems;
+}
+
+/**
+ * Whether the instance stays staged, because `recreate` stops nothing while another successor has
+ * no place (reconcile/stage-before-stop). `checkService` checks that that one fits nowhere.
+ */
+function awaitsRecreate(state: OrchestratorState, instance: InstanceRecord): boolean {
+  const { child, isStaging, replaces, service } = instance;
+  if (!isStaging || child === null || !state.instances.has(replaces ?? '')) return false;
+  const isUnplaced = (one: InstanceRecord) => one.child === null && one.isStaging;
+  const { strategy } = state.specOf(instance).update;
+  return strategy === 'recreate' && state.instancesOf(service).some(isUnplaced);
 }
 
 /** places/one-instance-each. */
@@ -174,11 +188,15 @@ function checkDelegation(world: DeploymentWorld, cluster: OrchestratorMachine): 
 function checkNode(world: DeploymentWorld, node: NodeMachine): string[] {
   const { parent, host, driver } = node;
   if (parent === null) return [];
-  const assigned = coreOf(world.orchestrator(parent.machine)).state.instancesOn(parent.child);
+  const { state: own } = coreOf(world.orchestrator(parent.machine));
+  const staged = own.instancesOn(parent.child).filter((one) => awaitsRecreate(own, one));
+  const assigned = own.instancesOn(parent.child).filter((one) => !staged.includes(one));
   const problems = compare(node.name, assigned, {
     runs: [...host.running(), ...host.completed()],
     'has records of': [...host.instances.keys()],
-    reports: [...(driver?.core.reports.keys() ?? [])],
+    reports: [...(driver?.core.reports.keys() ?? [])].filter(
+      (id) => !staged.some((one) => one.id === id),
+    ),
   });
   if (parent.machine === 'root' || problems.length > 0) return problems;
   const { state } = coreOf(world.root);
