@@ -5,6 +5,7 @@
  * the leader starts no instance again.
  */
 import { Prng, pick } from '../../core/base/prng.ts';
+import { FRUGAL_HEARTBEAT_MS } from '../../core/model/messages/heartbeat.ts';
 import type { LeadershipMode } from '../../core/model/views/replicas.ts';
 import { unseenLostAfterMs } from '../../core/orchestrator/children/failure-detection.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
@@ -115,7 +116,9 @@ async function settle(world: GroupWorld, faults: GroupFaults | null = null): Pro
 async function idle(world: GroupWorld, repeats = 3): Promise<void> {
   const isOnDemand = world.knobs.leadership === 'on-demand';
   const children = world.nodes.length + world.replicas.length;
-  if (isOnDemand) await world.run(unseenLostAfterMs(children, false) + ELECTION_MS);
+  // A frugal child gets one more heartbeat to appear.
+  if (isOnDemand)
+    await world.run(unseenLostAfterMs(children, false) + FRUGAL_HEARTBEAT_MS + ELECTION_MS);
   // The leader records a version as complete only after its instances have run for a while.
   const areVersionsJudged = (): boolean =>
     [...world.checkers.state.services.values()].every(
@@ -131,7 +134,10 @@ async function idle(world: GroupWorld, repeats = 3): Promise<void> {
   const syncs = world.machines().map(({ name, disk }) => ({ name, disk, before: disk.syncs }));
   await world.run(IDLE_MS);
   // An alert follows its cause, such as a wrong clock, with a delay.
-  if (world.checkers.alertEntries > alertEntries && repeats > 0) return idle(world, repeats - 1);
+  // On demand, a replica that sees such a cause may also wake the group and find nothing to commit.
+  const hasWoken = isOnDemand && frames.some(({ before, replica }) => replica.frames > before);
+  const isAlerting = world.checkers.alertEntries > (hasWoken ? 0 : alertEntries);
+  if (isAlerting && repeats > 0) return idle(world, repeats - 1);
   for (const { replica, before } of isOnDemand ? frames : []) {
     const { name, process } = replica;
     if (process?.isVoter && !process.log.status?.isQuiesced)
