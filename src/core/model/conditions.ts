@@ -61,7 +61,7 @@ export const CONDITION_RULES = {
     severity: 'warning',
     check: 'name servers',
     label: 'outdated DNS',
-    advice: 'If its lookups fail, restart the service with `tendril restart`.',
+    advice: 'If DNS lookups fail in a service, restart it with `tendril restart`.',
   },
   UnderVoltage: {
     severity: 'warning',

@@ -113,7 +113,7 @@ function checkService(
 
 /**
  * Whether the instance stays staged, because `recreate` stops nothing while another successor has
- * no place (reconcile/stage-before-stop). `checkService` checks that that one fits nowhere.
+ * no place (reconcile/stage-before-stop). `checkService` verifies that the other fits nowhere.
  */
 function awaitsRecreate(state: OrchestratorState, instance: InstanceRecord): boolean {
   const { child, isStaging, replaces, service } = instance;

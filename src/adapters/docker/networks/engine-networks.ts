@@ -72,8 +72,8 @@ export class EngineNetworks {
   }
 
   /**
-   * `config` is the body of the request, without the subnets. The subnets that `network` leaves
-   * open contain none of the addresses in `avoided`.
+   * `config` is the body of the request, without the subnets. Subnets that are chosen
+   * automatically contain none of the addresses in `avoided`.
    */
   async create(network: NetworkSpec, config: object, avoided: readonly string[]): Promise<void> {
     const { api, isPodman } = await this.#engine.version();
