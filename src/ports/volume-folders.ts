@@ -1,4 +1,5 @@
 /** The folders in which a node keeps volumes (docs/how-to/volumes.md). */
+import { splitLevel } from '../core/base/ids.ts';
 import type { Assignment } from '../core/model/messages/messages.ts';
 import type { VolumeReport } from '../core/model/messages/volume-ids.ts';
 import type { FolderFile } from '../core/model/spec/artifact.ts';
@@ -20,7 +21,47 @@ export interface PlacedSeed extends Pick<PlacedVolume, 'path' | 'source'> {
   readonly files: readonly FolderFile[];
 }
 
+/** The folder, beside the volumes of a node, in which new data is prepared. */
+export const DRAFTS = '.drafts';
+
+/**
+ * Where a volume or a host folder is in a draft or a snapshot: `volumes/db/data` or `host/srv/db`.
+ * The level is left out, so that the data can be used anywhere in the tree.
+ */
+export function draftPathOf(name: string): string {
+  if (name.startsWith('/')) return `host${name}`;
+  const [owner = '', volume] = name.split('/');
+  return `volumes/${splitLevel(owner).name}/${volume}`;
+}
+
+export interface VolumeReplacement {
+  /** The application whose draft has the new data. */
+  readonly application: string;
+  /** Full names, such as `db.1/data`. */
+  readonly volumes: readonly string[];
+  readonly hostFolders: readonly string[];
+  /** New ids, by volume. A volume otherwise keeps its id, or gets a random one if it has none. */
+  readonly ids?: Readonly<Record<string, string>> | undefined;
+}
+
+/** The contents of volumes. A simulated node has none. */
+export interface VolumeFiles {
+  /** The path of a volume's folder, without symbolic links. */
+  locate(volume: string): Promise<string>;
+  /**
+   * Calls `work` with an empty, private folder for the application's new data, and deletes the
+   * folder afterwards. Rejects with `conflict` if the application already has a draft.
+   */
+  withDraft<T>(application: string, work: (draft: string) => Promise<T>): Promise<T>;
+  /**
+   * Replaces the folders with their counterparts in the draft (see `draftPathOf`), and marks the
+   * volumes as used. Call it within `withDraft`, under a hold that has stopped their users.
+   */
+  replace(replacement: VolumeReplacement): Promise<void>;
+}
+
 export interface VolumeFolders {
+  readonly files?: VolumeFiles;
   /**
    * A dry run of `place` before an update. It creates nothing, and also rejects if the update could
    * not be rolled back.

@@ -44,7 +44,12 @@ import { copyFiles } from '../../io/copy-files.ts';
 import { discardFill, fillFolder, finishFill } from '../../io/fill-folder.ts';
 import { hasFiles } from '../../io/has-files.ts';
 import type { Store } from '../../ports/store.ts';
-import type { PlacedSeed, PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
+import type {
+  PlacedSeed,
+  PlacedVolume,
+  VolumeFolders,
+  VolumeReplacement,
+} from '../../ports/volume-folders.ts';
 import {
   checkHostFolder,
   isOtherVolumeFolder,
@@ -56,11 +61,13 @@ import { fileFailure, ioErrorCode } from './io-errors.ts';
 import { VolumeKinds } from './linux/volume-kinds.ts';
 import { emptyFolder } from './remove-folder.ts';
 import { type UsedVolume, UsedVolumes, type WatchedFolder } from './used-volumes.ts';
+import { DraftedVolumeFiles } from './volume-files.ts';
 
 /** The extension of a file beside a volume, with the id that the volume had when it was seeded. */
 const SEEDED_MARK = '.seeded';
 
 export class FileVolumeFolders implements VolumeFolders {
+  readonly files: DraftedVolumeFiles;
   readonly #directory: string;
   readonly #openStore: (directory: string) => Store;
   readonly #used: UsedVolumes;
@@ -89,6 +96,7 @@ export class FileVolumeFolders implements VolumeFolders {
     this.#directory = join(dataDirectory, 'volumes');
     this.#openStore = openStore;
     this.#used = new UsedVolumes(openStore(join(dataDirectory, 'documents')));
+    this.files = new DraftedVolumeFiles(this.#directory, (plan) => this.#markReplaced(plan));
   }
 
   async check(assignment: Assignment): Promise<void> {
@@ -104,6 +112,7 @@ export class FileVolumeFolders implements VolumeFolders {
   /** Rejects with `volume_missing` if a previously used volume or host folder is gone. */
   async #requireData(assignment: Assignment): Promise<void> {
     const service = volumeOwner(assignment.id, assignment.service);
+    await this.files.requireFinished(assignment);
     for (const declared of assignment.spec.volumes)
       await this.#run(fullVolumeName(service, declared), () => this.#isNew(declared, assignment));
     await this.#requireHostFolders(assignment);
@@ -151,11 +160,7 @@ export class FileVolumeFolders implements VolumeFolders {
         // A container of the same service may have replaced the record before the process started.
         if (spec.runtime !== 'container')
           this.#kinds.record(join(this.#directory, dirname(volume)), spec.runtime);
-        const id = await this.#readId(volume);
-        const inode = await inodeOf(join(this.#directory, volume));
-        if (id === null || inode === null) return;
-        const location = await findLocation(join(this.#directory, volume));
-        await this.#used.set(volume, location ? { id, inode, location } : { id, inode });
+        await this.#recordUse(volume);
       }).catch(() => undefined); // the disk fails; the next start marks the volume
     const folders = writableFoldersOf(spec);
     if (folders.length === 0) return;
@@ -179,7 +184,33 @@ export class FileVolumeFolders implements VolumeFolders {
     }).catch(() => undefined);
   }
 
+  async #recordUse(volume: string): Promise<void> {
+    const id = await this.#readId(volume);
+    const inode = await inodeOf(join(this.#directory, volume));
+    if (id === null || inode === null) return;
+    const location = await findLocation(join(this.#directory, volume));
+    await this.#used.set(volume, location ? { id, inode, location } : { id, inode });
+  }
+
+  /** Accepts the new folders as the data of their volumes, even if the old ones were missing. */
+  async #markReplaced({ hostFolders, ids, volumes }: VolumeReplacement): Promise<void> {
+    const all = await this.#used.read();
+    for (const volume of volumes)
+      await this.#run(volume, async () => {
+        await discardFill(join(this.#directory, volume));
+        await this.#writeId(volume, ids?.[volume] ?? all.get(volume)?.id);
+        await this.#recordUse(volume);
+      });
+    for (const [volume, used] of all) {
+      const watched = used.watched?.map((one) =>
+        hostFolders.some((path) => overlaps(path, one.path)) ? { path: one.path } : one,
+      );
+      if (watched) await this.#used.set(volume, { ...used, watched });
+    }
+  }
+
   async list(): Promise<readonly VolumeReport[]> {
+    void this.files.resume();
     await this.#used.save();
     const used = await this.#used.read().catch(() => new Map<string, UsedVolume>());
     const volumes = new Set(used.keys());
@@ -215,7 +246,7 @@ export class FileVolumeFolders implements VolumeFolders {
     const report = () =>
       this.#run(name, () => this.#report(name, used)).catch(() => reportAs('missing'));
     if (isHostFolders(name)) return await report(); // the probe has its own timeout
-    if (this.#overdueReports > 0) return assume();
+    if (this.#overdueReports > 0 || this.files.isReplacing(name)) return assume();
     return await new Promise((resolve) => {
       let isOverdue = false;
       const timer = setTimeout(() => {
@@ -400,8 +431,7 @@ export class FileVolumeFolders implements VolumeFolders {
     return VOLUME_ID_PATTERN.test(id) ? id : null;
   }
 
-  async #writeId(volume: string): Promise<string> {
-    const id = createId();
+  async #writeId(volume: string, id = createId()): Promise<string> {
     await this.#storeOf(volume).write(idFileOf(volume), Buffer.from(`${id}\n`));
     return id;
   }

@@ -221,6 +221,7 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
   readOnlyRoot: 'harmless',
   replicas: 'harmless',
   autoscale: 'harmless',
+  backup: 'harmless',
   restart: 'harmless',
   runtime: 'harmless',
   script: 'harmless',

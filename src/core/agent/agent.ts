@@ -49,6 +49,7 @@
 
 import { LoadMonitor } from '../../services/autoscaling/core/load-monitor.ts';
 import { UsageMonitor } from '../../services/self-organising/core/usage-monitor.ts';
+import type { VolumeHold } from '../../services/volumes/core/holds.ts';
 import type { Tenant } from '../access/tenants.ts';
 import { unreachable } from '../base/assert.ts';
 import { ClockHistory } from '../base/clock-history.ts';
@@ -148,6 +149,11 @@ export class Agent {
     return instance?.isWanted === true && !instance.isOutdated;
   }
 
+  /** The id of an instance that the hold has yet to stop, or null. */
+  findActiveUnder(hold: VolumeHold): string | null {
+    return this.#lifecycle.findActiveUnder(hold);
+  }
+
   /** The assignments of all instances; see `assignmentsOf`. */
   get assignments(): readonly Assignment[] {
     return [...this.#instances.keys()].flatMap((id) => this.assignmentsOf(id));
@@ -224,6 +230,9 @@ export class Agent {
       case 'volumesChanged':
         this.#parent.volumes = input.reports;
         for (const instance of this.#instances.values()) instance.retryIfVolumeMissing();
+        return;
+      case 'holdsChanged':
+        this.#lifecycle.holds = input.holds;
         return;
       case 'loadMeasured':
         this.#resources.loadMeasured(input);

@@ -5,6 +5,7 @@
 
 import type { FeatureStatus } from '../../features/messages.ts';
 import type { LoadSample } from '../../services/autoscaling/core/load-monitor.ts';
+import type { VolumeHold } from '../../services/volumes/core/holds.ts';
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
 import type { ConditionFindings } from '../model/conditions.ts';
@@ -145,6 +146,7 @@ export type AgentInput =
     }
   /** All configs and secrets that the node has as files. */
   | { readonly type: 'contentsChanged'; readonly reports: readonly ContentsReport[] }
+  | { readonly type: 'holdsChanged'; readonly holds: readonly VolumeHold[] }
   /** All volumes that the node has or is missing. */
   | { readonly type: 'volumesChanged'; readonly reports: readonly VolumeReport[] }
   /**

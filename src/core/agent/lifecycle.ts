@@ -14,6 +14,8 @@ import {
   noteProcess,
 } from '../../services/live-migration/core/migration-orders.ts';
 import { describeStop } from '../../services/rollouts/core/stops.ts';
+import { dataUserOf } from '../../services/volumes/core/application-data.ts';
+import { isHeldBy, type VolumeHold } from '../../services/volumes/core/holds.ts';
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits/limits.ts';
 import type { Random } from '../base/prng.ts';
@@ -72,6 +74,7 @@ export class InstanceLifecycle {
   /** The ids of the strays that are being removed. */
   readonly #strays = new Set<string>();
   diskVerdict: DiskVerdict = { warnings: new Map(), stops: new Map() };
+  holds: readonly VolumeHold[] = [];
 
   constructor(components: LifecycleComponents) {
     this.#components = components;
@@ -85,6 +88,7 @@ export class InstanceLifecycle {
   /** Chooses the next effect for an instance. No other code makes this choice. */
   advance(instance: InstanceOnNode, nowMs: number): void {
     if (instance.isBusy) return; // agent/one-effect-per-instance
+    if (this.#findHold(instance, 'freeze')) return;
     if (!instance.isWanted || instance.isOutdated) {
       if (!instance.isOutdated && instance.endsAtMs(nowMs) > nowMs) return;
       this.#end(instance, nowMs); // agent/stop-unassigned
@@ -140,14 +144,27 @@ export class InstanceLifecycle {
     return false;
   }
 
-  /** Stops or resumes the instance as an operator has asked. Returns whether it stays stopped. */
+  /** volumes/hold-keeps-writers-out */
+  #findHold(instance: InstanceOnNode, mode: VolumeHold['mode']): VolumeHold | undefined {
+    return this.holds.find((hold) => hold.mode === mode && isUnder(hold, instance));
+  }
+
+  findActiveUnder(hold: VolumeHold): string | null {
+    for (const instance of this.#instances.values())
+      if ((instance.isBusy || instance.isProcessRunning) && isUnder(hold, instance))
+        return instance.id;
+    return [...this.#strays][0] ?? null; // a stray may use any folder
+  }
+
+  /** Stops or resumes the instance for an operator or a hold. Returns whether it stays stopped. */
   #followStop(instance: InstanceOnNode, nowMs: number): boolean {
     const { stop } = instance.assignment;
-    if (stop === undefined) {
+    const cause = stop ? describeStop(stop.by) : this.#findHold(instance, 'stop')?.reason;
+    if (cause === undefined) {
       if (instance.state === 'STOPPED') instance.setState('SCHEDULED_NODE', nowMs);
       return false;
     }
-    const reason = reportedReason(describeStop(stop.by));
+    const reason = reportedReason(cause);
     instance.dependencyRule = 'all';
     if (instance.finalExit) this.#components.desired.saveFinalExit(instance, null);
     if (instance.isProcessRunning) this.#stop(instance);
@@ -220,11 +237,13 @@ export class InstanceLifecycle {
     let wakeMs = Number.POSITIVE_INFINITY;
     for (const instance of this.#instances.values()) {
       if (instance.isBusy || instance.refusal !== null) continue;
+      if (this.#findHold(instance, 'freeze')) continue;
       if (!instance.isWanted) {
         wakeMs = Math.min(wakeMs, instance.endsAtMs(nowMs));
         continue;
       }
-      if (instance.assignment.stop || instance.finalExit) continue;
+      if (instance.assignment.stop || instance.finalExit || this.#findHold(instance, 'stop'))
+        continue;
       if (this.staging.holdsBack(instance)) {
         wakeMs = Math.min(wakeMs, this.staging.nextAttemptMs(instance));
         continue;
@@ -327,9 +346,10 @@ export class InstanceLifecycle {
 
   healthChecked(input: Extract<AgentInput, { type: 'healthChecked' }>, nowMs: number): void {
     const instance = this.#instances.get(input.id);
-    // Treat the result as unknown while a live migration has paused the guest, because it cannot
-    // respond.
-    const outcome = instance && isHeldByMigration(instance) ? 'unknown' : input.outcome;
+    // An instance cannot respond while a live migration or a snapshot has paused it.
+    const isPaused =
+      instance && (isHeldByMigration(instance) || this.#findHold(instance, 'freeze'));
+    const outcome = isPaused ? 'unknown' : input.outcome;
     const reason = instance ? this.#health.checked(instance, { ...input, outcome }, nowMs) : null;
     if (!instance || reason === null) return;
     this.#applyPolicy(instance, null, reason, nowMs);
@@ -491,6 +511,10 @@ export class InstanceLifecycle {
     const endpoints = [...(instance.health?.endpoints ?? instance.endpoints)];
     instance.setState('FAILED', nowMs, { reason, exitCode, endpoints });
   }
+}
+
+function isUnder(hold: VolumeHold, { assignment, runtimeAssignment }: InstanceOnNode): boolean {
+  return [assignment, runtimeAssignment].some((one) => one && isHeldBy(hold, dataUserOf(one)));
 }
 
 /**

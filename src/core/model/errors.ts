@@ -392,6 +392,11 @@ const table = {
     message: 'The node has no free device',
     hint: 'Plug in the device. `tendril describe node NAME` lists the devices and the instances that use them.',
   },
+  volume_failed: {
+    status: 500,
+    message: "The node could not copy the volume's data",
+    hint: 'Fix the cause and try again. To check the node, run: tendril doctor NODE.',
+  },
   runtime_missing: {
     status: 422,
     message: 'The node does not have this runtime',

@@ -29,6 +29,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     args: 1,
     artifacts: 1,
     autoscale: 1,
+    backup: 1,
     blobs: 1,
     capabilities: 1,
     cgroupns: 1,

@@ -31,6 +31,7 @@ import { createNetworkHook } from '../../services/connections/node/network-hook.
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
 import { UsageMeter } from '../../services/self-organising/node/usage-meter.ts';
 import { NodeVolumes } from '../../services/volumes/node/node-volumes.ts';
+import { VolumeHolds } from '../../services/volumes/node/volume-holds.ts';
 import { createVolumeHook } from '../../services/volumes/node/volume-hook.ts';
 import { closeAll } from '../close-all.ts';
 import { ParentLink } from '../parent-link.ts';
@@ -82,6 +83,7 @@ export class AgentDriver {
   readonly #hooks: InstanceHooks;
   readonly #devices: NodeDevices;
   readonly volumes: NodeVolumes;
+  readonly holds: VolumeHolds;
   readonly #disk: DiskGuard;
   readonly #conditions: ConditionMonitor;
   readonly #nameServers = new ContainerNameServers(
@@ -137,6 +139,7 @@ export class AgentDriver {
     this.#networks = this.#createNetworks();
     this.#devices = this.#createDevices();
     this.volumes = this.#createVolumes();
+    this.holds = this.#createHolds();
     const complete = assignmentCompleter(this.#labels, this.#secrets, (assignment) => ({
       ...this.#networks.variablesOf(assignment.id),
       ...this.#devices.variablesOf(assignment),
@@ -265,6 +268,15 @@ export class AgentDriver {
       folders: this.#components.volumes,
       assignments: () => this.core.assignments,
       changed: (reports) => this.#handle({ type: 'volumesChanged', reports }),
+    });
+  }
+
+  #createHolds(): VolumeHolds {
+    return new VolumeHolds({
+      clock: this.#components.clock,
+      core: this.core,
+      changed: (holds) => this.#handle({ type: 'holdsChanged', holds }),
+      confirmStop: ({ id, spec }) => this.runtime(spec.runtime).stop(id, spec.stopGrace),
     });
   }
 

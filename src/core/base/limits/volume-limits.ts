@@ -31,4 +31,11 @@ export const volumeLimits = {
    * Removed children whose volume ids are kept in case they rejoin. Protects the size of snapshots.
    */
   formerVolumeHolders: 1_024,
+  /** The largest `backup.keep`. Protects the disk of a node, and the size of listings. */
+  keptSnapshots: 500,
+  /**
+   * How long a snapshot or a restore waits for other users of the data. Protects an application
+   * from staying half stopped.
+   */
+  volumeHoldWaitMs: 300_000,
 } as const;

@@ -47,7 +47,7 @@ import { checkUserPorts, selfOrganisingSchema } from './self-organising.ts';
 import type { SitePatches, SiteTable } from './site-table-schema.ts';
 import { checkHasVariants, checkVariants, variantsSchema } from './variant-schema.ts';
 import { checkVm } from './vm.ts';
-import { checkVolumes, volumesSchema } from './volume.ts';
+import { backupSchema, checkVolumes, volumesSchema } from './volume.ts';
 
 export const API_VERSION = 'tendril/v1';
 
@@ -342,6 +342,8 @@ const common = {
   /** Objects that the program reads and writes while it runs. */
   objects: z._default(z.array(objectUseSchema).check(maxItems(limits.objectUses)), []),
   volumes: z._default(volumesSchema, []),
+  /** Snapshots of the volumes (ADR 0090). */
+  backup: z.optional(backupSchema),
   /** Services that the program connects to (ADR 0031). */
   uses: z._default(usesSchema, []),
   /** Other namespaces whose services may use this one. */

@@ -73,6 +73,7 @@ export function changedContents(
 function programOf({
   application,
   autoscale,
+  backup,
   replicas,
   update,
   restart,
@@ -91,6 +92,7 @@ function programOf({
 }: ServiceSpec): unknown {
   return {
     ...program,
+    volumes: program.volumes.map(({ backup: _, ...volume }) => volume),
     // Any change of the table makes a new version. `changeAtChild` decides which sites restart.
     siteTable: comparableTable(siteTable),
     files: files.filter(({ onChange }) => onChange === 'restart'),

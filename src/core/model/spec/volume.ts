@@ -5,15 +5,50 @@
 
 import * as z from 'zod/mini';
 import { levelOf, NAME_HINT, NAME_PATTERN, splitLevel } from '../../base/ids.ts';
-import { maxItems } from '../../base/length-checks.ts';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { FULL_NAME_SOURCE, fullName, namespaceOf } from '../../base/namespaces.ts';
 import { fullNameSchema } from '../names.ts';
-import { filePathSchema } from './fields.ts';
+import { durationSchema, filePathSchema, words } from './fields.ts';
 import { hostFoldersOf, type SpecWithMounts } from './host-folders.ts';
 import { pathSchema } from './paths.ts';
 
 const shortName = z.string().check(z.regex(NAME_PATTERN, `expected ${NAME_HINT}`));
+
+/** `store` is the nearest backup store up the tree, and `peer` is another node of the site. */
+export const COPY_DESTINATIONS = ['store', 'peer'] as const;
+export type CopyDestination = (typeof COPY_DESTINATIONS)[number];
+
+const cron = boundedString(128).check(z.minLength(1));
+
+/** The backup settings that apply to a whole application (docs/how-to/backups.md). */
+export const sharedBackupSchema = z.strictObject({
+  /** When the node takes a snapshot, as in crontab(5). */
+  schedule: z.optional(cron),
+  /** When the node restores the latest snapshot into a scratch folder, to check it. */
+  verify: z.optional(cron),
+  /** The time zone of both schedules. Defaults to UTC. */
+  timeZone: z.optional(boundedString(64).check(z.minLength(1))),
+  /** How many snapshots of each trigger are kept. Defaults to 7. */
+  keep: z.optional(z.int().check(z.minimum(1), z.maximum(limits.keptSnapshots))),
+  /** Where copies of the snapshots go. Defaults to `store`. */
+  copyTo: z.optional(z.array(z.enum(COPY_DESTINATIONS)).check(maxItems(COPY_DESTINATIONS.length))),
+  /** Takes a local snapshot before a new version starts. */
+  beforeUpdate: z.optional(z.boolean()),
+  /** Includes the host folders that the services write to. */
+  hostFolders: z.optional(z.boolean()),
+  /** Restores the latest snapshot without an operator if all data is missing. */
+  restoreIfMissing: z.optional(z.strictObject({ maxAge: durationSchema })),
+});
+
+export const backupSchema = z.strictObject({
+  ...sharedBackupSchema.shape,
+  /** Runs in the instance before a snapshot, for example to write a dump into a volume. */
+  command: z.optional(words.check(z.minLength(1, 'specify the program to run'))),
+  /** With false, the service keeps running during the last pass of a snapshot. */
+  freeze: z.optional(z.boolean()),
+});
+export type BackupSettings = z.output<typeof backupSchema>;
 
 const volumeSchema = z.strictObject({
   name: shortName,
@@ -40,6 +75,8 @@ const volumeSchema = z.strictObject({
   accessFromImage: z.optional(z.boolean()),
   /** A folder artifact whose files a new volume starts with. */
   seed: z.optional(fullNameSchema),
+  /** The same as `backup` in the service, because all of its volumes are snapshotted together. */
+  backup: z.optional(backupSchema),
 });
 export type DeclaredVolume = z.output<typeof volumeSchema>;
 export const volumesSchema = z.array(volumeSchema).check(maxItems(limits.volumes));

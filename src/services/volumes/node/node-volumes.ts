@@ -1,4 +1,5 @@
 /** The volumes of a node. Tells the agent when one appears, disappears or returns. */
+import { must } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { levelOf } from '../../../core/base/ids.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -10,7 +11,12 @@ import {
   possibleVolumesOf,
   volumeOwner,
 } from '../../../core/model/spec/volume.ts';
-import type { PlacedSeed, PlacedVolume, VolumeFolders } from '../../../ports/volume-folders.ts';
+import type {
+  PlacedSeed,
+  PlacedVolume,
+  VolumeFiles,
+  VolumeFolders,
+} from '../../../ports/volume-folders.ts';
 import { findVolumeOfOtherLevel } from '../core/volume-check.ts';
 
 export interface NodeVolumesComponents {
@@ -27,6 +33,16 @@ export class NodeVolumes {
 
   constructor(components: NodeVolumesComponents) {
     this.#components = components;
+  }
+
+  /** Call `refresh` after `files.replace`. */
+  get files(): VolumeFiles {
+    return must(this.#components.folders.files, 'volumes with files');
+  }
+
+  /** The volumes as they are on the disk now. */
+  list(): Promise<readonly VolumeReport[]> {
+    return this.#components.folders.list();
   }
 
   /** Lists the volumes again. Only one listing runs at a time, because a disk may hang. */

@@ -1,0 +1,129 @@
+/**
+ * Runs programs such as restic and tar on the files of services. They need root's access to files,
+ * and a service can replace a folder with a link while they read it (ADR 0090).
+ *
+ *  - volumes/tools-see-only-data: The program sees only the folders that it is given and the
+ *    system's programs. It has no network, cannot create or open a device in those folders, and
+ *    does not outlive tendril.
+ */
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { CodedError } from '../../../core/model/errors.ts';
+
+export interface SandboxMount {
+  /** A folder on this machine. The path must contain no symbolic link. */
+  readonly source: string;
+  /** An absolute path in the sandbox, outside all other mounts. */
+  readonly target: string;
+  readonly isWritable?: boolean;
+}
+
+export interface SandboxRequest {
+  /** The program, which must be installed below /usr or /bin, and its arguments. */
+  readonly command: readonly string[];
+  readonly mounts: readonly SandboxMount[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** Kills the program. The run then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface SandboxedProgram extends Pick<ChildProcessWithoutNullStreams, 'stdin' | 'stdout'> {
+  /** Rejects with a `ToolFailure` unless the exit code is 0. Stays pending until `stdout` is read. */
+  readonly exit: Promise<void>;
+}
+
+const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+const NOT_FOUND_EXIT_CODE = 127;
+const KEPT_ERROR_LENGTH = 4_096;
+const KEPT_OUTPUT_LENGTH = 1024 * 1024;
+
+/**
+ * The new root is mounted over /sys, which every machine has and which contains no source. Each
+ * source is mounted through the working folder, so it cannot be exchanged after its check.
+ */
+const SETUP = `set -e
+echo 1000 >/proc/self/oom_score_adj
+mount -n -t tmpfs -o mode=755,size=16m sandbox /sys
+mkdir /sys/dev /sys/tmp
+for path in /usr /bin /sbin /lib /lib64; do
+  if [ -L $path ]; then cp -P $path /sys$path
+  elif [ -d $path ]; then mkdir /sys$path; mount -n -o bind,ro $path /sys$path; fi
+done
+for path in /dev/null /dev/urandom; do : >/sys$path; mount -n -o bind $path /sys$path; done
+while [ "$1" != -- ]; do
+  cd -P "$1"
+  [ "$PWD" = "$1" ] || { echo "$1 is behind a symbolic link" >&2; exit 125; }
+  mkdir -p "/sys$2"
+  mount -n --no-canonicalize -o "bind,nodev,nosuid,noexec,$3" . "/sys$2"
+  shift 3
+done
+shift
+exec chroot /sys setpriv --no-new-privs --inh-caps=-all \\
+  --bounding-set=-all,+chown,+dac_override,+fowner,+fsetid,+setfcap -- "$@"`;
+
+export class ToolFailure extends CodedError {
+  readonly exitCode: number | null;
+  /** The beginning of the program's standard error. It may contain the names of files. */
+  readonly errors: string;
+
+  constructor(program: string, exitCode: number | null, errors: string) {
+    const cause = errors.trim().split('\n')[0]?.slice(0, 200) || 'it was killed';
+    const isFull = /no space left on device|disk quota exceeded/i.test(errors);
+    super(
+      isFull ? 'disk_full' : 'volume_failed',
+      exitCode === NOT_FOUND_EXIT_CODE
+        ? `${program} is not installed on the node`
+        : `${program} failed: ${cause}`,
+    );
+    this.exitCode = exitCode;
+    this.errors = errors;
+  }
+}
+
+export function startInSandbox({ command, env, mounts, signal }: SandboxRequest): SandboxedProgram {
+  signal?.throwIfAborted();
+  const asRoot = process.getuid?.() === 0 ? [] : ['--map-root-user'];
+  const words = [
+    ...['--pdeathsig', 'KILL', 'unshare', ...asRoot, '--mount', '--net', '--pid', '--kill-child'],
+    ...['sh', '-c', SETUP, 'sandbox'],
+    ...mounts.flatMap(({ isWritable, source, target }) => [
+      source,
+      target,
+      isWritable ? 'rw' : 'ro',
+    ]),
+    ...['--', ...command],
+  ];
+  const child = spawn('setpriv', words, { env: { ...env, PATH, LC_ALL: 'C' } });
+  const kill = () => {
+    child.kill('SIGKILL');
+    child.stdout.destroy();
+  };
+  signal?.addEventListener('abort', kill);
+  let errors = '';
+  child.stderr.on('data', (chunk) => {
+    errors = (errors + chunk).slice(0, KEPT_ERROR_LENGTH);
+  });
+  child.stdin.on('error', () => undefined); // the exit code explains why the program stopped reading
+  const exit = new Promise<void>((resolve, reject) => {
+    child.once('error', (error) => reject(new ToolFailure('setpriv', null, error.message)));
+    child.once('close', (code) => {
+      signal?.removeEventListener('abort', kill);
+      if (signal?.aborted) reject(signal.reason);
+      else if (code === 0) resolve();
+      else reject(new ToolFailure(command[0] ?? '', code, errors));
+    });
+  });
+  exit.catch(() => undefined); // the caller reads the output first
+  return { stdin: child.stdin, stdout: child.stdout, exit };
+}
+
+/** Resolves with the last megabyte of the program's output. Rejects like `SandboxedProgram.exit`. */
+export async function runInSandbox(request: SandboxRequest): Promise<string> {
+  const { exit, stdin, stdout } = startInSandbox(request);
+  let output = '';
+  stdin.end();
+  stdout.setEncoding('utf8').on('data', (chunk) => {
+    output = (output + chunk).slice(-KEPT_OUTPUT_LENGTH);
+  });
+  await exit;
+  return output;
+}

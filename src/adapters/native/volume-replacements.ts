@@ -1,0 +1,156 @@
+/**
+ * Replaces the data of several folders with prepared drafts (ADR 0090). Renaming the folder of the
+ * drafts to `volumes/.committed/APPLICATION` commits the replacement, and every later step can be
+ * repeated.
+ *
+ *  - volumes/replace-all-or-nothing: After a crash at any point, instances start either with the
+ *    old data in all folders, or with the new data in all folders.
+ */
+import { existsSync } from 'node:fs';
+import {
+  lstat,
+  mkdir,
+  readdir,
+  readFile,
+  realpath,
+  rename,
+  statfs,
+  writeFile,
+} from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import * as z from 'zod/mini';
+import { freeBytesOf } from '../../core/base/free-space.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { IMAGE_VOLUMES } from '../../core/model/spec/volume.ts';
+import { syncFolder } from '../../io/replace-file.ts';
+import { syncFileSystem } from '../../io/sync-files.ts';
+import { DRAFTS, draftPathOf, type VolumeReplacement } from '../../ports/volume-folders.ts';
+import { ioErrorCode } from './io-errors.ts';
+import { runInSandbox } from './linux/data-sandbox.ts';
+import { removeFolder } from './remove-folder.ts';
+
+const PLAN = 'plan.json';
+const planSchema = z.object({
+  application: z.string(),
+  volumes: z.array(z.string()),
+  hostFolders: z.array(z.string()),
+  ids: z.optional(z.record(z.string(), z.string())),
+});
+
+/** `directory` contains the node's volumes. Changes no data if it rejects before the rename. */
+export async function commitReplacement(
+  directory: string,
+  committed: string,
+  plan: VolumeReplacement,
+): Promise<void> {
+  const drafts = await realpath(join(directory, DRAFTS, plan.application));
+  for (const name of [...plan.volumes, ...plan.hostFolders]) {
+    const draft = join(drafts, 'data', draftPathOf(name));
+    if ((await realpath(draft).catch(() => null)) !== draft) throw notFolder(name);
+    // The engine mounts the subfolders of this volume, and would follow a link there.
+    await requireFolders(draft, basename(name) === IMAGE_VOLUMES ? 2 : 0, name);
+    const isHostFolder = plan.hostFolders.includes(name);
+    const folder = isHostFolder ? name : join(directory, name);
+    await mkdir(isHostFolder ? folder : dirname(folder), {
+      recursive: true,
+      mode: isHostFolder ? 0o755 : 0o700,
+    });
+    if (isHostFolder) await requireSpace(draft, folder, name);
+    else if (!(await isRenamable(folder, draft))) {
+      await mkdir(folder, { recursive: true });
+      await requireSpace(draft, await realpath(folder), name);
+    }
+  }
+  await writeFile(join(drafts, PLAN), JSON.stringify(plan));
+  await mkdir(dirname(committed), { recursive: true, mode: 0o700 });
+  await syncFileSystem(drafts);
+  await rename(drafts, committed);
+  await syncFolder(dirname(committed));
+}
+
+export async function readPlan(committed: string): Promise<VolumeReplacement> {
+  return planSchema.parse(JSON.parse(await readFile(join(committed, PLAN), 'utf8')));
+}
+
+/** Moves the drafts that are left in `committed` into place. */
+export async function applyReplacement(
+  directory: string,
+  committed: string,
+  plan: VolumeReplacement,
+): Promise<void> {
+  const drafts = await realpath(committed);
+  for (const [at, volume] of plan.volumes.entries()) {
+    const [draft, folder] = [join(drafts, 'data', draftPathOf(volume)), join(directory, volume)];
+    if (!existsSync(draft)) continue;
+    const replaced = join(drafts, `replaced-${at}`);
+    if (!(await isRenamable(folder, draft)) || !(await exchange(folder, draft, replaced)))
+      await copyOver(draft, await realpath(folder));
+  }
+  // A host folder keeps its inode, because programs outside tendril may have it open.
+  for (const path of plan.hostFolders)
+    await copyOver(join(drafts, 'data', draftPathOf(path)), path);
+}
+
+/** Ends the commit in one durable step. The replaced data is left in the folder of the drafts. */
+export async function endReplacement(directory: string, committed: string): Promise<void> {
+  const drafts = join(directory, DRAFTS, basename(committed));
+  await removeFolder(drafts);
+  await mkdir(dirname(drafts), { recursive: true, mode: 0o700 });
+  await rename(committed, drafts);
+  await syncFolder(dirname(committed));
+}
+
+/** False for a mount point or a link to another disk, which must stay where it is. */
+async function isRenamable(folder: string, draft: string): Promise<boolean> {
+  const found = await lstat(folder).catch(() => lstat(dirname(folder)));
+  return found.isDirectory() && found.dev === (await lstat(draft)).dev;
+}
+
+/** Returns false for a bind mount, which looks like a plain folder. */
+async function exchange(folder: string, draft: string, replaced: string): Promise<boolean> {
+  try {
+    if (existsSync(folder)) await rename(folder, replaced);
+    await rename(draft, folder);
+  } catch (error) {
+    if (!['EBUSY', 'EXDEV'].includes(ioErrorCode(error))) throw error;
+    await mkdir(folder, { recursive: true });
+    return false;
+  }
+  await syncFolder(dirname(folder));
+  return true;
+}
+
+function runOnBoth(script: string, draft: string, folder: string): Promise<string> {
+  return runInSandbox({
+    command: ['sh', '-ec', script],
+    mounts: [
+      { source: draft, target: '/new' },
+      { source: folder, target: '/old', isWritable: true },
+    ],
+  });
+}
+
+async function copyOver(draft: string, folder: string): Promise<void> {
+  await runOnBoth('find /old -mindepth 1 -delete; cp -a /new/. /old; sync -f /old', draft, folder);
+}
+
+/** A copy that fails after the commit would keep the application stopped. */
+async function requireSpace(draft: string, folder: string, name: string): Promise<void> {
+  const sizes = await runOnBoth('touch /old; du -sk /new; du -sk /old', draft, folder);
+  const [added = 0, freed = 0] = sizes.split('\n').map((line) => 1024 * Number.parseInt(line, 10));
+  if (added - freed > freeBytesOf(await statfs(folder)))
+    throw new CodedError('disk_full', `the new data does not fit on the disk of ${name}`);
+}
+
+async function requireFolders(path: string, depth: number, name: string): Promise<void> {
+  if (!(await lstat(path)).isDirectory()) throw notFolder(name);
+  for (const entry of depth > 0 ? await readdir(path) : [])
+    await requireFolders(join(path, entry), depth - 1, name);
+}
+
+function notFolder(name: string): CodedError {
+  return new CodedError(
+    'volume_failed',
+    `the new data has no plain folder where ${name} needs one`,
+  );
+}

@@ -1,0 +1,14 @@
+export const backupLimits = {
+  /** Volumes, or host folders, in one snapshot. Protects the size of its record. */
+  snapshotFolders: 256,
+  /** Repository files that one copy of a snapshot lists. Protects the memory of a store. */
+  snapshotFiles: 20_000,
+  /** Snapshots in one response. Protects the memory of an orchestrator. */
+  listedSnapshots: 5_000,
+  /** How long a snapshot may freeze an application. Protects the application's users. */
+  freezeMs: 120_000,
+  /** How long `backup.command` may run. Protects the next snapshots from a command that hangs. */
+  backupCommandMs: 3_600_000,
+  /** Snapshots, restores and verifications that a node remembers. Protects its memory. */
+  volumeJobs: 64,
+} as const;

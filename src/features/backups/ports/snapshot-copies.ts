@@ -1,0 +1,59 @@
+/** The copies of snapshots outside the node that took them. All methods reject with a CodedError. */
+import type { CopyDestination } from '../../../core/model/spec/volume.ts';
+import type { ListedSnapshot, SnapshotCopy } from '../core/snapshot.ts';
+
+export interface CopyTransfer {
+  /** The restic repository on this node. */
+  readonly directory: string;
+  readonly signal: AbortSignal;
+  readonly onProgress?: (doneBytes: number, totalBytes: number) => void;
+}
+
+export interface OpenedCopy extends SnapshotCopy {
+  /** Whether another site took the snapshot. The node must not keep its repository. */
+  readonly isForeign: boolean;
+  /**
+   * Durably adds the files that the directory lacks or that are damaged there: packs first, then
+   * indexes, then the snapshot. Continues an earlier attempt. Rejects with `snapshot_damaged` if
+   * no copy has an intact version of a file.
+   */
+  download(transfer: CopyTransfer): Promise<void>;
+}
+
+/** What a node does with copies. */
+export interface SnapshotCopies {
+  /**
+   * Sends the files that the destination lacks, and resolves once the copy is durable. Continues an
+   * earlier attempt. Rejects with `snapshot_damaged` if a local file does not match its name.
+   */
+  upload(to: CopyDestination, copy: SnapshotCopy, transfer: CopyTransfer): Promise<void>;
+  /** Finds the nearest copy. Rejects with `not_found` if this node may read none. */
+  open(application: string, id: string, signal: AbortSignal): Promise<OpenedCopy>;
+  /**
+   * Has the destination read all files of its copy, without sending them. Resolves to false if the
+   * copy is absent or damaged, in which case the next `upload` repairs it.
+   */
+  check(
+    to: CopyDestination,
+    application: string,
+    id: string,
+    signal: AbortSignal,
+  ): Promise<boolean>;
+}
+
+/** What an orchestrator knows about copies. Applications have this orchestrator's names. */
+export interface CopyCatalog {
+  /**
+   * The copies in this orchestrator's store and on its own nodes, and the copies that a store above
+   * has from this orchestrator's part of the tree. `problems` names what could not be listed.
+   */
+  list(
+    application: string,
+    signal: AbortSignal,
+  ): Promise<{ readonly items: readonly ListedSnapshot[]; readonly problems: readonly string[] }>;
+  /**
+   * Lets a child download a snapshot for a restore that an operator has ordered, even if the child
+   * does not run the application yet, or another child took the snapshot.
+   */
+  grant(child: string, application: string, id: string): void;
+}
