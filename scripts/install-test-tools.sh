@@ -14,6 +14,7 @@ pg_ctlcluster:postgresql
 etcd:etcd-server
 etcdctl:etcd-client
 openssl:openssl
+age:age
 curl:curl
 journalctl:systemd
 python3:python3

@@ -1,4 +1,5 @@
 /** What features add to the command line. Their code loads only when a command needs it. */
+
 import type { CliFeature } from '../cli/feature.ts';
 import type { Manifest } from '../cli/manifest/parse-manifests.ts';
 import type { Preparation } from '../cli/manifest/prepare-applications.ts';
@@ -11,6 +12,7 @@ import { alertCli } from './alerts/cli/feature.ts';
 import { artifactCli } from './artifacts/cli/feature.ts';
 import { debugCli } from './debug/cli/feature.ts';
 import { microCloudCli } from './micro-clouds/cli/feature.ts';
+import { recoveryCli } from './recovery/cli/feature.ts';
 import { taskCli } from './tasks/cli/feature.ts';
 import { telemetryCli } from './telemetry/cli/feature.ts';
 
@@ -23,6 +25,7 @@ export const CLI_FEATURES: readonly CliFeature[] = [
   applicationCli,
   alertCli,
   telemetryCli,
+  recoveryCli,
 ];
 
 /** Returns the blob that a local file or folder has as an artifact. A folder keeps its modes. */

@@ -16,6 +16,11 @@ import {
   microCloudMessages,
   type ReportedFormation,
 } from './micro-clouds/core/message-fields.ts';
+import {
+  type ReportedRevocations,
+  recoveryFields,
+  recoveryMessages,
+} from './recovery/core/message-fields.ts';
 import { type ReportedTasks, taskFields, taskMessages } from './tasks/core/message-fields.ts';
 import {
   type ReportedExports,
@@ -29,6 +34,7 @@ export const MESSAGE_FEATURES: readonly MessageFeature[] = [
   siteMessages,
   telemetryMessages,
   linkMessages,
+  recoveryMessages,
 ];
 
 /** The schemas of the fields, by message. Every field is optional. */
@@ -39,13 +45,20 @@ export const FEATURE_FIELDS = {
     ...siteFields.hello,
     ...telemetryFields.hello,
     ...linkMessageFields.hello,
+    ...recoveryFields.hello,
   },
-  report: { ...microCloudFields.report, ...taskFields.report, ...siteFields.report },
+  report: {
+    ...microCloudFields.report,
+    ...taskFields.report,
+    ...siteFields.report,
+    ...recoveryFields.report,
+  },
   desired: {
     ...microCloudFields.desired,
     ...taskFields.desired,
     ...telemetryFields.desired,
     ...linkMessageFields.desired,
+    ...recoveryFields.desired,
   },
   /**
    * The fields of `hello` and `report` whose latest values the parent keeps for each child, and
@@ -60,4 +73,5 @@ export type FeatureStatus = ReportedFormation &
   ReportedTasks &
   ReportedSites &
   ReportedExports &
+  ReportedRevocations &
   ReportedLinks;

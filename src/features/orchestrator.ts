@@ -1,10 +1,12 @@
 /** The features in the core of an orchestrator. Their controllers decide in this order. */
+
 import { type LinkTypes, links } from '../services/links/core/feature.ts';
 import { sites } from '../services/sites/core/feature.ts';
 import type { StoreSites } from '../services/sites/core/site-store.ts';
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
 import { artifacts } from './artifacts/core/feature.ts';
 import { type MicroCloudTypes, microClouds } from './micro-clouds/core/orchestrator/feature.ts';
+import { type InheritRevocations, recovery } from './recovery/core/feature.ts';
 import { type TaskTypes, tasks } from './tasks/core/orchestrator/feature.ts';
 import { type InheritExport, telemetry } from './telemetry/core/feature.ts';
 
@@ -16,6 +18,7 @@ export const ORCHESTRATOR_FEATURES = [
   artifacts,
   telemetry,
   links,
+  recovery,
 ] as const;
 
 interface FeatureTypes {
@@ -28,6 +31,7 @@ interface FeatureTypes {
 export type FeatureCommand =
   | FeatureTypes[keyof FeatureTypes]['command']
   | StoreSites
+  | InheritRevocations
   | InheritExport;
 export type FeatureInput = FeatureTypes[keyof FeatureTypes]['input'];
 export type FeatureEffect = FeatureTypes[keyof FeatureTypes]['effect'];

@@ -2,12 +2,14 @@
  * What features run on a replica of an orchestrator. A feature comes after the features that it
  * builds on, and its routes appear in the OpenAPI document in this order.
  */
+
 import type { ReplicaFeature } from '../server/orchestrator/replica-feature.ts';
 import { alertsOnReplica } from './alerts/node/replica.ts';
 import { artifactsOnReplica } from './artifacts/node/replica.ts';
 import { composeOnReplica } from './compose/node/replica.ts';
 import { debugOnReplica } from './debug/node/replica.ts';
 import { microCloudsOnReplica } from './micro-clouds/node/replica.ts';
+import { recoveryOnReplica } from './recovery/node/replica.ts';
 import { tasksOnReplica } from './tasks/node/replica.ts';
 import { telemetryOnReplica } from './telemetry/node/replica.ts';
 import { upgradesOnReplica } from './upgrades/node/replica.ts';
@@ -21,4 +23,5 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   tasksOnReplica,
   telemetryOnReplica,
   upgradesOnReplica,
+  recoveryOnReplica,
 ];

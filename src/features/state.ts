@@ -10,6 +10,7 @@ import { ObjectTable } from './artifacts/core/object-table.ts';
 import { artifactQueries } from './artifacts/core/queries.ts';
 import { Formations } from './micro-clouds/core/orchestrator/formations.ts';
 import { formationQueries } from './micro-clouds/core/orchestrator/queries.ts';
+import { RecoveryState } from './recovery/core/state.ts';
 import { taskQueries } from './tasks/core/orchestrator/queries.ts';
 import { TaskQueue } from './tasks/core/task-queue.ts';
 import { InheritedExport } from './telemetry/core/exports.ts';
@@ -21,6 +22,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   formations: Formations,
   links: InheritedLinks,
   objects: ObjectTable,
+  recovery: RecoveryState,
   tasks: TaskQueue,
 };
 

@@ -1,22 +1,22 @@
-/** Backs up and restores a root with the commands in docs/how-to/operations.md (ADR 0058). */
+/** Starts a root from an old copy of its data directory, which needs no review (ADR 0058). */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readBackupGuide } from '../rig/backup-guide.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { archiveScript, extractScript } from '../rig/directory-copy.ts';
 
-async function followGuide(
+async function runWhileStopped(
   { directory, root }: Deployment,
-  heading: '## Backup' | '### Restore',
+  scriptOf: typeof archiveScript,
 ): Promise<void> {
-  const script = readBackupGuide(heading, { data: root.directory, backups: directory });
+  const script = scriptOf({ data: root.directory, backups: directory });
   if (root.isRunning) await root.stop();
   execFileSync('sh', ['-ec', script]);
   await root.start();
 }
 
-test('after the documented restore, all children run the services of the backup', async () => {
+test('when a root starts from a copy, all children run the services of the copy', async () => {
   const deployment = await startDeployment({ nodes: 1, wires: true });
   try {
     const ulm = await deployment.addOrchestrator('ulm', 'root', true);
@@ -41,7 +41,7 @@ test('after the documented restore, all children run the services of the backup'
     await apply('a');
     await apply('b');
     await runsOnly('a', 'b');
-    await followGuide(deployment, '## Backup');
+    await runWhileStopped(deployment, archiveScript);
     const restoreEvents = async () =>
       (await deployment.api('root').events()).filter(({ message }) => /a copy/.test(message));
     expect(await restoreEvents()).toEqual([]);
@@ -54,7 +54,7 @@ test('after the documented restore, all children run the services of the backup'
     deployment.wire('ulm').refuse();
     await deployment.root.kill();
     rmSync(deployment.root.directory, { recursive: true });
-    await followGuide(deployment, '### Restore');
+    await runWhileStopped(deployment, extractScript);
     await deployment.api('root').deleteService('b');
     deployment.wire('ulm').heal();
     await runsOnly('a');

@@ -112,7 +112,7 @@ const rules: Readonly<Record<string, Rule>> = {
       'cli',
       'server',
     ],
-    packages: ['zod/mini', 'commander', 'croner', 'ws'],
+    packages: ['zod/mini', 'age-encryption', 'commander', 'croner', 'ws'],
     node: true,
   },
   server: {
@@ -150,6 +150,7 @@ const rules: Readonly<Record<string, Rule>> = {
 const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   // Operations on topologies wait in the queues that `kind: Queue` declares.
   'micro-clouds': ['tasks'],
+  recovery: ['artifacts'],
   tasks: ['artifacts'],
   upgrades: ['artifacts'],
 };

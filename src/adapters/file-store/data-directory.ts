@@ -17,7 +17,7 @@ import { codedFileError, makePrivateDirectory, readWhole, writeWhole } from './f
 import { FileStore } from './store.ts';
 
 /** Increase this for each change to stored files that an older version would misread. */
-const FORMAT_VERSION = 4;
+export const FORMAT_VERSION = 4;
 const FORMAT_FILE = 'format.json';
 const FORMAT_FILE_BYTES = 4096;
 /** Later versions may add fields. */

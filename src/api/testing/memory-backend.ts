@@ -363,6 +363,12 @@ export class MemoryBackend implements Backend {
           spec: { ...spec, replicas: request.replicas },
         });
       }
+      case 'configureBackup':
+      case 'downloadBackup':
+      case 'recordBackupRun':
+      case 'admitUnknownMember':
+      case 'acceptRestore':
+        return changed('root');
       case 'wakeService':
       case 'rollbackService':
       case 'restartService':

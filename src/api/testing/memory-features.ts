@@ -10,6 +10,7 @@ import { BlobCache } from '../../features/artifacts/node/blob-cache.ts';
 import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory-blob-store.ts';
 import { createDebugApi } from '../../features/debug/api/index.ts';
 import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
+import { createRecoveryApi } from '../../features/recovery/api/index.ts';
 import { createTaskApi } from '../../features/tasks/api/index.ts';
 import {
   createTelemetryApi,
@@ -40,6 +41,21 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
       formations: { formationOf: fail, found: fail, reportProblem: fail },
       pool: () => backend.pool(),
       operations: () => backend.operations(),
+    }),
+    createRecoveryApi({
+      status: () => ({
+        name: 'root',
+        authority: '',
+        settings: null,
+        lastRun: null,
+        lastStoredAtMs: null,
+      }),
+      createBackup: fail,
+      review: () => ({
+        view: { backupAtMs: null, members: [], unknownMembers: [], differences: [], code: '' },
+        acceptance: null,
+      }),
+      held: () => [],
     }),
     createTaskApi(backend),
     createTelemetryApi({

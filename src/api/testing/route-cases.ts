@@ -261,6 +261,15 @@ const SYSTEM_ROWS = [
   row('GET /v1/traces/:id', USERS, { name: 'a'.repeat(32) }),
   row('GET /v1/traces/:id/spans', USERS, { name: 'a'.repeat(32) }),
   row('GET /v1/export-buffers', PROVIDERS, { query: 'recursive=true' }),
+  row('GET /v1/backup', PROVIDERS),
+  row('PUT /v1/backup', ADMIN, {
+    body: { recipient: `age1${'q'.repeat(58)}`, endorsement: '0'.repeat(64) },
+  }),
+  row('POST /v1/backup/file', ADMIN),
+  row('GET /v1/restore', ADMIN),
+  row('GET /v1/restore/held', BOUND),
+  row('POST /v1/restore/accept', ADMIN, { body: { code: 'outdated' } }),
+  row('POST /v1/restore/admit', ADMIN, { body: { name: 'ulm' } }),
   row('GET /v1/watch', USERS, { query: `kind=${WATCH_KINDS.join()}` }),
   row('GET /openapi.json', USERS),
   ...['GET', 'POST', 'PUT', 'DELETE'].map((method) =>

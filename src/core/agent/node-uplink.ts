@@ -4,6 +4,7 @@
  */
 
 import type { FeatureStatus } from '../../features/messages.ts';
+import { reportInventory } from '../model/messages/inventory.ts';
 import type { DesiredMessage, InstanceReport } from '../model/messages/messages.ts';
 import type { ContentsReport } from '../model/messages/node-contents.ts';
 import type { NodeUse } from '../model/messages/node-use.ts';
@@ -70,9 +71,18 @@ export class NodeUplink {
 
   /** Returns the update that the message completes, or null if it completes none. */
   desiredReceived(message: DesiredMessage): DesiredUpdate | null {
+    if (message.inventoryFrom !== undefined) this.#sendInventory(message);
     const received = this.#session.desiredReceived(message);
     if (received.kind === 'broken') this.#emit({ type: 'restartUplink', reason: received.reason });
     return received.kind === 'desired' ? received.update : null;
+  }
+
+  #sendInventory(request: DesiredMessage): void {
+    const items = [...this.#instances.values()].flatMap(({ assignment, isWanted, refusal }) => {
+      const { id, isStaging, service, spec, stop } = assignment;
+      return isWanted && !refusal && !isStaging ? { id, service, spec, isStopped: !!stop } : [];
+    });
+    this.#emit({ type: 'sendToParent', message: reportInventory(request, items) });
   }
 
   /** Sends a report if anything has changed or a heartbeat is due. */

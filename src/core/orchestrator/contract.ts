@@ -43,7 +43,7 @@ export type OrchestratorInput =
   | { readonly type: 'childMessageReceived'; readonly child: string; readonly message: UpMessage }
   | { readonly type: 'childLinkClosed'; readonly child: string }
   /** A machine with a certificate of this authority was refused, because it is not a member. */
-  | { readonly type: 'childRefused'; readonly peer: Pick<ChildPeer, 'kind' | 'name'> }
+  | { readonly type: 'childRefused'; readonly peer: Omit<ChildPeer, 'certificateFingerprint'> }
   /** An operator's action that needs no log entry. */
   | { readonly type: 'operatorActed'; readonly event: NewEvent }
   /** With leadership on demand: another replica's observations of its children. */

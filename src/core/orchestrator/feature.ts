@@ -7,7 +7,8 @@ import type { FeatureStatus } from '../../features/messages.ts';
 import type { FeatureCleanupStep } from '../../features/orchestrator.ts';
 import type { ResourceRules } from '../kinds/kind.ts';
 import type { FeatureFields } from '../model/messages/feature-fields.ts';
-import type { DesiredMessage, Hello, Report } from '../model/messages/messages.ts';
+import type { ChildPeer } from '../model/messages/membership.ts';
+import type { DesiredMessage, Hello, Report, UpMessage } from '../model/messages/messages.ts';
 import type { PeerReport } from '../model/messages/peer-report.ts';
 import type { CleanupStep } from './children/cleanup.ts';
 import type { ObservedChild } from './children/observed-child.ts';
@@ -73,6 +74,10 @@ export interface FeatureController extends Decider {
   findExpired?(): readonly FeatureCleanupStep[];
   helloReceived?(child: string, hello: Hello): void;
   reportReceived?(child: string, report: Report): void;
+  /** A held child has sent a message, which the kernel does not act on. */
+  heldMessageReceived?(child: string, message: UpMessage): void;
+  /** A machine with a valid certificate was refused, because it is not a member. */
+  childRefused?(peer: Omit<ChildPeer, 'certificateFingerprint'>): void;
   /**
    * Returns the fields to add to a child's desired state and marks them as sent, or returns null if
    * the child already has them all. `isGreeting` is true for the first message of a session.

@@ -45,6 +45,7 @@ import type { RebalanceRequest } from '../model/views/rebalance.ts';
 import type { EventView, RefusalView } from '../model/views/views.ts';
 import { digestOfEntries } from './access/access-sender.ts';
 import { ChildSessions } from './children/child-sessions.ts';
+import { areAllHeld } from './children/children.ts';
 import { CleanupDecider } from './children/cleanup-decider.ts';
 import { refuseOutage } from './children/consent.ts';
 import { noticeRefusal } from './children/refusals.ts';
@@ -269,8 +270,8 @@ export class Orchestrator {
     this.#take(input);
     this.#children.sendDue();
     this.#handovers.sendDue();
-    if (this.leads) for (const rounds of this.#allRounds) rounds.decide(nowMs);
-    else this.#role.requestLeadIfNeeded?.();
+    if (!this.leads) this.#role.requestLeadIfNeeded?.();
+    else if (!areAllHeld(this.state)) for (const rounds of this.#allRounds) rounds.decide(nowMs);
     const report = this.#parent.report(() => this.#statusForParent(), nowMs);
     if (report) this.#context.emit({ type: 'sendToParent', message: report });
     return this.#context.takeEffects();
@@ -305,6 +306,7 @@ export class Orchestrator {
         return;
       case 'childRefused':
         noticeRefusal(this.#context, input.peer);
+        for (const feature of this.#features) feature.childRefused?.(input.peer);
         return;
       case 'peerReported':
         this.#role.peerReported?.(input.peer, input.report);

@@ -203,6 +203,7 @@ export class UplinkSession {
 
   desiredReceived(message: DesiredMessage): ReceiveResult {
     if (message.session !== this.#session) return { kind: 'nothing' };
+    if (message.inventoryFrom !== undefined) return { kind: 'nothing' };
     if (message.nextPart) {
       this.#isNextPartDue = this.#restOfHello.length > 0;
       return { kind: 'nothing' };

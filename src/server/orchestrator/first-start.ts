@@ -15,7 +15,7 @@ import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { Subsystem } from '../subsystem.ts';
 import type { Profile } from '../up/profile.ts';
 
-const ADMIN_TOKEN = 'admin-token';
+export const ADMIN_TOKEN = 'admin-token';
 
 export interface FirstStartComponents {
   readonly store: Store;

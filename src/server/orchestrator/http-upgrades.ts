@@ -19,7 +19,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import type { ErrorCode } from '../../core/model/errors.ts';
 import { TUNNEL_PATH } from '../../core/model/messages/connections.ts';
 import { LEADER_HEADER } from '../../core/model/messages/leadership.ts';
-import { type ChildPeer, isMember } from '../../core/model/messages/membership.ts';
+import { type ChildPeer, isMember, matchesRecord } from '../../core/model/messages/membership.ts';
 import type { LeadershipMode, ReplicaRecord } from '../../core/model/views/replicas.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
@@ -57,7 +57,7 @@ export function serveUpgrades(
   group.serve(server, (reason, subject) => rejections.add(reason, subject));
 
   server.onUpgrade('/mqtt', (request, socket, head) => {
-    const child = admitChild(components, isOnDemand, request, socket);
+    const child = admitChild(components, isOnDemand, request, socket, matchesRecord);
     if (child === null) return;
     if (broker) broker.accept(request, socket, head, child);
     else refuseUpgrade(socket, 'not_found');
@@ -109,6 +109,7 @@ function admitChild(
   isOnDemand: boolean,
   request: IncomingMessage,
   socket: Duplex,
+  mayConnect: typeof matchesRecord = isMember,
 ): ChildPeer | null {
   const peer = peerOf(request.socket);
   if (peer === null || 'refused' in peer) {
@@ -124,7 +125,12 @@ function admitChild(
     refuseUpgrade(socket, 'not_leading', replica ? { [LEADER_HEADER]: replica.url } : {});
     return null;
   }
-  if (isMember(core.state.children.get(peer.name)?.record, peer)) return peer;
+  const record = core.state.children.get(peer.name)?.record;
+  if (mayConnect(record, peer)) return peer;
+  if (matchesRecord(record, peer)) {
+    refuseUpgrade(socket, 'unavailable'); // restore/hold-until-accepted
+    return null;
+  }
   rejections.add('not a member', peer.name);
   driver.childRefused(peer);
   refuseUpgrade(socket, 'not_a_member');

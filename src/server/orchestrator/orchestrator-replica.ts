@@ -14,7 +14,7 @@ import type { UplinkCounters } from '../../adapters/mqtt/payload.ts';
 import { ChildSealer } from '../../adapters/tls/child-sealer.ts';
 import { dialOptions } from '../../adapters/tls/dial.ts';
 import { limits } from '../../core/base/limits/limits.ts';
-import { type ChildPeer, isMember } from '../../core/model/messages/membership.ts';
+import { type ChildPeer, matchesRecord } from '../../core/model/messages/membership.ts';
 import type { EventView } from '../../core/model/views/views.ts';
 import type { OrchestratorInit } from '../../core/orchestrator/contract.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
@@ -184,7 +184,7 @@ function createCore(
 function createBroker(core: Orchestrator, logger: Logger): EmbeddedBroker {
   const keepsName = (peer: ChildPeer): boolean => {
     const record = core.state.children.get(peer.name)?.record;
-    return record === undefined || isMember(record, peer);
+    return record === undefined || matchesRecord(record, peer);
   };
   return new EmbeddedBroker({
     warn: (message, details) => logger.warn(details, message),

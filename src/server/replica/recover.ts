@@ -159,7 +159,7 @@ async function removeOthers(
   ]);
 }
 
-function withoutOthers(profile: Profile): Profile {
+export function withoutOthers(profile: Profile): Profile {
   const { group } = profile;
   return group
     ? {

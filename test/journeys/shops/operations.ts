@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { must } from '../../../src/core/base/assert.ts';
 import { chance, pick } from '../../../src/core/base/prng.ts';
 import type { ServiceView, VersionView } from '../../../src/core/model/views/views.ts';
-import { readBackupGuide } from '../../rig/backup-guide.ts';
+import { archiveScript, extractScript } from '../../rig/directory-copy.ts';
 import { buildPackage, changePackage } from '../../rig/packages.ts';
 import { type Operation, permitReplacement, update } from './action.ts';
 import { ENGINE_LOCK } from './faults.ts';
@@ -289,21 +289,21 @@ async function restartOnce(journey: Journey, restarted: ShopService): Promise<vo
   });
 }
 
-/** Follows "Backup" in docs/how-to/operations.md. */
+/** Copies the root's data directory (ADR 0058). */
 async function backUp({ chain, scratch }: Journey): Promise<void> {
   const hq = chain.machine(HQ);
   await hq.stopTendril('SIGTERM');
   const folders = { data: hq.dataDirectory, backups: scratch };
-  await hq.run('sh', '-ec', readBackupGuide('## Backup', folders));
+  await hq.run('sh', '-ec', archiveScript(folders));
   await hq.startTendril();
 }
 
-/** The root loses its disk, and is restored as docs/how-to/operations.md describes. */
+/** The root loses its disk, and starts from the copy. */
 async function restore({ chain, scratch }: Journey): Promise<void> {
   const hq = chain.machine(HQ);
   await hq.stopTendril('SIGKILL');
   await hq.run('rm', '-r', hq.dataDirectory);
   const folders = { data: hq.dataDirectory, backups: scratch };
-  await hq.run('sh', '-ec', readBackupGuide('### Restore', folders));
+  await hq.run('sh', '-ec', extractScript(folders));
   await hq.startTendril();
 }

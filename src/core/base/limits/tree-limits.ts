@@ -43,6 +43,8 @@ export const treeLimits = {
    * other children, which wait while it reads the message. About 500 instances fit.
    */
   reportPartBytes: 128 * 1024,
+  /** Revoked keys and tokens that are remembered. Protects the links to sites, which get them. */
+  revocations: 256,
   /**
    * Time between two parts of a hello. Protects the memory of the parent, which buffers the parts.
    */

@@ -1,6 +1,8 @@
 /** Applies and deletes users. Their services belong to a namespace, so they keep running. */
+
 import { bindingsIn } from '../../orchestrator/access/access-state.ts';
 import { refuseLastAdministrator } from '../../orchestrator/access/administrators.ts';
+import { addRevocation } from '../../orchestrator/access/revocations.ts';
 import { bindingRecords, userRecords } from '../access-records.ts';
 import type { ResourceRules } from '../kind.ts';
 import type { UserSpec } from './schema.ts';
@@ -13,7 +15,11 @@ export const userRules: ResourceRules<UserSpec> = {
     if (refusal) return refusal;
     // Delete the user's tokens and remove the user from all role bindings, so that a user created
     // later with the same name inherits nothing.
-    for (const { id, user } of state.tokens.values()) if (user === name) state.tokens.delete(id);
+    for (const { id, user } of state.tokens.values()) {
+      if (user !== name) continue;
+      state.tokens.delete(id);
+      addRevocation(state, id);
+    }
     for (const binding of bindingsIn(state)) {
       if (!binding.spec.users.includes(name)) continue;
       const spec = { ...binding.spec, users: binding.spec.users.filter((user) => user !== name) };

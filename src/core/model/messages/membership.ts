@@ -43,6 +43,8 @@ export interface ChildRecord {
   readonly joinedWith: string;
   /** The child joined as a free node: it gets no work here, but may belong to a formed cluster. */
   readonly isFree?: true | undefined;
+  /** The child gets nothing until an operator accepts a restore (restore/hold-until-accepted). */
+  readonly isHeld?: true | undefined;
 }
 
 /** The other side of a connection, according to its verified certificate. */
@@ -59,9 +61,21 @@ export interface ChildPeer {
  * not enough, because it stays valid after its child has been removed.
  */
 export function isMember(child: ChildRecord | undefined, peer: ChildPeer): child is ChildRecord {
+  return matchesRecord(child, peer) && !child?.isHeld;
+}
+
+/** Like `isMember`, but also true for a held child, which may open an uplink and nothing else. */
+export function matchesRecord(child: ChildRecord | undefined, peer: ChildPeer): boolean {
   return (
     child?.name === peer.name &&
     child.kind === peer.kind &&
     child.publicKeyFingerprint === peer.publicKeyFingerprint
   );
+}
+
+/** The short form of a member's key, as operators see it. */
+export function keyIdOf({
+  publicKeyFingerprint,
+}: Pick<ChildRecord, 'publicKeyFingerprint'>): string {
+  return publicKeyFingerprint.slice(0, 16);
 }

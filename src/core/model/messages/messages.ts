@@ -42,6 +42,7 @@ import { variantNameSchema } from '../spec/variant-schema.ts';
 import { traceContextSchema } from '../trace.ts';
 import { diskQuotasSchema } from './disk-quotas.ts';
 import { handoverOrderSchema } from './handover.ts';
+import { inventoryPartSchema } from './inventory.ts';
 import { migrationOrderSchema, migrationReportSchema } from './live-migration.ts';
 import { contentsOrdersSchema, contentsReportSchema } from './node-contents.ts';
 import { nodeUseSchema } from './node-use.ts';
@@ -353,6 +354,8 @@ export const reportSchema = z.strictObject({
   use: z.optional(nodeUseSchema),
   /** The resource usage of the child's instances, and of a cluster as a whole. Sent like `use`. */
   readings: z.optional(childReadingsSchema),
+  /** The response to `inventoryFrom`. A report with this field says nothing else. */
+  inventory: z.optional(inventoryPartSchema),
   ...FEATURE_FIELDS.report,
 });
 export type Report = z.output<typeof reportSchema>;
@@ -424,6 +427,11 @@ export const desiredSchema = z.strictObject({
   diskQuotas: z.optional(diskQuotasSchema),
   /** Requests the next part of the hello. A message with this field changes nothing else. */
   nextPart: z.optional(z.literal(true)),
+  /**
+   * Requests the child's assignments, starting at this position. A message with this field changes
+   * nothing.
+   */
+  inventoryFrom: z.optional(z.int().check(z.minimum(0))),
   /** The time between the child's heartbeats. */
   heartbeatMs,
   /** Set in every message on a metered link, where both ends compress what they send. */

@@ -1,4 +1,5 @@
 /** Creates and revokes the tokens of machines and users. */
+
 import { reservesAllSiteNames } from '../../../services/values/core/reserved-names.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { ok } from '../../base/result.ts';
@@ -8,6 +9,7 @@ import { type RequestHandler, refuseRequest } from '../requests/request-handler.
 import type { Changes } from '../state/changes.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { refuseLastAdministrator } from './administrators.ts';
+import { addRevocation } from './revocations.ts';
 
 export const createToken: RequestHandler<'createToken'> = (state, request, changes, atMs) => {
   const { id, secretHash, siteKey, role, expiresAtMs, name, user, uses } = request;
@@ -44,9 +46,15 @@ export const revokeToken: RequestHandler<'revokeToken'> = (state, { id }, change
   const refusal = refuseLastAdministrator(state, { token: id }, atMs);
   if (refusal) return refusal;
   state.tokens.delete(id);
+  if (isLoginToken(token)) addRevocation(state, id);
   noteChange(state, token.user, `no longer has token ${id}`, changes);
   return ok({ effect: 'deleted', name: id });
 };
+
+/** Whether the token is for the API. All other tokens let machines join. */
+export function isLoginToken({ role }: TokenRecord): boolean {
+  return role === 'admin' || role === 'viewer' || role === 'user';
+}
 
 export function validTokensOf(state: OrchestratorState, user: string, nowMs: number) {
   return tokensOf(state, user).filter((token) => !hasExpired(token, nowMs));

@@ -13,9 +13,11 @@ import { ok } from '../../base/result.ts';
 import { isTrustedLabel, TRUSTED_PREFIX } from '../../model/labels.ts';
 import { describeLink, pickLinkSettings } from '../../model/messages/link-settings.ts';
 import type { ChildRecord } from '../../model/messages/membership.ts';
+import { keyIdOf } from '../../model/messages/membership.ts';
 import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import { describeStateKind } from '../../model/spec/volume.ts';
 import { STOP_EVENT } from '../../model/views/views.ts';
+import { addRevocation } from '../access/revocations.ts';
 import { type RequestHandler, refuseRequest } from '../requests/request-handler.ts';
 import { removeReplica, replicaNamed } from '../state/apply-replicas.ts';
 import type { Changes } from '../state/changes.ts';
@@ -153,6 +155,7 @@ export const removeChild: RequestHandler<'removeChild'> = (state, { child }, cha
   if (!member) return replica ?? refuseRequest('not_found', `node or site ${child}`);
   endMembership(state, member, changes);
   forgetVolumesOf(state, child, changes);
+  addRevocation(state, keyIdOf(member.record));
   return ok({ effect: 'deleted', name: child });
 };
 

@@ -4,6 +4,8 @@
  *  - orchestrator/send-only-committed: A child is never sent an instance that is not committed.
  *  - orchestrator/never-send-older: A replica never sends a child a desired state older than the
  *    child already has. Doing so would stop newer instances, and start stopped ones again.
+ *  - restore/hold-until-accepted: A held child has no session. Its hello gets no response until an
+ *    operator has accepted the restore for it, so it behaves as if its parent were offline.
  */
 
 import {
@@ -44,6 +46,8 @@ export class ChildSessions {
   readonly contents: NodeContentsSender;
   readonly #access: AccessSender;
   readonly #hellos: HelloParts;
+  /** The connected children that are held, each with its key and its unanswered hello. */
+  readonly #held = new Map<string, { readonly key: string; readonly hello: Hello }>();
   /** Children whose heartbeat is overdue, with the age of their silence that views show. */
   readonly #late = new Map<string, number>();
   /** Whether the last tick detected an outage, so that each outage produces only one event. */
@@ -62,7 +66,12 @@ export class ChildSessions {
     this.contents = new NodeContentsSender(context);
     this.#access = new AccessSender(context);
     this.#hellos = new HelloParts((id) => context.state.instances.has(id));
-    context.feed.subscribe({ observationsReset: () => this.#late.clear() });
+    context.feed.subscribe({
+      observationsReset: () => {
+        this.#late.clear();
+        this.#held.clear();
+      },
+    });
   }
 
   messageReceived(child: string, message: UpMessage): void {
@@ -79,6 +88,12 @@ export class ChildSessions {
     // replica does not know yet.
     if (message.type === 'hello' && !this.#accepts(member, message)) {
       this.#disconnect(child);
+      return;
+    }
+    if (member.record.isHeld) {
+      const key = member.record.publicKeyFingerprint;
+      if (message.type === 'hello') this.#held.set(child, { key, hello: message });
+      for (const feature of this.#features) feature.heldMessageReceived?.(child, message);
       return;
     }
     const progress = this.#hellos.received(child, message, nowMs);
@@ -239,6 +254,7 @@ export class ChildSessions {
     const { nowMs, observations, state } = this.#context;
     const link = observations.children.get(child);
     this.#hellos.forget(child);
+    this.#held.delete(child);
     if (link?.via !== null) return; // meanwhile another replica has the session
     if (link.session !== null && state.children.get(child)?.record.kind === 'cluster')
       this.#context.addEvent({
@@ -352,13 +368,29 @@ export class ChildSessions {
    * Called after each input.
    */
   sendDue(): void {
+    this.#checkHeld();
     this.contents.sendDue();
     this.#access.sendDue();
     this.#context.published.sendDue();
   }
 
+  /** Responds to the hellos of accepted children. The others do not count as lost meanwhile. */
+  #checkHeld(): void {
+    const { nowMs, observations, state } = this.#context;
+    for (const [child, { hello, key }] of this.#held) {
+      const record = state.children.get(child)?.record;
+      if (record?.publicKeyFingerprint !== key) this.#disconnect(child);
+      else if (record.isHeld) observations.getOrCreate(child, nowMs).lastHeardMs = nowMs;
+      else {
+        this.#held.delete(child);
+        this.messageReceived(child, hello);
+      }
+    }
+  }
+
   /** The state has been replaced by a snapshot, so the children have to report everything again. */
   disconnectAll(): void {
+    for (const child of this.#held.keys()) this.#disconnect(child);
     for (const [child, link] of this.#context.observations.children)
       if (link.session !== null && link.via === null) this.#disconnect(child);
   }
@@ -436,6 +468,7 @@ export class ChildSessions {
 
   #disconnect(child: string): void {
     this.#hellos.forget(child);
+    this.#held.delete(child);
     this.#context.emit({ type: 'disconnectChild', child });
   }
 }

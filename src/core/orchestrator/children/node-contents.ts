@@ -68,7 +68,7 @@ export class NodeContentsSender {
     // In a formed cluster, wait for the parent's first response, so that nodes do not delete files
     // that they still need.
     if (managedClusterOf(state) !== null && state.upstream === null) return;
-    const wanted = this.#wantedFor(member, link);
+    const wanted = wantedContents(state, member, link, this.#all);
     const unset = [...link.sentContents.keys()].filter((id) => !wanted.has(id));
     const set = [...wanted.values()].filter(
       ({ digest, id }) => link.sentContents.get(id) !== digest,
@@ -108,21 +108,8 @@ export class NodeContentsSender {
     if (!this.#isOutdated) return;
     this.#isOutdated = false;
     const { observations, state } = this.#context;
-    const own = ['Config', 'Secret'].flatMap((kind) => state.resourcesOf(kind));
-    const all = own.flatMap((record) => contentsForNodes(state, record) ?? []);
-    this.#all = new Map([...all.map((one) => [one.id, one] as const), ...state.parentContents]);
+    this.#all = allContents(state);
     for (const name of observations.children.keys()) this.#due.add(name);
-  }
-
-  #wantedFor(member: ChildState, link: ObservedChild): ReadonlyMap<string, NodeContents> {
-    const child = labelledChild(this.#context.state, member, link);
-    if (child === null) return new Map();
-    // Keep what a cluster has already been sent, because its summary stops showing matching nodes
-    // while they are offline.
-    const isKept = (id: string) => child.kind === 'cluster' && link.sentContents.has(id);
-    return new Map(
-      [...this.#all].filter(([id, one]) => isKept(id) || maySelect(selectorOf(one), child)),
-    );
   }
 
   #forChild(contents: NodeContents, { record }: ChildState): NodeContents {
@@ -131,6 +118,27 @@ export class NodeContentsSender {
     const { env: data } = withClusterValues({ env: contents.data, files: [] }, placeValues);
     return { ...contents, data };
   }
+}
+
+function allContents(state: OrchestratorState): ReadonlyMap<string, NodeContents> {
+  const own = ['Config', 'Secret'].flatMap((kind) => state.resourcesOf(kind));
+  const all = own.flatMap((record) => contentsForNodes(state, record) ?? []);
+  return new Map([...all.map((one) => [one.id, one] as const), ...state.parentContents]);
+}
+
+/** The configs and secrets that the child should have, by id. */
+export function wantedContents(
+  state: OrchestratorState,
+  member: ChildState,
+  link: Pick<ObservedChild, 'summary' | 'sentContents'>,
+  all = allContents(state),
+): ReadonlyMap<string, NodeContents> {
+  const child = labelledChild(state, member, link);
+  if (child === null) return new Map();
+  // Keep what a cluster has already been sent, because its summary stops showing matching nodes
+  // while they are offline.
+  const isKept = (id: string) => child.kind === 'cluster' && link.sentContents.has(id);
+  return new Map([...all].filter(([id, one]) => isKept(id) || maySelect(selectorOf(one), child)));
 }
 
 /** Splits the orders into batches, because the size of a message is limited. */
@@ -190,7 +198,7 @@ const NOTHING: Selector = [{ text: '', key: '', isMetBy: () => false, isMetWitho
 function labelledChild(
   state: OrchestratorState,
   member: ChildState,
-  link: ObservedChild,
+  link: Pick<ObservedChild, 'summary'>,
 ): LabelledChild | null {
   const { kind, name } = member.record;
   const summary = summaryOf(member, link);

@@ -5,8 +5,14 @@ test('a machine that is refused again and again gives one event a day, with the 
   const site = new TestOrchestrator();
   site.node('till');
   const refuseBoth = () => {
-    site.step({ type: 'childRefused', peer: { kind: 'node', name: 'till' } });
-    site.step({ type: 'childRefused', peer: { kind: 'cluster', name: 'ulm' } });
+    site.step({
+      type: 'childRefused',
+      peer: { publicKeyFingerprint: 'old', kind: 'node', name: 'till' },
+    });
+    site.step({
+      type: 'childRefused',
+      peer: { publicKeyFingerprint: 'old', kind: 'cluster', name: 'ulm' },
+    });
     return site.core.eventsAfter(0).filter(({ message }) => message.startsWith('refused'));
   };
   refuseBoth();

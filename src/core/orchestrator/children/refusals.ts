@@ -11,7 +11,7 @@ export function noticeRefusal(
 ): void {
   const message = context.state.children.has(name)
     ? 'refused a machine with an old key: another one has joined under this name since'
-    : 'refused: it was removed, or it joined after the backup that was restored; join it again with a new token';
+    : 'refused: it was removed, or it joined after the backup that was restored; see tendril restore diff, or join it again with a new token';
   const event = { level: 'warning', subject: `${kind}/${name}`, message } as const;
   if (!context.hasEvent(event, context.nowMs - REPEAT_MS)) context.addEvent(event);
 }

@@ -13,7 +13,7 @@ import { limits } from '../../base/limits/limits.ts';
 import { ok } from '../../base/result.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
 import { admitReplica, findToken, storeToken, timeForToken } from '../children/admission.ts';
-import { addChild } from '../children/children.ts';
+import { addChild, renewChild } from '../children/children.ts';
 import { type RequestHandler, refuseRequest } from '../requests/request-handler.ts';
 import type { Changes, RequestResult } from './changes.ts';
 import type { Command } from './commands.ts';
@@ -77,7 +77,7 @@ export const registerReplica: RequestHandler<'registerReplica'> = (
   state.replicas.set(id, replica);
   changes.groupChanged = true;
   if (works) {
-    if (member) member.record = child;
+    if (member) renewChild(state, member, child, changes);
     else addChild(state, child, changes);
   }
   if (known) return ok({ effect: 'unchanged', name });

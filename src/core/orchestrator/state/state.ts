@@ -96,6 +96,7 @@ interface StoredState {
   instances: InstanceRecord[];
   children: ChildState[];
   tokens: TokenRecord[];
+  revocations?: readonly string[];
   replicas: ReplicaRecord[];
   remembered: [string, RememberedRequest['answer']][];
   traces?: [string, OpenTrace][];
@@ -138,6 +139,8 @@ export class OrchestratorState {
   parentPublished: readonly PublishedPort[] = [];
   readonly children = new Map<string, ChildState>();
   readonly tokens = new Map<string, TokenRecord>();
+  /** Oldest first (revocations.ts). */
+  revocations: readonly string[] = [];
   /**
    * The desired replicas of this orchestrator, by id. The membership of the Raft group follows
    * them.
@@ -419,6 +422,7 @@ export class OrchestratorState {
       instances: [...this.instances.values()],
       children: [...this.children.values()],
       tokens: [...this.tokens.values()],
+      revocations: this.revocations,
       replicas: [...this.replicas.values()],
       remembered: [...this.remembered],
       traces: [...this.traces],
@@ -475,6 +479,7 @@ export class OrchestratorState {
       this.part(Part).restore(stored.features[name]);
     for (const member of stored.children) this.children.set(member.record.name, member);
     for (const token of stored.tokens) this.tokens.set(token.id, token);
+    this.revocations = stored.revocations ?? [];
     for (const replica of stored.replicas) this.replicas.set(replica.id, replica);
     for (const [key, answer] of stored.remembered) this.remembered.set(key, answer);
     for (const [subject, trace] of stored.traces ?? []) this.traces.set(subject, trace);

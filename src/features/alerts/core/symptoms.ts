@@ -190,8 +190,10 @@ function findAtChild(child: ChildState, { nowMs, observations }: ViewContext): S
     return [{ ...subject, type, reason: worst.detail, delayMs: DOWN_MS }];
   }
   if (child.cordoned || child.draining) return []; // planned maintenance
-  const delayMs = offlineForMs(link, nowMs) > OFFLINE_MS ? 0 : Infinity;
   const type = kind === 'node' ? 'NodeOffline' : 'SiteOffline';
+  const reason = 'held after a restore; see tendril restore diff';
+  if (child.record.isHeld) return [{ ...subject, type, reason, delayMs: OFFLINE_MS }];
+  const delayMs = offlineForMs(link, nowMs) > OFFLINE_MS ? 0 : Infinity;
   return [{ ...subject, type, reason: '', delayMs, sinceMs: link.lastHeardMs }];
 }
 

@@ -19,10 +19,11 @@ export function namedBlobs(state: OrchestratorState): readonly BlobReference[] {
 
 /**
  * The named blobs, plus those that children may need again, including for instances of the parent.
+ * With `only`, the services of the parent are left out.
  */
-export function* usedBlobs(state: OrchestratorState): Generator<BlobReference> {
+export function* usedBlobs(state: OrchestratorState, only?: 'user'): Generator<BlobReference> {
   yield* namedBlobs(state);
-  for (const { specs } of state.services.values())
-    for (const { blobs = [] } of specs.values()) yield* blobs;
+  for (const { owner, specs } of state.services.values())
+    if (owner === (only ?? owner)) for (const { blobs = [] } of specs.values()) yield* blobs;
   for (const feature of state.queries) yield* feature.blobsInUse?.(state) ?? [];
 }

@@ -171,6 +171,10 @@ export class ArtifactService implements Subsystem, BlobService {
     throw parentOfflineError(key);
   }
 
+  has(blob: BlobReference): Promise<boolean> {
+    return this.#files.has(blob);
+  }
+
   obtain(blob: BlobReference): Promise<void> {
     return this.#files.cache.obtain(blob);
   }

@@ -1,0 +1,57 @@
+/**
+ * A child's list of its current assignments. A restored parent asks for it before it responds to
+ * the hello, so that an operator can see what the response would change (ADR 0092).
+ */
+import * as z from 'zod/mini';
+import { ID_PATTERN } from '../../base/ids.ts';
+import { maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { fullNameSchema } from '../names.ts';
+import type { ServiceSpec } from '../spec/service.ts';
+import { writeSpec } from '../spec/stored-spec.ts';
+import type { DesiredMessage, Report } from './messages.ts';
+
+const inventoryItemSchema = z.strictObject({
+  id: z.string().check(z.regex(ID_PATTERN)),
+  service: fullNameSchema,
+  /** The stored form of the spec. Secrets appear only as their digests. */
+  spec: z.unknown(),
+  /** See `SentAssignment.restart`. */
+  restart: z.optional(z.int()),
+  isStopped: z.boolean(),
+});
+export type InventoryItem = Omit<z.output<typeof inventoryItemSchema>, 'spec'> & {
+  readonly spec: ServiceSpec;
+};
+
+export const inventoryPartSchema = z.strictObject({
+  items: z.array(inventoryItemSchema).check(maxItems(limits.instances)),
+  isLast: z.boolean(),
+});
+
+/** The response to `inventoryFrom`. It does not count in the sequence of the session's reports. */
+export function reportInventory(
+  { inventoryFrom = 0, session }: DesiredMessage,
+  all: readonly InventoryItem[],
+): Report {
+  const items = [];
+  let length = 0;
+  for (const item of all.slice(inventoryFrom)) {
+    const stored = { ...item, spec: writeSpec(withoutCiphertexts(item.spec)) };
+    length += JSON.stringify(stored).length;
+    if (items.length > 0 && length > limits.reportPartBytes) break;
+    items.push(stored);
+  }
+  const inventory = { items, isLast: inventoryFrom + items.length >= all.length };
+  return { type: 'report', session, sequence: 1, version: 0, changed: [], gone: [], inventory };
+}
+
+export function withoutCiphertexts(spec: ServiceSpec): ServiceSpec {
+  const { sealed, siteTable } = spec;
+  if (sealed) return { ...spec, sealed: { ...sealed, texts: [] } };
+  if (!siteTable) return spec;
+  const items = siteTable.items.map((one) =>
+    typeof one === 'string' ? one : { ...one, texts: [] },
+  );
+  return { ...spec, siteTable: { ...siteTable, items } };
+}

@@ -1,0 +1,196 @@
+/** The routes that back up an orchestrator, and that review and accept its restore. */
+import { Readable } from 'node:stream';
+import type { FastifyRequest } from 'fastify';
+import * as z from 'zod/mini';
+import { type Api, type RouteContext, submit } from '../../../api/context.ts';
+import type { ApiFeature } from '../../../api/feature.ts';
+import { outcomeSchema } from '../../../api/schemas.ts';
+import { sendStream } from '../../../api/streams.ts';
+import { PERMISSIONS } from '../../../core/access/permissions.ts';
+import { boundedString } from '../../../core/base/length-checks.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { keyIdOf } from '../../../core/model/messages/membership.ts';
+import { nameSchema } from '../../../core/model/spec/service.ts';
+import type { ReviewResult } from '../core/review.ts';
+import {
+  backupSettingsSchema,
+  backupStatusSchema,
+  heldNamesSchema,
+  type OrchestratorBackupStatus,
+  restoreReviewSchema,
+} from '../core/schema.ts';
+
+interface RecoveryApiComponents {
+  readonly status: () => OrchestratorBackupStatus;
+  readonly createBackup: () => Promise<AsyncIterable<Uint8Array>>;
+  readonly review: (names: readonly string[]) => ReviewResult;
+  /** The names of the held members. */
+  readonly held: () => string[];
+}
+
+const tags = ['system'];
+const description = 'Needs every permission.';
+const config = { permission: 'system.write', errors: ['not_found', 'conflict'] } as const;
+/** The names of members, separated by commas. */
+const on = z.optional(boundedString(4_096));
+
+export function createRecoveryApi(components: RecoveryApiComponents): ApiFeature {
+  return {
+    addRoutes(api, context) {
+      backupRoutes(api, context, components);
+      reviewRoutes(api, components);
+      acceptanceRoutes(api, components);
+    },
+  };
+}
+
+function backupRoutes(
+  api: Api,
+  context: RouteContext,
+  { createBackup, status }: RecoveryApiComponents,
+): void {
+  api.get(
+    '/v1/backup',
+    {
+      schema: {
+        operationId: 'getOrchestratorBackup',
+        summary: "Shows the settings of the orchestrator's backups, and the last scheduled one",
+        tags,
+        response: { 200: backupStatusSchema },
+      },
+      config: { permission: 'system.read' },
+    },
+    () => status(),
+  );
+  api.put(
+    '/v1/backup',
+    {
+      schema: {
+        operationId: 'configureOrchestratorBackup',
+        summary: 'Sets the public recovery key and the schedule',
+        description,
+        tags,
+        body: backupSettingsSchema,
+        response: { 200: outcomeSchema },
+      },
+      config,
+    },
+    (request) => submit(request, { type: 'configureBackup', settings: request.body }),
+  );
+  api.post(
+    '/v1/backup/file',
+    {
+      schema: {
+        operationId: 'downloadOrchestratorBackup',
+        summary: 'Streams a new backup, encrypted to the recovery key',
+        description,
+        tags,
+      },
+      config,
+    },
+    async (request, reply) => {
+      const streaming = context.streams.enter(reply);
+      // Without an idempotency key, so that every download has its own audit record.
+      const outcome = await request.backend.submit({ type: 'downloadBackup' });
+      if (!outcome.ok) throw new CodedError(outcome.error.code, outcome.error.what);
+      const file = Readable.from(await createBackup());
+      await sendStream(reply, 200, { 'content-type': 'application/octet-stream' }, file, streaming);
+    },
+  );
+}
+
+function reviewRoutes(api: Api, components: RecoveryApiComponents): void {
+  api.get(
+    '/v1/restore',
+    {
+      schema: {
+        operationId: 'reviewRestore',
+        summary: 'Lists what accepting a restore would change',
+        description,
+        tags,
+        querystring: z.object({ on }),
+        response: { 200: restoreReviewSchema },
+      },
+      config,
+    },
+    (request) => reviewFor(request, components, request.query.on).view,
+  );
+  api.get(
+    '/v1/restore/held',
+    {
+      schema: {
+        operationId: 'listHeldMembers',
+        summary: 'Lists the nodes and sites that are held after a restore',
+        tags,
+        response: { 200: heldNamesSchema },
+      },
+      config: { permission: 'nodes.read' },
+    },
+    () => ({ items: components.held() }),
+  );
+}
+
+function acceptanceRoutes(api: Api, components: RecoveryApiComponents): void {
+  api.post(
+    '/v1/restore/accept',
+    {
+      schema: {
+        operationId: 'acceptRestore',
+        summary: 'Accepts the differences of the review with this code, and releases its members',
+        description,
+        tags,
+        body: z.strictObject({ on, code: boundedString(64) }),
+        response: { 200: heldNamesSchema },
+      },
+      config,
+    },
+    async (request) => {
+      const { acceptance, view } = reviewFor(request, components, request.body.on);
+      if (!acceptance || view.code !== request.body.code)
+        throw new CodedError(
+          'conflict',
+          'the code does not match the current differences; run tendril restore diff again',
+        );
+      await submit(request, acceptance);
+      return { items: acceptance.members.map(({ name }) => name) };
+    },
+  );
+  api.post(
+    '/v1/restore/admit',
+    {
+      schema: {
+        operationId: 'admitUnknownMember',
+        summary: 'Adds a machine that joined after the backup, as a held member',
+        description,
+        tags,
+        body: z.strictObject({ name: nameSchema, key: z.optional(boundedString(64)) }),
+        response: { 200: outcomeSchema },
+      },
+      config,
+    },
+    (request) => {
+      const { key, name } = request.body;
+      const [member, other] = reviewFor(request, components).view.unknownMembers.filter(
+        (one) => one.name === name && (key === undefined || key === keyIdOf(one)),
+      );
+      if (!member)
+        throw new CodedError('not_found', `${name} among the unknown machines that have connected`);
+      if (other)
+        throw new CodedError('conflict', `several machines are named ${name}; add the id of a key`);
+      return submit(request, { type: 'admitUnknownMember', member });
+    },
+  );
+}
+
+/** A review covers all namespaces, tokens and members. */
+function reviewFor(
+  { backend }: FastifyRequest,
+  { held, review }: RecoveryApiComponents,
+  names?: string,
+): ReviewResult {
+  for (const permission of PERMISSIONS) backend.require(permission);
+  const chosen = names?.split(',') ?? [];
+  const missing = chosen.find((name) => !held().includes(name));
+  if (missing !== undefined) throw new CodedError('not_found', `held node or site ${missing}`);
+  return review(chosen);
+}

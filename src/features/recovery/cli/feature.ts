@@ -1,0 +1,6 @@
+import type { CliFeature } from '../../../cli/feature.ts';
+
+export const recoveryCli: CliFeature = {
+  commands: [],
+  statusPart: async (client) => (await import('./status-part.ts')).readHeld(client),
+};

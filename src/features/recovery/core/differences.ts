@@ -1,0 +1,207 @@
+/** Compares what one held child has with what it would be sent. */
+
+import { scopeOfInstance } from '../../../core/access/scopes.ts';
+import { must } from '../../../core/base/assert.ts';
+import { assignmentIdOf } from '../../../core/base/ids.ts';
+import { listNames } from '../../../core/base/list-names.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { type InventoryItem, withoutCiphertexts } from '../../../core/model/messages/inventory.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import { changedFields, changeOf } from '../../../core/model/spec/spec-change.ts';
+import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
+import { digestOfEntries } from '../../../core/orchestrator/access/access-sender.ts';
+import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts';
+import { dedicationOf } from '../../../core/orchestrator/children/dedication.ts';
+import { assignmentFor } from '../../../core/orchestrator/children/desired.ts';
+import { wantedContents } from '../../../core/orchestrator/children/node-contents.ts';
+import { summaryOf } from '../../../core/orchestrator/children/node-labels.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import { featureProgramsOn } from '../../../core/orchestrator/state/queries.ts';
+import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
+import { PlaceFinder } from '../../../services/reconcile/core/places.ts';
+import { DemandCache } from '../../../services/scheduling/core/demands.ts';
+import { pathOfChild, problemAtChild } from '../../../services/values/core/child-specs.ts';
+import { type KeptInstance, newRecord } from './adoption.ts';
+import type { Inventory } from './held-children.ts';
+
+export interface ChildComparison {
+  readonly differences: string[];
+  readonly kept: (KeptInstance & { readonly isCurrent: boolean; readonly isReplaced: boolean })[];
+}
+
+interface ComparedChild {
+  readonly context: OrchestratorContext;
+  readonly member: ChildState;
+  readonly inventory: Inventory;
+}
+
+export function compareChild(child: ComparedChild): ChildComparison {
+  const { context, inventory, member } = child;
+  const result: ChildComparison = { differences: [], kept: [] };
+  for (const item of inventory.items) compareInstance(child, item, result);
+  const present = new Set(result.kept.map(({ service }) => service));
+  for (const service of context.state.services.values()) {
+    const spec = wantedSpec(service);
+    if (service.deleting || isAbsent(spec) || present.has(service.key)) continue;
+    const hasOwn =
+      member.record.kind === 'cluster' ? isForEachPlace(spec) : spec.replicas === 'per-node';
+    if (hasOwn && isSelected(child, service))
+      result.differences.push(`service ${service.service} starts`);
+  }
+  const others = [...compareContents(child), ...compareTasks(child), ...compareVolumes(child)];
+  const { kind, name } = member.record;
+  const access = digestOfEntries(context.state, accessIndexOf(context.state).entriesFor(name));
+  if (kind === 'cluster' && access !== inventory.hello.access)
+    others.push('users, their tokens or their roles change');
+  return {
+    kept: withWholeApplications(context.state, result.kept),
+    differences: [...new Set([...result.differences, ...others])],
+  };
+}
+
+/** If one member gets its wanted version at once, so must the rest of its application. */
+function withWholeApplications(state: OrchestratorState, kept: ChildComparison['kept']) {
+  const serviceOf = ({ service }: KeptInstance) => must(state.services.get(service), service);
+  const switching = new Set(
+    kept.flatMap((one) => (one.isReplaced && serviceOf(one).application) || []),
+  );
+  return kept.map((one) =>
+    switching.has(serviceOf(one).application ?? '')
+      ? { ...one, generation: wantedGeneration(serviceOf(one), state.assignmentOf(one)) }
+      : one,
+  );
+}
+
+function compareInstance(child: ComparedChild, item: InventoryItem, result: ChildComparison): void {
+  const { state } = child.context;
+  const { name } = child.member.record;
+  const note = (text: string) => result.differences.push(`service ${item.service} ${text}`);
+  const service = findService(state, name, item);
+  if (!service || !isSelected(child, service)) {
+    if (!isAbsent(item.spec)) note(service ? 'stops, because it may not be placed here' : 'stops');
+    return;
+  }
+  const instance = { id: item.id, service: service.key };
+  const sentWith = (generation: number) => sentAssignment(child, { ...instance, generation }, item);
+  const wanted = wantedGeneration(service, state.assignmentOf(instance));
+  const earlier = [...service.specs.keys()].filter((one) => one >= (service.firstGeneration ?? 0));
+  const running = [wanted, ...earlier.sort((a, b) => b - a)].find(
+    (one) => changeOf(item.spec, sentWith(one).spec) !== 'instances',
+  );
+  const { restart, spec, stop } = sentWith(wanted);
+  const problem = problemAtChild(wantedSpec(service), pathOfChild(state, name));
+  const change = changeOf(item.spec, spec);
+  const fields = listNames(
+    changedFields(item.spec, spec).map((one) => FIELD_NAMES.get(one) ?? one),
+  );
+  if (problem !== null)
+    note(`${running === undefined ? 'stops' : 'is not updated'}: ${name} ${problem}`);
+  else if (change === 'instances') note(isAbsent(spec) ? 'stops' : `is replaced (${fields})`);
+  else if (change === 'settings') note(`gets other settings (${fields})`);
+  if (restart !== undefined && restart !== item.restart) note('restarts');
+  if (item.isStopped !== (stop !== undefined)) note(stop ? 'is stopped' : 'is started again');
+  if (problem === null || running !== undefined)
+    result.kept.push({
+      ...instance,
+      generation: running ?? wanted,
+      isCurrent: running === wanted,
+      isReplaced: running === undefined,
+    });
+}
+
+const FIELD_NAMES = new Map([
+  ['sealed', 'secrets'],
+  ['blobs', 'artifacts'],
+  ['siteTable', 'values or secrets'],
+]);
+
+/** The service under which the item may be recorded. The child's claims are not trusted. */
+function findService(
+  state: OrchestratorState,
+  child: string,
+  { id, service: name }: InventoryItem,
+): ServiceRecord | null {
+  const assignment = assignmentIdOf(id);
+  const service =
+    assignment === undefined ? state.services.get(name) : state.serviceOfAssignment(assignment);
+  if (service?.service !== name || service.deleting) return null;
+  if (service.assignments?.get(assignment ?? '')?.removal) return null;
+  const known = state.instances.get(id);
+  if (known)
+    return known.service === service.key && (known.child ?? child) === child ? service : null;
+  const isIssued = Number(/\D(\d+)$/.exec(id)?.[1]) < state.nextNumber;
+  return isIssued && scopeOfInstance(id).namespace === namespaceOf(name) ? service : null;
+}
+
+function sentAssignment(
+  { context, member }: ComparedChild,
+  kept: KeptInstance,
+  item: InventoryItem,
+) {
+  const record = { ...newRecord(kept, context.nowMs), child: member.record.name };
+  const sent = assignmentFor(context.state, record, context.placeValues);
+  // A node keeps only the variant that it has chosen.
+  const chosen = item.spec.runtime && item.spec.variant;
+  const variant = chosen && plainSpecsOf(sent.spec).find((one) => one.variant === chosen);
+  return { ...sent, spec: withoutCiphertexts(variant || sent.spec) };
+}
+
+/** Whether the service's placement allows the child, whatever its free capacity. */
+function isSelected(
+  { context, inventory: { hello }, member }: ComparedChild,
+  service: ServiceRecord,
+): boolean {
+  const { init, state } = context;
+  const { kind, name } = member.record;
+  const spec = wantedSpec(service);
+  const demand = new DemandCache(state, init.policy).of(spec, { service: service.key });
+  const candidate = {
+    name,
+    kind,
+    summary: must(summaryOf(member, hello), 'a summary'),
+    connected: true,
+    cordoned: false,
+    dedication: dedicationOf(state, name),
+    instancesOfService: 0,
+    protocol: hello.protocol,
+  };
+  // A drain moves an instance only once it has a successor, and leaves one with volumes in place.
+  const undrained = isForEachPlace(spec) ? member : { ...member, draining: false };
+  return new PlaceFinder().placesOf(spec, demand, [undrained], () => candidate).size > 0;
+}
+
+function compareContents({ context, inventory: { hello }, member }: ComparedChild): string[] {
+  const present = new Map(hello.contents?.map(({ digest, id }) => [id, digest]));
+  const wanted = wantedContents(context.state, member, {
+    summary: hello.summary,
+    sentContents: present,
+  });
+  return [...new Set([...present.keys(), ...wanted.keys()])].flatMap((id) => {
+    if (wanted.get(id)?.digest === present.get(id)) return [];
+    const change = !wanted.has(id) ? 'removed' : present.has(id) ? 'replaced' : 'added';
+    return `the files of ${id.toLowerCase().replace('/', ' ')} are ${change}`;
+  });
+}
+
+function compareTasks({ context, inventory, member }: ComparedChild): string[] {
+  const { tasks = [] } = inventory.hello;
+  const wanted = new Set(featureProgramsOn(context.state, member.record.name).map(({ id }) => id));
+  const present = new Set(tasks.map(({ id }) => id));
+  return [
+    ...tasks.flatMap(({ id, outcome }) =>
+      outcome || wanted.has(id) ? [] : `task attempt ${id} stops`,
+    ),
+    ...[...wanted].flatMap((id) => (present.has(id) ? [] : `task attempt ${id} may run again`)),
+  ];
+}
+
+function compareVolumes({ context, inventory: { hello }, member }: ComparedChild): string[] {
+  const present = new Set(hello.volumes?.map(({ id }) => id));
+  return context.state.volumes.ids
+    .of(member.record.name)
+    .filter(({ id, state }) => state === 'present' && !present.has(id))
+    .map(({ name }) => `volume ${name} of the backup is not there, and counts as missing`);
+}

@@ -1,0 +1,8 @@
+export const recoveryLimits = {
+  /** The characters of one held child's inventory. Protects the memory of its parent. */
+  inventoryLength: 32 * 1024 * 1024,
+  /** Refused machines that a restored orchestrator lists. Protects its memory. */
+  unknownMembers: 1_000,
+  /** The manifest or the state in a backup. Protects the memory of `tendril restore`. */
+  backupDocumentBytes: 500 * 1024 * 1024,
+} as const;

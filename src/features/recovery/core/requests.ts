@@ -1,0 +1,185 @@
+/** The requests about backups and restores. A backup holds every secret, so most need an admin. */
+
+import { PERMISSIONS } from '../../../core/access/permissions.ts';
+import { must } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { ok } from '../../../core/base/result.ts';
+import { keyIdOf } from '../../../core/model/messages/membership.ts';
+import { revokeToken } from '../../../core/orchestrator/access/token-requests.ts';
+import { removeChild } from '../../../core/orchestrator/children/child-requests.ts';
+import { addChild, subjectOf } from '../../../core/orchestrator/children/children.ts';
+import {
+  needsSystemWrite,
+  notAudited,
+  type RequestDefinitions,
+  type RequiredPermission,
+} from '../../../core/orchestrator/requests/definition.ts';
+import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
+import { replicaNamed } from '../../../core/orchestrator/state/apply-replicas.ts';
+import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { versionOf } from '../../../services/rollouts/core/versions.ts';
+import { adoptInstances, discardReplaced, type KeptInstance } from './adoption.ts';
+import type { OrchestratorBackupSettings, UnknownMember } from './schema.ts';
+import { recoveryOf } from './state.ts';
+
+export interface RestoreAcceptance {
+  readonly type: 'acceptRestore';
+  readonly members: readonly {
+    readonly name: string;
+    readonly publicKeyFingerprint: string;
+    readonly kept: readonly KeptInstance[];
+  }[];
+  /** Versions that need no trial, whose failure would bring back the version in the backup. */
+  readonly proven: readonly (readonly [service: string, generation: number])[];
+  /** The ids of the tokens to revoke again. */
+  readonly tokens: readonly string[];
+  /** Stored, because accepted sites replace their copy of the revocations. */
+  readonly removals: readonly (readonly [key: string, site: string])[];
+}
+
+export type RecoveryRequest =
+  | { readonly type: 'configureBackup'; readonly settings: OrchestratorBackupSettings }
+  /** Changes nothing but the audit trail. */
+  | { readonly type: 'downloadBackup' }
+  | { readonly type: 'recordBackupRun'; readonly problem: string | null }
+  | { readonly type: 'admitUnknownMember'; readonly member: UnknownMember }
+  | RestoreAcceptance;
+
+const forAdmins = {
+  since: 1,
+  needs: () => PERMISSIONS.map((permission): RequiredPermission => [permission]),
+  quota: null,
+  createsIn: null,
+};
+
+export const RECOVERY_REQUESTS: RequestDefinitions<RecoveryRequest> = {
+  configureBackup: {
+    ...forAdmins,
+    audit: ({ settings: { recipient, schedule } }) => ({
+      action: 'configure',
+      subject: 'orchestrator/backup',
+      details: { recipient, ...schedule },
+    }),
+    apply(state, { settings }, changes, sinceMs) {
+      const recovery = recoveryOf(state);
+      const before = recovery.settings?.recipient ?? settings.recipient;
+      if (before !== settings.recipient)
+        changes.event('orchestrator', 'new backups open with another recovery key', 'warning');
+      recovery.settings = { ...settings, sinceMs };
+      recovery.lastRun = null;
+      return ok({ effect: 'changed', name: state.name });
+    },
+  },
+  downloadBackup: {
+    ...forAdmins,
+    audit: () => ({ action: 'download', subject: 'orchestrator/backup' }),
+    apply: (state) =>
+      recoveryOf(state).settings
+        ? ok({ effect: 'created', name: state.name })
+        : refuseRequest('conflict', `${state.name} has no recovery key; run tendril backup setup`),
+  },
+  recordBackupRun: {
+    ...forAdmins,
+    needs: needsSystemWrite,
+    audit: notAudited,
+    apply(state, { problem }, changes, atMs) {
+      const recovery = recoveryOf(state);
+      if (problem === null) recovery.lastStoredAtMs = atMs;
+      else if (problem !== recovery.lastRun?.problem)
+        changes.event('orchestrator', `the scheduled backup failed: ${problem}`, 'warning');
+      recovery.lastRun = { atMs, problem };
+      return ok({ effect: 'changed', name: state.name });
+    },
+  },
+  admitUnknownMember: {
+    ...forAdmins,
+    audit: ({ member }) => ({
+      action: 'admit',
+      subject: `node/${member.name}`,
+      details: { key: keyIdOf(member) },
+    }),
+    apply: (state, { member }, changes, atMs) => admitMember(state, member, changes, atMs),
+  },
+  acceptRestore: {
+    ...forAdmins,
+    audit: ({ members, tokens }) => [
+      ...members.map(({ name }) => ({ action: 'accept-restore', subject: `node/${name}` })),
+      ...tokens.map((id) => ({ action: 'revoke', subject: `token/${id}` })),
+    ],
+    apply: acceptRestore,
+  },
+};
+
+/** Adds the machine as a held member, in place of a held one with the same name. */
+function admitMember(
+  state: OrchestratorState,
+  member: UnknownMember,
+  changes: Changes,
+  atMs: number,
+): RequestResult {
+  const { name } = member;
+  const former = state.children.get(name);
+  if ((former && !former.record.isHeld) || replicaNamed(state, name))
+    return refuseRequest('name_taken', name);
+  if (former) removeChild(state, { type: 'removeChild', child: name }, changes, atMs);
+  else if (state.children.size >= limits.children)
+    return refuseRequest(
+      'limit_reached',
+      `an orchestrator can have at most ${limits.children} nodes and sites`,
+    );
+  addChild(state, { ...member, joinedAtMs: atMs, joinedWith: 'restore', isHeld: true }, changes);
+  must(state.children.get(name), `child ${name}`).awaitsVolumeReport = true;
+  return ok({ effect: 'created', name });
+}
+
+function acceptRestore(
+  state: OrchestratorState,
+  request: RestoreAcceptance,
+  changes: Changes,
+  atMs: number,
+): RequestResult {
+  const { restore } = recoveryOf(state);
+  if (!restore || !request.members.every((one) => isStillValid(state, one)))
+    return refuseRequest(
+      'conflict',
+      'the differences have changed; run tendril restore diff again',
+    );
+  restore.removals = request.removals;
+  for (const id of request.tokens) revokeToken(state, { type: 'revokeToken', id }, changes, atMs);
+  for (const { kept, name } of request.members) {
+    const member = must(state.children.get(name), `child ${name}`);
+    const { isHeld: _, ...record } = member.record;
+    member.record = record;
+    adoptInstances(state, member, kept, changes, atMs);
+    changes.changedChildren.add(name);
+    changes.event(subjectOf(member), 'accepted after the restore');
+  }
+  discardReplaced(
+    state,
+    request.members.flatMap(({ kept }) => kept),
+    changes,
+    atMs,
+  );
+  for (const [key, generation] of request.proven) {
+    const service = state.services.get(key);
+    const version = service && versionOf(service, generation);
+    if (version?.outcome === 'open') version.outcome = 'worked';
+  }
+  return ok({ effect: 'changed', name: state.name });
+}
+
+/** Another entry may have been committed between the review and its acceptance. */
+function isStillValid(
+  state: OrchestratorState,
+  { kept, name, publicKeyFingerprint }: RestoreAcceptance['members'][number],
+): boolean {
+  const record = state.children.get(name)?.record;
+  if (!record?.isHeld || record.publicKeyFingerprint !== publicKeyFingerprint) return false;
+  return kept.every((one) => {
+    const service = state.services.get(one.service);
+    const assignment = state.assignmentOf(one);
+    const isWanted = service?.owner === 'user' || (assignment && !assignment.removal);
+    return isWanted && !service?.deleting && service?.specs.has(one.generation);
+  });
+}

@@ -1,0 +1,43 @@
+/** The replicated state of backups and restores, and how a backup becomes a restored state. */
+
+import { isLoginToken } from '../../../core/orchestrator/access/token-requests.ts';
+import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
+import type { OrchestratorBackupSettings, OrchestratorBackupStatus } from './schema.ts';
+
+interface StoredRecovery {
+  settings?: OrchestratorBackupSettings & { readonly sinceMs: number };
+  lastRun?: OrchestratorBackupStatus['lastRun'];
+  lastStoredAtMs?: number;
+  /** The parent's `revocations`, kept in case the parent is restored. */
+  parentRevocations?: readonly string[];
+  restore?: {
+    readonly backupAtMs: number;
+    /** The revocations since the backup, each with an accepted site that has reported it. */
+    removals: readonly (readonly [key: string, site: string])[];
+  };
+}
+
+export class RecoveryState implements StatePart {
+  current: StoredRecovery = {};
+
+  toJSON(): StoredRecovery {
+    return this.current;
+  }
+
+  restore(stored: unknown): void {
+    this.current = (stored as StoredRecovery | undefined) ?? {};
+  }
+}
+
+export function recoveryOf(state: OrchestratorState): StoredRecovery {
+  return state.part(RecoveryState).current;
+}
+
+/** Holds all children. Join tokens are dropped, since they may have been used up or revoked. */
+export function holdRestoredState(state: OrchestratorState, backupAtMs: number): void {
+  const recovery = recoveryOf(state);
+  recovery.restore = { backupAtMs, removals: recovery.restore?.removals ?? [] };
+  for (const member of state.children.values()) member.record = { ...member.record, isHeld: true };
+  for (const token of state.tokens.values())
+    if (!isLoginToken(token)) state.tokens.delete(token.id);
+}

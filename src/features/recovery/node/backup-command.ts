@@ -1,0 +1,126 @@
+/** `tendril backup` */
+import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { Command } from 'commander';
+import { accept } from '../../../cli/api/accept.ts';
+import type { ApiTransport } from '../../../cli/api/transport.ts';
+import { withTransport } from '../../../cli/connect.ts';
+import { addExamples, wholeNumber } from '../../../cli/options.ts';
+import { printable, type Shell } from '../../../cli/shell.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { replaceFile } from '../../../io/replace-file.ts';
+import { systemCode } from '../../../io/system-code.ts';
+import { backupStatusSchema, type OrchestratorBackupStatus } from '../core/schema.ts';
+import { createRecoveryKey, endorseAuthority, readRecoveryKey } from './recovery-key.ts';
+
+interface SetupFlags {
+  readonly key: string;
+  readonly replaceKey?: true;
+  readonly schedule?: string | false;
+  readonly timeZone?: string;
+  readonly keep?: number;
+}
+
+export function register(program: Command, shell: Shell): void {
+  const backup = program
+    .command('backup')
+    .description(
+      "Writes the running orchestrator's state, keys and artifacts to one file, which only the recovery key opens.\n\n" +
+        'The file contains no volumes. Run `tendril backup setup` once before the first backup.',
+    )
+    .argument('<file>', 'where to write the backup');
+  addExamples(backup, 'tendril backup hq.age', 'tendril --site ulm backup ulm.age').action(
+    (file: string) =>
+      withTransport(shell, backup, async (transport) => {
+        await download(transport, resolve(shell.cwd, file));
+        shell.stdout.write(`Wrote ${file}.\n`);
+      }),
+  );
+
+  const setup = backup
+    .command('setup')
+    .description(
+      'Gives the orchestrator the public half of the recovery key, and sets its schedule.',
+    )
+    .requiredOption('--key <file>', 'file with the recovery key; created if it does not exist')
+    .option('--replace-key', 'allow another key than the current one')
+    .option('--schedule <cron>', 'when to send a backup to the backup store, such as "0 3 * * *"')
+    .option('--no-schedule', 'end the scheduled backups')
+    .option('--time-zone <name>', 'time zone of the schedule; initially UTC')
+    .option('--keep <count>', 'how many scheduled backups to keep; initially 14', wholeNumber);
+  addExamples(setup, 'tendril backup setup --key recovery.key --schedule "0 3 * * *"').action(
+    (flags: SetupFlags) =>
+      withTransport(shell, setup, (transport) => setUp(transport, shell, flags)),
+  );
+
+  const status = backup
+    .command('status')
+    .description('Shows the public recovery key, the schedule and the last scheduled backup.');
+  addExamples(status, 'tendril backup status').action(async () => {
+    shell.stdout.write(formatStatus(await withTransport(shell, status, readStatus)));
+  });
+}
+
+async function readStatus(transport: ApiTransport): Promise<OrchestratorBackupStatus> {
+  return accept(backupStatusSchema, await transport.json('GET', '/v1/backup'));
+}
+
+/** An earlier file at `path` stays until the new one is complete. */
+async function download(transport: ApiTransport, path: string): Promise<void> {
+  const response = await transport.forward('POST', '/v1/backup/file', {});
+  await replaceFile(path, response, { isSharedFolder: true }).catch((error: unknown) => {
+    const code = systemCode(error);
+    throw code === 'ECONNRESET'
+      ? new CodedError('unavailable', `the backup was interrupted, so ${path} was not written`)
+      : new CodedError('invalid_request', `${path} cannot be written (${code})`);
+  });
+}
+
+async function setUp(transport: ApiTransport, shell: Shell, flags: SetupFlags): Promise<void> {
+  const { authority, name, settings } = await readStatus(transport);
+  // A stolen site must not get its authority endorsed under the name of the root.
+  const site = transport.cluster.at(-1) ?? name;
+  if (site !== name) throw new CodedError('conflict', `the site ${site} claims to be ${name}`);
+  const path = resolve(shell.cwd, flags.key);
+  const mayChangeKey = settings === null || flags.replaceKey;
+  if (mayChangeKey && !existsSync(path)) {
+    await createRecoveryKey(path);
+    shell.stdout.write(
+      `Created ${flags.key}. Keep it secret, and away from the orchestrator: no backup opens without it.\n`,
+    );
+  }
+  const key = await readRecoveryKey(path);
+  if (!mayChangeKey && key.recipient !== settings.recipient)
+    throw new CodedError('conflict', `${name} has another recovery key; add --replace-key`);
+  const before = settings?.schedule;
+  const {
+    keep = before?.keep ?? 14,
+    schedule: cron = before?.cron,
+    timeZone = before?.timeZone ?? 'UTC',
+  } = flags;
+  const body = {
+    recipient: key.recipient,
+    endorsement: endorseAuthority(key, name, authority),
+    schedule: typeof cron === 'string' ? { cron, timeZone, keep } : undefined,
+  };
+  await transport.json('PUT', '/v1/backup', { body });
+  shell.stdout.write(formatStatus(await readStatus(transport)));
+}
+
+function formatStatus({
+  lastRun,
+  lastStoredAtMs,
+  name,
+  settings,
+}: OrchestratorBackupStatus): string {
+  const { recipient = 'none; run tendril backup setup', schedule } = settings ?? {};
+  const timeOf = (ms: number) => new Date(ms).toISOString();
+  const lines = [
+    `Orchestrator:  ${name}`,
+    `Recovery key:  ${recipient}`,
+    `Schedule:      ${schedule ? `${schedule.cron} (${schedule.timeZone}), keeping ${schedule.keep}` : 'none'}`,
+    `Last stored:   ${lastStoredAtMs === null ? 'never' : timeOf(lastStoredAtMs)}`,
+    ...(lastRun?.problem ? [`Failed:        ${timeOf(lastRun.atMs)}: ${lastRun.problem}`] : []),
+  ];
+  return printable(`${lines.join('\n')}\n`);
+}

@@ -1,0 +1,57 @@
+/** `tendril restore` */
+import { createReadStream } from 'node:fs';
+import { resolve } from 'node:path';
+import type { Command } from 'commander';
+import { addExamples } from '../../../cli/options.ts';
+import { printable, type Shell } from '../../../cli/shell.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { systemCode } from '../../../io/system-code.ts';
+import { addReviewCommands } from '../cli/review-commands.ts';
+import { readRecoveryKey } from './recovery-key.ts';
+import { restoreBackup } from './restore-backup.ts';
+
+interface RestoreFlags {
+  readonly key?: string;
+  readonly dataDir?: string;
+}
+
+export function register(program: Command, shell: Shell): void {
+  const command = program
+    .command('restore')
+    .description(
+      'Creates the data directory of an orchestrator from a backup. Start it with `tendril up`.\n\n' +
+        'Its nodes and sites keep running unchanged until you have accepted the differences.',
+    )
+    .argument('<backup>', 'a file from `tendril backup`')
+    .option('--key <file>', 'file with the recovery key')
+    .option('--data-dir <DIR>', 'new or empty data directory, as with `tendril up`');
+  addExamples(
+    command,
+    'tendril restore hq.age --key recovery.key --data-dir /var/lib/tendril',
+  ).action(async (source: string, flags: RestoreFlags) => {
+    if (flags.key === undefined)
+      throw new CodedError('invalid_request', 'add --key with the file of the recovery key');
+    const key = await readRecoveryKey(resolve(shell.cwd, flags.key));
+    const directory = resolve(shell.cwd, await shell.dataDirectory(flags.dataDir));
+    const file = readBackup(resolve(shell.cwd, source), shell.interrupted);
+    const { createdAtMs, name } = await restoreBackup(file, {
+      directory,
+      key,
+      nowMs: shell.nowMs(),
+    });
+    shell.stdout.write(
+      `Restored ${printable(name)} as of ${new Date(createdAtMs).toISOString()}.\n` +
+        `Start it: tendril up --data-dir ${directory}\n` +
+        'Then see what would change: tendril restore diff\n',
+    );
+  });
+  addReviewCommands(command, shell);
+}
+
+async function* readBackup(path: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  try {
+    yield* createReadStream(path, { signal });
+  } catch (error) {
+    throw new CodedError('invalid_request', `${path} cannot be read (${systemCode(error)})`);
+  }
+}

@@ -1,0 +1,231 @@
+/** What a restored orchestrator sends to its children, before and after the review (ADR 0092). */
+import { describe, expect, test } from 'vitest';
+import { must } from '../../src/core/base/assert.ts';
+import { apply } from '../../src/core/orchestrator/state/apply.ts';
+import { assertState, OrchestratorState } from '../../src/core/orchestrator/state/state.ts';
+import { sha256 } from '../../src/drivers/sha256.ts';
+import { RestoreReviewer } from '../../src/features/recovery/core/review.ts';
+import { holdRestoredState } from '../../src/features/recovery/core/state.ts';
+import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
+import { Scenario } from './scenario.ts';
+
+class RestoredFleet {
+  readonly scenario: Scenario;
+  readonly #machine: Scenario['root'];
+  #backup = '';
+
+  constructor(scenario: Scenario, name: string) {
+    this.scenario = scenario;
+    this.#machine = scenario.world.orchestrator(name);
+  }
+
+  /** With `clusters`, each site has one box. Without, three nodes belong to the root. */
+  static async boot(clusters: number, name = 'root'): Promise<RestoredFleet> {
+    // The checkers assume that no log ever loses an entry.
+    const knobs = { clusters, isUnchecked: true };
+    return new RestoredFleet(await Scenario.boot(knobs, clusters > 0 ? 1 : 3), name);
+  }
+
+  get core() {
+    return must(this.#machine.driver, 'a driver').core;
+  }
+
+  /** Changes whenever an instance starts or stops anywhere. */
+  get activity() {
+    const { scenario } = this;
+    return [scenario.starts(), ...scenario.world.nodes.map(({ host }) => host.running())];
+  }
+
+  async pass(seconds = 20): Promise<void> {
+    await this.scenario.world.run(seconds * 1_000);
+    assertState(this.core.state);
+  }
+
+  async release(name: string, version: number, more: object = {}): Promise<void> {
+    const update = { provenAfter: '1s', deadline: '30s' };
+    await this.scenario.apply(name, {
+      replicas: 'per-node',
+      env: { V: `${version}` },
+      update,
+      ...more,
+    });
+    await this.pass();
+  }
+
+  backUp(): void {
+    this.#backup = JSON.stringify(this.core.state);
+  }
+
+  async restore(): Promise<void> {
+    const machine = this.#machine;
+    const state = OrchestratorState.fromJSON(JSON.parse(this.#backup), sha256);
+    const command = { type: 'recovered', epoch: 'new', id: '', name: '', former: [] } as const;
+    apply(state, { atMs: machine.clock.nowMs(), command });
+    holdRestoredState(state, 0);
+    machine.cutPower();
+    machine.disk.content.snapshot = { index: 1, content: Buffer.from(JSON.stringify(state)) };
+    machine.disk.content.entries = [];
+    machine.start();
+    await this.pass();
+  }
+
+  review(...names: string[]) {
+    return this.core.local(RestoreReviewer).review(names);
+  }
+
+  get differences() {
+    return Object.fromEntries(this.review().view.members.map((one) => [one.name, one.differences]));
+  }
+
+  async accept(...names: string[]): Promise<void> {
+    const request = must(this.review(...names).acceptance, 'something to accept');
+    expect(await this.scenario.world.submit(this.#machine, request)).toMatchObject({ ok: true });
+    await this.pass();
+  }
+}
+
+const DATA = { volumes: [{ name: 'data', path: 'data' }] };
+
+describe.each([
+  { clusters: 3, names: ['c1', 'c2', 'c3'] as const },
+  { clusters: 0, names: ['n1', 'n2', 'n3'] as const },
+])('a restored root with the children $names', ({ clusters, names }) => {
+  const [first, second, third] = names;
+  const everywhere = (lines: string[]) => Object.fromEntries(names.map((name) => [name, lines]));
+
+  test('restore/hold-until-accepted: only accepted children change', async () => {
+    const fleet = await RestoredFleet.boot(clusters);
+    await fleet.release('db', 1, DATA);
+    fleet.backUp();
+    await fleet.release('db', 2, DATA);
+    await fleet.release('web', 1);
+    const before = fleet.activity;
+    fleet.scenario.cutOff(third);
+    await fleet.restore();
+    await fleet.pass(70);
+    const lines = ['service db is replaced (env.V)', 'service web stops'];
+    expect(fleet.activity).toEqual(before);
+    expect(fleet.differences).toEqual({ ...everywhere(lines), [third]: null });
+
+    await fleet.accept(first);
+    expect(fleet.scenario.places('web')).toHaveLength(2);
+    expect(Object.keys(fleet.differences)).toEqual([second, third]);
+    await fleet.accept();
+    fleet.scenario.reconnect(third);
+    await fleet.pass();
+    expect(fleet.differences).toEqual({ [third]: lines });
+
+    // A held child does not block the updates of the others.
+    const starts = fleet.scenario.starts();
+    await fleet.release('db', 3, DATA);
+    expect(fleet.scenario.starts()).toBe(starts + 2);
+    expect(fleet.activity.at(-1)).toEqual(before.at(-1));
+  });
+
+  test('restore/no-detour: with the current manifests, accepting restarts nothing', async () => {
+    const fleet = await RestoredFleet.boot(clusters);
+    const { scenario } = fleet;
+    const releaseShop = async (V: string, more = {}) => {
+      const member = { replicas: 'per-site', env: { V }, update: { provenAfter: '1s' } };
+      const members = {
+        'Config/motd': { data: { V } },
+        store: { ...member, ...DATA },
+        till: { ...member, configs: [{ name: 'motd' }] },
+        ...more,
+      };
+      expect(
+        await scenario.world.submit(scenario.root, applicationRequest('shop', members)),
+      ).toMatchObject({ ok: true });
+      await fleet.pass(40);
+    };
+    const applyCurrent = async () => {
+      await fleet.release('db', 3, DATA);
+      await fleet.release('web', 1, { replicas: 2, ...DATA });
+      await releaseShop('2', { cache: { replicas: 'per-site' } });
+    };
+    await fleet.release('db', 1, DATA);
+    await releaseShop('1', { old: { replicas: 'per-site' } });
+    fleet.backUp();
+    await fleet.release('db', 2, DATA);
+    await applyCurrent();
+    const before = fleet.activity;
+    await fleet.restore();
+    const { code } = fleet.review().view;
+    await applyCurrent();
+    expect(fleet.differences).toEqual(everywhere([]));
+    expect(fleet.review().view.differences).toEqual([]);
+    expect(fleet.review().view.code).not.toBe(code);
+    await fleet.accept(third);
+    await fleet.accept();
+    expect(fleet.activity).toEqual(before);
+    expect(scenario.views('db').map(({ state }) => state)).toEqual(names.map(() => 'RUNNING'));
+
+    const starts = scenario.starts();
+    await releaseShop('3', { cache: { replicas: 'per-site' } });
+    expect(scenario.starts()).toBe(starts + 2 * Math.max(clusters, 1));
+  });
+
+  test('restore/no-detour: a newer version replaces the running one directly', async () => {
+    const fleet = await RestoredFleet.boot(clusters);
+    await fleet.release('db', 1, DATA);
+    fleet.backUp();
+    await fleet.release('db', 2, DATA);
+    const starts = fleet.scenario.starts();
+    await fleet.restore();
+    await fleet.release('db', 3, DATA);
+    await fleet.accept();
+    expect(fleet.scenario.starts()).toBe(starts + 3);
+  });
+
+  test('the successor of an instance on a dead child keeps running', async () => {
+    const fleet = await RestoredFleet.boot(clusters);
+    await fleet.release('web', 1, { replicas: 1 });
+    fleet.backUp();
+    fleet.scenario.cutOff(must(fleet.core.state.instancesOf('web')[0]?.child, 'a child'));
+    await fleet.pass(100);
+    expect(fleet.scenario.places('web')).toHaveLength(2);
+    const before = fleet.activity;
+    await fleet.restore();
+    await fleet.accept();
+    expect(fleet.activity).toEqual(before);
+  });
+});
+
+test('sites report the members and tokens that were revoked after the backup', async () => {
+  const fleet = await RestoredFleet.boot(2);
+  const { root, world } = fleet.scenario;
+  const token = { id: 'leaked', secretHash: 'h', expiresAtMs: null, uses: null };
+  await world.submit(root, { type: 'createToken', role: 'viewer', ...token });
+  fleet.backUp();
+  fleet.scenario.cutOff('c2');
+  await world.submit(root, { type: 'removeChild', child: 'c2' });
+  await world.submit(root, { type: 'revokeToken', id: 'leaked' });
+  await fleet.pass();
+  fleet.scenario.reconnect('c2');
+  await fleet.restore();
+  await fleet.release('web', 1);
+  await fleet.accept();
+  expect(fleet.scenario.places('web')).toEqual(['c1/n1']);
+  expect([...fleet.core.state.tokens.keys()]).toEqual([]);
+  const removal = 'c1 reports that it was removed after the backup';
+  expect(fleet.review()).toMatchObject({
+    acceptance: null,
+    view: { members: [{ name: 'c2', removal, differences: ['service web starts'] }] },
+  });
+});
+
+test('a restored site catches up with its parent, and keeps what its node runs', async () => {
+  const fleet = await RestoredFleet.boot(1, 'c1');
+  await fleet.release('db', 1, DATA);
+  fleet.backUp();
+  await fleet.release('db', 2, DATA);
+  // Together, these need more than one part of an inventory.
+  const files = [{ path: 'large', text: 'x'.repeat(60_000) }];
+  for (const name of ['a', 'b', 'c']) await fleet.release(name, 1, { files });
+  const before = fleet.activity;
+  await fleet.restore();
+  expect(fleet.differences).toEqual({ n1: [] });
+  await fleet.accept();
+  expect(fleet.activity).toEqual(before);
+  expect(fleet.scenario.views('db')).toMatchObject([{ state: 'RUNNING' }]);
+});
