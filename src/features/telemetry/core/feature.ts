@@ -1,7 +1,6 @@
 /** Stores the Exporter, and passes its settings down the tree. */
 import { isEqual } from '../../../core/base/equal.ts';
-import { ok, refused } from '../../../core/base/result.ts';
-import type { ResourceRules } from '../../../core/kinds/kind.ts';
+import { sealedSettingsRules } from '../../../core/kinds/sealed-settings.ts';
 import type { DesiredMessage, Hello } from '../../../core/model/messages/messages.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { FeatureController, OrchestratorFeature } from '../../../core/orchestrator/feature.ts';
@@ -15,30 +14,10 @@ export interface InheritExport {
   readonly settings: ExportSettings | null;
 }
 
-const rules: ResourceRules<StoredExporterSpec> = {
-  apply(state, { labels, name, spec }, atMs, changes) {
-    const present = state.resource(EXPORTER, name);
-    // Sealing the same headers yields another ciphertext each time, so only digests are compared.
-    const comparable = (one: StoredExporterSpec) => ({ ...one, headers: one.headers.digest });
-    const isSame =
-      present && isEqual(comparable(present.spec as StoredExporterSpec), comparable(spec));
-    if (isSame && isEqual(present.labels, labels)) return ok({ effect: 'unchanged', name });
-    const createdAtMs = present?.createdAtMs ?? atMs;
-    state.putResource({ kind: EXPORTER, name, labels, spec, createdAtMs, updatedAtMs: atMs });
-    changes.changedResources.add(`${EXPORTER}/${name}`);
-    changes.event(`exporter/${name}`, present ? 'changed' : 'created');
-    return ok({ effect: present ? 'changed' : 'created', name });
-  },
-
-  delete(state, name, _atMs, changes) {
-    if (!state.resource(EXPORTER, name))
-      return refused({ code: 'not_found', what: `exporter ${name}`, details: [] });
-    state.removeResource(EXPORTER, name);
-    changes.changedResources.add(`${EXPORTER}/${name}`);
-    changes.event(`exporter/${name}`, 'is gone');
-    return ok({ effect: 'deleted', name });
-  },
-};
+const rules = sealedSettingsRules(EXPORTER, (spec: StoredExporterSpec) => ({
+  ...spec,
+  headers: spec.headers.digest,
+}));
 
 export const telemetry: OrchestratorFeature<InheritExport> = {
   rules: { [EXPORTER]: rules },
