@@ -133,6 +133,13 @@ export async function join(
   };
 }
 
+/** What a feature needs to open its own connections to the parent. */
+export interface ParentEndpoint {
+  /** The parent's replicas, starting with the one that is most likely to respond. */
+  readonly urls: readonly string[];
+  readonly identity: ChildIdentity;
+}
+
 export interface ParentMembership {
   /** Opens a new link to the parent. Only one may be open at a time. */
   openLink(): ParentLinkComponents;
@@ -145,6 +152,7 @@ export interface ParentMembership {
   /** Dials the stream with this id, which the parent has requested. */
   dialBack(id: string): Promise<Duplex>;
   readonly request: RequestParent;
+  readonly endpoint: () => ParentEndpoint;
   /** Opens a tunnel to the parent, which carries connections between services. */
   openTunnel(): Promise<Tunnel>;
   /** The current certificate of this child. */
@@ -252,6 +260,7 @@ export async function openMembership(
       return atParent((url) => dialBack(url, id, options));
     },
     request: requestAt(atParent, () => identity.present),
+    endpoint: () => ({ urls: [replicas.current, ...replicas.all], identity: identity.present }),
     openTunnel: async () => {
       const { dialTunnel } = await import('../services/connections/node/dial-tunnel.ts');
       const { intervalMs } = keepalive.current;

@@ -18,7 +18,12 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Uplink } from '../../ports/uplink.ts';
-import { openMembership, type ParentMembership, type RequestParent } from '../membership.ts';
+import {
+  openMembership,
+  type ParentEndpoint,
+  type ParentMembership,
+  type RequestParent,
+} from '../membership.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { readProfile } from '../up/profile.ts';
@@ -143,6 +148,11 @@ export class ParentConnection implements Subsystem {
   /** See `ParentMembership`. */
   async download(path: string): Promise<AsyncIterable<Uint8Array>> {
     return this.#currentMembership.download(path);
+  }
+
+  /** See `ParentMembership`. */
+  endpoint(): ParentEndpoint {
+    return this.#currentMembership.endpoint();
   }
 
   get #currentMembership(): ParentMembership {

@@ -18,6 +18,8 @@ import type { Logger } from '../../ports/logger.ts';
 import type { LogQuery } from '../../ports/runtime.ts';
 import type { Uplink } from '../../ports/uplink.ts';
 import type { Relay } from '../../services/connections/node/relay.ts';
+import { linkSettingsOf } from '../../services/links/core/declared-links.ts';
+import { DownloadPacer } from '../../services/links/node/download-pacer.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 import type { Subsystem } from '../subsystem.ts';
@@ -43,6 +45,8 @@ export interface ReplicaFeatureComponents {
   readonly streams: ChildStreams;
   readonly parent: ParentConnection;
   readonly relay: Relay;
+  /** Shared, so that all transfers of a child together stay within its rate limit. */
+  readonly pacer: DownloadPacer;
   readonly reserve: Pick<DiskReserve, 'isLow'>;
   /** Reads the output of an instance, wherever it runs. Not to be called before `start`. */
   readonly outputs: (id: string, query: LogQuery) => Promise<AsyncIterable<Uint8Array>>;
@@ -76,12 +80,15 @@ export class ReplicaFeatures {
   readonly #hooks = new Map<ReplicaFeature, ReplicaHooks>();
 
   constructor(
-    components: Omit<ReplicaFeatureComponents, 'features'>,
+    components: Omit<ReplicaFeatureComponents, 'features' | 'pacer'>,
     list: readonly ReplicaFeature[],
     settings: NodeSettings,
   ) {
+    const { clock, core } = components;
+    const rateOf = (child: string) => linkSettingsOf(core.state, child).downloadRate;
+    const pacer = new DownloadPacer({ clock, rateOf });
     for (const feature of list)
-      this.#hooks.set(feature, feature.create({ ...components, features: this }, settings));
+      this.#hooks.set(feature, feature.create({ ...components, pacer, features: this }, settings));
     this.all = [...this.#hooks.values()];
   }
 

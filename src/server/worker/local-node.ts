@@ -76,13 +76,12 @@ export class LocalNode implements Subsystem {
     const { clock, core, driver, events } = this.#components;
     const { group, identity, logger, store } = this.#components;
     const { keyPem } = identity.node;
-    const request = requestTo(
-      () => [this.#parentUrl, ...group.otherVoters.map((voter) => group.dialUrl(voter))],
-      () => identity.node,
-    );
+    const urls = () => [this.#parentUrl, ...group.otherVoters.map((voter) => group.dialUrl(voter))];
+    const request = requestTo(urls, () => identity.node);
+    const endpoint = () => ({ urls: urls(), identity: identity.node });
     const role = { type: 'replica', driver, events, features: this.#components.features } as const;
     const features = new NodeFeatures(
-      { clock, logger, keyPem, request, role },
+      { clock, logger, keyPem, request, endpoint, role },
       NODE_FEATURES,
       this.#init,
     );

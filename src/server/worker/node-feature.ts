@@ -14,7 +14,7 @@ import type { Logger } from '../../ports/logger.ts';
 import type { Runtime } from '../../ports/runtime.ts';
 import type { Uplink } from '../../ports/uplink.ts';
 import type { StreamHandler } from '../../services/connections/node/node-connections.ts';
-import type { ParentMembership, RequestParent } from '../membership.ts';
+import type { ParentEndpoint, ParentMembership, RequestParent } from '../membership.ts';
 import type { ReplicaEvents } from '../orchestrator/replica-events.ts';
 import type { ReplicaFeatures } from '../orchestrator/replica-feature.ts';
 import type { Subsystem } from '../subsystem.ts';
@@ -33,6 +33,7 @@ export interface NodeFeatureComponents {
   readonly keyPem: string;
   /** Sends an HTTP request to the node's orchestrator. */
   readonly request: RequestParent;
+  readonly endpoint: () => ParentEndpoint;
   readonly role:
     | { readonly type: 'worker'; readonly membership: ParentMembership }
     | {

@@ -35,10 +35,10 @@ export async function runWorker(
   settings: NodeSettings,
 ): Promise<Omit<NodeParts, 'api'>> {
   const { clock, logger, membership } = components;
-  const { keyPem, request } = membership;
+  const { endpoint, keyPem, request } = membership;
   const link = membership.openLink();
   const features = new NodeFeatures(
-    { clock, logger, keyPem, request, role: { type: 'worker', membership } },
+    { clock, logger, keyPem, request, endpoint, role: { type: 'worker', membership } },
     NODE_FEATURES,
     settings,
   );

@@ -11,8 +11,6 @@ import type {
   ReplicaFeatureComponents,
   ReplicaHooks,
 } from '../../../server/orchestrator/replica-feature.ts';
-import { linkSettingsOf } from '../../../services/links/core/declared-links.ts';
-import { DownloadPacer } from '../../../services/links/node/download-pacer.ts';
 import { createArtifactApi } from '../api/index.ts';
 import { artifactKind } from '../core/kind/kind.ts';
 import { ObjectTable } from '../core/object-table.ts';
@@ -26,11 +24,9 @@ interface ArtifactHooks extends ReplicaHooks {
 
 export const artifactsOnReplica: ReplicaFeature<ArtifactHooks> = {
   create(components, { machine, profile }) {
-    const { clock, core } = components;
+    const { clock, core, pacer } = components;
     const service = new ArtifactService(components, profile.uid, machine.directory);
     const objects = () => core.state.part(ObjectTable);
-    const rateOf = (child: string) => linkSettingsOf(core.state, child).downloadRate;
-    const pacer = new DownloadPacer({ clock, rateOf });
     return {
       service,
       api: createArtifactApi({ blobs: service, clock, objects, pace: pacer.pace.bind(pacer) }),
