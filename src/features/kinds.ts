@@ -1,7 +1,9 @@
 /** The resource kinds of features. A kind comes after the kinds that it can refer to. */
+
 import type { ResourceKind } from '../core/kinds/kind.ts';
 import { alertKind } from './alerts/core/kind.ts';
 import { artifactKind } from './artifacts/core/kind/kind.ts';
+import { backupStoreKind } from './backups/core/copies/kind.ts';
 import { scalingPolicyKind } from './micro-clouds/core/kinds/scaling-policy/kind.ts';
 import { topologyKind } from './micro-clouds/core/kinds/topology/kind.ts';
 import { queueKind } from './tasks/core/kinds/queue/kind.ts';
@@ -16,4 +18,5 @@ export const FEATURE_KINDS: readonly ResourceKind[] = [
   artifactKind,
   taskKind,
   exporterKind,
+  backupStoreKind,
 ];

@@ -2,8 +2,10 @@
  * What features run on a node. A feature comes after the features that it builds on. An idle worker
  * loads every file that this list imports, so each feature loads the rest on first use.
  */
+
 import type { NodeFeature } from '../server/worker/node-feature.ts';
 import { artifactsOnNode } from './artifacts/node/agent.ts';
+import { copiesOnNode } from './backups/node/copies/agent.ts';
 import { debugOnNode } from './debug/node/agent.ts';
 import { microCloudsOnNode } from './micro-clouds/node/agent.ts';
 import { tasksOnNode } from './tasks/node/agent.ts';
@@ -11,6 +13,7 @@ import { upgradesOnNode } from './upgrades/node/agent.ts';
 
 export const NODE_FEATURES: readonly NodeFeature[] = [
   artifactsOnNode,
+  copiesOnNode,
   debugOnNode,
   microCloudsOnNode,
   tasksOnNode,

@@ -1,9 +1,11 @@
 /** The features in the core of an orchestrator. Their controllers decide in this order. */
+
 import { type LinkTypes, links } from '../services/links/core/feature.ts';
 import { sites } from '../services/sites/core/feature.ts';
 import type { StoreSites } from '../services/sites/core/site-store.ts';
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
 import { artifacts } from './artifacts/core/feature.ts';
+import { backupStores } from './backups/core/copies/feature.ts';
 import { type MicroCloudTypes, microClouds } from './micro-clouds/core/orchestrator/feature.ts';
 import { type TaskTypes, tasks } from './tasks/core/orchestrator/feature.ts';
 import { type InheritExport, telemetry } from './telemetry/core/feature.ts';
@@ -16,6 +18,7 @@ export const ORCHESTRATOR_FEATURES = [
   artifacts,
   telemetry,
   links,
+  backupStores,
 ] as const;
 
 interface FeatureTypes {

@@ -2,9 +2,11 @@
  * What features run on a replica of an orchestrator. A feature comes after the features that it
  * builds on, and its routes appear in the OpenAPI document in this order.
  */
+
 import type { ReplicaFeature } from '../server/orchestrator/replica-feature.ts';
 import { alertsOnReplica } from './alerts/node/replica.ts';
 import { artifactsOnReplica } from './artifacts/node/replica.ts';
+import { copiesOnReplica } from './backups/node/copies/replica.ts';
 import { composeOnReplica } from './compose/node/replica.ts';
 import { debugOnReplica } from './debug/node/replica.ts';
 import { microCloudsOnReplica } from './micro-clouds/node/replica.ts';
@@ -15,6 +17,7 @@ import { upgradesOnReplica } from './upgrades/node/replica.ts';
 export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   alertsOnReplica,
   artifactsOnReplica,
+  copiesOnReplica,
   composeOnReplica,
   debugOnReplica,
   microCloudsOnReplica,

@@ -5,7 +5,7 @@ import { limits } from '../../src/core/base/limits/limits.ts';
 
 const SRC = join(import.meta.dirname, '../../src');
 const paths = readdirSync(SRC, { encoding: 'utf8', recursive: true })
-  .filter((path) => /core\/(base\/limits\/.*)?limits\.ts$/.test(path))
+  .filter((path) => /core\/(base\/limits\/.*|copies\/)?limits\.ts$/.test(path))
   .sort();
 
 export const limitsSource = paths.map((path) => readFileSync(join(SRC, path), 'utf8')).join('');

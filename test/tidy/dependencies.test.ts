@@ -112,7 +112,7 @@ const rules: Readonly<Record<string, Rule>> = {
       'cli',
       'server',
     ],
-    packages: ['zod/mini', 'commander', 'croner', 'ws'],
+    packages: ['zod/mini', 'aws4', 'commander', 'croner', 'ws'],
     node: true,
   },
   server: {

@@ -17,6 +17,7 @@ export class VoterCipher implements SecretCipher, GossipKeySource {
   readonly #sealingKey: Buffer;
   readonly #digestKey: Buffer;
   readonly #gossipKey: Buffer;
+  readonly #backupKey: Buffer;
 
   constructor(caKeyPem: string) {
     const { d: secret = '' } = createPrivateKey(caKeyPem).export({ format: 'jwk' });
@@ -24,6 +25,7 @@ export class VoterCipher implements SecretCipher, GossipKeySource {
     this.#sealingKey = derive('tendril service secrets 1');
     this.#digestKey = derive('tendril secret digests 1');
     this.#gossipKey = derive('tendril gossip 1');
+    this.#backupKey = derive('tendril backup keys 1');
   }
 
   seal(text: string): string {
@@ -54,6 +56,11 @@ export class VoterCipher implements SecretCipher, GossipKeySource {
   digest(text: string): string {
     const digest = createHmac('sha256', this.#digestKey).update(text).digest();
     return digest.subarray(0, DIGEST_BYTES).toString('base64');
+  }
+
+  /** The backup key of the site with this path, in hex. The orchestrator's own path is empty. */
+  backupKey(site: string): string {
+    return deriveKey(this.#backupKey, `site ${site}`).toString('hex');
   }
 
   gossipKey(number: number): string {

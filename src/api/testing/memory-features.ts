@@ -8,6 +8,7 @@ import type { BlobService } from '../../features/artifacts/api/components.ts';
 import { createArtifactApi } from '../../features/artifacts/api/index.ts';
 import { BlobCache } from '../../features/artifacts/node/blob-cache.ts';
 import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory-blob-store.ts';
+import { createCopyApi } from '../../features/backups/api/copies/routes.ts';
 import { createDebugApi } from '../../features/debug/api/index.ts';
 import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
 import { createTaskApi } from '../../features/tasks/api/index.ts';
@@ -35,6 +36,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
   return [
     createAlertApi(() => options.problems ?? []),
     createArtifactApi({ blobs, clock, objects: () => backend.objects }),
+    createCopyApi({ checkMember: fail, serve: fail, keyOf: () => '', forget: fail }),
     createDebugApi(fail, { name: '', read: fail }),
     createMicroCloudApi({
       formations: { formationOf: fail, found: fail, reportProblem: fail },

@@ -97,6 +97,7 @@ const KIND_CASES: Readonly<Record<string, KindCase>> = {
   Namespace: { ...ofAdmin({}), read: READERS },
   Alert: { read: PROVIDERS, write: PROVIDERS, spec: () => ({ metric: 'silent' }) },
   CleanupPolicy: { ...ofAdmin({}), read: PROVIDERS },
+  BackupStore: { ...ofAdmin({}), read: PROVIDERS },
   Exporter: { ...ofAdmin({ endpoint: 'http://127.0.0.1:9' }), read: PROVIDERS },
   Site: { ...ofAdmin({ timeZone: 'Europe/Berlin' }), read: BOUND },
   ValueSet: ofAdmin({ values: { VAT: '19' } }),
@@ -108,7 +109,7 @@ const KIND_CASES: Readonly<Record<string, KindCase>> = {
 /** The manifest of this kind for a subject. Kinds without namespaces have one fixed name. */
 export function manifestOf(kind: string, subject: Subject) {
   const isNamespaced = KINDS.some((known) => known.kind === kind && known.isNamespaced);
-  const fixed = ['CleanupPolicy', 'Exporter'].includes(kind) ? 'default' : 'spare';
+  const fixed = ['BackupStore', 'CleanupPolicy', 'Exporter'].includes(kind) ? 'default' : 'spare';
   const name = isNamespaced ? fullNameOf(subject) : fixed;
   const spec = KIND_CASES[kind]?.spec(subject);
   return { apiVersion: 'tendril/v1', kind, metadata: { name }, spec };
@@ -188,6 +189,8 @@ const WORK_ROWS = [
   row('GET /v1/prometheus-targets', READERS),
   row('GET /v1/volumes', READERS),
   row('DELETE /v1/volumes/:name', WRITERS, { name: (one) => `${fullNameOf(one)}/data` }),
+  row('POST /v1/backup-copies/key', ADMIN, { body: { site: '' } }),
+  row('POST /v1/backup-copies/forget', ADMIN, { body: { application: 'shop', id: '0123abcd' } }),
   row('POST /v1/volumes/:name/accept-loss', WRITERS, {
     name: (one) => `${fullNameOf(one)}/data`,
     body: {},
@@ -283,6 +286,7 @@ const MACHINE_ROWS = [
     'POST /v1/formation/problem',
     'GET /v1/children/blobs/:sha256',
     'POST /v1/children/telemetry',
+    'POST /v1/children/backups',
     'GET /v1/children/objects/:key',
     'GET /v1/children/instances/:id/objects',
     'GET /v1/children/instances/:id/objects/:key',

@@ -5,6 +5,7 @@ import { roundBytes } from '../../base/quantity.ts';
 export const TRAFFIC_PURPOSES = [
   'control',
   'downloads',
+  'backups',
   'connections',
   'streams',
   'other',

@@ -10,6 +10,7 @@ const COUNT_MS = 15_000;
 const PURPOSES: readonly (readonly [pathPrefix: string, TrafficPurpose])[] = [
   ['/mqtt', 'control'],
   ['/v1/children/blobs/', 'downloads'],
+  ['/v1/children/backups', 'backups'],
   [TUNNEL_PATH, 'connections'],
   ['/v1/streams/', 'streams'],
 ];
