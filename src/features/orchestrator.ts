@@ -5,6 +5,7 @@ import { sites } from '../services/sites/core/feature.ts';
 import type { StoreSites } from '../services/sites/core/site-store.ts';
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
 import { artifacts } from './artifacts/core/feature.ts';
+import { backupStores } from './backups/core/copies/feature.ts';
 import { type MicroCloudTypes, microClouds } from './micro-clouds/core/orchestrator/feature.ts';
 import { type InheritRevocations, recovery } from './recovery/core/feature.ts';
 import { type TaskTypes, tasks } from './tasks/core/orchestrator/feature.ts';
@@ -19,6 +20,7 @@ export const ORCHESTRATOR_FEATURES = [
   telemetry,
   links,
   recovery,
+  backupStores,
 ] as const;
 
 interface FeatureTypes {

@@ -6,6 +6,7 @@
 import type { ReplicaFeature } from '../server/orchestrator/replica-feature.ts';
 import { alertsOnReplica } from './alerts/node/replica.ts';
 import { artifactsOnReplica } from './artifacts/node/replica.ts';
+import { copiesOnReplica } from './backups/node/copies/replica.ts';
 import { composeOnReplica } from './compose/node/replica.ts';
 import { debugOnReplica } from './debug/node/replica.ts';
 import { microCloudsOnReplica } from './micro-clouds/node/replica.ts';
@@ -17,6 +18,7 @@ import { upgradesOnReplica } from './upgrades/node/replica.ts';
 export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   alertsOnReplica,
   artifactsOnReplica,
+  copiesOnReplica,
   composeOnReplica,
   debugOnReplica,
   microCloudsOnReplica,

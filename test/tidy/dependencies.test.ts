@@ -112,7 +112,7 @@ const rules: Readonly<Record<string, Rule>> = {
       'cli',
       'server',
     ],
-    packages: ['zod/mini', 'age-encryption', 'commander', 'croner', 'ws'],
+    packages: ['zod/mini', 'age-encryption', 'aws4', 'commander', 'croner', 'ws'],
     node: true,
   },
   server: {
