@@ -10,6 +10,7 @@ import { ObjectTable } from './artifacts/core/object-table.ts';
 import { artifactQueries } from './artifacts/core/queries.ts';
 import { Formations } from './micro-clouds/core/orchestrator/formations.ts';
 import { formationQueries } from './micro-clouds/core/orchestrator/queries.ts';
+import { recoveryQueries } from './recovery/core/queries.ts';
 import { RecoveryState } from './recovery/core/state.ts';
 import { taskQueries } from './tasks/core/orchestrator/queries.ts';
 import { TaskQueue } from './tasks/core/task-queue.ts';
@@ -31,5 +32,6 @@ export const FEATURE_QUERIES: readonly StateQueries[] = [
   applicationQueries,
   artifactQueries,
   formationQueries,
+  recoveryQueries,
   taskQueries,
 ];

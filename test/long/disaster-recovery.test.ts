@@ -1,13 +1,16 @@
 /** Replaces a root with the commands in docs/how-to/disaster-recovery.md (ADR 0092). */
+
 import { execFile } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { call } from '../../src/adapters/tls/call.ts';
 import { must } from '../../src/core/base/assert.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { SeaweedFs } from '../rig/seaweedfs.ts';
 import { PROGRAM } from '../rig/tendril-process.ts';
+import { applyAt } from '../rig/two-teams.ts';
 
 const GUIDE = readFileSync(
   new URL('../../docs/how-to/disaster-recovery.md', import.meta.url),
@@ -148,4 +151,99 @@ test('a root is replaced from a file, and no site restarts', { timeout: 900_000 
   } finally {
     await deployment.abandon();
   }
+});
+
+test('a root and a site are restored from their scheduled backups in S3', {
+  timeout: 900_000,
+}, async () => {
+  const s3 = await SeaweedFs.start();
+  onTestFinished(() => s3.close());
+  const deployment = await startDeployment({
+    clusters: { ulm: 1 },
+    flags: (name) => (name === 'ulm' ? ['--leadership', 'on-demand'] : []),
+  });
+  onTestFinished(() => deployment.abandon());
+  const { directory, root } = deployment;
+  const untilPrinted = (line: string, pattern: RegExp) =>
+    vi.waitFor(async () => expect(await run(deployment, line)).toMatch(pattern), {
+      timeout: WAIT_MS,
+      interval: 1_000,
+    });
+  const schedule = async (secretKey: string) => {
+    await applyAt(
+      deployment.api('root'),
+      'BackupStore',
+      { name: 'default' },
+      { s3: { ...s3.settings, secretKey } },
+    );
+    await follow(deployment, '--schedule');
+  };
+  await deployment.apply('root', 'pos');
+  await deployment.running('root', 'pos', 1, WAIT_MS);
+  const before = deployment.node('ulm-1').instances();
+
+  await schedule('wrong');
+  await untilPrinted('status', /orchestrator root was not backed up.*403/);
+  await untilPrinted('status', /orchestrator ulm was not backed up/);
+  const { accessKey, bucket, endpoint, secretKey } = s3.settings;
+  await schedule(secretKey);
+  await untilPrinted('backup status', /Last stored: +\d/);
+  await untilPrinted('backup list --of ulm', /^NAME.*\n\d+T/);
+  await run(deployment, '--site ulm backup direct.age');
+
+  await root.kill();
+  rmSync(root.directory, { recursive: true });
+  await follow(deployment, 'restore s3:', {
+    'https://s3.example.com/shop-backups': `${endpoint}/${bucket}`,
+    'your-access-key': accessKey,
+    'your-secret-key': secretKey,
+  });
+  await run(
+    deployment,
+    `restore accept ${codeIn(await untilDiffShows(deployment, ['ulm: no differences']))}`,
+  );
+
+  const ulm = deployment.cluster('ulm');
+  await ulm.kill();
+  rmSync(ulm.directory, { recursive: true });
+  await follow(deployment, 'backup fetch');
+  renameSync(join(directory, 'ulm-data'), ulm.directory);
+  await ulm.start();
+  const diff = await untilDiffShows(deployment, ['node ulm-1: no differences'], ' --site ulm');
+  await run(deployment, `--site ulm restore accept ${codeIn(diff)}`);
+  await untilPrinted('--site ulm get instances', /RUNNING/);
+  expect(deployment.node('ulm-1').instances()).toEqual(before);
+});
+
+test('the backup of a replica that joined later starts alone', { timeout: 600_000 }, async () => {
+  const deployment = await startDeployment();
+  onTestFinished(() => deployment.abandon());
+  const replicas = [
+    await deployment.addReplica('r2', 'root', 'voter'),
+    await deployment.addReplica('r3', 'root', 'voter'),
+  ];
+  const options = { timeout: WAIT_MS, interval: 1_000 };
+  await vi.waitFor(
+    async () => expect(await run(deployment, 'get replicas')).not.toContain('learner'),
+    options,
+  );
+  await deployment.root.stop();
+  await run(deployment, 'context use r2');
+  await follow(deployment, 'tendril backup hq.age');
+  for (const replica of replicas) await replica.kill();
+
+  await run(deployment, 'restore hq.age --key recovery.key --data-dir restored');
+  const restored = join(deployment.directory, 'restored');
+  const { name } = JSON.parse(readFileSync(join(restored, 'documents/node.json'), 'utf8')) as {
+    name: string;
+  };
+  const leader = deployment.node(name);
+  rmSync(leader.directory, { recursive: true });
+  renameSync(restored, leader.directory);
+  await leader.start();
+  await run(deployment, `context use ${name}`);
+  const diff = await untilDiffShows(deployment, [`node ${name}: no differences`]);
+  await run(deployment, `restore accept ${codeIn(diff)}`);
+  await deployment.apply(name, 'web');
+  await deployment.running(name, 'web', 1, WAIT_MS);
 });

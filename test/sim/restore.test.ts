@@ -22,7 +22,7 @@ class RestoredFleet {
   /** With `clusters`, each site has one box. Without, three nodes belong to the root. */
   static async boot(clusters: number, name = 'root'): Promise<RestoredFleet> {
     // The checkers assume that no log ever loses an entry.
-    const knobs = { clusters, isUnchecked: true };
+    const knobs = { clusters, isUnchecked: true } as const;
     return new RestoredFleet(await Scenario.boot(knobs, clusters > 0 ? 1 : 3), name);
   }
 
@@ -212,6 +212,8 @@ test('sites report the members and tokens that were revoked after the backup', a
     acceptance: null,
     view: { members: [{ name: 'c2', removal, differences: ['service web starts'] }] },
   });
+  await fleet.accept('c2');
+  expect(fleet.review().view.differences).toEqual([`c2 is already accepted, although ${removal}`]);
 });
 
 test('a restored site catches up with its parent, and keeps what its node runs', async () => {
@@ -228,4 +230,31 @@ test('a restored site catches up with its parent, and keeps what its node runs',
   await fleet.accept();
   expect(fleet.activity).toEqual(before);
   expect(fleet.scenario.views('db')).toMatchObject([{ state: 'RUNNING' }]);
+});
+
+test('restore/hold-until-accepted: a site keeps its newer files and users', async () => {
+  const fleet = await RestoredFleet.boot(1);
+  const { root, world } = fleet.scenario;
+  const declare = async (kind: string, name: string, spec: object) => {
+    const request = { type: 'applyResource', kind, name, labels: {}, spec } as const;
+    expect(await world.submit(root, request)).toMatchObject({ ok: true });
+  };
+  fleet.backUp();
+  await declare('Config', 'motd', { data: { text: 'hello' }, nodes: { select: '' } });
+  await declare('RoleBinding', 'staff', {
+    role: 'viewer',
+    users: [],
+    groups: ['staff'],
+    namespaces: [],
+    clusters: [],
+  });
+  await fleet.pass(5);
+  await fleet.restore();
+  const { access, parentContents } = must(world.orchestrator('c1').driver, 'c1').core.state;
+  expect([access.inherited.length, parentContents.size]).toEqual([1, 1]);
+  expect(fleet.differences).toEqual({
+    c1: ['the files of config motd are removed', 'users, their tokens or their roles change'],
+  });
+  await fleet.accept();
+  expect([access.inherited.length, parentContents.size]).toEqual([0, 0]);
 });

@@ -57,6 +57,7 @@ const rules: Readonly<Record<string, Rule>> = {
     packages: ['zod/mini'],
     node: true,
   },
+  'adapters/cron': adapter('croner'),
   'adapters/dns': adapter('dns-packet'),
   'adapters/docker': adapter(),
   'adapters/ebpf': adapter('koffi'),
@@ -112,7 +113,7 @@ const rules: Readonly<Record<string, Rule>> = {
       'cli',
       'server',
     ],
-    packages: ['zod/mini', 'age-encryption', 'aws4', 'commander', 'croner', 'ws'],
+    packages: ['zod/mini', 'age-encryption', 'aws4', 'commander', 'ws'],
     node: true,
   },
   server: {
@@ -150,7 +151,7 @@ const rules: Readonly<Record<string, Rule>> = {
 const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   // Operations on topologies wait in the queues that `kind: Queue` declares.
   'micro-clouds': ['tasks'],
-  recovery: ['artifacts'],
+  recovery: ['artifacts', 'backups'],
   tasks: ['artifacts'],
   upgrades: ['artifacts'],
 };

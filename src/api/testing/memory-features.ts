@@ -53,6 +53,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
         lastStoredAtMs: null,
       }),
       createBackup: fail,
+      archives: { list: async () => [], read: fail },
       review: () => ({
         view: { backupAtMs: null, members: [], unknownMembers: [], differences: [], code: '' },
         acceptance: null,

@@ -269,6 +269,8 @@ const SYSTEM_ROWS = [
     body: { recipient: `age1${'q'.repeat(58)}`, endorsement: '0'.repeat(64) },
   }),
   row('POST /v1/backup/file', ADMIN),
+  row('GET /v1/backup/stored', PROVIDERS),
+  row('POST /v1/backup/stored/file', ADMIN, { body: {} }),
   row('GET /v1/restore', ADMIN),
   row('GET /v1/restore/held', BOUND),
   row('POST /v1/restore/accept', ADMIN, { body: { code: 'outdated' } }),

@@ -11,6 +11,7 @@ export const ALERT_TYPES = [
   'NodeWarning',
   'SiteTraffic', // the link has used most of its monthly budget
   'NodeTraffic',
+  'OrchestratorBackupFailed',
   'Declared', // the condition of an Alert resource
 ] as const;
 export type AlertType = (typeof ALERT_TYPES)[number];
@@ -21,7 +22,7 @@ export const activeAlertSchema = z.strictObject({
   type: z.enum(ALERT_TYPES),
   severity: z.enum(['critical', 'warning']),
   /** The kind of the subject. */
-  kind: z.enum(['service', 'task', 'site', 'node', 'alert']),
+  kind: z.enum(['service', 'task', 'site', 'node', 'orchestrator', 'alert']),
   /** The subject's full name, such as `pos.shop`, or its path, such as `south/ulm`. */
   name: z.string(),
   /** Where the subject was declared: `here`, at the sites `below`, or `above` this orchestrator. */

@@ -42,6 +42,8 @@ export interface StateQueries {
   failedTasks?(state: OrchestratorState): readonly FailedTask[];
   /** The names of the declared tasks whose last run has not ended. */
   runningTasks?(state: OrchestratorState): readonly string[];
+  /** Why the last scheduled backup of this orchestrator has failed, or null if it has not. */
+  backupProblem?(state: OrchestratorState): string | null;
   /** The alerts that fire for what this orchestrator observes itself, oldest first. */
   ownAlerts?(state: OrchestratorState): readonly OwnAlert[];
   /** All alerts that are firing, including those that sites have reported. */

@@ -55,6 +55,12 @@ export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
   NodeWarning: { ...machine, kind: 'node', severity: 'warning', predicate: 'needs attention' },
   SiteTraffic: { ...traffic, kind: 'site' },
   NodeTraffic: { ...traffic, kind: 'node' },
+  OrchestratorBackupFailed: {
+    ...machine,
+    kind: 'orchestrator',
+    severity: 'warning',
+    predicate: 'was not backed up',
+  },
   Declared: { ...machine, kind: 'alert', severity: 'warning', predicate: 'is firing' },
 };
 

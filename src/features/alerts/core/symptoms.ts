@@ -86,7 +86,11 @@ export class SymptomFinder {
 
   find(views: ViewContext): Symptom[] {
     const { children, services } = views.state;
-    const symptoms = [...findFailedTasks(views), ...findDeclared(views)];
+    const symptoms = [
+      ...findFailedTasks(views),
+      ...findFailedBackup(views),
+      ...findDeclared(views),
+    ];
     for (const key of this.#services) {
       const service = services.get(key);
       const found = service && !service.deleting ? this.#findAtService(service, views) : [];
@@ -246,6 +250,14 @@ function findFailedTasks({ state }: ViewContext): Symptom[] {
       found(name, reason === '' ? `run ${run}` : `${reason} (run ${run})`, 0, atMs),
     ),
   ]);
+}
+
+function findFailedBackup({ state }: ViewContext): Symptom[] {
+  const subject = { type: 'OrchestratorBackupFailed', name: state.name, level: 0 } as const;
+  return state.queries.flatMap((feature) => {
+    const reason = feature.backupProblem?.(state) ?? null;
+    return reason === null ? [] : { ...subject, source: OWN_SOURCE, reason, delayMs: 0 };
+  });
 }
 
 /** The Alert resources that are firing. One about silence would repeat the alert for the outage. */

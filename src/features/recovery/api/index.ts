@@ -1,6 +1,7 @@
 /** The routes that back up an orchestrator, and that review and accept its restore. */
+
 import { Readable } from 'node:stream';
-import type { FastifyRequest } from 'fastify';
+import type { FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod/mini';
 import { type Api, type RouteContext, submit } from '../../../api/context.ts';
 import type { ApiFeature } from '../../../api/feature.ts';
@@ -18,11 +19,17 @@ import {
   heldNamesSchema,
   type OrchestratorBackupStatus,
   restoreReviewSchema,
+  type StoredBackup,
+  storedBackupsSchema,
 } from '../core/schema.ts';
 
 interface RecoveryApiComponents {
   readonly status: () => OrchestratorBackupStatus;
   readonly createBackup: () => Promise<AsyncIterable<Uint8Array>>;
+  readonly archives: {
+    list(site: string): Promise<readonly StoredBackup[]>;
+    read(site: string, name: string): Promise<AsyncIterable<Uint8Array>>;
+  };
   readonly review: (names: readonly string[]) => ReviewResult;
   /** The names of the held members. */
   readonly held: () => string[];
@@ -38,6 +45,7 @@ export function createRecoveryApi(components: RecoveryApiComponents): ApiFeature
   return {
     addRoutes(api, context) {
       backupRoutes(api, context, components);
+      storeRoutes(api, context, components);
       reviewRoutes(api, components);
       acceptanceRoutes(api, components);
     },
@@ -88,15 +96,64 @@ function backupRoutes(
       },
       config,
     },
-    async (request, reply) => {
-      const streaming = context.streams.enter(reply);
-      // Without an idempotency key, so that every download has its own audit record.
-      const outcome = await request.backend.submit({ type: 'downloadBackup' });
-      if (!outcome.ok) throw new CodedError(outcome.error.code, outcome.error.what);
-      const file = Readable.from(await createBackup());
-      await sendStream(reply, 200, { 'content-type': 'application/octet-stream' }, file, streaming);
+    (_request, reply) => sendBackup(context, reply, null, createBackup),
+  );
+}
+
+function storeRoutes(api: Api, context: RouteContext, { archives }: RecoveryApiComponents): void {
+  /** The path of a site below this orchestrator, or empty for the orchestrator itself. */
+  const site = z._default(boundedString(1_024), '');
+  api.get(
+    '/v1/backup/stored',
+    {
+      schema: {
+        operationId: 'listOrchestratorBackups',
+        summary: 'Lists the scheduled backups of this orchestrator or a site, oldest first',
+        tags,
+        querystring: z.object({ site }),
+        response: { 200: storedBackupsSchema },
+      },
+      config: { permission: 'system.read' },
+    },
+    async ({ query }) => ({ items: [...(await archives.list(query.site))] }),
+  );
+  api.post(
+    '/v1/backup/stored/file',
+    {
+      schema: {
+        operationId: 'fetchOrchestratorBackup',
+        summary: 'Streams a scheduled backup, by default the latest',
+        description,
+        tags,
+        body: z.strictObject({ site, name: z.optional(boundedString(200)) }),
+      },
+      config,
+    },
+    (request, reply) => {
+      const { name, site } = request.body;
+      return sendBackup(context, reply, { site }, async () => {
+        const found = (await archives.list(site)).findLast(
+          (one) => one.name === (name ?? one.name),
+        );
+        if (!found) throw new CodedError('not_found', `${name ?? 'a backup'} in the backup store`);
+        return archives.read(site, found.name);
+      });
     },
   );
+}
+
+async function sendBackup(
+  context: RouteContext,
+  reply: FastifyReply,
+  stored: { readonly site: string } | null,
+  open: () => Promise<AsyncIterable<Uint8Array>>,
+): Promise<void> {
+  const streaming = context.streams.enter(reply);
+  // Without an idempotency key, so that every download has its own audit record.
+  const outcome = await reply.request.backend.submit({ type: 'downloadBackup', stored });
+  if (!outcome.ok) throw new CodedError(outcome.error.code, outcome.error.what);
+  const file = Readable.from(await open());
+  await sendStream(reply, 200, { 'content-type': 'application/octet-stream' }, file, streaming);
 }
 
 function reviewRoutes(api: Api, components: RecoveryApiComponents): void {

@@ -5,4 +5,6 @@ export const recoveryLimits = {
   unknownMembers: 1_000,
   /** The manifest or the state in a backup. Protects the memory of `tendril restore`. */
   backupDocumentBytes: 500 * 1024 * 1024,
+  /** The disk space that a scheduled backup leaves free. Protects the services on that disk. */
+  backupFreeBytes: 256 * 1024 * 1024,
 } as const;

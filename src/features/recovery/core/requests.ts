@@ -40,8 +40,8 @@ export interface RestoreAcceptance {
 
 export type RecoveryRequest =
   | { readonly type: 'configureBackup'; readonly settings: OrchestratorBackupSettings }
-  /** Changes nothing but the audit trail. */
-  | { readonly type: 'downloadBackup' }
+  /** Changes nothing but the audit trail. `stored` is null for a new backup. */
+  | { readonly type: 'downloadBackup'; readonly stored: { readonly site: string } | null }
   | { readonly type: 'recordBackupRun'; readonly problem: string | null }
   | { readonly type: 'admitUnknownMember'; readonly member: UnknownMember }
   | RestoreAcceptance;
@@ -61,21 +61,25 @@ export const RECOVERY_REQUESTS: RequestDefinitions<RecoveryRequest> = {
       subject: 'orchestrator/backup',
       details: { recipient, ...schedule },
     }),
-    apply(state, { settings }, changes, sinceMs) {
+    apply(state, { settings }, changes) {
       const recovery = recoveryOf(state);
       const before = recovery.settings?.recipient ?? settings.recipient;
       if (before !== settings.recipient)
         changes.event('orchestrator', 'new backups open with another recovery key', 'warning');
-      recovery.settings = { ...settings, sinceMs };
+      recovery.settings = settings;
       recovery.lastRun = null;
       return ok({ effect: 'changed', name: state.name });
     },
   },
   downloadBackup: {
     ...forAdmins,
-    audit: () => ({ action: 'download', subject: 'orchestrator/backup' }),
-    apply: (state) =>
-      recoveryOf(state).settings
+    audit: ({ stored }) => ({
+      action: 'download',
+      subject: 'orchestrator/backup',
+      details: { ...stored },
+    }),
+    apply: (state, { stored }) =>
+      stored || recoveryOf(state).settings
         ? ok({ effect: 'created', name: state.name })
         : refuseRequest('conflict', `${state.name} has no recovery key; run tendril backup setup`),
   },

@@ -61,6 +61,7 @@ export class RestoreReviewer {
     );
     const tokens = [...state.tokens.keys()].filter((id) => confirmed.has(id));
     const differences = [
+      ...findAcceptedRemovals(state, revoked),
       ...(held.length > 0 ? compareCounts(state, comparisons) : []),
       ...tokens.map(
         (id) => `token ${id} is revoked again: ${confirmed.get(id)} reports its revocation`,
@@ -96,6 +97,17 @@ export class RestoreReviewer {
 function describeRemoval(witness: string | undefined, isReplaced: boolean): string | null {
   if (witness !== undefined) return `${witness} reports that it was removed after the backup`;
   return isReplaced ? 'another machine has a certificate for its name' : null;
+}
+
+/** The only witness of a removal may connect after the removed member has been accepted. */
+function findAcceptedRemovals(
+  state: OrchestratorState,
+  revoked: ReadonlyMap<string, string>,
+): string[] {
+  return [...state.children.values()].flatMap(({ record }) => {
+    const removal = record.isHeld ? null : describeRemoval(revoked.get(keyIdOf(record)), false);
+    return removal === null ? [] : `${record.name} is already accepted, although ${removal}`;
+  });
 }
 
 /** The versions that every reporting member already runs. */

@@ -62,3 +62,8 @@ export type RestoreReview = z.output<typeof restoreReviewSchema>;
 export type UnknownMember = RestoreReview['unknownMembers'][number];
 
 export const heldNamesSchema = z.strictObject({ items: z.array(z.string()) });
+
+export const storedBackupsSchema = z.strictObject({
+  items: z.array(z.strictObject({ name: z.string(), bytes: z.number(), storedAtMs: z.number() })),
+});
+export type StoredBackup = z.output<typeof storedBackupsSchema>['items'][number];

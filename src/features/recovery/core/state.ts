@@ -5,7 +5,7 @@ import type { OrchestratorState, StatePart } from '../../../core/orchestrator/st
 import type { OrchestratorBackupSettings, OrchestratorBackupStatus } from './schema.ts';
 
 interface StoredRecovery {
-  settings?: OrchestratorBackupSettings & { readonly sinceMs: number };
+  settings?: OrchestratorBackupSettings;
   lastRun?: OrchestratorBackupStatus['lastRun'];
   lastStoredAtMs?: number;
   /** The parent's `revocations`, kept in case the parent is restored. */

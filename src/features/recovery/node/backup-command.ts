@@ -1,4 +1,5 @@
 /** `tendril backup` */
+
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -6,11 +7,17 @@ import { accept } from '../../../cli/api/accept.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { withTransport } from '../../../cli/connect.ts';
 import { addExamples, wholeNumber } from '../../../cli/options.ts';
+import { formatTable } from '../../../cli/output/table.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
+import { formatBytes } from '../../../core/base/quantity.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { replaceFile } from '../../../io/replace-file.ts';
 import { systemCode } from '../../../io/system-code.ts';
-import { backupStatusSchema, type OrchestratorBackupStatus } from '../core/schema.ts';
+import {
+  backupStatusSchema,
+  type OrchestratorBackupStatus,
+  storedBackupsSchema,
+} from '../core/schema.ts';
 import { createRecoveryKey, endorseAuthority, readRecoveryKey } from './recovery-key.ts';
 
 interface SetupFlags {
@@ -32,7 +39,10 @@ export function register(program: Command, shell: Shell): void {
   addExamples(backup, 'tendril backup hq.age', 'tendril --site ulm backup ulm.age').action(
     (file: string) =>
       withTransport(shell, backup, async (transport) => {
-        await download(transport, resolve(shell.cwd, file));
+        await save(
+          await transport.forward('POST', '/v1/backup/file', {}),
+          resolve(shell.cwd, file),
+        );
         shell.stdout.write(`Wrote ${file}.\n`);
       }),
   );
@@ -59,6 +69,54 @@ export function register(program: Command, shell: Shell): void {
   addExamples(status, 'tendril backup status').action(async () => {
     shell.stdout.write(formatStatus(await withTransport(shell, status, readStatus)));
   });
+  addStoreCommands(backup, shell);
+}
+
+function addStoreCommands(backup: Command, shell: Shell): void {
+  const of = ['--of <site>', "use this site's backups, even if the site is offline"] as const;
+  const list = backup
+    .command('list')
+    .description('Lists the scheduled backups in the backup store.')
+    .option(...of);
+  addExamples(list, 'tendril backup list --of ulm').action(
+    ({ of: site = '' }: { readonly of?: string }) =>
+      withTransport(shell, list, async (transport) => {
+        const response = await transport.json(
+          'GET',
+          `/v1/backup/stored?site=${encodeURIComponent(site)}`,
+        );
+        const rows = accept(storedBackupsSchema, response).items.map(
+          ({ bytes, name, storedAtMs }) => [
+            printable(name),
+            formatBytes(bytes),
+            new Date(storedAtMs).toISOString(),
+          ],
+        );
+        shell.stdout.write(
+          rows.length > 0
+            ? formatTable({ head: ['NAME', 'SIZE', 'STORED'], rows })
+            : 'There are no backups.\n',
+        );
+      }),
+  );
+
+  const fetch = backup
+    .command('fetch')
+    .description('Downloads a scheduled backup from the backup store.')
+    .argument('<file>', 'where to write the backup')
+    .option(...of)
+    .option('--name <name>', 'this backup instead of the latest');
+  addExamples(fetch, 'tendril backup fetch ulm.age --of ulm').action(
+    (file: string, flags: { readonly of?: string; readonly name?: string }) =>
+      withTransport(shell, fetch, async (transport) => {
+        const body = { site: flags.of, name: flags.name };
+        await save(
+          await transport.forward('POST', '/v1/backup/stored/file', { body }),
+          resolve(shell.cwd, file),
+        );
+        shell.stdout.write(`Wrote ${file}.\n`);
+      }),
+  );
 }
 
 async function readStatus(transport: ApiTransport): Promise<OrchestratorBackupStatus> {
@@ -66,12 +124,14 @@ async function readStatus(transport: ApiTransport): Promise<OrchestratorBackupSt
 }
 
 /** An earlier file at `path` stays until the new one is complete. */
-async function download(transport: ApiTransport, path: string): Promise<void> {
-  const response = await transport.forward('POST', '/v1/backup/file', {});
+async function save(response: AsyncIterable<Uint8Array>, path: string): Promise<void> {
   await replaceFile(path, response, { isSharedFolder: true }).catch((error: unknown) => {
     const code = systemCode(error);
     throw code === 'ECONNRESET'
-      ? new CodedError('unavailable', `the backup was interrupted, so ${path} was not written`)
+      ? new CodedError(
+          'unavailable',
+          `the backup was interrupted, so ${path} was not written; see the orchestrator's log`,
+        )
       : new CodedError('invalid_request', `${path} cannot be written (${code})`);
   });
 }

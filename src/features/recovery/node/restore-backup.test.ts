@@ -65,7 +65,7 @@ async function backUp({ directory, endorsement, name }: typeof root, stored = te
     createdAtMs: 0,
     updatedAtMs: 0,
   });
-  recoveryOf(state).settings = { recipient: key.recipient, endorsement, sinceMs: 0 };
+  recoveryOf(state).settings = { recipient: key.recipient, endorsement };
   const blobs = {
     filesOf: async () => [],
     has: async () => true,

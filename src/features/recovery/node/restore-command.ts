@@ -1,4 +1,5 @@
 /** `tendril restore` */
+
 import { createReadStream } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -9,10 +10,13 @@ import { systemCode } from '../../../io/system-code.ts';
 import { addReviewCommands } from '../cli/review-commands.ts';
 import { readRecoveryKey } from './recovery-key.ts';
 import { restoreBackup } from './restore-backup.ts';
+import { readFromS3 } from './stored-backups.ts';
 
 interface RestoreFlags {
   readonly key?: string;
   readonly dataDir?: string;
+  readonly of?: string;
+  readonly name?: string;
 }
 
 export function register(program: Command, shell: Shell): void {
@@ -22,7 +26,12 @@ export function register(program: Command, shell: Shell): void {
       'Creates the data directory of an orchestrator from a backup. Start it with `tendril up`.\n\n' +
         'Its nodes and sites keep running unchanged until you have accepted the differences.',
     )
-    .argument('<backup>', 'a file from `tendril backup`')
+    .argument(
+      '<backup>',
+      'a file from `tendril backup`, or a store as s3:https://HOST/BUCKET/PREFIX',
+    )
+    .option('--of <site>', 'restore this site, and refuse the backup of any other orchestrator')
+    .option('--name <name>', 'with S3: this backup instead of the latest')
     .option('--key <file>', 'file with the recovery key')
     .option('--data-dir <DIR>', 'new or empty data directory, as with `tendril up`');
   addExamples(
@@ -33,10 +42,13 @@ export function register(program: Command, shell: Shell): void {
       throw new CodedError('invalid_request', 'add --key with the file of the recovery key');
     const key = await readRecoveryKey(resolve(shell.cwd, flags.key));
     const directory = resolve(shell.cwd, await shell.dataDirectory(flags.dataDir));
-    const file = readBackup(resolve(shell.cwd, source), shell.interrupted);
+    const file = source.startsWith('s3:')
+      ? readFromS3(source, { site: flags.of ?? '', name: flags.name }, shell)
+      : readBackup(resolve(shell.cwd, source), shell.interrupted);
     const { createdAtMs, name } = await restoreBackup(file, {
       directory,
       key,
+      name: flags.of?.split('/').at(-1),
       nowMs: shell.nowMs(),
     });
     shell.stdout.write(

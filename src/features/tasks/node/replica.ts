@@ -1,4 +1,7 @@
 /** Tasks on a replica: the views of runs, their logs and output files, and cron schedules. */
+
+import { nextStart } from '../../../adapters/cron/next-start.ts';
+import { scheduleProblem } from '../../../adapters/cron/schedule-problem.ts';
 import { scopeOfRun } from '../../../core/access/scopes.ts';
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
 import type { OutputSource } from '../../../drivers/orchestrator/instance-outputs.ts';
@@ -9,8 +12,6 @@ import { waitingRunView } from '../core/orchestrator/task-places.ts';
 import { outputOn, runViews, taskToRead } from '../core/run-views.ts';
 import type { DeclaredTask } from '../core/task.ts';
 import { TaskQueue } from '../core/task-queue.ts';
-import { nextStart } from './cron/next-start.ts';
-import { scheduleProblem } from './cron/schedule-problem.ts';
 import { OutputFetcher } from './output-fetcher.ts';
 import { RunEnds } from './run-ends.ts';
 

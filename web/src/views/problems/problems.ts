@@ -188,5 +188,5 @@ function alertHref({ kind, name, declaredAt, sites: [site] }: ActiveAlert): stri
   if (kind === 'node') return nodeHref(name);
   if (kind === 'site') return clusterHref(name);
   if (declaredAt === 'below' && site !== undefined) return clusterHref(site);
-  return kind === 'alert' ? href('events') : href(`${kind}s`, name);
+  return kind === 'alert' || kind === 'orchestrator' ? href('events') : href(`${kind}s`, name);
 }

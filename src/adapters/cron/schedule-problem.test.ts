@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { scheduleProblem } from './schedule-problem.ts';
 
 const problem = (cron: string, timeZone = 'UTC') =>
-  scheduleProblem({ cron, timeZone, overlap: 'skip' }, Date.parse('2026-01-01T00:00:00Z'));
+  scheduleProblem({ cron, timeZone }, Date.parse('2026-01-01T00:00:00Z'));
 
 it.each([
   ['61 3 * * *', 'the minute "61"'],

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { nextStart } from './next-start.ts';
 
 const next = (cron: string, after: string, timeZone = 'UTC') => {
-  const startMs = nextStart({ cron, timeZone, overlap: 'skip' }, Date.parse(after));
+  const startMs = nextStart({ cron, timeZone }, Date.parse(after));
   return startMs === null ? null : new Date(startMs).toISOString();
 };
 

@@ -1,7 +1,6 @@
 /** Validates a cron schedule and identifies the invalid field. */
-import type { ErrorDetail } from '../../../../core/model/errors.ts';
-import type { TaskSchedule } from '../../core/task.ts';
-import { nextStart } from './next-start.ts';
+import type { ErrorDetail } from '../../core/model/errors.ts';
+import { type CronSchedule, nextStart } from './next-start.ts';
 
 const FIELDS = [
   { name: 'minute', values: '0 to 59' },
@@ -12,15 +11,19 @@ const FIELDS = [
 ] as const;
 
 /** Returns what is wrong with the schedule, or null if it has a start time after `nowMs`. */
-export function scheduleProblem(schedule: TaskSchedule, nowMs: number): ErrorDetail | null {
+export function scheduleProblem(
+  schedule: CronSchedule,
+  nowMs: number,
+  fields = { cron: 'spec.schedule.cron', timeZone: 'spec.schedule.timeZone' },
+): ErrorDetail | null {
   if (nextStart(schedule, nowMs) !== null) return null;
   const hasStart = (cron: string) => nextStart({ ...schedule, cron }, nowMs) !== null;
   if (!hasStart('* * * * *'))
     return {
-      field: 'spec.schedule.timeZone',
+      field: fields.timeZone,
       message: `"${schedule.timeZone}" is not a time zone; expected for example Europe/Rome or UTC`,
     };
-  return { field: 'spec.schedule.cron', message: lineProblem(schedule.cron, hasStart) };
+  return { field: fields.cron, message: lineProblem(schedule.cron, hasStart) };
 }
 
 function lineProblem(cron: string, hasStart: (cron: string) => boolean): string {

@@ -1,0 +1,43 @@
+import { setImmediate } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import { VirtualClock } from '../../../adapters/memory/clock.ts';
+import { must } from '../../../core/base/assert.ts';
+import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
+import { holdRestoredState } from '../core/state.ts';
+import { BackupScheduler } from './backup-scheduler.ts';
+
+test('backups start at once, follow the schedule, retry, and pause after a restore', async () => {
+  const clock = new VirtualClock(Date.parse('2026-01-01T00:00Z'));
+  const root = new TestOrchestrator();
+  const { state } = root.core;
+  root.node('box');
+  const hours: number[] = [];
+  const scheduler = new BackupScheduler({
+    clock,
+    state,
+    claimLead: () => true,
+    async store() {
+      if (hours.push(new Date(clock.nowMs()).getUTCHours()) === 2) throw new Error('no uplink');
+    },
+    async record(problem) {
+      root.nowMs = clock.nowMs();
+      return must(root.request({ type: 'recordBackupRun', problem }), 'a response');
+    },
+  });
+  const passHours = async (count: number) => {
+    for (let minute = 0; minute < 60 * count; minute += 5) {
+      clock.advance(5 * 60_000);
+      await setImmediate();
+    }
+  };
+  const schedule = { cron: '0 3,6,9 * * *', timeZone: 'UTC', keep: 1 };
+  root.request({ type: 'configureBackup', settings: { recipient: '', endorsement: '', schedule } });
+  scheduler.stateChanged();
+  await passHours(8);
+  holdRestoredState(state, 0);
+  await passHours(3);
+  await scheduler.stop();
+  expect(hours).toEqual([0, 3, 4, 6]);
+  const messages = root.core.eventsAfter(0).map(({ message }) => message);
+  expect(messages).toContain('the scheduled backup failed: no uplink');
+});
