@@ -82,6 +82,7 @@ test('only public routes and the routes for certificates need no token', () => {
   );
   expect(open.map(([path]) => path).sort()).toEqual([
     '/v1/ca',
+    '/v1/children/backups',
     '/v1/children/blobs/{sha256}',
     '/v1/children/instances/{id}/objects',
     '/v1/children/instances/{id}/objects/{key}',

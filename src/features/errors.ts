@@ -1,13 +1,10 @@
 /** The error codes that only one feature raises. */
-
 import { ARTIFACT_ERRORS } from './artifacts/core/errors.ts';
-import { COPY_ERRORS } from './backups/core/copies/errors.ts';
 import { BACKUP_ERRORS } from './backups/core/errors.ts';
 import { MICRO_CLOUD_ERRORS } from './micro-clouds/core/errors.ts';
 
 export const FEATURE_ERRORS = {
   ...ARTIFACT_ERRORS,
   ...BACKUP_ERRORS,
-  ...COPY_ERRORS,
   ...MICRO_CLOUD_ERRORS,
 };

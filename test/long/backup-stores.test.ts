@@ -1,6 +1,6 @@
 /**
- * Copies of a restic repository travel through real orchestrators to a folder, a peer and SeaweedFS.
- * The test sends them with the certificates of members, as the thief of a box could.
+ * Copies of a restic repository travel through real orchestrators to a folder, a peer and
+ * SeaweedFS. The test sends them with the certificates of members, as the thief of a box could.
  */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';

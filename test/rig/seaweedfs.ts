@@ -1,4 +1,6 @@
-/** SeaweedFS as an S3 server on loopback, with one bucket and one user whose signatures it checks. */
+/**
+ * SeaweedFS as an S3 server on loopback, with one bucket and one user whose signatures it checks.
+ */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';

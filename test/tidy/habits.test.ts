@@ -119,7 +119,7 @@ test('no error code is defined twice', () => {
 
 test('every limit limits something', () => {
   const texts = shipped
-    .filter(({ path }) => !/\/core\/(base\/limits\/.*)?limits\.ts$/.test(path))
+    .filter(({ path }) => !/\/core\/(base\/limits\/.*|copies\/)?limits\.ts$/.test(path))
     .map(({ code }) => code);
   expect(
     Object.keys(allLimits).filter(

@@ -23,6 +23,7 @@ const MOVERS: Readonly<Record<string, string>> = {
   'blob-store.ts': 'resumable uploads, and folders',
   'directory-lock.ts': 'a listening socket',
   'fetch.ts': 'resumable downloads',
+  'files.ts': 'moves a file of a backup into place after a resumable transfer',
   'image-volumes.ts': 'folders',
   'log-file.ts': 'the rotated log, in one step with the truncation of the current one',
   'open-database.ts': 'damaged files',

@@ -1,4 +1,6 @@
-/** The records and files that a store has of one application at one site (core/copies/layout.ts). */
+/**
+ * The records and files that a store has of one application at one site (core/copies/layout.ts).
+ */
 import * as z from 'zod/mini';
 import { parseJson } from '../../../../core/base/parse-json.ts';
 import {

@@ -162,8 +162,8 @@ export class CopyStore {
   }
 
   /**
-   * Resolves to whether the anchor is stored. Its name does not tell its hash, so the records decide
-   * whether a different file is damaged or must stay (backups/add-only).
+   * Resolves to whether the anchor is stored. Its name does not tell its hash, so the records
+   * decide whether a different file is damaged or must stay (backups/add-only).
    */
   async #settleAnchor(
     copies: ApplicationCopies,
@@ -260,7 +260,9 @@ export class CopyStore {
     return { type: 'check', isIntact, next: null };
   }
 
-  /** The copies of the requested application at `origin`, or null if the reader may not see them. */
+  /**
+   * The copies of the requested application at `origin`, or null if the reader may not see them.
+   */
   #visibleAt(
     origin: string,
     { application, scope, site }: CopyCall<'list' | 'open' | 'read'>,

@@ -1,6 +1,6 @@
 /**
- * Backup storage in an S3 bucket, with path-style URLs. It needs no orchestrator. All methods reject
- * with `unreachable`, `backup_store_full` or `backup_store_refused`.
+ * Backup storage in an S3 bucket, with path-style URLs. It needs no orchestrator. All methods
+ * reject with `unreachable`, `backup_store_full` or `backup_store_refused`.
  */
 import { createReadStream } from 'node:fs';
 import type { Agent, IncomingMessage } from 'node:http';
