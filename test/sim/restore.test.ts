@@ -173,7 +173,11 @@ describe.each([
     const starts = fleet.scenario.starts();
     await fleet.restore();
     await fleet.release('db', 3, DATA);
-    await fleet.accept();
+    const { root, world } = fleet.scenario;
+    await world.submit(root, must(fleet.review().acceptance, 'something to accept'));
+    const { state } = fleet.core;
+    expect(state.instancesOf('db').map((one) => state.specOf(one).env.V)).toEqual(['3', '3', '3']);
+    await fleet.pass();
     expect(fleet.scenario.starts()).toBe(starts + 3);
   });
 

@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { must } from '../../../core/base/assert.ts';
@@ -27,7 +26,7 @@ test('backups start at once, follow the schedule, retry, and pause after a resto
   const passHours = async (count: number) => {
     for (let minute = 0; minute < 60 * count; minute += 5) {
       clock.advance(5 * 60_000);
-      await setImmediate();
+      await new Promise((resolve) => setImmediate(resolve));
     }
   };
   const schedule = { cron: '0 3,6,9 * * *', timeZone: 'UTC', keep: 1 };
