@@ -57,6 +57,30 @@ export interface ContainerBridge {
   readonly hasDockerRules: boolean;
 }
 
+/** What an engine needs firewall rules for. */
+export interface EngineTopology {
+  /** The names of its bridge devices. */
+  readonly bridges: readonly string[];
+  /** The published ports of the running containers, once for each address of the container. */
+  readonly ports: readonly {
+    readonly protocol: string;
+    readonly hostPort: number;
+    readonly address: string;
+    readonly containerPort: number;
+  }[];
+}
+
+/** The firewall rules that Docker writes for itself. */
+export interface DockerRules {
+  /**
+   * Looks for the rules, and keeps a copy if they are present. The rules of a rootless or remote
+   * engine are `elsewhere`.
+   */
+  inspect(bridge: ContainerBridge): Promise<'present' | 'missing' | 'elsewhere'>;
+  /** Restores the rules of the copy that the engine still needs. Does nothing without a copy. */
+  restore(readTopology: () => Promise<EngineTopology>): Promise<void>;
+}
+
 export interface ServiceAddress {
   /** Traffic to any TCP or UDP port of this address is redirected to `listener`. */
   readonly address: string;
@@ -101,8 +125,6 @@ export interface NetworkRules {
   replace(rules: readonly InstanceRules[]): Promise<void>;
   /** Whether the kernel still has exactly the rules of the last `replace`. */
   isIntact(): Promise<boolean>;
-  /** Whether Docker has lost its own rules for this bridge. Rejects if that is unknown. */
-  lacksDockerRules?(bridge: ContainerBridge): Promise<boolean>;
   /**
    * Notifies the listener when any program changes the machine's firewall. Returns a function that
    * stops the watch.

@@ -61,7 +61,7 @@ import type { FolderFile } from '../core/model/spec/artifact.ts';
 import type { SecretContents } from '../core/model/spec/secrets.ts';
 import type { PortSpec, RuntimeName } from '../core/model/spec/service.ts';
 import type { ClaimedDevices } from './devices.ts';
-import type { Client, ContainerBridge, ContainerClient } from './network-rules.ts';
+import type { Client, ContainerBridge, ContainerClient, EngineTopology } from './network-rules.ts';
 import type { FileOwner, WrittenSecrets } from './secret-files.ts';
 import type { PlacedVolume } from './volume-folders.ts';
 
@@ -369,6 +369,7 @@ export interface Runtime {
    * IPv4 addresses.
    */
   bridge?(): Promise<ContainerBridge | null>;
+  topology?(): Promise<EngineTopology>;
   /**
    * Returns the firewall identity of an instance that has its own address, or null if it is not
    * running.

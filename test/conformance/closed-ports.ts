@@ -124,6 +124,14 @@ class Machine {
   }
 }
 
+/** Leaves the containers to the node's own rules, once the node has restored Docker's. */
+async function bypassDockerRules({ site }: Machine): Promise<void> {
+  if (!(await sh('ip link')).includes('docker0')) return;
+  const areBack = async () => (await sh('iptables -t nat -S')).includes('-j DOCKER');
+  await site.until("Docker's rules are back", areBack, 10_000);
+  await sh('iptables -I DOCKER-USER -j ACCEPT; iptables -t nat -I POSTROUTING ! -o lo -j ACCEPT');
+}
+
 /** Another machine, which routes everything through this one. */
 async function addNeighbour(): Promise<ChildProcess> {
   const neighbour = spawn('unshare', ['--net', 'sh', '-c', 'echo; exec sleep 1000000']);
@@ -297,7 +305,6 @@ function machineTests(context: () => { machine: Machine; lan: string }): void {
     expect((await site.cli('get', 'nodes')).stdout).toMatch(/ready /);
   });
 
-  // After the first of these, no rule of the engine protects the container.
   test.each([
     'flush ruleset',
     'delete table inet $table',
@@ -316,6 +323,7 @@ function machineTests(context: () => { machine: Machine; lan: string }): void {
     await machine.site.until('there is one more event', hasEvent, 10_000);
     const { address } = await machine.container('db');
     expect(await reached(NOBODY, address)).toEqual([OPEN, NODE]);
+    await bypassDockerRules(machine);
     expect(await reached(lan, address)).toEqual([OPEN]);
   });
 }
@@ -420,6 +428,7 @@ export function closedPortsOnNetworksConformance(engine: () => EngineRig, image:
       await sh('nft flush ruleset');
       const isRestored = async () => (await machine.restorations()) > before;
       await machine.site.until('the rules are back', isRestored, 10_000);
+      await bypassDockerRules(machine);
       const { enter } = await machine.container('user');
       for (const outsider of [enter, `nsenter --net=/proc/${neighbour.pid}/ns/net`])
         for (const address of [back4, side4])

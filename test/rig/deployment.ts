@@ -14,6 +14,7 @@ import { SUBPATHS_FOLDER, unmountSubpaths } from '../../src/adapters/docker/cont
 import { signalProcess } from '../../src/adapters/native/linux/proc.ts';
 import { claimedIds, releaseId } from '../../src/adapters/native/linux/service-user.ts';
 import { Nftables } from '../../src/adapters/nftables/nftables.ts';
+import { memoryFolders, removeFolders } from '../../src/adapters/tmpfs/memory-folders.ts';
 import { TmpfsSecretFiles } from '../../src/adapters/tmpfs/secret-files.ts';
 import { ApiTransport } from '../../src/cli/api/transport.ts';
 import { type Context, loadConfig, saveContext } from '../../src/cli/context/config-file.ts';
@@ -506,6 +507,7 @@ export class Deployment {
       if (uid === null) continue;
       if (tables.includes(uid)) await new Nftables(uid).replace([]);
       new TmpfsSecretFiles(uid).keepOnly(new Set());
+      removeFolders(memoryFolders('firewall'), uid, () => true);
       for (const name of await readdir(SUBPATHS_FOLDER).catch(() => []))
         if (name.startsWith(containerName(uid, ''))) await unmountSubpaths(name);
       for (const [owner, id] of claimedIds(uid)) releaseId(owner, id);

@@ -18,15 +18,11 @@ inOwnNetwork('closed ports stay closed with Docker', import.meta.filename, () =>
     () => rig,
     IMAGE,
     (site) => {
-      test("the node reports that Docker's rules are missing, until Docker restarts", async () => {
-        const isCutOff = async () =>
-          (await site().cli('get', 'nodes')).stdout.includes('ready, containers cut off');
-        await site().until('the node has the condition', isCutOff, 10_000);
-        expect((await site().cli('events')).stdout).toContain('systemctl restart docker');
-        await rig.halt();
-        await rig.resume();
-        await site().until('the condition has ended', async () => !(await isCutOff()), 90_000);
-        await site().running('root', 'db', 1, 60_000);
+      test('a container that crashes after the flush starts again', async () => {
+        const find = () => rig.docker('ps', '-qf', 'label=tendril.service=db');
+        await rig.docker('kill', await find());
+        await site().until('db runs again', async () => (await find()) !== '', 60_000);
+        expect((await site().cli('get', 'nodes')).stdout).toMatch(/ready /);
       }, 180_000);
     },
   );

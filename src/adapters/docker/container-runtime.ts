@@ -275,6 +275,10 @@ export class ContainerRuntime implements Runtime {
     return this.#engine.bridge();
   }
 
+  async topology() {
+    return (await import('./networks/engine-topology.ts')).readTopology(this.#engine);
+  }
+
   async hostAddress(): Promise<string> {
     const bridge = await this.bridge();
     if (bridge !== null) return bridge.gateway;

@@ -1,13 +1,11 @@
 /** Network rules in nftables, the firewall of Linux. Each node has a table of its own. */
 import { execFile, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { promisify } from 'node:util';
 import { CodedError } from '../../core/model/errors.ts';
 import type {
   ClosedPort,
-  ContainerBridge,
   ContainerClient,
   FirewallListener,
   InstanceRules,
@@ -88,18 +86,6 @@ export class Nftables implements NetworkRules {
     return written !== null && expected !== null && expected === (await this.#list(written.tables));
   }
 
-  async lacksDockerRules({ gateway, hasDockerRules }: ContainerBridge): Promise<boolean> {
-    // Skip the check for a rootless or remote engine, whose rules are not in this machine's
-    // firewall.
-    if (!hasDockerRules || process.getuid?.() !== 0 || !(await isOwnAddress(gateway))) return false;
-    // Docker uses iptables on nftables, nftables itself, or the legacy iptables.
-    if (await isListed('nft', ['list', 'chain', 'ip', 'nat', 'DOCKER'])) return false;
-    if (await isListed('nft', ['list', 'table', 'ip', 'docker-bridges'])) return false;
-    const legacyTables = await readFile('/proc/net/ip_tables_names', 'utf8').catch(() => '');
-    if (!legacyTables.includes('nat')) return true;
-    return !(await isListed('iptables-legacy', ['-t', 'nat', '-S', 'DOCKER']));
-  }
-
   watch(listener: FirewallListener): () => void {
     // The parent-death signal terminates the monitor if this program is killed.
     const monitor = spawn('setpriv', ['--pdeathsig', 'TERM', 'nft', 'monitor'], {
@@ -166,25 +152,11 @@ export class Nftables implements NetworkRules {
   }
 }
 
-async function run(program: string, args: readonly string[], input = ''): Promise<string> {
+export async function run(program: string, args: readonly string[], input = ''): Promise<string> {
   const options = { env: ENV, timeout: TIMEOUT_MS, maxBuffer: LISTING_BYTES };
   const running = promisify(execFile)(program, args, options);
   running.child.stdin?.on('error', () => undefined).end(input);
   return (await running).stdout;
-}
-
-/**
- * Runs a command that lists a chain or table, and returns whether it exists. Rejects on any other
- * failure.
- */
-async function isListed(program: string, args: readonly string[]): Promise<boolean> {
-  try {
-    await run(program, args);
-    return true;
-  } catch (error) {
-    if (/No such file or directory|No chain/.test(problemOf(error))) return false;
-    throw error;
-  }
 }
 
 /**
@@ -202,14 +174,14 @@ async function withOwnGateway(rules: InstanceRules): Promise<InstanceRules> {
  * Tests whether `host` is an address of this machine by listening on it. `os.networkInterfaces` is
  * not enough, because it omits a bridge until its first container is up.
  */
-function isOwnAddress(host: string): Promise<boolean> {
+export function isOwnAddress(host: string): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer((socket) => socket.destroy()).on('error', () => resolve(false));
     server.listen({ host, port: 0 }, () => server.close(() => resolve(true)));
   });
 }
 
-function problemOf(error: unknown): string {
+export function problemOf(error: unknown): string {
   const { code, path, stderr } = error as Readonly<Record<string, unknown>>;
   if (code === 'ENOENT' && path === 'nsenter')
     return 'nsenter is not installed; it is part of util-linux';

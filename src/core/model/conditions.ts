@@ -42,7 +42,7 @@ export const CONDITION_RULES = {
     prevents: 'container',
     check: 'firewall',
     label: 'containers cut off',
-    advice: 'Run `systemctl restart docker` on the node.',
+    advice: 'If the node cannot restore them, run `systemctl restart docker` there.',
   },
   MemoryPressure: {
     severity: 'warning',

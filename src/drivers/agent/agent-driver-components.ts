@@ -6,7 +6,7 @@ import type { HttpProbe } from '../../ports/http-probe.ts';
 import type { LatencyProbe } from '../../ports/latency-probe.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Meter } from '../../ports/meter.ts';
-import type { NetworkRules } from '../../ports/network-rules.ts';
+import type { DockerRules, NetworkRules } from '../../ports/network-rules.ts';
 import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 import type { Runtime } from '../../ports/runtime.ts';
 import type { StartNotes } from '../../ports/start-notes.ts';
@@ -53,6 +53,7 @@ export interface AgentDriverComponents {
   readonly contents: NodeContentsSupport;
   readonly services: ServiceProxySupport;
   readonly networkRules: NetworkRules;
+  readonly loadDockerRules?: () => Promise<DockerRules>;
   readonly volumes: VolumeFolders;
   /**
    * Carries out a live migration effect. Absent on simulated nodes, which have no virtual machines.

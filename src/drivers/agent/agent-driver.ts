@@ -58,6 +58,12 @@ import type { WorkloadDriver } from './workload-driver.ts';
 const MEASURE_DISK_MS = 10_000;
 /** The longest sleep, so that rare heartbeats or a jump of the clock delay no check for long. */
 const WAKE_MAX_MS = MEASURE_DISK_MS;
+/** After these, Docker may have new firewall rules, or may have missed its rules. */
+const ENGINE_INPUTS = new Set<AgentInput['type']>([
+  'runtimeAppeared',
+  'instanceStarted',
+  'instanceStartFailed',
+]);
 
 export class AgentDriver {
   readonly core: Agent;
@@ -279,8 +285,9 @@ export class AgentDriver {
       store,
       hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
       containerClient: async (id) => (await this.runtime('container').networkClient?.(id)) ?? null,
-      bridgeInUse: async () =>
-        (this.#hasContainers && (await this.runtime('container').bridge?.())) || null,
+      loadDockerRules: this.#components.loadDockerRules,
+      engine: () => this.#runtimes.find('container'),
+      hasContainers: () => this.#hasContainers,
       onDockerRules: (areMissing) => {
         this.#lacksDockerRules = areMissing;
         this.#conditions.check();
@@ -374,7 +381,7 @@ export class AgentDriver {
   #handle(input: AgentInput): void {
     if (this.#isClosed) return;
     if (isFailure(input)) this.#conditions.investigate();
-    if (input.type === 'instanceStartFailed') this.#networks.dockerRules.checkNow();
+    if (ENGINE_INPUTS.has(input.type)) this.#networks.dockerRules.checkNow();
     if (!this.#inputs.take(input)) return;
     this.#sleep();
     if (input.type === 'instanceRemoved') this.workloads?.capacityChanged();

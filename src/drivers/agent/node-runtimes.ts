@@ -53,6 +53,11 @@ export class NodeRuntimes {
     return must(this.#runtimes.get(name), `runtime ${name}`);
   }
 
+  /** Returns undefined if the runtime has never been available. */
+  find(name: RuntimeName): Runtime | undefined {
+    return this.#available.has(name) ? this.#runtimes.get(name) : undefined;
+  }
+
   /** Pings the runtime's daemon, unless it has never been available and `isNeeded` is false. */
   ping(name: RuntimeName, isNeeded: boolean): Promise<void> | undefined {
     return isNeeded || this.#available.has(name) ? this.#runtimes.get(name)?.ping?.() : undefined;

@@ -27,6 +27,7 @@ import { OsDevices } from '../../adapters/os-meter/os-devices.ts';
 import { OsMeter } from '../../adapters/os-meter/os-meter.ts';
 import type { PositionFile } from '../../adapters/os-meter/position-file.ts';
 import { openText } from '../../adapters/tls/child-sealer.ts';
+import { createHome, memoryFolders } from '../../adapters/tmpfs/memory-folders.ts';
 import { TmpfsSecretFiles } from '../../adapters/tmpfs/secret-files.ts';
 import { withoutBrackets } from '../../core/base/urls.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -40,6 +41,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { LatencyProbe } from '../../ports/latency-probe.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { MachineInventory } from '../../ports/meter.ts';
+import type { DockerRules } from '../../ports/network-rules.ts';
 import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 import type { Detection, Runtime } from '../../ports/runtime.ts';
 import type { Store } from '../../ports/store.ts';
@@ -234,6 +236,7 @@ async function createDriver(
       services,
       migrate: async (...order) => (await migrations.load()).perform(...order),
       networkRules: new Nftables(machine.uid),
+      loadDockerRules: () => loadDockerRules(machine.uid),
       startNotes: new FileStartNotes(join(directory, 'starts.json'), software),
       hostPorts: new OsHostPorts(),
       secrets: {
@@ -307,6 +310,11 @@ async function openProbe(logger: Logger): Promise<LatencyProbe> {
   const { detail, probe } = await openLatencyProbe();
   logger.info({ by: detail }, 'measuring the users of self-organising services');
   return probe;
+}
+
+async function loadDockerRules(node: string): Promise<DockerRules> {
+  const { DockerFirewall } = await import('../../adapters/nftables/docker-firewall.ts');
+  return new DockerFirewall(() => createHome(memoryFolders('firewall'), node));
 }
 
 async function loadUserSockets(): Promise<UserSockets> {

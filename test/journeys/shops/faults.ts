@@ -138,7 +138,7 @@ export const FAULTS = {
     };
   },
 
-  /** Tendril restores its own rules, but only a restart of Docker restores Docker's. */
+  /** Nobody heals this fault: the node restores both its own rules and Docker's. */
   'firewall reload'(random, site) {
     const name = pick(random, BOXES[site]);
     return {
@@ -147,10 +147,6 @@ export const FAULTS = {
       async strike({ chain, impaired }) {
         impaired.add(site);
         await chain.machine(name).run('nft', 'flush', 'ruleset');
-      },
-      async heal(journey) {
-        await stopDocker(journey, name);
-        await journey.chain.machine(name).startDocker();
       },
     };
   },

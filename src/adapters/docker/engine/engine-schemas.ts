@@ -62,6 +62,7 @@ export const containerSchema = z.looseObject({
   }),
   NetworkSettings: z.optional(
     z.looseObject({
+      Ports: z.nullish(z.record(text, z.nullable(z.array(z.looseObject({ HostPort: text }))))),
       Networks: z.optional(
         z.nullable(
           z.record(

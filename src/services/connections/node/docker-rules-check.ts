@@ -1,59 +1,77 @@
 /**
- * Notices when a reload of the firewall has removed Docker's own rules (ADR 0055). Only a restart
- * of Docker brings them back. That stops every container, so it is left to the operator.
+ * Restores Docker's own rules when a reload of the firewall has removed them (ADR 0055). Docker
+ * would recreate them only at a restart, which stops every container.
  */
-import type { Clock } from '../../../ports/clock.ts';
-import type { ContainerBridge, NetworkRules } from '../../../ports/network-rules.ts';
-
-const INTERVAL_MS = 60_000;
+import { SerialQueue } from '../../../async/serial-queue.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import type { DockerRules } from '../../../ports/network-rules.ts';
+import type { Runtime } from '../../../ports/runtime.ts';
 
 export interface DockerRulesCheckComponents {
-  readonly clock: Clock;
-  readonly rules: Pick<NetworkRules, 'lacksDockerRules'>;
-  /** Returns the bridge that the node's containers use, or null if it has no containers. */
-  readonly bridgeInUse: () => Promise<ContainerBridge | null>;
+  readonly logger: Logger;
+  /** Called once, when an engine with firewall rules is first seen. */
+  readonly loadDockerRules?: (() => Promise<DockerRules>) | undefined;
+  /** Returns undefined while the node has no container engine. */
+  readonly engine: () => Pick<Runtime, 'bridge' | 'topology'> | undefined;
+  readonly hasContainers: () => boolean;
   readonly onDockerRules: (areMissing: boolean) => void;
 }
 
 export class DockerRulesCheck {
   readonly #components: DockerRulesCheckComponents;
-  #areMissing = false;
-  #cancelTimer: (() => void) | null = null;
+  readonly #checked: () => void;
+  readonly #queue = new SerialQueue();
+  #rules: DockerRules | undefined;
+  #state: 'present' | 'missing' | 'elsewhere' | 'unknown' = 'elsewhere';
+  #isQueued = false;
   #isClosed = false;
 
-  constructor(components: DockerRulesCheckComponents) {
+  /** `checked` is called whenever `needsWatch` may have changed. */
+  constructor(components: DockerRulesCheckComponents, checked: () => void) {
     this.#components = components;
+    this.#checked = checked;
   }
 
-  /** Checks now, and then once a minute for as long as the node has containers. */
+  /** Whether `checkNow` should be called after each change of the firewall. */
+  get needsWatch(): boolean {
+    if (this.#state === 'elsewhere') return false;
+    return this.#state === 'missing' || this.#components.hasContainers();
+  }
+
+  /** Renews the copy of the rules, or restores them from it. */
   checkNow(): void {
-    if (this.#isClosed || !this.#components.rules.lacksDockerRules) return;
-    // If the engine or the firewall does not respond, keep the last result and try again later.
-    this.#check().catch(() => this.checkLater());
-  }
-
-  /** Like `checkNow`, but within a minute. */
-  checkLater(): void {
-    const { clock, rules } = this.#components;
-    if (this.#isClosed || !rules.lacksDockerRules) return;
-    this.#cancelTimer ??= clock.startTimer(INTERVAL_MS, () => {
-      this.#cancelTimer = null;
-      this.checkNow();
+    if (this.#isQueued || !this.#components.loadDockerRules) return;
+    this.#isQueued = true;
+    void this.#queue.run(async () => {
+      this.#isQueued = false;
+      if (this.#isClosed) return;
+      await this.#check().catch((error: unknown) => {
+        const problem = String(error);
+        if (this.#state !== 'missing') this.#state = 'unknown';
+        else this.#components.logger.warn({ problem }, "cannot restore Docker's firewall rules");
+      });
+      this.#checked();
     });
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#cancelTimer?.();
   }
 
   async #check(): Promise<void> {
-    const { bridgeInUse, onDockerRules, rules } = this.#components;
-    const bridge = await bridgeInUse();
-    if (bridge !== null) this.checkLater();
-    const areMissing = bridge !== null && (await rules.lacksDockerRules?.(bridge)) === true;
-    if (this.#isClosed || areMissing === this.#areMissing) return;
-    this.#areMissing = areMissing;
-    onDockerRules(areMissing);
+    const { loadDockerRules, onDockerRules } = this.#components;
+    const engine = this.#components.engine();
+    const bridge = await engine?.bridge?.();
+    if (bridge?.hasDockerRules) this.#rules ??= await loadDockerRules?.();
+    const inspect = async () => {
+      const wereMissing = this.#state === 'missing';
+      this.#state = (bridge?.hasDockerRules && (await this.#rules?.inspect(bridge))) || 'elsewhere';
+      if (wereMissing !== (this.#state === 'missing')) onDockerRules(!wereMissing);
+    };
+    // Even a brief fault is reported, so that the starts that it has failed count for nothing.
+    await inspect();
+    if (this.#state !== 'missing' || !engine?.topology) return;
+    await this.#rules?.restore(engine.topology.bind(engine));
+    await inspect();
   }
 }

@@ -58,10 +58,6 @@ async function startNode(
         firewall.isIntact = true;
       },
       isIntact: async () => ++firewall.checks > 0 && firewall.isIntact,
-      lacksDockerRules: async () => {
-        if (firewall.lacksDockerRules instanceof Error) throw firewall.lacksDockerRules;
-        return firewall.lacksDockerRules;
-      },
       watch: (listener) => {
         firewall.watch = listener;
         return () => {
@@ -74,7 +70,15 @@ async function startNode(
       },
     },
     containerClient: async () => running,
-    bridgeInUse: async () => firewall.bridge,
+    loadDockerRules: async () => ({
+      inspect: async () => {
+        if (firewall.lacksDockerRules instanceof Error) throw firewall.lacksDockerRules;
+        return firewall.lacksDockerRules ? 'missing' : 'present';
+      },
+      restore: async () => undefined,
+    }),
+    engine: () => ({ bridge: async () => firewall.bridge }),
+    hasContainers: () => firewall.bridge !== null,
     onDockerRules: (areMissing) => firewall.dockerReports.push(areMissing),
     onRestored: () => firewall.restored++,
     store: new MemoryStore(on),
@@ -259,6 +263,7 @@ it("reports each change of Docker's rules within a minute, also without rules of
   const { clock, firewall, networks } = await startNode(disk());
   firewall.bridge = { subnet: '172.17.0.0/16', gateway: GATEWAY, hasDockerRules: true };
   await networks.open(assignment('c-2', { runtime: 'container', image: 'x' }), {});
+  await new Promise(setImmediate);
   const reports = [];
   for (const state of [false, true, new Error('no response'), true, false]) {
     firewall.lacksDockerRules = state;

@@ -99,7 +99,7 @@ export class InstanceNetworks {
     this.#components = components;
     this.#services = new ServiceProxy({ ...components, onReopened: () => void this.#renewRules() });
     this.#guard = new FirewallGuard({ ...components, repair: () => this.#repair() });
-    this.dockerRules = new DockerRulesCheck(components);
+    this.dockerRules = new DockerRulesCheck(components, () => this.#updateGuard());
   }
 
   async restore(): Promise<void> {
@@ -167,7 +167,19 @@ export class InstanceNetworks {
     return `other containers can reach port ${inside.join(', ')} of this container: ${problem}`;
   }
 
+  #updateGuard(): void {
+    const isNeeded = this.#instances.size > 0 || this.dockerRules.needsWatch;
+    this.#guard.setNeeded(isNeeded && !this.#isClosed);
+  }
+
+  /** The node's own rules come first, because they close ports and do not wait for the engine. */
   async #repair(): Promise<boolean> {
+    const isDone = this.#instances.size === 0 || (await this.#repairOwnRules());
+    this.dockerRules.checkNow();
+    return isDone;
+  }
+
+  async #repairOwnRules(): Promise<boolean> {
     const { logger, onRestored, rules } = this.#components;
     try {
       if ((await this.#queue.run(() => rules.isIntact())) || this.#isClosed) return true;
@@ -178,7 +190,6 @@ export class InstanceNetworks {
     }
     logger.warn({}, 'the firewall rules were missing or changed, and have been restored');
     onRestored();
-    this.dockerRules.checkNow();
     return true;
   }
 
@@ -199,7 +210,7 @@ export class InstanceNetworks {
     hostPorts: Readonly<Record<string, number>>,
   ): Promise<OpenedNetwork> {
     const { id, spec } = assignment;
-    if (hasOwnNetwork(spec)) this.dockerRules.checkLater();
+    if (hasOwnNetwork(spec)) this.dockerRules.checkNow();
     const closed = closedPortsOf(spec, hostPorts);
     if (spec.uses.length === 0 && closed.length === 0) return {};
     const problem = await this.#components.rules.findObstacle();
@@ -298,7 +309,7 @@ export class InstanceNetworks {
   #writeRules(): Promise<void> {
     this.#next ??= this.#queue.run(() => {
       this.#next = null;
-      this.#guard.setNeeded(this.#instances.size > 0 && !this.#isClosed);
+      this.#updateGuard();
       return this.#components.rules.replace(
         [...this.#instances].map(([id, rules]) => this.#withServices(id, rules)),
       );
