@@ -54,6 +54,23 @@ inOwnNetwork('containers survive changes of their machine', import.meta.filename
     await rig?.stop();
   }, LIMIT_MS);
   firewallTests();
+
+  test('the advised command gives a container the new name servers', {
+    timeout: LIMIT_MS,
+  }, async () => {
+    // The test has its own mount namespace.
+    await sh(`echo nameserver 192.0.2.53 > ${site.directory}/resolv.conf
+      mount --bind ${site.directory}/resolv.conf /etc/resolv.conf`);
+    await runServer('till');
+    await sh(`echo nameserver 192.0.2.54 > ${site.directory}/resolv.conf`);
+    await untilNode(/outdated DNS/);
+    expect((await site.cli('events')).stdout).toMatch(/start of till\. .*tendril restart NAME/);
+    const read = async () =>
+      rig.docker('exec', await containerOf('till'), 'cat', '/etc/resolv.conf');
+    expect(await read()).toContain('192.0.2.53');
+    expect((await site.cli('restart', 'till', '--wait')).exitCode).toBe(0);
+    await expect.poll(read, { timeout: 30_000, interval: 500 }).toContain('192.0.2.54');
+  });
 });
 
 function firewallTests(): void {

@@ -61,7 +61,8 @@ export const CONDITION_RULES = {
     severity: 'warning',
     check: 'name servers',
     label: 'outdated DNS',
-    advice: 'If DNS lookups fail in a service, restart it with `tendril restart`.',
+    advice:
+      'If DNS lookups fail, run `tendril restart NAME --site SITE`, without `--site` if the node is at no site.',
   },
   UnderVoltage: {
     severity: 'warning',

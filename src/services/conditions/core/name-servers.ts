@@ -3,20 +3,22 @@
  * wrong after a new router, or if the node has booted before DHCP. The former servers often keep
  * working, so this is a warning, and restarts nothing.
  */
+import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 
 export class ContainerNameServers {
   readonly #read: () => readonly string[];
   /** By instance. Containers that an earlier process has started are unknown. */
-  readonly #given = new Map<string, readonly string[]>();
+  readonly #given = new Map<string, { service: string; servers: readonly string[] }>();
 
   /** `read` returns the node's current name servers. */
   constructor(read: () => readonly string[]) {
     this.#read = read;
   }
 
-  noteStart({ id, spec }: Assignment): void {
-    if (spec.runtime === 'container' && !spec.dns?.length) this.#given.set(id, this.#read());
+  noteStart({ id, service, spec }: Assignment): void {
+    if (spec.runtime === 'container' && !spec.dns?.length)
+      this.#given.set(id, { service, servers: this.#read() });
     else this.#given.delete(id);
   }
 
@@ -24,9 +26,11 @@ export class ContainerNameServers {
   findOutdated(isAssigned: (id: string) => boolean): string | null {
     for (const id of this.#given.keys()) if (!isAssigned(id)) this.#given.delete(id);
     const current = this.#given.size > 0 ? this.#read() : [];
-    const isOutdated = (given: readonly string[]) => !given.some((one) => current.includes(one));
-    return current.length > 0 && [...this.#given.values()].some(isOutdated)
-      ? 'a container was started before the node got its current name servers'
+    const outdated = [...this.#given.values()]
+      .filter(({ servers }) => !servers.some((one) => current.includes(one)))
+      .map(({ service }) => splitServiceKey(service).name);
+    return current.length > 0 && outdated.length > 0
+      ? `the name servers have changed since the start of ${[...new Set(outdated)].join(', ')}`
       : null;
   }
 }
