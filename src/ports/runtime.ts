@@ -300,6 +300,8 @@ export interface RuntimeListener {
 export interface Runtime {
   readonly name: RuntimeName;
   detect(): Promise<Detection>;
+  /** Whether the executable that `detect` has found still exists. Starts no program. */
+  isInstalled?(): boolean;
   /** For a runtime that depends on a daemon: rejects, or stays pending, while that is down. */
   ping?(): Promise<void>;
   /** Called once, before all other calls. */

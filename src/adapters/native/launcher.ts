@@ -48,6 +48,8 @@ export interface Launcher {
    * repeatedly.
    */
   findMissing?(): string | null;
+  /** The program that the last detection has found, or null. Undefined if none is needed. */
+  readonly executable?: string | null;
   /** Detects support for instances that run as `user`, or as tendril's user if it is null. */
   detect(user: ServiceUser | null): Promise<Detection>;
   /** Rejects with a CodedError when the node cannot execute the command. */

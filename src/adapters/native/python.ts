@@ -7,7 +7,7 @@ import type { Assignment } from '../../core/model/messages/messages.ts';
 import type { Detection, Runtime } from '../../ports/runtime.ts';
 import { nodeMark, nodePath } from './environment.ts';
 import type { Launch, Launcher, RunAs } from './launcher.ts';
-import { findExecutable } from './linux/executable.ts';
+import { describeFailedRun, findExecutable } from './linux/executable.ts';
 import { detectProtection, wordsToBecome } from './linux/isolation.ts';
 import { isInstanceId, probeUser, type ServiceUser } from './linux/service-user.ts';
 import { writeScript } from './script-file.ts';
@@ -34,6 +34,7 @@ type Python =
 
 export class PythonLauncher implements Launcher {
   readonly name = 'python';
+  executable: string | null = null;
   readonly #path: string;
   readonly #nodeUid: string;
   /**
@@ -51,6 +52,7 @@ export class PythonLauncher implements Launcher {
     // Clear the cache, because Python may have been updated or removed.
     this.#pythons.clear();
     const python = await this.#find(user);
+    this.executable = 'missing' in python ? null : python.executable;
     return 'missing' in python
       ? { available: false, detail: python.missing }
       : { available: true, detail: python.version };
@@ -111,7 +113,7 @@ async function findPython(
     return { executable: executable || python3, version: `Python ${version}` };
   } catch (error) {
     if (!(error instanceof CodedError))
-      return { missing: `python3 does not run: ${(error as Error).message}` };
+      return { missing: `python3 does not run: ${describeFailedRun(error)}` };
     return {
       missing: `python3 is not installed${user === null ? '' : ', or not accessible to services'}`,
     };

@@ -18,7 +18,7 @@
  * exit never precedes the start to which it belongs.
  */
 import type { ChildProcess } from 'node:child_process';
-import { mkdirSync, readdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
 import { assert, must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -130,6 +130,11 @@ export class NativeRuntime implements Runtime {
 
   async detect(): Promise<Detection> {
     return detectLauncher(this.#launcher, () => this.#limiter());
+  }
+
+  isInstalled(): boolean {
+    const { executable } = this.#launcher;
+    return executable === undefined || (executable !== null && existsSync(executable));
   }
 
   async open(listener: RuntimeListener): Promise<void> {

@@ -1,11 +1,12 @@
 /** The faults and warnings that a node reports about itself (ADR 0082). */
 import type { NodeCondition, Summary } from './messages/summary.ts';
+import type { RuntimeName } from './spec/service.ts';
 
 export interface ConditionRule {
   /** A fault and a warning raise an alert. A note describes how the machine is set up. */
   readonly severity: 'fault' | 'warning' | 'note';
   /** The instances that the node cannot run. */
-  readonly prevents?: 'all' | 'container';
+  readonly prevents?: 'all' | readonly RuntimeName[];
   /** Whether new instances prefer other nodes although this one can run them. */
   readonly isAvoided?: true;
   /** The name of the check in `tendril doctor`. */
@@ -32,17 +33,45 @@ export const CONDITION_RULES = {
   },
   EngineDown: {
     severity: 'fault',
-    prevents: 'container',
+    prevents: ['container'],
     check: 'containers',
     label: 'engine down',
     advice: 'Restart Docker or Podman on the node.',
   },
   DockerRulesMissing: {
     severity: 'fault',
-    prevents: 'container',
+    prevents: ['container'],
     check: 'firewall',
     label: 'containers cut off',
     advice: 'If the node cannot restore them, run `systemctl restart docker` there.',
+  },
+  ProcessesBroken: {
+    severity: 'fault',
+    prevents: ['process', 'javascript', 'wasm'],
+    check: 'runtimes',
+    label: 'processes broken',
+    advice: 'Run `tendril doctor` on the node, and reinstall what it reports as missing.',
+  },
+  PythonBroken: {
+    severity: 'fault',
+    prevents: ['python'],
+    check: 'runtimes',
+    label: 'Python broken',
+    advice: 'Reinstall Python 3 on the node, or restart tendril if you have removed it on purpose.',
+  },
+  QemuBroken: {
+    severity: 'fault',
+    prevents: ['vm'],
+    check: 'runtimes',
+    label: 'QEMU broken',
+    advice: 'Reinstall QEMU on the node, or restart tendril if you have removed it on purpose.',
+  },
+  AddressMissing: {
+    severity: 'warning',
+    isAvoided: true,
+    check: 'address',
+    label: 'address missing',
+    advice: "Check the node's cable and DHCP server, or correct `--address` if it is set.",
   },
   MemoryPressure: {
     severity: 'warning',
@@ -132,7 +161,7 @@ export function isPreventedBy(findings: ConditionFindings, runtime: string): boo
 }
 
 export function preventsRuntime({ prevents }: ConditionRule, runtime: string): boolean {
-  return prevents === 'all' || prevents === runtime;
+  return prevents === 'all' || prevents?.some((one) => one === runtime) === true;
 }
 
 /** A node with a full disk offers no free resources, because it could not save an assignment. */

@@ -53,6 +53,8 @@ export interface AgentDriverComponents {
   readonly contents: NodeContentsSupport;
   readonly services: ServiceProxySupport;
   readonly networkRules: NetworkRules;
+  /** What is wrong with the address that the node announces, or null. */
+  readonly findAddressProblem?: (address: string) => string | null;
   readonly loadDockerRules?: () => Promise<DockerRules>;
   readonly volumes: VolumeFolders;
   /**

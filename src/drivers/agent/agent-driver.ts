@@ -26,6 +26,7 @@ import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
 import { sampleLoads } from '../../services/autoscaling/node/sample-loads.ts';
 import { ContainerNameServers } from '../../services/conditions/core/name-servers.ts';
 import { ConditionMonitor } from '../../services/conditions/node/condition-monitor.ts';
+import { RuntimeChecks } from '../../services/conditions/node/runtime-checks.ts';
 import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import { createNetworkHook } from '../../services/connections/node/network-hook.ts';
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
@@ -90,6 +91,7 @@ export class AgentDriver {
   readonly volumes: NodeVolumes;
   readonly #disk: DiskGuard;
   readonly #conditions: ConditionMonitor;
+  readonly #runtimeChecks: RuntimeChecks;
   readonly #nameServers = new ContainerNameServers(
     () => this.#components.meter.nameServers?.() ?? [],
   );
@@ -173,6 +175,7 @@ export class AgentDriver {
     const { core, workloads } = this;
     const watched = { ...components, core, runtimes: this.#runtimes, workloads };
     this.#disk = new DiskGuard({ ...watched, failed: this.#failed }, (one) => this.#handle(one));
+    this.#runtimeChecks = this.#createRuntimeChecks();
     this.#conditions = this.#createConditionMonitor();
     this.#parentLink = this.#createParentLink();
   }
@@ -234,27 +237,38 @@ export class AgentDriver {
     ]);
   }
 
-  get #hasContainers(): boolean {
-    return this.core.assignments.some(({ id }) => this.core.runtimeOf(id) === 'container');
+  #uses(runtime: RuntimeName): boolean {
+    return this.core.assignments.some(({ id }) => this.core.runtimeOf(id) === runtime);
+  }
+
+  #createRuntimeChecks(): RuntimeChecks {
+    return new RuntimeChecks({
+      ...this.#components,
+      isExpected: (name) => this.#runtimes.find(name) !== undefined || this.#uses(name),
+      changed: () => this.#conditions.check(),
+    });
   }
 
   #createConditionMonitor(): ConditionMonitor {
     return new ConditionMonitor({
       ...this.#components,
       inspect: () => this.#inspect(),
-      pingEngine: () => this.#runtimes.ping('container', this.#hasContainers),
+      pingEngine: () => this.#runtimes.ping('container', this.#uses('container')),
       changed: (findings) => this.#handle({ type: 'conditionsChanged', findings }),
     });
   }
 
   #inspect(): ConditionFindings {
     const { meter, unlimitedRuntimes = [], volumes } = this.#components;
+    const badAddress = this.#address && this.#components.findAddressProblem?.(this.#address);
     const oldDns = this.#nameServers.findOutdated((id) => this.core.runtimeOf(id) === 'container');
     return {
       // After an error, a file system may refuse writes without calling itself read-only.
       ...(this.#file.failure === 'other' && { DiskUnwritable: 'writes to the disk are failing' }),
       ...(this.#file.isHung && { DiskUnwritable: 'a write to the disk is not finishing' }),
       ...meter.inspect?.(),
+      ...this.#runtimeChecks.inspect(),
+      ...(badAddress && { AddressMissing: badAddress }),
       ...(volumes.isAnyHung?.() && { VolumeHung: 'the file system of a volume is not responding' }),
       ...(oldDns !== null && { DnsOutdated: oldDns }),
       ...(this.#lacksDockerRules && {
@@ -287,7 +301,7 @@ export class AgentDriver {
       containerClient: async (id) => (await this.runtime('container').networkClient?.(id)) ?? null,
       loadDockerRules: this.#components.loadDockerRules,
       engine: () => this.#runtimes.find('container'),
-      hasContainers: () => this.#hasContainers,
+      hasContainers: () => this.#uses('container'),
       onDockerRules: (areMissing) => {
         this.#lacksDockerRules = areMissing;
         this.#conditions.check();
@@ -380,7 +394,11 @@ export class AgentDriver {
 
   #handle(input: AgentInput): void {
     if (this.#isClosed) return;
-    if (isFailure(input)) this.#conditions.investigate();
+    if (isFailure(input)) {
+      const runtime = 'id' in input && this.core.runtimeOf(input.id);
+      if (runtime) this.#runtimeChecks.noteFailure(runtime);
+      this.#conditions.investigate();
+    }
     if (ENGINE_INPUTS.has(input.type)) this.#networks.dockerRules.checkNow();
     if (!this.#inputs.take(input)) return;
     this.#sleep();

@@ -27,6 +27,10 @@ export function ownAddress(host = ''): string {
   return chooseAddress(own, routed, isBridge) ?? '127.0.0.1';
 }
 
+export function allAddresses(): string[] {
+  return Object.values(networkInterfaces()).flatMap((all = []) => all.map((one) => one.address));
+}
+
 /** This machine's addresses on networks that it may share with other machines. */
 export function lanAddresses(): LanAddress[] {
   return Object.entries(networkInterfaces()).flatMap(([device, addresses = []]) =>

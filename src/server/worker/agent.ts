@@ -46,6 +46,7 @@ import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 import type { Detection, Runtime } from '../../ports/runtime.ts';
 import type { Store } from '../../ports/store.ts';
 import type { UserSockets } from '../../ports/user-sockets.ts';
+import { openAddressCheck } from '../../services/conditions/node/address-check.ts';
 import {
   AgentConnections,
   type OpenConnections,
@@ -58,7 +59,7 @@ import { moveRoutes } from '../../services/self-organising/node/move-routes.ts';
 import { MovedUsers } from '../../services/self-organising/node/moved-users.ts';
 import { quietLogger } from '../quiet-logger.ts';
 import { systemRandom } from '../random.ts';
-import { ownAddress } from '../up/own-address.ts';
+import { allAddresses, ownAddress } from '../up/own-address.ts';
 import type { Profile } from '../up/profile.ts';
 import type { NodeFeatures } from './node-feature.ts';
 import { NodeLogs } from './node-logs.ts';
@@ -213,6 +214,10 @@ async function createDriver(
     positionFile: positionFile || undefined,
   });
   const inventory = await meter.inventory();
+  const findAddressProblem = await openAddressCheck(
+    { store, listOwn: allAddresses, isLocalOnly: () => isParentOnLoopback(settings) },
+    profile.address !== undefined,
+  );
   const movedUsers = new MovedUsers();
   const driver: AgentDriver = new AgentDriver(
     {
@@ -237,6 +242,7 @@ async function createDriver(
       migrate: async (...order) => (await migrations.load()).perform(...order),
       networkRules: new Nftables(machine.uid),
       loadDockerRules: () => loadDockerRules(machine.uid),
+      findAddressProblem,
       startNotes: new FileStartNotes(join(directory, 'starts.json'), software),
       hostPorts: new OsHostPorts(),
       secrets: {
@@ -401,10 +407,13 @@ function findProxyHost(server: HostAndPort): string | undefined {
  * The address of this machine for clients that can reach the parent. Loopback if the parent is on
  * this machine.
  */
-function addressOf({ parentHost: hostOf, profile }: AgentSettings): string {
+function addressOf(settings: AgentSettings): string {
+  const { parentHost, profile } = settings;
   if (profile.address !== undefined) return profile.address;
-  const parentHost = withoutBrackets(hostOf());
-  return parentHost === 'localhost' || parentHost.startsWith('127.') || parentHost === '::1'
-    ? '127.0.0.1'
-    : ownAddress(parentHost);
+  return isParentOnLoopback(settings) ? '127.0.0.1' : ownAddress(withoutBrackets(parentHost()));
+}
+
+function isParentOnLoopback({ parentHost }: AgentSettings): boolean {
+  const host = withoutBrackets(parentHost());
+  return host === 'localhost' || host.startsWith('127.') || host === '::1';
 }

@@ -66,6 +66,12 @@ export function findExecutable(
   throw new CodedError('command_not_found', `${name}: ${refusal}${where}${hint}`);
 }
 
+/** The last line that a program has written to stderr before `execFile` failed, or how it ended. */
+export function describeFailedRun(error: unknown): string {
+  const { code, signal, stderr = '' } = error as Readonly<Record<string, unknown>>;
+  return String(stderr).trim().split('\n').at(-1) || `failed with ${signal ?? code ?? error}`;
+}
+
 function checkWorkingDir(workingDir: string, view: FileView): void {
   const found = lookUp(workingDir, view);
   const what = `the working directory ${workingDir}`;

@@ -2,15 +2,19 @@
  * The runtime `vm`: a guest of QEMU, which is the process of the instance (ADR 0037). This file
  * only looks for QEMU. The rest is loaded when a node first needs it.
  */
-import type { Runtime } from '../../../ports/runtime.ts';
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import type { Detection, Runtime } from '../../../ports/runtime.ts';
 import { nodePath } from '../environment.ts';
 import type { Launcher } from '../launcher.ts';
-import { findExecutable } from '../linux/executable.ts';
+import { describeFailedRun, findExecutable } from '../linux/executable.ts';
 import { type NativeComponents, type NativeInit, NativeRuntime } from '../supervisor.ts';
 import type { QemuLauncher } from './qemu-launcher.ts';
 import { guestExit, trimQemuFiles } from './vm-exit.ts';
 
 export type GuestArchitecture = 'x86_64' | 'aarch64';
+
+const DETECT_TIMEOUT_MS = 10_000;
 
 /** The Debian package that provides QEMU for each architecture. */
 const PACKAGES = { x86_64: 'qemu-system-x86', aarch64: 'qemu-system-arm' } as const;
@@ -42,6 +46,17 @@ export function findQemu(architecture: GuestArchitecture | null): Qemu {
     : { executable, architecture };
 }
 
+/** An interrupted upgrade can leave the executable without its libraries. */
+async function tryQemu(qemu: Qemu): Promise<Detection> {
+  if ('missing' in qemu) return { available: false, detail: qemu.missing };
+  try {
+    await promisify(execFile)(qemu.executable, ['--version'], { timeout: DETECT_TIMEOUT_MS });
+    return { available: true, detail: `QEMU for ${qemu.architecture}` };
+  } catch (error) {
+    return { available: false, detail: `QEMU does not run: ${describeFailedRun(error)}` };
+  }
+}
+
 /** Creates the `vm` runtime for guests of `architecture`, which defaults to the node's. */
 export function createVmRuntime(
   components: NativeComponents,
@@ -55,14 +70,19 @@ export function createVmRuntime(
     );
     return loaded;
   };
+  let executable: string | null = null;
   const findMissing = () => {
     const qemu = findQemu(architecture);
+    executable = 'missing' in qemu ? null : qemu.executable;
     return 'missing' in qemu ? qemu.missing : null;
   };
   const launcher: Launcher = {
     name: 'vm',
     findMissing,
-    detect: async () => ({ available: true, detail: `QEMU for ${architecture}` }),
+    get executable() {
+      return executable;
+    },
+    detect: () => tryQemu(findQemu(architecture)),
     prepare: async (...request) => (await load()).prepare(...request),
     askToStop: async (...request) => (await load()).pressPowerButton(...request),
     closedPorts: async (...request) => (await load()).closedPorts(...request),

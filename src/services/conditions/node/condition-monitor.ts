@@ -3,7 +3,8 @@
  *
  * Invariant:
  *  - conditions/warnings-linger: A warning ends only after it has been absent for five minutes, so
- *    a value near its threshold causes one event and one alert.
+ *    a value near its threshold causes one event and one alert. A missing address is exempt,
+ *    because each boot before DHCP would raise an alert.
  */
 
 import { CLOCK_SKEW_MAX_MS } from '../../../core/base/clock-history.ts';
@@ -80,7 +81,8 @@ export class ConditionMonitor {
       this.#present.set(type, { detail: first ?? detail, seenMs });
     }
     for (const [type, last] of this.#present) {
-      const lingerMs = ruleOf({ type }).severity === 'warning' ? WARNING_LINGER_MS : 0;
+      const lingers = ruleOf({ type }).severity === 'warning' && type !== 'AddressMissing';
+      const lingerMs = lingers ? WARNING_LINGER_MS : 0;
       if (found.has(type) || seenMs - last.seenMs < lingerMs) continue;
       this.#present.delete(type);
       logger.info({ condition: type }, 'condition resolved');
