@@ -23,15 +23,14 @@ import {
   type CellContext,
   endpoints,
   eventColumns,
-  type Grid,
   gridOf,
   instanceColumns,
   resourceColumns,
 } from './output/columns.ts';
 import { formatYaml } from './output/document.ts';
-import { type Field, formatFields, section } from './output/fields.ts';
+import { type Field, formatFields, SECTION_INDENT, section } from './output/fields.ts';
 import { toneOf } from './output/painter.ts';
-import { COLUMN_GAP, formatTable, widthsOf } from './output/table.ts';
+import { formatTable, wrapLastColumn } from './output/table.ts';
 import { LINE_WIDTH, wrapText } from './output/wrap-text.ts';
 import { printable } from './shell.ts';
 import { isOfService, locateInstance } from './texts/services.ts';
@@ -382,16 +381,5 @@ export function eventSection(
   const title =
     own.length > shown.length ? `Events (last ${shown.length} of ${own.length})` : 'Events';
   const grid = gridOf(eventColumns, shown, context);
-  return section(title, formatTable(context.isTerminal ? withWrappedMessages(grid) : grid));
-}
-
-/** Messages stay readable beside a long subject, even if the table then exceeds the line. */
-const MESSAGE_WIDTH_MIN = 24;
-
-function withWrappedMessages(grid: Grid): Grid {
-  const others = widthsOf(grid).slice(0, -1);
-  const indent = others.reduce((sum, width) => sum + width + COLUMN_GAP, '  '.length);
-  const width = Math.max(MESSAGE_WIDTH_MIN, LINE_WIDTH - indent);
-  const rows = grid.rows.map((row) => row.with(-1, wrapText(row.at(-1) ?? '', width).join('\n')));
-  return { head: grid.head, rows };
+  return section(title, formatTable(wrapLastColumn(grid, context.lineWidth, SECTION_INDENT)));
 }

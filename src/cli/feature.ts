@@ -25,7 +25,7 @@ export interface CliFeature {
   /** Reads what the feature adds to `tendril status`. */
   statusPart?(
     client: ApiClient,
-    context: Pick<CellContext, 'nowMs' | 'paint'>,
+    context: Pick<CellContext, 'lineWidth' | 'nowMs' | 'paint'>,
   ): Promise<StatusPart>;
   /** The exit codes for the feature's own error codes, where they are not 1. */
   readonly exitCodes?: Readonly<Partial<Record<ErrorCode, ExitName>>>;

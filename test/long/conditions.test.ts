@@ -111,6 +111,12 @@ test('the root shows that Docker is down at a one-box site, until it is back', a
   await untilShown('get sites', /ulm +degraded .*node ulm: engine down/);
   await untilShown('doctor ulm/ulm', /fail +containers +the container engine is not responding/);
   await untilShown('status', /node ulm\/ulm has a fault/);
+  for (const command of ['status', 'events']) {
+    const line = `stty cols 80; ${process.execPath} ${PROGRAM} --context root ${command}`;
+    const { stdout } = await run('script', ['-qec', line, '/dev/null'], { env: fleet.env });
+    expect(stdout).toContain('responding');
+    expect(stdout).not.toMatch(/.{81}/);
+  }
   await docker.resume();
   await untilShown('events', /resolved on node ulm: engine down/);
   await untilShown('get sites', /ulm +healthy/);

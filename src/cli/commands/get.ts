@@ -32,7 +32,8 @@ import {
 import { type CellContext, type Grid, SITE_HEAD } from '../output/columns.ts';
 import { type NamespaceLayout, withNamespace } from '../output/namespace-rows.ts';
 import { painter } from '../output/painter.ts';
-import { COLUMN_GAP, formatTable, widthsOf } from '../output/table.ts';
+import { COLUMN_GAP, formatTable, widthsOf, wrapLastColumn } from '../output/table.ts';
+import { lineWidthOf } from '../output/wrap-text.ts';
 import { shownServiceName } from '../own-service.ts';
 import { checkReadable } from '../readable-namespaces.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
@@ -269,7 +270,12 @@ function isTable(output: OutputFormat): boolean {
 }
 
 export function cellContext(shell: Shell, output: OutputFormat): CellContext {
-  return { nowMs: shell.nowMs(), paint: painter(wantsColour(shell)), wide: output === 'wide' };
+  return {
+    nowMs: shell.nowMs(),
+    paint: painter(wantsColour(shell)),
+    wide: output === 'wide',
+    lineWidth: lineWidthOf(shell),
+  };
 }
 
 async function formatEntries(
@@ -290,7 +296,8 @@ async function formatEntries(
   }
   if (entries.length === 0) return '';
   const context = fittingContext(shell, source, entries, output);
-  return formatList(gridOfEntries(source, entries, context), headers);
+  const grid = gridOfEntries(source, entries, context);
+  return formatList(kind === 'event' ? wrapLastColumn(grid, context.lineWidth) : grid, headers);
 }
 
 /** On a terminal, truncates the reasons in the last column so that each row fits on one line. */
@@ -348,6 +355,9 @@ async function watch(
   const known = new Map<string, ViewEntry>();
   let widths: number[] | null = null;
   let optionalHeads: ReadonlySet<string> = new Set();
+  const lineWidth = kind === 'event' ? lineWidthOf(shell) : undefined;
+  const formatRows = (rows: Grid['rows'], used: readonly number[]) =>
+    formatTable(wrapLastColumn({ head: [], rows }, lineWidth, 0, used), used);
   const lost = () => void shell.stderr.write('warning: connection lost; retrying\n');
   for await (const message of follow(client, [source.watchKind], { lost })) {
     if (message.kind === 'synced') optionalHeads = headsNeededBy(known.values());
@@ -358,8 +368,7 @@ async function watch(
       // Reserve space for the longest state, so that later rows do not shift the columns.
       if (kind === 'instance') widths[stateColumn] = INSTANCE_STATE_WIDTH;
       const rows = headers === false ? grid.rows : [grid.head, ...grid.rows];
-      if (isTable(output))
-        shell.stdout.write(rows.length > 0 ? formatTable({ head: [], rows }, widths) : '');
+      if (isTable(output)) shell.stdout.write(rows.length > 0 ? formatRows(rows, widths) : '');
       else
         for (const entry of known.values())
           shell.stdout.write(await formatChange(kind, entry, output));
@@ -384,7 +393,7 @@ async function watch(
     // A longer cell widens its column for all later rows.
     const own = widthsOf({ head: [], rows: [cells] });
     widths = widths.map((width, index) => Math.max(width, own[index] ?? 0));
-    shell.stdout.write(formatTable({ head: [], rows: [cells] }, widths));
+    shell.stdout.write(formatRows([cells], widths));
   }
 }
 

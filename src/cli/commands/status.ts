@@ -12,6 +12,7 @@ import { addExamples, addOutputOption } from '../options.ts';
 import { formatAge } from '../output/age.ts';
 import { formatFields } from '../output/fields.ts';
 import { type Painter, painter } from '../output/painter.ts';
+import { lineWidthOf } from '../output/wrap-text.ts';
 import { readableNamespaces } from '../readable-namespaces.ts';
 import { type Shell, wantsColour } from '../shell.ts';
 
@@ -39,7 +40,11 @@ export function register(program: Command, shell: Shell): void {
           );
           throw new Exit('failed');
         }
-        const context = { nowMs: shell.nowMs(), paint: painter(wantsColour(shell)) };
+        const context = {
+          nowMs: shell.nowMs(),
+          paint: painter(wantsColour(shell)),
+          lineWidth: lineWidthOf(shell),
+        };
         const parts = await Promise.all(
           CLI_FEATURES.flatMap((feature) => feature.statusPart?.(client, context) ?? []),
         );

@@ -31,8 +31,8 @@ export interface CellContext {
   readonly nowMs: number;
   readonly paint: Painter;
   readonly wide: boolean;
-  /** Long text is wrapped only for a terminal, so that `grep` finds a whole message. */
-  readonly isTerminal?: boolean;
+  /** Where long text wraps. Set only for a terminal, so that `grep` finds a whole message. */
+  readonly lineWidth?: number | undefined;
   /** The length at which a narrow table truncates a reason. */
   readonly reasonLength?: number;
   /** The heads of the optional columns to show. Defaults to the columns that the rows need. */

@@ -13,8 +13,10 @@ export function formatFields(fields: readonly Field[]): string {
     .join('');
 }
 
+export const SECTION_INDENT = 2;
+
 function indent(text: string): string {
-  return text.replace(/^(?=.)/gm, '  ');
+  return text.replace(/^(?=.)/gm, ' '.repeat(SECTION_INDENT));
 }
 
 export function section(title: string, text: string): string {

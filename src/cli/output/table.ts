@@ -1,6 +1,7 @@
 /** Tables as in kubectl: no borders, three spaces between columns. */
 import { stripVTControlCharacters } from 'node:util';
 import type { Grid } from './columns.ts';
+import { wrapText } from './wrap-text.ts';
 
 export const COLUMN_GAP = 3;
 
@@ -20,6 +21,23 @@ export function formatTable(grid: Grid, widths: readonly number[] = []): string 
   const format = (line: readonly string[]) =>
     line.map((cell, index) => padded(cell, used[index] ?? 0)).join(gap);
   return `${lines.map((line) => format(line).trimEnd()).join('\n')}\n`;
+}
+
+/** Messages stay readable beside a long subject, even if the table then exceeds the line. */
+const MESSAGE_WIDTH_MIN = 24;
+
+/** Fits a table that ends in messages into `lineWidth`, if that is set. */
+export function wrapLastColumn(
+  grid: Grid,
+  lineWidth: number | undefined,
+  indent = 0,
+  widths: readonly number[] = widthsOf(grid),
+): Grid {
+  if (lineWidth === undefined) return grid;
+  const start = widths.slice(0, -1).reduce((sum, width) => sum + width + COLUMN_GAP, indent);
+  const width = Math.max(MESSAGE_WIDTH_MIN, lineWidth - start);
+  const rows = grid.rows.map((row) => row.with(-1, wrapText(row.at(-1) ?? '', width).join('\n')));
+  return { head: grid.head, rows };
 }
 
 /** A cell with line breaks continues in its own column. */

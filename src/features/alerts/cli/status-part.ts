@@ -5,8 +5,8 @@ import type { ApiClient } from '../../../cli/api/api-client.ts';
 import type { StatusPart } from '../../../cli/feature.ts';
 import { formatAge } from '../../../cli/output/age.ts';
 import type { CellContext } from '../../../cli/output/columns.ts';
-import { section } from '../../../cli/output/fields.ts';
-import { formatTable } from '../../../cli/output/table.ts';
+import { SECTION_INDENT, section } from '../../../cli/output/fields.ts';
+import { formatTable, wrapLastColumn } from '../../../cli/output/table.ts';
 import { printable } from '../../../cli/shell.ts';
 import { activeAlertSchema } from '../../../core/model/views/active-alert.ts';
 
@@ -14,7 +14,7 @@ const ALERTS_SHOWN = 20;
 
 export async function readAlerts(
   { transport }: ApiClient,
-  { nowMs, paint }: Pick<CellContext, 'nowMs' | 'paint'>,
+  { lineWidth, nowMs, paint }: Pick<CellContext, 'lineWidth' | 'nowMs' | 'paint'>,
 ): Promise<StatusPart> {
   const response = await transport.json('GET', '/v1/active-alerts');
   const { items: alerts } = accept(list(activeAlertSchema), response);
@@ -26,7 +26,8 @@ export async function readAlerts(
       printable(reason === '' ? summary : `${summary}: ${reason}`),
     ]);
   const more = alerts.length - rows.length;
-  const table = formatTable({ head: ['SEVERITY', 'AGE', 'ALERT'], rows });
+  const grid = { head: ['SEVERITY', 'AGE', 'ALERT'], rows };
+  const table = formatTable(wrapLastColumn(grid, lineWidth, SECTION_INDENT));
   const rest = more > 0 ? `and ${more} more, which -o json lists\n` : '';
   return { fields: { alerts }, text: rows.length === 0 ? '' : section('Alerts', table + rest) };
 }
