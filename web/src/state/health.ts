@@ -42,9 +42,12 @@ const CHILDREN: Readonly<Record<ChildView['state'], HealthLevel>> = {
   used: 'idle',
 };
 
+export const CONDITION_HEALTH = { fault: 'bad', warning: 'warning', note: 'idle' } as const;
+
 export function childCondition({ state, summary }: ChildView): HealthCondition {
   const [worst] = state === 'ready' ? problemsIn(summary) : [];
-  if (worst) return { health: 'warning', label: ruleOf(worst).label };
+  if (worst)
+    return { health: CONDITION_HEALTH[ruleOf(worst).severity], label: ruleOf(worst).label };
   return { health: CHILDREN[state], label: state };
 }
 

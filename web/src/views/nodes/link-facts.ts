@@ -10,12 +10,13 @@ export function linkFacts({ downloadRate, heartbeatMs, link, monthlyBudget, traf
   const share = monthlyBudget
     ? `, ${Math.round((100 * total) / monthlyBudget)}% of the budget`
     : '';
+  const since = new Date(traffic?.sinceMs ?? 0).toISOString().slice(0, 10);
   return {
     Link: link,
     Heartbeat: heartbeatMs !== undefined && `every ${heartbeatMs / 1_000} s`,
     'Download rate': downloadRate !== undefined && `${roundBytes(downloadRate)}/s`,
     'Monthly budget': monthlyBudget !== undefined && roundBytes(monthlyBudget),
-    Traffic: purposes.length > 0 && `${roundBytes(total)}${share}`,
+    [`Traffic since ${since}`]: purposes.length > 0 && `${roundBytes(total)}${share}`,
     // A line must not break between a number and its purpose.
     'Traffic by purpose': purposes
       .map(([name, bytes]) => `${roundBytes(bytes)}\u00a0${name}`)

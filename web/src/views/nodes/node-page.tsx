@@ -1,6 +1,5 @@
 /** The page for one of this orchestrator's nodes, showing its resources and what it runs. */
 import { isConnected } from '../../../../src/core/model/child-state.ts';
-import { ruleOf } from '../../../../src/core/model/conditions.ts';
 import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { DrainButton } from '../../actions/drain-button.tsx';
 import { Usage } from '../../charts/usage.tsx';
@@ -15,6 +14,7 @@ import { may } from '../../state/user.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { InstanceTable } from '../instances/instance-list.tsx';
 import { Reserved } from './capacity.tsx';
+import { ConditionNotice } from './condition-notice.tsx';
 import { labelsOf } from './labels.ts';
 import { linkFacts } from './link-facts.ts';
 
@@ -42,9 +42,7 @@ export function NodePage({ name }: { readonly name: string }) {
         </Notice>
       )}
       {node.summary?.conditions?.map((one) => (
-        <Notice key={one.type} health={CONDITION_HEALTH[ruleOf(one).severity]} title={one.detail}>
-          {ruleOf(one).advice}
-        </Notice>
+        <ConditionNotice key={one.type} condition={one} />
       ))}
       <Facts facts={factsOf(node)} />
       <Usage path={`/v1/readings/nodes/${encodeURIComponent(name)}`} />
@@ -61,8 +59,6 @@ export function NodePage({ name }: { readonly name: string }) {
     </Page>
   );
 }
-
-const CONDITION_HEALTH = { fault: 'bad', warning: 'warning', note: 'idle' } as const;
 
 function factsOf(node: ChildView) {
   const { summary, software, registeredAtMs, lastHeardMs } = node;

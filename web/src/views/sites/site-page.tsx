@@ -1,4 +1,6 @@
 /** One site as its parent last knew it, so the page also works while the site is offline. */
+
+import { problemsIn, ruleOf } from '../../../../src/core/model/conditions.ts';
 import type { SiteServiceView, SiteView } from '../../../../src/services/sites/core/schema.ts';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
@@ -13,6 +15,7 @@ import { href } from '../../state/router.ts';
 import { may } from '../../state/user.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { Missing } from '../missing.tsx';
+import { ConditionNotice } from '../nodes/condition-notice.tsx';
 import { linkFacts } from '../nodes/link-facts.ts';
 import { JoinSteps } from './add-site.tsx';
 import { RemoveSiteButton } from './remove-site.tsx';
@@ -94,10 +97,17 @@ function SiteNotices({ site }: SiteProps) {
         still running, and it gets any changes when it reconnects.
       </Notice>
     );
+  const conditions = problemsIn(children.value.find((child) => child.name === name)?.summary);
+  const isExplained = conditions.some((one) => reason === `node ${one.node}: ${ruleOf(one).label}`);
+  const hasReason = isProblem(health) || (site.health === 'healthy' && reason !== '');
   return (
     <>
-      {isProblem(health) && <Notice health={health} title={reason} />}
-      {site.health === 'healthy' && reason !== '' && <Notice health="warning" title={reason} />}
+      {hasReason && !isExplained && (
+        <Notice health={isProblem(health) ? health : 'warning'} title={reason} />
+      )}
+      {conditions.map((one) => (
+        <ConditionNotice key={`${one.node} ${one.type}`} condition={one} namesNode />
+      ))}
       {failedTasks.map((task) => (
         <Notice key={task.run} health="warning" title={`Task ${task.name} failed`}>
           <a href={href('runs', task.run, name.split('/'))}>{task.run}</a>,{' '}
@@ -204,7 +214,7 @@ function Nodes({ site }: SiteProps) {
   const conditionOf = ({ condition, state }: Node): HealthCondition =>
     isOnline
       ? {
-          health: condition ? 'warning' : (NODE_HEALTH[state] ?? 'idle'),
+          health: condition && state !== 'faulty' ? 'warning' : (NODE_HEALTH[state] ?? 'idle'),
           label: condition ?? state,
         }
       : { health: 'idle', label: `was ${state}` };
@@ -227,6 +237,7 @@ function Nodes({ site }: SiteProps) {
 }
 
 const NODE_HEALTH: Readonly<Record<string, HealthCondition['health']>> = {
+  faulty: 'bad',
   ready: 'good',
   draining: 'busy',
   offline: 'bad',
