@@ -255,6 +255,8 @@ function exitTests(machine: () => Machine, engine: () => EngineRig, image: strin
     } finally {
       await sh(`${app.enter} ip address delete ${job.address}/32 dev eth0`);
     }
+    // The end of a fault would end its back-off, and its start would rewrite the node's rules.
+    await site.remove('root', 'job');
   });
 }
 
