@@ -138,7 +138,7 @@ export const FAULTS = {
     };
   },
 
-  /** Nobody heals this fault: the node restores both its own rules and Docker's. */
+  /** This fault needs no healing: the node restores both its own rules and Docker's. */
   'firewall reload'(random, site) {
     const name = pick(random, BOXES[site]);
     return {
