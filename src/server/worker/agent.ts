@@ -27,6 +27,7 @@ import { OsDevices } from '../../adapters/os-meter/os-devices.ts';
 import { OsMeter } from '../../adapters/os-meter/os-meter.ts';
 import type { PositionFile } from '../../adapters/os-meter/position-file.ts';
 import { openText } from '../../adapters/tls/child-sealer.ts';
+import { createHome, memoryFolders } from '../../adapters/tmpfs/memory-folders.ts';
 import { TmpfsSecretFiles } from '../../adapters/tmpfs/secret-files.ts';
 import { withoutBrackets } from '../../core/base/urls.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -40,10 +41,12 @@ import type { Clock } from '../../ports/clock.ts';
 import type { LatencyProbe } from '../../ports/latency-probe.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { MachineInventory } from '../../ports/meter.ts';
+import type { DockerRules } from '../../ports/network-rules.ts';
 import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 import type { Detection, Runtime } from '../../ports/runtime.ts';
 import type { Store } from '../../ports/store.ts';
 import type { UserSockets } from '../../ports/user-sockets.ts';
+import { openAddressCheck } from '../../services/conditions/node/address-check.ts';
 import {
   AgentConnections,
   type OpenConnections,
@@ -56,7 +59,7 @@ import { moveRoutes } from '../../services/self-organising/node/move-routes.ts';
 import { MovedUsers } from '../../services/self-organising/node/moved-users.ts';
 import { quietLogger } from '../quiet-logger.ts';
 import { systemRandom } from '../random.ts';
-import { ownAddress } from '../up/own-address.ts';
+import { allAddresses, ownAddress } from '../up/own-address.ts';
 import type { Profile } from '../up/profile.ts';
 import type { NodeFeatures } from './node-feature.ts';
 import { NodeLogs } from './node-logs.ts';
@@ -211,6 +214,10 @@ async function createDriver(
     positionFile: positionFile || undefined,
   });
   const inventory = await meter.inventory();
+  const findAddressProblem = await openAddressCheck(
+    { store, listOwn: allAddresses, isLocalOnly: () => isParentOnLoopback(settings) },
+    profile.address !== undefined,
+  );
   const movedUsers = new MovedUsers();
   const driver: AgentDriver = new AgentDriver(
     {
@@ -234,6 +241,8 @@ async function createDriver(
       services,
       migrate: async (...order) => (await migrations.load()).perform(...order),
       networkRules: new Nftables(machine.uid),
+      loadDockerRules: () => loadDockerRules(machine.uid),
+      findAddressProblem,
       startNotes: new FileStartNotes(join(directory, 'starts.json'), software),
       hostPorts: new OsHostPorts(),
       secrets: {
@@ -307,6 +316,11 @@ async function openProbe(logger: Logger): Promise<LatencyProbe> {
   const { detail, probe } = await openLatencyProbe();
   logger.info({ by: detail }, 'measuring the users of self-organising services');
   return probe;
+}
+
+async function loadDockerRules(node: string): Promise<DockerRules> {
+  const { DockerFirewall } = await import('../../adapters/nftables/docker-firewall.ts');
+  return new DockerFirewall(() => createHome(memoryFolders('firewall'), node));
 }
 
 async function loadUserSockets(): Promise<UserSockets> {
@@ -393,10 +407,13 @@ function findProxyHost(server: HostAndPort): string | undefined {
  * The address of this machine for clients that can reach the parent. Loopback if the parent is on
  * this machine.
  */
-function addressOf({ parentHost: hostOf, profile }: AgentSettings): string {
+function addressOf(settings: AgentSettings): string {
+  const { parentHost, profile } = settings;
   if (profile.address !== undefined) return profile.address;
-  const parentHost = withoutBrackets(hostOf());
-  return parentHost === 'localhost' || parentHost.startsWith('127.') || parentHost === '::1'
-    ? '127.0.0.1'
-    : ownAddress(parentHost);
+  return isParentOnLoopback(settings) ? '127.0.0.1' : ownAddress(withoutBrackets(parentHost()));
+}
+
+function isParentOnLoopback({ parentHost }: AgentSettings): boolean {
+  const host = withoutBrackets(parentHost());
+  return host === 'localhost' || host.startsWith('127.') || host === '::1';
 }
