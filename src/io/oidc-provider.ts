@@ -34,7 +34,20 @@ export async function askProvider<Answer>(
   url: string,
   form?: Readonly<Record<string, string>>,
 ): Promise<Answer> {
-  const { status, text } = await send(url, form).catch((error: NodeJS.ErrnoException) => {
+  return (await askProviderWithDate(schema, url, form)).value;
+}
+
+/** Like `askProvider`. `dateMs` is the response's `Date` header, or NaN without a valid one. */
+export async function askProviderWithDate<Answer>(
+  schema: z.ZodMiniType<Answer>,
+  url: string,
+  form?: Readonly<Record<string, string>>,
+): Promise<{ readonly value: Answer; readonly dateMs: number }> {
+  const {
+    date = '',
+    status,
+    text,
+  } = await send(url, form).catch((error: NodeJS.ErrnoException) => {
     if (error instanceof BodyTooLarge) throw failure(url, 'its response is too large');
     throw failure(
       url,
@@ -42,7 +55,7 @@ export async function askProvider<Answer>(
     );
   });
   const answer = validate(schema, parseJson(text));
-  if (answer.ok) return answer.value;
+  if (answer.ok) return { value: answer.value, dateMs: Date.parse(date) };
   const [first] = answer.error;
   const problem = `unexpected response (${first?.field || 'body'}: ${first?.message})`;
   throw failure(url, status === 200 ? problem : `status ${status}`);
@@ -61,7 +74,7 @@ async function send(url: string, form: Readonly<Record<string, string>> | undefi
     signal: AbortSignal.timeout(limits.oidcResponseMs),
   });
   const body = await readBody(response, limits.oidcResponseBytes);
-  return { status: response.statusCode, text: body.toString() };
+  return { date: response.headers.date, status: response.statusCode, text: body.toString() };
 }
 
 function failure(url: string, problem: string): CodedError {

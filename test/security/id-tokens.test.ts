@@ -97,3 +97,14 @@ test('oidc/keep-keys-offline: keeps its keys while the provider is down, and rec
   clock.advance(limits.oidcKeysPauseMs);
   expect(await verify(unknown)).toBe(ADA);
 });
+
+test('oidc/provider-time: a clock that is behind revives no login', async () => {
+  const behindMs = Date.now() - 30 * 86_400_000;
+  clock.nowMs = () => behindMs;
+  const old = await provider.sign({ exp: Math.floor(Date.now() / 1000) - 3_600 });
+  expect(await verify(old)).toBe('login_refused: it has expired');
+  const current = await provider.sign({});
+  expect(await verify(current)).toBe(ADA);
+  clock.advance(2 * 3_600_000);
+  expect(tokens.userOf(current)).toMatchObject({ error: { what: 'it has expired' } });
+});

@@ -21,7 +21,6 @@ const CLOCK_TOLERANCE_S = 30;
 const NAME_LENGTH = 128;
 
 export class IdTokens {
-  readonly #components: OidcComponents;
   readonly #settings: OidcSettings;
   readonly #keys: ProviderKeys;
   // Keyed by the hash of the token. There are two maps, so that forged tokens cannot evict valid
@@ -30,7 +29,6 @@ export class IdTokens {
   readonly #refusals = new Map<string, RequestRefusal>();
 
   constructor(components: OidcComponents, settings: OidcSettings) {
-    this.#components = components;
     this.#settings = settings;
     this.#keys = new ProviderKeys(components, settings.issuer);
   }
@@ -51,7 +49,7 @@ export class IdTokens {
     const user = this.#users.get(key);
     if (!user)
       return refused(this.#refusals.get(key) ?? loginRefusal('the ID token could not be verified'));
-    const isValid = this.#components.clock.nowMs() < user.expiresAtMs;
+    const isValid = this.#keys.nowMs() < user.expiresAtMs;
     return isValid ? ok(user) : refused(loginRefusal(EXPIRED));
   }
 
@@ -64,7 +62,7 @@ export class IdTokens {
       algorithms: ALGORITHMS,
       requiredClaims: ['exp', 'sub'],
       clockTolerance: CLOCK_TOLERANCE_S,
-      currentDate: new Date(this.#components.clock.nowMs()),
+      currentDate: new Date(this.#keys.nowMs()),
     });
     if ((payload.azp ?? clientId) !== clientId) throw new Error(OTHER_CLIENT);
     const groups = [payload[groupsClaim]].flat().filter((group) => typeof group === 'string');

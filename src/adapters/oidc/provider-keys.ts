@@ -5,12 +5,14 @@
  *  - oidc/refresh-keys: An unknown key id, or keys older than `oidcKeysMs`, trigger a new request.
  *  - oidc/throttle-refresh: Two requests are at least `oidcKeysPauseMs` apart.
  *  - oidc/keep-keys-offline: While the provider does not respond, its last keys stay valid.
+ *  - oidc/provider-time: A login that has expired by the provider's clock is refused, even if this
+ *    machine's clock is behind.
  */
 import { createLocalJWKSet, errors, type JWSHeaderParameters } from 'jose';
 import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { askProvider, discoverProvider } from '../../io/oidc-provider.ts';
+import { askProviderWithDate, discoverProvider } from '../../io/oidc-provider.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 
@@ -27,6 +29,8 @@ export class ProviderKeys {
   #keys = createLocalJWKSet({ keys: [] });
   #fetchedMs = Number.NEGATIVE_INFINITY;
   #askedMs = Number.NEGATIVE_INFINITY;
+  /** The provider's time minus the monotonic time, as of the last response. */
+  #offsetMs = Number.NEGATIVE_INFINITY;
   #request = Promise.resolve();
   /** The error of the last request, if it failed. */
   #failure: CodedError | null = null;
@@ -34,6 +38,12 @@ export class ProviderKeys {
   constructor(components: OidcComponents, issuer: string) {
     this.#components = components;
     this.#issuer = issuer;
+  }
+
+  /** The later of this machine's time and the provider's, which arrives with the keys. */
+  nowMs(): number {
+    const { clock } = this.#components;
+    return Math.max(clock.nowMs(), clock.elapsedMs() + this.#offsetMs);
   }
 
   /**
@@ -69,8 +79,10 @@ export class ProviderKeys {
     const { clock, logger } = this.#components;
     try {
       const { jwks_uri: url } = await discoverProvider(this.#issuer);
-      this.#keys = createLocalJWKSet(await askProvider(keySetSchema, url));
+      const { dateMs, value } = await askProviderWithDate(keySetSchema, url);
+      this.#keys = createLocalJWKSet(value);
       this.#fetchedMs = clock.elapsedMs();
+      if (!Number.isNaN(dateMs)) this.#offsetMs = dateMs - this.#fetchedMs;
       this.#failure = null;
     } catch (error) {
       const failure =

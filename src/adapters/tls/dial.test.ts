@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:tls';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { dial } from '../../io/dial.ts';
 import { Authority, makeAuthority } from './authority.ts';
 import { makeCertificateRequest, makeKey } from './certificate-request.ts';
@@ -62,6 +62,17 @@ describe('a member (tls/distrust-own-clock)', () => {
   ])('%s', async (_, ownDays, serverDays, expected) => {
     const options = dialOptions(await member(ownDays));
     expect(await isAccepted(await learner(serverDays), options)).toBe(expected);
+  });
+
+  it('in 1970 refuses a certificate that had expired when its own was issued', async () => {
+    // Both are valid for OpenSSL, as all certificates are in 1970.
+    const [expired, current] = [await learner(0), await learner(-150)];
+    const options = dialOptions(await member(-200));
+    expect(await isAccepted(expired, options)).toBe(true); // its issuer may have been ahead
+    vi.setSystemTime(0);
+    onTestFinished(() => void vi.useRealTimers());
+    expect(await isAccepted(expired, options)).toBe(false);
+    expect(await isAccepted(current, options)).toBe(true);
   });
 
   it.each([0, 200])('refuses impostors with certificates that are %d days old', async (days) => {

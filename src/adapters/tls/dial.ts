@@ -6,6 +6,7 @@
  * Invariant:
  *  - tls/distrust-own-clock: If a member's own certificate looks out of date, its clock may be
  *    wrong. It then accepts an expired server certificate that was valid when its own was issued.
+ *    While its clock is not set, it also refuses one that had expired by then.
  */
 import { X509Certificate } from 'node:crypto';
 import { checkServerIdentity, type PeerCertificate, type TLSSocket } from 'node:tls';
@@ -43,11 +44,11 @@ export type DialOptions = Pick<
 export function dialOptions(trust: Trust | ChildIdentity): DialOptions {
   const own = 'keyPem' in trust ? ownOptions(trust) : {};
   return {
-    ...own,
     ca: trust.caPem,
     minVersion: 'TLSv1.3',
     rejectUnauthorized: true,
     checkServerIdentity: checkOrchestrator,
+    ...own,
   };
 }
 
@@ -60,7 +61,13 @@ function ownOptions({ caPem, certificatePem, keyPem }: ChildIdentity) {
       checkWithoutClock(socket, caPem, issuedAtMs) ??
       checkOrchestrator(host, socket.getPeerCertificate());
   };
-  return { cert: certificatePem, key: keyPem, reviewRefusal };
+  // In 1970, OpenSSL accepts every certificate that has ever expired. A clock that is set has the
+  // last word, because the issuer's clock may have been ahead.
+  const checkServer: DialOptions['checkServerIdentity'] = (host, server) =>
+    !isClockSet(Date.now()) && Date.parse(server.valid_to) < validityOf(certificatePem).issuedAtMs
+      ? refusalOf('CERT_HAS_EXPIRED')
+      : checkOrchestrator(host, server);
+  return { cert: certificatePem, key: keyPem, reviewRefusal, checkServerIdentity: checkServer };
 }
 
 /**
@@ -76,7 +83,10 @@ function checkWithoutClock(socket: TLSSocket, caPem: string, earliestMs: number)
     certificate?.verify(new X509Certificate(caPem).publicKey) &&
     (certificate.keyUsage?.includes(SERVER_AUTHENTICATION) ?? true) &&
     Date.parse(certificate.validTo) >= earliestMs;
-  if (isAccepted) return undefined;
+  return isAccepted ? undefined : refusalOf(code);
+}
+
+function refusalOf(code: string): Error {
   return Object.assign(new Error(`the server's certificate was refused: ${code}`), { code });
 }
 

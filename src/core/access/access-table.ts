@@ -31,6 +31,21 @@ export class AccessTable {
     this.changed();
   }
 
+  /**
+   * Marks inherited tokens as expired. If the parent disagrees, the digests differ at the next
+   * hello, and its entries replace these.
+   */
+  expireTokens(ids: ReadonlySet<string>): void {
+    for (const [key, entry] of this.#inherited) {
+      if (entry.type !== 'user') continue;
+      const tokens = entry.tokens.map((token) =>
+        ids.has(token.id) ? { ...token, isExpired: true as const } : token,
+      );
+      this.#inherited.set(key, { ...entry, tokens });
+    }
+    this.changed();
+  }
+
   get inherited(): AccessEntry[] {
     return [...this.#inherited.values()];
   }

@@ -125,6 +125,19 @@ export class ClockHistory {
     return hasWaited && this.ageOf(stampMs) >= retentionMs;
   }
 
+  /**
+   * Whether a deadline that was set at `setAtMs` may be recorded as over for good. That needs a
+   * clock that has run through the deadline. A clock that has skipped it, as in a power cut, must
+   * pass its probation, and must not be implausibly far from `setAtMs`.
+   */
+  hasWitnessed(deadlineMs: number, setAtMs: number): boolean {
+    if (this.#wallMs < deadlineMs) return false;
+    const steadySinceMs = this.toWallMs(this.#doubtedAtMs);
+    if (deadlineMs >= steadySinceMs) return true;
+    if (this.#trustedForMs < PROBATION_MS) return false;
+    return !isClockSet(deadlineMs) || steadySinceMs - setAtMs <= PLAUSIBLE_AGE_MS;
+  }
+
   get #trustedForMs(): number {
     return this.steadyMs - this.#doubtedAtMs;
   }

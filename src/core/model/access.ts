@@ -26,6 +26,8 @@ const userEntrySchema = z.strictObject({
       siteKey: z.optional(text),
       createdAtMs: z.number(),
       expiresAtMs: z.nullable(z.number()),
+      /** See `TokenRecord.isExpired`. */
+      isExpired: z.optional(z.literal(true)),
     }),
   ),
 });

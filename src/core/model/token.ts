@@ -62,7 +62,11 @@ export function isSiteToken(text: string): boolean {
   return token.ok && token.value.secret.length === SIGNATURE_LENGTH;
 }
 
-export function hasExpired(token: { readonly expiresAtMs: number | null }, nowMs: number): boolean {
+export function hasExpired(
+  token: { readonly expiresAtMs: number | null; readonly isExpired?: true | undefined },
+  nowMs: number,
+): boolean {
+  if (token.isExpired) return true;
   return token.expiresAtMs !== null && nowMs >= token.expiresAtMs;
 }
 

@@ -44,6 +44,7 @@ import type { ServiceSpec } from '../model/spec/service.ts';
 import type { RebalanceRequest } from '../model/views/rebalance.ts';
 import type { EventView, RefusalView } from '../model/views/views.ts';
 import { digestOfEntries } from './access/access-sender.ts';
+import { TokenExpiryDecider } from './access/token-expiry.ts';
 import { ChildSessions } from './children/child-sessions.ts';
 import { CleanupDecider } from './children/cleanup-decider.ts';
 import { refuseOutage } from './children/consent.ts';
@@ -110,6 +111,7 @@ export class Orchestrator {
       ...this.#features,
       new CleanupDecider(context, this.#parent, this.#features),
       new VolumeDecider(context),
+      new TokenExpiryDecider(context),
     ];
     this.#allRounds = [
       this.#serviceRounds,

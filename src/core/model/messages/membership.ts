@@ -18,6 +18,8 @@ export interface TokenRecord {
   readonly createdAtMs: number;
   /** Null if the token does not expire. */
   readonly expiresAtMs: number | null;
+  /** Set once the expiry no longer depends on the clock (access/expiry-is-final). */
+  readonly isExpired?: true | undefined;
   /** How many more children can join with the token. Null means unlimited, as for user tokens. */
   readonly usesLeft: number | null;
   /** For a token with the role `cluster`: the only name under which a site can join with it. */

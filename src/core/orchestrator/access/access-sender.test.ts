@@ -142,3 +142,26 @@ test('many of them come in several messages', () => {
   expect(Math.max(...lengths)).toBeLessThan(limits.desiredBatchLength + 1_000);
   expect(region.core.state.access.inherited).toHaveLength(47);
 });
+
+test('access/expiry-is-final: a cluster records an expiry itself, and its parent overrules it', () => {
+  const isExpired = () => accessIndexOf(region.core.state).tokens.get('brief')?.isExpired;
+  root.request({ ...putToken('brief', 'user', 'alice'), expiresAtMs: root.nowMs + 1_000 });
+  connect(root, 'region', region)();
+  region.pass(1_000);
+  expect(isExpired()).toBe(true);
+
+  region.setClock(0);
+  const deliver = connect(root, 'region', region);
+  deliver();
+  expect(isExpired()).toBeUndefined();
+  root.pass(1_000);
+  deliver();
+  expect(isExpired()).toBe(true);
+});
+
+test('an expiry that both ends have recorded is not sent again', () => {
+  root.request({ ...putToken('brief', 'user', 'alice'), expiresAtMs: root.nowMs + 1_000 });
+  connect(root, 'region', region)();
+  for (const one of [root, region]) one.pass(1_000);
+  expect(connect(root, 'region', region)()).toEqual([]);
+});

@@ -28,7 +28,22 @@ export function refuseLastAdministrator(state: OrchestratorState, removal: Remov
   return hasAdministrator(state, {}, nowMs) ? refuseRequest('last_administrator', '') : null;
 }
 
+/**
+ * If all administrators of a root look expired, returns the token that lasted longest. It has to
+ * work again if the clock turns out to be ahead (access/no-lasting-lockout).
+ */
+export function findRecoveryToken(state: OrchestratorState, nowMs: number) {
+  if (state.upstream !== null || hasAdministrator(state, {}, nowMs)) return undefined;
+  return administratorTokens(state, {})
+    .sort((a, b) => (a.expiresAtMs ?? 0) - (b.expiresAtMs ?? 0))
+    .at(-1);
+}
+
 function hasAdministrator(state: OrchestratorState, removal: Removal, nowMs: number): boolean {
+  return administratorTokens(state, removal).some((token) => !hasExpired(token, nowMs));
+}
+
+function administratorTokens(state: OrchestratorState, removal: Removal) {
   const kept = bindingsIn(state).flatMap(({ name, spec }) =>
     name === removal.binding ? (removal.replacement ?? []) : spec,
   );
@@ -37,8 +52,8 @@ function hasAdministrator(state: OrchestratorState, removal: Removal, nowMs: num
       role === 'admin' && namespaces.length + clusters.length === 0 ? users : [],
     ),
   );
-  return [...state.tokens.values()].some((token) => {
-    if (token.id === removal.token || hasExpired(token, nowMs)) return false;
+  return [...state.tokens.values()].filter((token) => {
+    if (token.id === removal.token || token.isExpired) return false;
     if (token.user === undefined) return token.role === 'admin';
     return token.user !== removal.user && administrators.has(token.user);
   });

@@ -70,7 +70,7 @@ function noteChange(
 
 /**
  * Drops an expired or used-up token to make room for a new one. Such tokens are not dropped
- * earlier, because an expired one becomes valid again if the clock was ahead, and a child that
+ * earlier, because an expired one can be valid again if the clock was ahead, and a child that
  * missed the join response retries with a used-up one (admission/idempotent-retry).
  */
 function dropDeadToken(state: OrchestratorState, user: string | undefined, atMs: number): void {

@@ -52,7 +52,7 @@ const ROLES_OF_KIND: Readonly<Record<ChildKind, readonly TokenRole[]>> = {
  * Verifies a token's secret and expiry. A wrong secret gets the same error as an unknown id, so
  * that an unauthenticated client cannot find out which ids exist.
  */
-export function checkToken<T extends Pick<TokenRecord, 'secretHash' | 'expiresAtMs'>>(
+export function checkToken<T extends Pick<TokenRecord, 'secretHash' | 'expiresAtMs' | 'isExpired'>>(
   token: T | undefined,
   secretHash: string,
   nowMs: number,
@@ -64,8 +64,9 @@ export function checkToken<T extends Pick<TokenRecord, 'secretHash' | 'expiresAt
 }
 
 /**
- * The time for checking a token's expiry. A boot in 1970 would revive every expired token, so
- * the last date in the log applies instead, except to tokens that were also created in 1970.
+ * The time for checking a token's expiry. A boot in 1970 would revive every token whose expiry is
+ * not recorded yet, so the last date in the log applies instead, except to tokens that were also
+ * created in 1970.
  */
 export function timeForToken(
   { lastDatedMs }: OrchestratorState,

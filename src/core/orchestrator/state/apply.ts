@@ -13,6 +13,7 @@ import { recordVolumes } from '../../../services/volumes/core/volume-ids.ts';
 import { isClockSet } from '../../base/clock-history.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { ClientRequest } from '../../model/requests.ts';
+import { recordExpiries } from '../access/token-expiry.ts';
 import { applyAudited } from '../audit/apply-audited.ts';
 import type { CleanupStep } from '../children/cleanup.ts';
 import type { CommandHandler, CommandHandlers } from '../feature.ts';
@@ -91,6 +92,9 @@ function applyCommand(
     }
     case 'cleanUp':
       for (const step of command.steps) applyCleanupStep(state, step, atMs, changes);
+      return;
+    case 'tokensExpired':
+      recordExpiries(state, command.ids);
       return;
     case 'volumesReported':
       for (const reported of command.children) recordVolumes(state, reported, changes, atMs);

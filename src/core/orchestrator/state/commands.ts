@@ -268,6 +268,8 @@ export type Command =
   | FeatureCommand
   /** Removes what has expired under this orchestrator's cleanup policy. */
   | { readonly type: 'cleanUp'; readonly steps: readonly CleanupStep[] }
+  /** These tokens, declared here or above, stay expired (access/expiry-is-final). */
+  | { readonly type: 'tokensExpired'; readonly ids: readonly string[] }
   /** The complete list of volumes of each of these children. */
   | {
       readonly type: 'volumesReported';
