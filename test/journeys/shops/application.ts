@@ -189,7 +189,8 @@ echo "closed the books of $SHOP"`;
         },
       },
       // For a container this is a limit, and the default would slow down Postgres.
-      resources: { cpu: 1 },
+      // With cgroup v1, a container cannot start with a higher limit than its box has.
+      resources: { cpu: Math.min(1, this.#chain.cores ?? 1) },
       update: { maxParallel, provenAfter: '1s' },
       restart: { backoff: '100ms', maxBackoff: '1s' },
     };

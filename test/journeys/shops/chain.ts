@@ -171,6 +171,11 @@ export class ShopChain {
     return this.#timeline.retry('the root answers', () => this.tryList<Item>(path));
   }
 
+  /** The CPU limit of each box, if it has one. */
+  get cores(): number | undefined {
+    return this.#init.cores;
+  }
+
   /** Reads a list once. Polling through the command line would cost too much CPU. */
   async tryList<Item>(path: string): Promise<Item[]> {
     const { caPem, localPort, token } = this.#access;
