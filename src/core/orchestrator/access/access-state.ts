@@ -58,15 +58,13 @@ function ownEntriesOf(state: OrchestratorState): AccessEntry[] {
   for (const { name } of state.resourcesOf('User'))
     users.set(name, { type: 'user', level: 0, name, tokens: [] });
   for (const { createdAtMs, expiresAtMs, id, isExpired, siteKey, user } of state.tokens.values())
-    users
-      .get(user)
-      ?.tokens.push({
-        id,
-        ...(siteKey && { siteKey }),
-        createdAtMs,
-        expiresAtMs,
-        ...(isExpired && { isExpired }),
-      });
+    users.get(user)?.tokens.push({
+      id,
+      ...(siteKey && { siteKey }),
+      createdAtMs,
+      expiresAtMs,
+      ...(isExpired && { isExpired }),
+    });
   const bindings = bindingsIn(state).map(({ name, spec }) => bindingEntryOf(state, name, spec));
   const allowances = state.resourcesOf('Namespace').flatMap(({ name, spec }) => {
     const { allow } = spec as NamespaceSpec; // it was parsed when it was applied
