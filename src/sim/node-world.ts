@@ -15,6 +15,8 @@ export interface NodeWorldKnobs extends WorldKnobs {
   readonly hasPolicyModule?: true;
   /** A silent connection ends after this time, or after up to half as long again. */
   readonly keepAliveMs: number;
+  /** See `UplinkNetworkComponents`. */
+  readonly unacknowledgedMs?: number;
   /** The longest time that an instance takes to start. */
   readonly startMs: number;
   readonly startFailureRate: number;
@@ -31,8 +33,8 @@ export abstract class NodeWorld<Knobs extends NodeWorldKnobs> extends SimulatedW
   constructor(knobs: Knobs, print: Print) {
     super(knobs, print, START_MS);
     const { clock, random, trace } = this;
-    const { keepAliveMs } = knobs;
-    this.network = new UplinkNetwork({ clock, random, trace, keepAliveMs });
+    const { keepAliveMs, unacknowledgedMs } = knobs;
+    this.network = new UplinkNetwork({ clock, random, trace, keepAliveMs, unacknowledgedMs });
   }
 
   /** Checks the start of an instance against those on other machines. */

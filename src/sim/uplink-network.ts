@@ -51,6 +51,11 @@ export interface UplinkNetworkComponents {
   readonly trace: Trace;
   /** An end gives up after this time without a message, or up to half as long again. */
   readonly keepAliveMs: number;
+  /**
+   * A child gives up this long after sending to a parent that is gone, as the MQTT uplink does.
+   * Simulations that limit the length of an outage need it. The others cover later detection.
+   */
+  readonly unacknowledgedMs?: number | undefined;
 }
 
 export class UplinkNetwork {
@@ -194,6 +199,13 @@ export class UplinkNetwork {
     });
   }
 
+  /** Called when a child's message arrives at an end that no longer exists. */
+  #missAcknowledgement(connection: UplinkConnection): void {
+    const { unacknowledgedMs } = this.components;
+    if (unacknowledgedMs !== undefined)
+      this.later(unacknowledgedMs, () => this.closeChildEnd(connection, 'stopped responding'));
+  }
+
   #flush(connection: UplinkConnection): void {
     for (const direction of BOTH_DIRECTIONS) {
       if (direction === 'up' ? connection.path.upBlocked : connection.path.downBlocked) continue;
@@ -212,6 +224,7 @@ export class UplinkNetwork {
     connection.lastArrivalMs[direction] = arrivalMs;
     this.later(arrivalMs - nowMs, () => {
       if (connection.isBroken) return;
+      if (direction === 'up' && !connection.parentOpen) this.#missAcknowledgement(connection);
       if (message !== null)
         (direction === 'up' ? connection.parent : connection.uplink).received(connection, message);
       else if (direction === 'up') this.closeParentEnd(connection, 'closed by the child');

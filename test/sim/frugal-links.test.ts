@@ -1,6 +1,8 @@
 /** Heartbeats follow from how soon a child's loss must be noticed (ADR 0085), in virtual time. */
 import { expect, it } from 'vitest';
+import { sleep } from '../../src/async/sleep.ts';
 import { must } from '../../src/core/base/assert.ts';
+import { UNACKNOWLEDGED_MS } from '../../src/core/model/messages/heartbeat.ts';
 import { childView } from '../../src/core/orchestrator/views/views.ts';
 import { serviceView } from '../../src/services/reconcile/core/service-views.ts';
 import { Scenario } from './scenario.ts';
@@ -116,3 +118,37 @@ it('has a reading for each minute of a metered node', async () => {
   expect(readings).not.toContain(null);
   expect(viewOf(s, 'n1').use).toBeDefined();
 });
+
+it.each([
+  ['standard', 'before'],
+  ['standard', 'after'],
+  ['metered', 'before'],
+  ['metered', 'after'],
+])(
+  'a %s node completes an update whose orchestrator loses power %s a slow stop is reported',
+  async (link, moment) => {
+    const knobs = { keepAliveMs: 60 * MINUTE, unacknowledgedMs: UNACKNOWLEDGED_MS, syncMs: 200 };
+    const s = await Scenario.boot({ clusters: 0, ...knobs }, 1);
+    if (link === 'metered')
+      await s.world.submit(s.root, { type: 'setNodeLink', child: 'n1', settings: { link } });
+    await s.apply('db', VOLUME);
+    await idle(s);
+    const { host } = s.world.node('n1');
+    const stop = host.stop.bind(host);
+    host.stop = async (...request) => {
+      await sleep(s.world.clock, 12 * SECOND);
+      await stop(...request);
+      if (moment === 'before') s.root.cutPower();
+      // The report arrives, but the decision to start the new instance is not yet on the disk.
+      else s.world.clock.startTimer(100, () => s.root.cutPower());
+    };
+    await s.apply('db', { ...VOLUME, env: { VERSION: '2' } });
+    await s.world.until(() => !s.root.isUp, MINUTE, 'the power cut');
+    await s.world.run(5 * SECOND);
+    expect(s.places('db')).toEqual([]);
+    s.root.start();
+    await s.world.until(() => s.places('db').length > 0, 13 * SECOND, 'the database runs again');
+    await idle(s);
+    expect(viewOf(s, 'n1').heartbeatMs).toBeGreaterThanOrEqual(24 * SECOND);
+  },
+);

@@ -2,7 +2,7 @@
  * Chooses each child's heartbeat interval from how soon its loss must be noticed (ADR 0085).
  *
  *  - links/heartbeat-follows-need: By default, a child sends a heartbeat every second only while
- *    its loss would start a replacement, or while its parent waits for it.
+ *    its loss would start a replacement, or while one end waits for the other.
  */
 
 import {
@@ -52,7 +52,7 @@ export function idleHeartbeatMs(state: OrchestratorState, child: string, shortes
 /** The child's interval now, which is short while its parent waits for it. */
 export function currentHeartbeatMs(
   { nowMs, state }: { readonly nowMs: number; readonly state: OrchestratorState },
-  { record: { name }, reportIntervalMs }: ChildState,
+  { record: { kind, name }, reportIntervalMs }: ChildState,
   link: ObservedChild,
   shortestMs: number,
 ): number {
@@ -60,11 +60,24 @@ export function currentHeartbeatMs(
   const [watchMs, longestMs] = isMetered(state, name)
     ? [Math.max(METERED_WATCH_MS, shortestMs), METERED_HEARTBEAT_MS]
     : [shortestMs, FRUGAL_HEARTBEAT_MS];
-  const isWatched = () => nowMs < link.watchedUntilMs || isProofDue(state, link, nowMs + longestMs);
+  const isWatched = () =>
+    nowMs < link.watchedUntilMs ||
+    isProofDue(state, link, nowMs + longestMs) ||
+    (kind === 'node' && isSwitching(state, name));
   // A cluster can have thousands of instances, and reports most often while it is being watched.
   if (watchMs === HEARTBEAT_MS && nowMs < link.watchedUntilMs) return HEARTBEAT_MS;
   const idleMs = idleHeartbeatMs(state, name, shortestMs);
   return idleMs > watchMs && isWatched() ? watchMs : idleMs;
+}
+
+/**
+ * Whether a staged instance waits for its predecessor to stop. The service is then down until the
+ * parent activates it, and only a heartbeat shows the node that the parent has lost power.
+ */
+function isSwitching(state: OrchestratorState, node: string): boolean {
+  for (const { isStaging, replaces } of state.instancesOn(node))
+    if (isStaging && replaces !== null && state.instances.get(replaces)?.leaving) return true;
+  return false;
 }
 
 /**
