@@ -10,6 +10,7 @@ import { runFormationSeed } from '../src/sim/formation/formation-run.ts';
 import { runGossipSeed } from '../src/sim/gossip/gossip-run.ts';
 import { runGroupSeed } from '../src/sim/group/group-run.ts';
 import { runRaftSeed } from '../src/sim/raft/raft-run.ts';
+import { MACHINE_KNOBS, type ShopKnobs } from '../src/sim/shops/shop-knobs.ts';
 import { runShopSeed } from '../src/sim/shops/shop-run.ts';
 import { runTasksSeed } from '../src/sim/tasks/task-run.ts';
 
@@ -19,6 +20,7 @@ WHAT
   deployments  whole deployments: root, clusters, nodes, requests (the default)
   shops        a chain of shops with databases, tills, an operator and faults
   shop-applications  the same shops, with releases of a per-site application
+  shop-machines  the same shops, with broken engines, disks and clocks
   tasks        tasks in whole deployments
   users        self-organising services and their users
   formations   clusters that are formed from free nodes, changed and dissolved
@@ -81,22 +83,13 @@ const tasks: Simulation = {
   },
 };
 
-const shops: Simulation = {
-  command: 'npm run sim -- shops',
+const shops = (name: string, own: Partial<ShopKnobs> = {}): Simulation => ({
+  command: `npm run sim -- ${name}`,
   async run(seed, print) {
-    const { knobs: _, digest, fired, ...figures } = await runShopSeed(seed, print);
-    return { digest, fired, figures };
-  },
-};
-
-const shopApplications: Simulation = {
-  command: 'npm run sim -- shop-applications',
-  async run(seed, print) {
-    const own = { rounds: 0, applicationRounds: 3 };
     const { knobs: _, digest, fired, ...figures } = await runShopSeed(seed, print, own);
     return { digest, fired, figures };
   },
-};
+});
 
 const users: Simulation = {
   command: 'npm run sim -- users',
@@ -206,8 +199,9 @@ async function simulate(simulation: Simulation, first: number, count: number): P
 function simulationsOf(what: string): readonly Simulation[] | null {
   if (what === 'deployments') return [deployments];
   if (what === 'users') return [users];
-  if (what === 'shops') return [shops];
-  if (what === 'shop-applications') return [shopApplications];
+  if (what === 'shops') return [shops(what)];
+  if (what === 'shop-applications') return [shops(what, { rounds: 0, applicationRounds: 3 })];
+  if (what === 'shop-machines') return [shops(what, MACHINE_KNOBS)];
   if (what === 'tasks') return [tasks];
   if (what === 'formations') return [formations];
   if (what === 'gossip') return [gossip];

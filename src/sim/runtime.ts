@@ -374,7 +374,8 @@ export class SimulatedRuntime implements Runtime {
     if (this.name === 'container' && this.#host.isEngineDown) return Promise.reject(ENGINE_DOWN);
     const hang = this.name === 'container' ? this.#host.engineHang : null;
     const start = () => this.#host.start(this, request);
-    return hang === null ? start() : hang.then(start);
+    if (hang === null) return start();
+    return hang.then(() => (this.lifetime.isOver ? new Promise<never>(() => undefined) : start()));
   }
 
   async closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]> {

@@ -1,10 +1,12 @@
 /** The shop journey in virtual time: the `shops/` invariants of src/sim/shops. */
 import { expect, it } from 'vitest';
 import { Prng } from '../../src/core/base/prng.ts';
+import { MACHINE_KNOBS } from '../../src/sim/shops/shop-knobs.ts';
 import { runShopSeed } from '../../src/sim/shops/shop-run.ts';
 import {
   planApplicationRound,
   planCapacityRound,
+  planMachineRound,
   planRound,
   STEPS,
 } from '../../src/sim/shops/steps.ts';
@@ -14,6 +16,7 @@ import { knobsOfCase, SHOP_CASE_SEED, SHOP_CASES } from './shop-cases.ts';
 const SEEDS = Array.from({ length: series(2, 100) }, (_, at) => at + 1);
 const APPLICATION_SEEDS = Array.from({ length: series(0, 20) }, (_, at) => at + 1);
 const CAPACITY_SEEDS = Array.from({ length: series(0, 3) }, (_, at) => at + 1);
+const MACHINE_SEEDS = Array.from({ length: series(1, 20) }, (_, at) => at + 1);
 /** A seed takes 20 s of CPU time, and shares two cores with the tests of real processes. */
 const SEED_TIMEOUT_MS = 300_000;
 /** Two days take minutes when no clock skips. */
@@ -33,6 +36,15 @@ it.each(APPLICATION_SEEDS)(
   { timeout: SEED_TIMEOUT_MS },
   async (seed) => {
     const { sales } = await runShopSeed(seed, null, { rounds: 0, applicationRounds: 3 });
+    expect(sales).toBeGreaterThan(0);
+  },
+);
+
+it.each(MACHINE_SEEDS)(
+  'the shops outlast broken engines, disks and clocks with seed %i',
+  { timeout: SEED_TIMEOUT_MS },
+  async (seed) => {
+    const { sales } = await runShopSeed(seed, null, MACHINE_KNOBS);
     expect(sales).toBeGreaterThan(0);
   },
 );
@@ -90,6 +102,7 @@ it('random rounds use every step', () => {
     planRound,
     planApplicationRound,
     planCapacityRound,
+    planMachineRound,
   ]).flat();
   const used = new Set(plans.flatMap((plan) => plan(random).steps));
   expect([...used].sort()).toEqual(Object.keys(STEPS).sort());

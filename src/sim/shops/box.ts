@@ -2,6 +2,7 @@
 
 import type { AgentInit } from '../../core/agent/agent.ts';
 import { integerBetween, Prng } from '../../core/base/prng.ts';
+import { CodedError } from '../../core/model/errors.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import type { ClusterListener } from '../../features/micro-clouds/node/cluster-listener.ts';
@@ -22,6 +23,8 @@ export interface BoxInit extends Pick<BoxPart, 'orchestrates' | 'parent'> {
 }
 
 export type Shutdown = 'orderly' | 'kill' | 'powerCut';
+
+const RESTART_MS = 5_000;
 
 export class Box extends Machine {
   readonly site: Site | null;
@@ -55,7 +58,7 @@ export class Box extends Machine {
       labels,
       software: SOFTWARE,
       architecture: 'arm64',
-      runtimes: ['process'],
+      runtimes: [...new Set(['process', world.knobs.databaseRuntime] as const)],
       position: undefined,
       total: this.host.init.total,
       random: new Prng(integerBetween(world.random, 0, 2 ** 31)),
@@ -84,6 +87,13 @@ export class Box extends Machine {
       this.#shutdowns -= 1;
       if (this.#shutdowns === 0) this.start();
     };
+  }
+
+  /** The process exits if its log cannot be written, and systemd starts it again. */
+  override failed(lifetime: ProcessLifetime, error: unknown): void {
+    if (!lifetime.isOver && error instanceof CodedError && this.part.disk.failure !== null)
+      this.world.clock.startTimer(RESTART_MS, this.shutDown('kill'));
+    else super.failed(lifetime, error);
   }
 
   protected async run(_lifetime: ProcessLifetime): Promise<void> {

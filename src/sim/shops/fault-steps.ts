@@ -1,15 +1,19 @@
 /** What goes wrong in the chain of shops. */
 import { must } from '../../core/base/assert.ts';
 import { integerBetween, pick } from '../../core/base/prng.ts';
+import { CodedError } from '../../core/model/errors.ts';
 import { runViews } from '../../features/tasks/core/run-views.ts';
 import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import type { Range } from '../kernel/fault-injector.ts';
+import type { Box } from './box.ts';
 import type { Round } from './round.ts';
 import { NIGHTLY_TASK } from './shop-services.ts';
 import type { ShopWorld } from './shop-world.ts';
 
 const HOUR_MS = 3_600_000;
 const SKIPPED_MS = 6 * HOUR_MS;
+const MACHINE_FAULT_MS: Range = [20_000, 240_000];
+const CLOCK_ERRORS_MS = [0.2, 5, 30 * 24, 5 * 365 * 24].map((hours) => hours * HOUR_MS);
 
 export async function cutUplink(round: Round, forMs: Range): Promise<void> {
   const repair = round.site.uplink.cut();
@@ -90,4 +94,63 @@ export async function bootWithoutDisk(round: Round): Promise<void> {
       await rebooted;
       if (!isMounted) await round.wait([30_000, 180_000]);
     }
+}
+
+/** Like `systemctl stop docker`, this ends the containers too. */
+export async function stopEngine(round: Round): Promise<void> {
+  const { host } = pickFaultyBox(round, 'loses its engine');
+  host.isEngineDown = true;
+  for (const { id, runtime } of host.instances.values())
+    if (runtime === 'container') host.crash(id);
+  await round.wait(MACHINE_FAULT_MS);
+  host.isEngineDown = false;
+}
+
+export async function hangEngine(round: Round): Promise<void> {
+  const { host } = pickFaultyBox(round, 'has a hung engine');
+  host.engineHang = round.wait(MACHINE_FAULT_MS);
+  await host.engineHang;
+  host.engineHang = null;
+}
+
+/** Every write of `tendril` and every start fails. The volumes are on another disk. */
+export async function makeDiskReadOnly(round: Round): Promise<void> {
+  const { host, part } = pickFaultyBox(round, 'has a read-only disk');
+  part.disk.failure = new CodedError('data_dir_read_only', 'simulated');
+  host.findings = { DiskUnwritable: 'the data directory is read-only' };
+  host.init.startFailureRate = 1;
+  await round.wait(MACHINE_FAULT_MS);
+  part.disk.failure = null;
+  host.findings = {};
+  host.init.startFailureRate = 0;
+}
+
+/** `tendril` can still write, because it has a reserve (ADR 0050). */
+export async function fillDisk(round: Round): Promise<void> {
+  const { host } = pickFaultyBox(round, 'has a full disk');
+  host.isDiskFull = true;
+  await round.wait(MACHINE_FAULT_MS);
+  host.isDiskFull = false;
+}
+
+function pickFaultyBox(round: Round, fault: string): Box {
+  const box = round.pickBox();
+  box.note(fault);
+  return box;
+}
+
+/** Sets the wall clock to a wrong time, and later corrects it. Neither may stop an instance. */
+export async function stepClock(round: Round, box: Box): Promise<void> {
+  const errorMs = pick(round.random, CLOCK_ERRORS_MS);
+  const stepMs = pick(round.random, [errorMs, errorMs, -errorMs, -box.clock.nowMs()]);
+  const byMs = Math.max(stepMs, -box.clock.nowMs()); // no clock is before 1970
+  box.note(`has its clock set by ${byMs} ms`);
+  box.clock.skewMs += byMs;
+  await round.wait(MACHINE_FAULT_MS);
+  box.clock.skewMs -= byMs;
+}
+
+export async function bootWithWrongClock(round: Round): Promise<void> {
+  const box = round.pickBox();
+  await Promise.all([round.keepOff(box, 'powerCut', [5_000, 15_000]), stepClock(round, box)]);
 }

@@ -45,6 +45,13 @@ export class ShopHost extends Host {
     return this.running().flatMap((id) => this.#programs.get(id) ?? []);
   }
 
+  /** Whether no fault of the machine keeps the service from starting. */
+  canStart(service: string): boolean {
+    if (this.findings.DiskUnwritable !== undefined) return false;
+    const needsEngine = service === 'db' && this.#world.knobs.databaseRuntime === 'container';
+    return !needsEngine || (!this.isEngineDown && this.engineHang === null);
+  }
+
   override start(runtime: SimulatedRuntime, request: StartRequest): Promise<readonly Endpoint[]> {
     const { assignment, secrets, volumes } = request;
     const box = this.#box;

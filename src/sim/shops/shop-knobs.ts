@@ -1,5 +1,6 @@
 /** The knobs of a simulated chain of shops. The seed decides them. */
 import { chance, integerBetween, Prng, pick } from '../../core/base/prng.ts';
+import { UNACKNOWLEDGED_MS } from '../../core/model/messages/heartbeat.ts';
 import type { NodeWorldKnobs } from '../node-world.ts';
 import type { RoundPlan } from './steps.ts';
 
@@ -15,9 +16,16 @@ export interface ShopKnobs extends NodeWorldKnobs {
   readonly rounds: number | readonly RoundPlan[];
   /** The number of rounds with the application, which follow random rounds. */
   readonly applicationRounds: number;
+  /** The number of rounds in which a box breaks while it stays up. They come last. */
+  readonly machineRounds: number;
+  /** The runtime of the databases. Other services are always processes. */
+  readonly databaseRuntime: 'process' | 'container';
   /** Whether days pass tick by tick, which takes minutes. Otherwise all clocks skip the hours. */
   readonly ticksThroughDays: boolean;
 }
+
+/** The knobs of `npm run sim -- shop-machines`. */
+export const MACHINE_KNOBS = { rounds: 0, machineRounds: 3, databaseRuntime: 'container' } as const;
 
 export function shopKnobsOf(seed: number): ShopKnobs {
   const random = new Prng(seed);
@@ -29,6 +37,7 @@ export function shopKnobsOf(seed: number): ShopKnobs {
     areWorkersOnly: chance(random, 0.5),
     syncMs: pick(random, [1, 5, 40]),
     keepAliveMs: pick(random, [10_000, 45_000]),
+    unacknowledgedMs: UNACKNOWLEDGED_MS,
     startMs: pick(random, [100, 2_000]),
     startFailureRate: 0,
     skewMs: pick(random, [0, 500, 120_000]),
@@ -36,6 +45,8 @@ export function shopKnobsOf(seed: number): ShopKnobs {
     entriesPerSnapshot: pick(random, [16, 64, 4_096]),
     rounds: 8,
     applicationRounds: 0,
+    machineRounds: 0,
+    databaseRuntime: 'process',
     ticksThroughDays: false,
   };
 }

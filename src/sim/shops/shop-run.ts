@@ -19,6 +19,7 @@ import { ShopWorld } from './shop-world.ts';
 import {
   needsApplication,
   planApplicationRound,
+  planMachineRound,
   planRound,
   type RoundPlan,
   STEPS,
@@ -80,11 +81,12 @@ async function play(world: ShopWorld): Promise<ShopResult> {
 
 function planRounds(knobs: ShopKnobs, random: Random): readonly RoundPlan[] {
   if (typeof knobs.rounds !== 'number') return knobs.rounds;
-  // With a generator of their own, the application's rounds do not affect the earlier ones.
+  // With a generator of their own, the later kinds of rounds do not affect the earlier ones.
   const own = new Prng(knobs.seed ^ 0xa991);
   return [
     ...Array.from({ length: knobs.rounds }, () => planRound(random)),
     ...Array.from({ length: knobs.applicationRounds }, () => planApplicationRound(own)),
+    ...Array.from({ length: knobs.machineRounds }, () => planMachineRound(own)),
   ];
 }
 

@@ -56,7 +56,7 @@ export function nightlyRequest(): ClientRequest {
 }
 
 export function releaseRequests(
-  { tillReplicas }: ShopKnobs,
+  { databaseRuntime, tillReplicas }: ShopKnobs,
   name: ServiceName,
   version: string,
   defect: ReleaseDefect = {},
@@ -69,8 +69,18 @@ export function releaseRequests(
   const labels = defect.hasMisspeltLabel ? { shop: 'yse' } : SHOP_LABELS;
   const volumes = [{ name: 'data', path: 'data' }];
   const env = { VERSION: version, CRASHES_AT: defect.crashesAt ?? '' };
+  const database = {
+    process: { volumes, ports: [{ name: 'sql' }] },
+    container: {
+      runtime: 'container',
+      image: 'db:1',
+      artifacts: [{ name: artifact, path: '/program' }],
+      volumes: [{ name: 'data', path: '/data' }],
+      ports: [{ name: 'sql', containerPort: 5432 }],
+    },
+  }[databaseRuntime];
   const own = {
-    db: { replicas: 'per-site', volumes, ports: [{ name: 'sql' }] },
+    db: { replicas: 'per-site', ...database },
     till: {
       replicas: tillReplicas,
       uses: [{ service: 'db' }],

@@ -38,7 +38,7 @@ export class ShopWorld extends NodeWorld<ShopKnobs> {
 
   constructor(knobs: ShopKnobs, print: Print) {
     super(knobs, print);
-    this.command = `npm run sim -- ${knobs.applicationRounds > 0 ? 'shop-applications' : 'shops'}`;
+    this.command = `npm run sim -- ${simulationOf(knobs)}`;
     const init = { name: ROOT, site: null, labels: {}, orchestrates: ROOT, parent: null };
     this.root = new Box(this, init);
     this.sites = [
@@ -154,4 +154,9 @@ export class ShopWorld extends NodeWorld<ShopKnobs> {
     }
     return site;
   }
+}
+
+function simulationOf({ applicationRounds, machineRounds }: ShopKnobs): string {
+  if (machineRounds > 0) return 'shop-machines';
+  return applicationRounds > 0 ? 'shop-applications' : 'shops';
 }

@@ -66,7 +66,10 @@ export async function rollBackOffline(round: Round): Promise<void> {
   await round.waitAtMost(ROLLOUT_MS, () => runsIt() || round.versionOf(service) !== version);
   await round.wait([0, 30_000]);
   const repair = site.uplink.cut();
-  const name = recordAt(round, site, service)?.key ?? service;
+  const record = recordAt(round, site, service);
+  const name = record?.key ?? service;
+  // If another release has followed, the rollback rightly leads to this version.
+  const isSuperseded = record && record.specs.get(record.generation)?.env.VERSION !== version;
   const { ok } = await world.request(site, { type: 'rollbackService', name });
   await round.wait([40_000, 60_000]);
   const hasRolledBack = ok && !runsIt();
@@ -78,6 +81,7 @@ export async function rollBackOffline(round: Round): Promise<void> {
     !round.has('restartService') && !round.has('rollback') && !round.has('changeOneShop');
   if (
     isAlone &&
+    !isSuperseded &&
     hasRolledBack &&
     recordAt(round, site, service)?.rejected &&
     (await round.waitAtMost(60_000, runsIt))

@@ -91,7 +91,23 @@ const FAULT_STEPS = {
   bootWithoutDisk: step([], faults.bootWithoutDisk),
 };
 
-export const STEPS = { ...OPERATOR_STEPS, ...APPLICATION_STEPS, ...CAPACITY_STEPS, ...FAULT_STEPS };
+const MACHINE_STEPS = {
+  stopEngine: step([], faults.stopEngine),
+  hangEngine: step([], faults.hangEngine),
+  readOnlyDisk: step([], faults.makeDiskReadOnly),
+  fillDisk: step([], faults.fillDisk),
+  stepClock: step([], (r) => faults.stepClock(r, r.pickBox())),
+  stepRootClock: step([], (r) => faults.stepClock(r, r.world.root)),
+  bootWithWrongClock: step([], faults.bootWithWrongClock),
+};
+
+export const STEPS = {
+  ...OPERATOR_STEPS,
+  ...APPLICATION_STEPS,
+  ...CAPACITY_STEPS,
+  ...FAULT_STEPS,
+  ...MACHINE_STEPS,
+};
 export type StepName = keyof typeof STEPS;
 
 /** No round has both. Each names a step or a trait. */
@@ -100,12 +116,13 @@ interface ExcludedOverlap {
   readonly because: string;
 }
 
-/** Combinations in which the operator's own requests contradict each other. */
+/** Combinations in which two steps contradict each other. */
 const CONTRADICTIONS: readonly ExcludedOverlap[] = [
   { pair: ['deleteAndApply', 'releases'], because: 'the service is being deleted' },
   { pair: ['deleteAndApply', 'stopAtSite'], because: 'the new service is not stopped' },
   { pair: ['restores', 'releases'], because: 'the restore may remove the artifact' },
   { pair: ['restores', 'cordonSite'], because: 'the restore may bring the cordon back' },
+  { pair: ['stepClock', 'bootWithWrongClock'], because: 'a box has only one clock' },
 ];
 
 export interface RoundPlan {
@@ -137,6 +154,15 @@ export function planCapacityRound(random: Random): RoundPlan {
     [CAPACITY_STEPS, 1, 1],
     [OPERATOR_STEPS, 0, 1],
     [FAULT_STEPS, 0, 2],
+  ]);
+}
+
+/** Like `planRound`, with one or two faults of a box that stays up, and at most one other. */
+export function planMachineRound(random: Random): RoundPlan {
+  return planFrom(random, [
+    [MACHINE_STEPS, 1, 2],
+    [OPERATOR_STEPS, 1, 2],
+    [FAULT_STEPS, 0, 1],
   ]);
 }
 

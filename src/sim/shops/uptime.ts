@@ -106,7 +106,10 @@ export class Uptime {
       // A cordon keeps new instances away, and a drained box has lost its own.
       const isOpen =
         !child?.cordoned || (site.boxes.length === 1 && !this.allowed.drained.has(box));
-      return children !== undefined && box.hasAgent && !box.lan.isCut && hasData && isOpen;
+      const isConnected = children !== undefined && box.hasAgent && !box.lan.isCut;
+      // A full disk takes no new instances (ADR 0082), so drained ones cannot return yet.
+      const hasSpace = !box.host.isDiskFull || !this.allowed.drained.has(box);
+      return isConnected && hasData && isOpen && hasSpace && box.host.canStart(service);
     });
   }
 
