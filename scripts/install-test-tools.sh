@@ -15,6 +15,7 @@ etcd:etcd-server
 etcdctl:etcd-client
 openssl:openssl
 age:age
+restic:restic
 curl:curl
 journalctl:systemd
 python3:python3

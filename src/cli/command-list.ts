@@ -152,12 +152,6 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/scale.ts'),
   },
   {
-    name: 'volume',
-    group: 'Change:',
-    summary: 'accept the loss of a missing volume',
-    load: () => import('../services/volumes/cli/volume.ts'),
-  },
-  {
     name: 'migrate',
     group: 'Change:',
     summary: 'move an instance to another node or site',

@@ -10,6 +10,7 @@ import { applicationCli } from '../services/applications/cli/feature.ts';
 import { siteCli } from '../services/sites/cli/feature.ts';
 import { alertCli } from './alerts/cli/feature.ts';
 import { artifactCli } from './artifacts/cli/feature.ts';
+import { backupCli } from './backups/cli/feature.ts';
 import { debugCli } from './debug/cli/feature.ts';
 import { microCloudCli } from './micro-clouds/cli/feature.ts';
 import { recoveryCli } from './recovery/cli/feature.ts';
@@ -19,6 +20,7 @@ import { telemetryCli } from './telemetry/cli/feature.ts';
 export const CLI_FEATURES: readonly CliFeature[] = [
   taskCli,
   artifactCli,
+  backupCli,
   debugCli,
   microCloudCli,
   siteCli,

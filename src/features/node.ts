@@ -5,6 +5,7 @@
 
 import type { NodeFeature } from '../server/worker/node-feature.ts';
 import { artifactsOnNode } from './artifacts/node/agent.ts';
+import { backupsOnNode } from './backups/node/agent.ts';
 import { copiesOnNode } from './backups/node/copies/agent.ts';
 import { debugOnNode } from './debug/node/agent.ts';
 import { microCloudsOnNode } from './micro-clouds/node/agent.ts';
@@ -18,4 +19,5 @@ export const NODE_FEATURES: readonly NodeFeature[] = [
   microCloudsOnNode,
   tasksOnNode,
   upgradesOnNode,
+  backupsOnNode,
 ];

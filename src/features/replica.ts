@@ -7,6 +7,7 @@ import type { ReplicaFeature } from '../server/orchestrator/replica-feature.ts';
 import { alertsOnReplica } from './alerts/node/replica.ts';
 import { artifactsOnReplica } from './artifacts/node/replica.ts';
 import { copiesOnReplica } from './backups/node/copies/replica.ts';
+import { backupsOnReplica } from './backups/node/replica.ts';
 import { composeOnReplica } from './compose/node/replica.ts';
 import { debugOnReplica } from './debug/node/replica.ts';
 import { microCloudsOnReplica } from './micro-clouds/node/replica.ts';
@@ -26,4 +27,5 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   telemetryOnReplica,
   upgradesOnReplica,
   recoveryOnReplica,
+  backupsOnReplica,
 ];

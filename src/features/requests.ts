@@ -2,15 +2,22 @@
 
 import type { ObjectRequest } from './artifacts/core/requests.ts';
 import { OBJECT_REQUESTS } from './artifacts/core/requests.ts';
+import { type AccessVolumes, BACKUP_REQUESTS } from './backups/core/requests.ts';
 import type { MicroCloudRequest } from './micro-clouds/core/orchestrator/requests.ts';
 import { MICRO_CLOUD_REQUESTS } from './micro-clouds/core/orchestrator/requests.ts';
 import { RECOVERY_REQUESTS, type RecoveryRequest } from './recovery/core/requests.ts';
 import type { TaskRequest } from './tasks/core/orchestrator/requests.ts';
 import { TASK_REQUESTS } from './tasks/core/orchestrator/requests.ts';
 
-export type FeatureRequest = MicroCloudRequest | ObjectRequest | RecoveryRequest | TaskRequest;
+export type FeatureRequest =
+  | AccessVolumes
+  | MicroCloudRequest
+  | ObjectRequest
+  | RecoveryRequest
+  | TaskRequest;
 
 export const FEATURE_REQUESTS = {
+  ...BACKUP_REQUESTS,
   ...MICRO_CLOUD_REQUESTS,
   ...OBJECT_REQUESTS,
   ...RECOVERY_REQUESTS,

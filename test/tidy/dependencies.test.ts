@@ -149,6 +149,8 @@ const rules: Readonly<Record<string, Rule>> = {
 
 /** The other features that a feature builds on. */
 const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
+  // `volume cp` packs and unpacks local files as `cp` does.
+  backups: ['debug'],
   // Operations on topologies wait in the queues that `kind: Queue` declares.
   'micro-clouds': ['tasks'],
   recovery: ['artifacts', 'backups'],

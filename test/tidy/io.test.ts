@@ -25,11 +25,13 @@ const MOVERS: Readonly<Record<string, string>> = {
   'fetch.ts': 'resumable downloads',
   'files.ts': 'moves a file of a backup into place after a resumable transfer',
   'image-volumes.ts': 'folders',
+  'local-snapshots.ts': 'repositories',
   'log-file.ts': 'the rotated log, in one step with the truncation of the current one',
   'open-database.ts': 'damaged files',
   'remove-folder.ts': 'folders',
   'restore-backup.ts': 'the entries of a data directory, which may be a mount point',
   'volume-mover.ts': 'the entries of a volume',
+  'volume-replacements.ts': 'folders',
 };
 
 test('requests use sendRequest, and connections use dial', () => {

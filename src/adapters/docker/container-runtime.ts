@@ -259,7 +259,10 @@ export class ContainerRuntime implements Runtime {
           return await this.#creator.create(id, name, config, signal);
         };
         // The creator opens subpaths again, and keeps a container that has not changed.
-        const isReady = known?.fingerprint === config.fingerprint && !hasSubpaths(spec);
+        const isReady =
+          known?.fingerprint === config.fingerprint &&
+          !hasSubpaths(spec) &&
+          !this.#imageVolumes.needsClaim(id);
         const instance = isReady ? known : await create();
         const run = () => this.#run(instance, spec.files, attachment, create);
         return await startBehindFirewall(this, request, run, attachment.subnets);

@@ -6,7 +6,9 @@
  *  - docker/inherit-released-folder: A new instance takes over the folder that was released last.
  *    It never takes the folder of an instance that still has a container.
  */
+
 import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { chmod, mkdir, readdir, rename, stat, utimes } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
@@ -59,6 +61,12 @@ export class ImageVolumes {
   /** Runs one preparation at a time for the service whose volumes are in `directory`. */
   runExclusively<T>(directory: string, prepare: () => Promise<T>): Promise<T> {
     return this.#queue.run(directory, prepare);
+  }
+
+  /** Whether a restore has replaced the instance's folder with that of an earlier instance. */
+  needsClaim(id: string): boolean {
+    const folder = this.#claims.get(id);
+    return folder !== undefined && !existsSync(folder);
   }
 
   hasContainer(instance: string): Promise<boolean> {

@@ -441,6 +441,7 @@ export class MemoryBackend implements Backend {
       case 'beginVolumeDeletion':
       case 'deleteVolume':
       case 'acceptVolumeLoss':
+      case 'accessVolumes':
       case 'cancelRun': {
         const command = { type: 'request', request } as const;
         return must(apply(this.#core.state, { atMs: 0, command }).answer, 'an answer');

@@ -2,6 +2,8 @@
 
 import { systemClock } from '../../adapters/system-clock/clock.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import { sha256 } from '../../drivers/sha256.ts';
 import { createAlertApi } from '../../features/alerts/api/index.ts';
 import type { Problem } from '../../features/alerts/core/problems.ts';
 import type { BlobService } from '../../features/artifacts/api/components.ts';
@@ -9,6 +11,7 @@ import { createArtifactApi } from '../../features/artifacts/api/index.ts';
 import { BlobCache } from '../../features/artifacts/node/blob-cache.ts';
 import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory-blob-store.ts';
 import { createCopyApi } from '../../features/backups/api/copies/routes.ts';
+import { createBackupApi } from '../../features/backups/api/index.ts';
 import { createDebugApi } from '../../features/debug/api/index.ts';
 import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
 import { createRecoveryApi } from '../../features/recovery/api/index.ts';
@@ -74,6 +77,12 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
       expectRestart: () => Promise.resolve(),
       allowPackage: () => undefined,
       ...options.upgrades,
+    }),
+    createBackupApi({
+      state: () => new OrchestratorState(sha256),
+      catalog: { list: async () => ({ items: [], problems: [] }), grant: fail },
+      isOnline: () => false,
+      callNode: fail,
     }),
   ];
 }

@@ -305,6 +305,18 @@ export const volumeColumns: readonly Column<VolumeView>[] = [
   { head: 'STATE', cell: (view) => view.problem ?? 'ok' },
   { head: 'AGE', cell: (view, context) => age(view.createdAtMs, context) },
   { head: 'ID', wide: true, cell: (view) => view.id ?? '' },
+  {
+    head: 'COPY',
+    wide: true,
+    cell: ({ backup }, context) =>
+      backup?.copiedAtMs === undefined ? 'none' : age(backup.copiedAtMs, context),
+  },
+  {
+    head: 'BACKUP-PROBLEM',
+    wide: true,
+    cell: ({ backup }, { nowMs }) =>
+      backup?.problem ?? (nowMs > (backup?.overdueAtMs ?? nowMs) ? 'overdue' : ''),
+  },
 ];
 
 export const eventColumns: readonly Column<EventView>[] = [

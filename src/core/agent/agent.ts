@@ -235,9 +235,7 @@ export class Agent {
         this.#lifecycle.holds = input.holds;
         return;
       case 'loadMeasured':
-        this.#resources.loadMeasured(input);
-        if (input.use) this.#parent.useMeasured(input.use);
-        if (input.readings) this.#parent.readings = input.readings;
+        this.#loadMeasured(input);
         return;
       case 'diskMeasured':
         this.#resources.diskMeasured(input.freeBytes);
@@ -313,6 +311,12 @@ export class Agent {
       default:
         unreachable(input);
     }
+  }
+
+  #loadMeasured(input: Extract<AgentInput, { type: 'loadMeasured' }>): void {
+    this.#resources.loadMeasured(input);
+    if (input.use) this.#parent.useMeasured(input.use);
+    if (input.readings) this.#parent.readings = input.readings;
   }
 
   #restore(input: Extract<AgentInput, { type: 'restored' }>, nowMs: number): void {

@@ -65,7 +65,7 @@ const PAUSE_FACTOR = { roomy: 100, urgent: 4 };
 const NOISE_BYTES = 1024 * 1024;
 
 /** Below this much free space, the disk is low. Stopped instances restart at twice as much. */
-function lowBytesOf({ totalBytes }: DiskCapacity): number {
+export function lowBytesOf({ totalBytes }: Pick<DiskCapacity, 'totalBytes'>): number {
   return Math.min(totalBytes / 10, limits.lowDiskMaxBytes);
 }
 

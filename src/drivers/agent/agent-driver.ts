@@ -69,6 +69,7 @@ const ENGINE_INPUTS = new Set<AgentInput['type']>([
 
 export class AgentDriver {
   readonly core: Agent;
+  readonly output: OutputReader;
   readonly complete: CompleteAssignment;
   readonly #components: AgentDriverComponents;
   readonly #init: AgentInit;
@@ -127,6 +128,7 @@ export class AgentDriver {
     );
     this.#components = components;
     this.#init = init;
+    this.output = output;
     this.#findAddress = address;
     this.core = new Agent(init);
     this.#needs = new NeedLog(logger);

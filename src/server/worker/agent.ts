@@ -138,6 +138,7 @@ export async function startAgent(
     runtimes,
     detections,
   );
+  features.agentCreated(driver);
   try {
     await driver.start();
     await connections.start();

@@ -47,6 +47,8 @@ export interface NodeFeatureComponents {
 }
 
 export interface NodeHooks {
+  /** Called before the agent starts. */
+  agentCreated?(agent: AgentDriver): void;
   /** Called once for the node's instances, and once for the workloads of a `WorkloadDriver`. */
   createInstanceHooks?(owner: InstanceOwner): readonly InstanceHook[];
   /** Runs work other than instances. At most one feature may have this hook. */
@@ -99,6 +101,10 @@ export class NodeFeatures implements Subsystem {
   /** Returns what `feature.create` has returned, so that one feature can build on another. */
   get<Hooks extends NodeHooks>(feature: NodeFeature<Hooks>): Hooks {
     return must(this.#hooks.get(feature), 'a feature that is earlier in the list') as Hooks;
+  }
+
+  agentCreated(agent: AgentDriver): void {
+    for (const hooks of this.#all) hooks.agentCreated?.(agent);
   }
 
   createInstanceHooks(owner: InstanceOwner): readonly InstanceHook[] {

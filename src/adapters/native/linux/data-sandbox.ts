@@ -3,7 +3,7 @@
  * and a service can replace a folder with a link while they read it (ADR 0090).
  *
  *  - volumes/tools-see-only-data: The program sees only the folders that it is given and the
- *    system's programs. It has no network, cannot create or open a device in those folders, and
+ *    system's programs. It has no network, cannot open a device in those folders, and
  *    does not outlive tendril.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
@@ -20,6 +20,10 @@ export interface SandboxMount {
 export interface SandboxRequest {
   /** The program, which must be installed below /usr or /bin, and its arguments. */
   readonly command: readonly string[];
+  /** What errors call the program, if `command` wraps it. */
+  readonly name?: string;
+  /** The caller must delete the device files before anyone else sees the folder. */
+  readonly mayCreateDevices?: boolean;
   readonly mounts: readonly SandboxMount[];
   readonly env?: Readonly<Record<string, string>>;
   /** Kills the program. The run then rejects with the signal's reason. */
@@ -27,7 +31,9 @@ export interface SandboxRequest {
 }
 
 export interface SandboxedProgram extends Pick<ChildProcessWithoutNullStreams, 'stdin' | 'stdout'> {
-  /** Rejects with a `ToolFailure` unless the exit code is 0. Stays pending until `stdout` is read. */
+  /**
+   * Rejects with a `ToolFailure` unless the exit code is 0. Stays pending until `stdout` is read.
+   */
   readonly exit: Promise<void>;
 }
 
@@ -42,7 +48,7 @@ const KEPT_OUTPUT_LENGTH = 1024 * 1024;
  */
 const SETUP = `set -e
 echo 1000 >/proc/self/oom_score_adj
-mount -n -t tmpfs -o mode=755,size=16m sandbox /sys
+mount -n -t tmpfs -o mode=755,nodev,size=16m sandbox /sys
 mkdir /sys/dev /sys/tmp
 for path in /usr /bin /sbin /lib /lib64; do
   if [ -L $path ]; then cp -P $path /sys$path
@@ -58,7 +64,7 @@ while [ "$1" != -- ]; do
 done
 shift
 exec chroot /sys setpriv --no-new-privs --inh-caps=-all \\
-  --bounding-set=-all,+chown,+dac_override,+fowner,+fsetid,+setfcap -- "$@"`;
+  --bounding-set=-all,+chown,+dac_override,+fowner,+fsetid,+setfcap$MORE_CAPABILITIES -- "$@"`;
 
 export class ToolFailure extends CodedError {
   readonly exitCode: number | null;
@@ -79,7 +85,9 @@ export class ToolFailure extends CodedError {
   }
 }
 
-export function startInSandbox({ command, env, mounts, signal }: SandboxRequest): SandboxedProgram {
+export function startInSandbox(request: SandboxRequest): SandboxedProgram {
+  const { command, env, mounts, name = command[0] ?? '', signal } = request;
+  const MORE_CAPABILITIES = request.mayCreateDevices ? ',+mknod' : '';
   signal?.throwIfAborted();
   const asRoot = process.getuid?.() === 0 ? [] : ['--map-root-user'];
   const words = [
@@ -92,7 +100,7 @@ export function startInSandbox({ command, env, mounts, signal }: SandboxRequest)
     ]),
     ...['--', ...command],
   ];
-  const child = spawn('setpriv', words, { env: { ...env, PATH, LC_ALL: 'C' } });
+  const child = spawn('setpriv', words, { env: { ...env, PATH, MORE_CAPABILITIES, LC_ALL: 'C' } });
   const kill = () => {
     child.kill('SIGKILL');
     child.stdout.destroy();
@@ -109,14 +117,16 @@ export function startInSandbox({ command, env, mounts, signal }: SandboxRequest)
       signal?.removeEventListener('abort', kill);
       if (signal?.aborted) reject(signal.reason);
       else if (code === 0) resolve();
-      else reject(new ToolFailure(command[0] ?? '', code, errors));
+      else reject(new ToolFailure(name, code, errors));
     });
   });
   exit.catch(() => undefined); // the caller reads the output first
   return { stdin: child.stdin, stdout: child.stdout, exit };
 }
 
-/** Resolves with the last megabyte of the program's output. Rejects like `SandboxedProgram.exit`. */
+/**
+ * Resolves with the last megabyte of the program's output. Rejects like `SandboxedProgram.exit`.
+ */
 export async function runInSandbox(request: SandboxRequest): Promise<string> {
   const { exit, stdin, stdout } = startInSandbox(request);
   let output = '';

@@ -48,7 +48,7 @@ export function killProcessTree(tree: ProcessTree): boolean {
   return members.size === 0 && (cgroup === null || removeInnerGroup(cgroup));
 }
 
-function descendantsOf({ pid: session, startTicks }: ProcessTree): ReadonlySet<number> {
+export function descendantsOf({ pid: session, startTicks }: ProcessTree): ReadonlySet<number> {
   const present = readStat(session);
   // If the pid now belongs to another process, the session is empty: the kernel does not reuse the
   // id while any member is left.

@@ -31,6 +31,8 @@ export const volumeLimits = {
    * Removed children whose volume ids are kept in case they rejoin. Protects the size of snapshots.
    */
   formerVolumeHolders: 1_024,
+  /** Length of the reason for a failed backup. Protects the log, which has one for each volume. */
+  backupProblemLength: 256,
   /** The largest `backup.keep`. Protects the disk of a node, and the size of listings. */
   keptSnapshots: 500,
   /**

@@ -10,6 +10,21 @@ import { fullVolumeName, VOLUME_PATTERN, type VolumeReference } from '../spec/vo
 export const VOLUME_ID_PATTERN = /^[0-9a-f]{16}$/;
 const id = boundedString(16).check(z.regex(VOLUME_ID_PATTERN));
 
+/** The backups of a volume (ADR 0090). Times are by the clock of its node. */
+export const backupStatusSchema = z.strictObject({
+  /** When the latest backup was taken, and the latest one that has a copy on another machine. */
+  snapshotAtMs: z.optional(z.number()),
+  copiedAtMs: z.optional(z.number()),
+  verifiedAtMs: z.optional(z.number()),
+  /**
+   * The backup is overdue unless the node reports a newer one by then. Absent without a schedule.
+   */
+  overdueAtMs: z.optional(z.number()),
+  /** Why the latest attempt to take, copy or verify a snapshot has failed. */
+  problem: z.optional(boundedString(limits.backupProblemLength)),
+});
+export type BackupStatus = z.output<typeof backupStatusSchema>;
+
 const volumeReportSchema = z.strictObject({
   /** The volume's name at the receiver, such as `db/data`. */
   name: boundedString(200).check(z.regex(VOLUME_PATTERN)),
@@ -23,6 +38,7 @@ const volumeReportSchema = z.strictObject({
   folders: z.optional(
     z.array(boundedString(limits.reportedFoldersLength)).check(maxItems(limits.mounts)),
   ),
+  backup: z.optional(backupStatusSchema),
 });
 export type VolumeReport = z.output<typeof volumeReportSchema>;
 export const volumeReportsSchema = z
@@ -38,8 +54,8 @@ export function limitFolders(reports: readonly VolumeReport[]): VolumeReport[] {
   return reports.map((report) => {
     if (!report.folders) return report;
     length += JSON.stringify(report.folders).length;
-    const { id, name, state } = report;
-    return length <= limits.reportedFoldersLength ? report : { name, id, state };
+    const { folders: _, ...rest } = report;
+    return length <= limits.reportedFoldersLength ? report : rest;
   });
 }
 

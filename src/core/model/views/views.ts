@@ -12,6 +12,7 @@ import { migrationReportSchema } from '../messages/live-migration.ts';
 import { endpointSchema, failureSchema } from '../messages/messages.ts';
 import { nodeUseSchema } from '../messages/node-use.ts';
 import { summarySchema } from '../messages/summary.ts';
+import { backupStatusSchema } from '../messages/volume-ids.ts';
 import { openPortSchema } from '../spec/publish.ts';
 import { nameSchema, serviceSpecSchema, variantsSpecSchema } from '../spec/service.ts';
 import { TOKEN_ROLES } from '../token.ts';
@@ -293,6 +294,8 @@ export const volumeViewSchema = z.strictObject({
    * - `unknown`: a child has reported the volume, but no service here has used it.
    */
   problem: z.optional(z.enum(['missing', 'loss-accepted', 'unknown'])),
+  /** Absent if the volume has neither a snapshot nor a schedule. */
+  backup: z.optional(backupStatusSchema),
 });
 export type VolumeView = z.output<typeof volumeViewSchema>;
 

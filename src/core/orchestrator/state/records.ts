@@ -420,6 +420,8 @@ export interface ChildState {
   sites?: Record<string, SiteStatus> | undefined;
   /** Set by a restore: the child may have volumes that this log has not recorded. */
   awaitsVolumeReport?: true | undefined;
+  /** The volumes that an operator has restored to the child, which may then attract services. */
+  expectedVolumes?: readonly string[] | undefined;
   /** The version of the child's desired state, which increases with each change. */
   version: number;
   /**

@@ -11,4 +11,10 @@ export const backupLimits = {
   backupCommandMs: 3_600_000,
   /** Snapshots, restores and verifications that a node remembers. Protects its memory. */
   volumeJobs: 64,
+  /** Jobs of one application that run or wait on a node. Protects the node's memory. */
+  runningVolumeJobs: 4,
+  /** Uncompressed size of a chunk of an import. Protects a slow link from large retries. */
+  importChunkBytes: 512 * 1024,
+  /** How long an import waits for its next chunk. Protects the disk from an abandoned import. */
+  importSilenceMs: 120_000,
 } as const;

@@ -1,4 +1,6 @@
-/** The copies of snapshots outside the node that took them. All methods reject with a CodedError. */
+/**
+ * The copies of snapshots outside the node that took them. All methods reject with a CodedError.
+ */
 import type { CopyDestination } from '../../../core/model/spec/volume.ts';
 import type { ListedSnapshot, SnapshotCopy } from '../core/snapshot.ts';
 

@@ -16,7 +16,7 @@ export interface ApplicationTarget {
   readonly secret: string | undefined;
 }
 
-const TOP_FIELDS = ['perSite', 'labels', 'secret', 'spread', 'defaults'];
+const TOP_FIELDS = ['perSite', 'labels', 'secret', 'spread', 'defaults', 'backup'];
 
 /** Reads the top-level extension. `flags` come from the command line, and take precedence. */
 export function readTarget(
@@ -51,6 +51,11 @@ export function applyExtension(
   if (isPerSite && replicas === 1) draft.set('replicas', 'per-site', extension.at('perSite'));
   else if (isPerSite && typeof replicas === 'number' && replicas > 1)
     draft.originOf(['replicas']).refuse('a per-site application runs one instance at each site');
+  const backup = extension.at('backup');
+  for (const [name, field] of backup.entries())
+    if (name === 'command')
+      field.refuse('runs in one service; move it to x-tendril of that service');
+  if (backup.value instanceof Map) merge(draft, ['backup'], backup);
   for (const fields of [extension.at('defaults'), draft.field.at('x-tendril')])
     for (const [name, field] of fields.entries())
       if (name === 'runtime') field.refuse('a service of a Compose file is always a container');

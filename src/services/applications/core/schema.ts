@@ -11,6 +11,7 @@ import type { StoredProject } from '../../../core/model/application-requests.ts'
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { metadataSchema } from '../../../core/model/names.ts';
 import { API_VERSION } from '../../../core/model/spec/service.ts';
+import { sharedBackupSchema } from '../../../core/model/spec/volume.ts';
 import { serviceViewSchema } from '../../../core/model/views/views.ts';
 import { FEATURE_KINDS } from '../../../features/kinds.ts';
 import { applicationLimits } from './limits.ts';
@@ -41,6 +42,8 @@ const memberSchema = z.discriminatedUnion(
 const applicationSpecSchema = z.strictObject({
   /** Lets the services run on different nodes. By default, they share one. */
   spread: z._default(z.boolean(), false),
+  /** The defaults for `backup` in each service. */
+  backup: z.optional(sharedBackupSchema),
   /** The members. `db` in the application `shop` gets the name `shop-db`. */
   resources: z._default(
     z.array(memberSchema).check(maxItems(applicationLimits.applicationMembers)),

@@ -45,7 +45,7 @@ export function resolveMembers(
       const path = ['spec', 'resources', index, ...inMember];
       findings.push({ path, field: formatPath(path), message });
     };
-    const scoped = names.scope(written);
+    const scoped = names.scope(withBackup(written, spec));
     const { name } = scoped.metadata;
     const field = findFleetField(written);
     const member = resolve(scoped);
@@ -68,6 +68,12 @@ export function resolveMembers(
     (a, b) => rankOf(a) - rankOf(b) || (a.metadata.name < b.metadata.name ? -1 : 1),
   );
   return ok({ ...application, spec: { ...spec, resources } });
+}
+
+function withBackup(member: Resource, { backup }: ApplicationSpec): Resource {
+  if (!backup || member.kind !== 'Service') return member;
+  const spec = member.spec as ServiceSpec; // parsed with the schema of its kind
+  return { ...member, spec: { ...spec, backup: { ...backup, ...spec.backup } } };
 }
 
 class MemberNames {

@@ -36,7 +36,9 @@ export function applicationOfUser({ owner, spec }: DataUser): string {
   return ownerOfVolume(owner, { name: '', owner: spec.application?.name });
 }
 
-/** The folders that the services may write to. The volume for an image's `VOLUME`s may not exist. */
+/**
+ * The folders that the services may write to. The volume for an image's `VOLUME`s may not exist.
+ */
 export function foldersWrittenBy(users: readonly DataUser[]): DataFolders {
   const volumes = users.flatMap(({ owner, spec }) =>
     possibleVolumesOf(spec)

@@ -95,17 +95,12 @@ export class VolumeIdTable {
  * Converts a volume record into a report for the parent. Returns nothing for deleted volumes and
  * for those of locally declared services.
  */
-function reportForParent({ folders, id, name: volume, state }: VolumeRecord): VolumeReport[] {
+function reportForParent({ name: volume, state, ...rest }: VolumeRecord): VolumeReport[] {
   const [owner = '', name] = volume.split('/');
   const { level, name: service } = splitLevel(owner);
   if (level === 0 || state === 'deleted') return [];
   const ownerAbove = level === 1 ? service : `${service}.${level - 1}`;
-  const report: VolumeReport = {
-    name: `${ownerAbove}/${name}`,
-    id,
-    state: state === 'lost' ? 'missing' : state,
-  };
-  return [folders ? { ...report, folders } : report];
+  return [{ ...rest, name: `${ownerAbove}/${name}`, state: state === 'lost' ? 'missing' : state }];
 }
 
 /**

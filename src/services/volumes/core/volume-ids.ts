@@ -171,6 +171,7 @@ export function recordVolumes(
 
 function wasAssigned(state: OrchestratorState, owner: string, child: string): boolean {
   return (
+    state.children.get(child)?.expectedVolumes?.some((name) => name.startsWith(`${owner}/`)) ||
     state.volumes.confirmedOf(owner).some((set) => set.child === child) ||
     state.instancesOn(child).some((instance) => ownerOf(state, instance) === owner)
   );

@@ -172,7 +172,7 @@ function identityOf(
   state: OrchestratorState,
   { child, isUnknown, owner }: VolumeSet,
   name: string,
-): Pick<VolumeView, 'id' | 'problem'> {
+): Pick<VolumeView, 'backup' | 'id' | 'problem'> {
   const records = state.volumes.ids
     .of(child)
     .filter((record) => record.name === `${owner}/${name}` && record.state !== 'deleted');
@@ -181,5 +181,9 @@ function identityOf(
   const lost = records.find((record) => record.state === 'lost');
   if (lost) return { id: lost.id, problem: 'loss-accepted' };
   const [first] = records;
-  return { ...(first && { id: first.id }), ...(isUnknown && { problem: 'unknown' }) };
+  return {
+    ...(first && { id: first.id }),
+    ...(first?.backup && { backup: first.backup }),
+    ...(isUnknown && { problem: 'unknown' }),
+  };
 }

@@ -4,7 +4,7 @@ import { isEqual } from '../../../core/base/equal.ts';
 import { levelOf } from '../../../core/base/ids.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
-import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
+import type { BackupStatus, VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import {
   fullVolumeName,
   ownerOfVolume,
@@ -30,6 +30,7 @@ export class NodeVolumes {
   #reports: readonly VolumeReport[] = [];
   #isListing = false;
   #isListDue = false;
+  findBackupStatus: (volume: string) => BackupStatus | undefined = () => undefined;
 
   constructor(components: NodeVolumesComponents) {
     this.#components = components;
@@ -52,7 +53,10 @@ export class NodeVolumes {
     this.#isListing = true;
     while (this.#isListDue) {
       this.#isListDue = false;
-      const reports = await this.#components.folders.list();
+      const reports = (await this.list()).map((report) => {
+        const backup = this.findBackupStatus(report.name);
+        return backup ? { ...report, backup } : report;
+      });
       if (isEqual(reports, this.#reports)) continue;
       this.#reports = reports;
       this.#components.changed(reports);

@@ -1,4 +1,5 @@
 /** `tendril volume key` and `tendril volume forget` */
+
 import type { Command } from 'commander';
 import { accept } from '../../../../cli/api/accept.ts';
 import { withClient } from '../../../../cli/connect.ts';
@@ -11,6 +12,8 @@ import {
   forgottenSchema,
   KEY_PATH,
 } from '../../core/copies/schema.ts';
+import { forgetLocally } from '../snapshot-commands.ts';
+import { withVolumes } from '../volume-client.ts';
 
 export function addCopyCommands(volumeGroup: Command, shell: Shell): void {
   const key = volumeGroup
@@ -35,18 +38,23 @@ export function addCopyCommands(volumeGroup: Command, shell: Shell): void {
         'The node that took the snapshot keeps its own. The deletion is recorded in the audit trail.',
     )
     .argument('<name>', 'name of the application, or of a service outside an application')
-    .argument('<id>', 'id of the snapshot, or at least its first 8 characters');
+    .argument('<id>', 'id of the snapshot, or at least its first 8 characters')
+    .option('--local', 'delete the snapshot on the node that took it, instead of its copies');
   addExamples(forget, 'tendril volume forget shop 4f2a91c7').action(
-    (name: string, id: string, _options: object, called: Command) =>
-      withClient(shell, called, async (client) => {
-        const body = { application: fullNameIn(client, 'service', name), id };
-        const forgotten = accept(
-          forgottenSchema,
-          await client.transport.json('POST', FORGET_PATH, { body }),
-        );
-        shell.stdout.write(`copies of snapshot ${printable(forgotten.id.slice(0, 8))} deleted\n`);
-        for (const problem of forgotten.problems)
-          shell.stderr.write(`not searched: ${printable(problem)}\n`);
-      }),
+    (name: string, id: string, { local }: { readonly local?: boolean }, called: Command) =>
+      local
+        ? withVolumes(shell, called, name, (client) => forgetLocally(shell, client, id))
+        : withClient(shell, called, async (client) => {
+            const body = { application: fullNameIn(client, 'service', name), id };
+            const forgotten = accept(
+              forgottenSchema,
+              await client.transport.json('POST', FORGET_PATH, { body }),
+            );
+            shell.stdout.write(
+              `copies of snapshot ${printable(forgotten.id.slice(0, 8))} deleted\n`,
+            );
+            for (const problem of forgotten.problems)
+              shell.stderr.write(`not searched: ${printable(problem)}\n`);
+          }),
   );
 }

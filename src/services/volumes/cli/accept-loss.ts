@@ -5,12 +5,7 @@ import { fullNameIn } from '../../../cli/namespaces.ts';
 import { addExamples } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
 
-export function register(program: Command, shell: Shell): void {
-  const group = program
-    .command('volume')
-    .description(
-      'Handles volumes that are missing. To list volumes: tendril get volumes. To delete one: tendril delete volume.',
-    );
+export function addAcceptLoss(group: Command, shell: Shell): void {
   const command = group
     .command('accept-loss')
     .description(

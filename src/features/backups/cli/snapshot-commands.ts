@@ -1,0 +1,201 @@
+/** `tendril volume snapshot`, `snapshots`, `restore` and `verify` */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { Exit } from '../../../cli/exit-codes.ts';
+import { HintedError } from '../../../cli/hinted-error.ts';
+import { ask } from '../../../cli/manifest/questions.ts';
+import { addExamples } from '../../../cli/options.ts';
+import { formatAge, formatTime } from '../../../cli/output/age.ts';
+import { formatTable } from '../../../cli/output/table.ts';
+import type { Shell } from '../../../cli/shell.ts';
+import { formatBytes } from '../../../core/base/quantity.ts';
+import type { VolumeJob } from '../core/node-calls.ts';
+import { isBackup } from '../core/policy.ts';
+import type { ListedSnapshot } from '../core/snapshot.ts';
+import { ON_OPTION, type VolumeClient, withVolumes } from './volume-client.ts';
+
+const NAME = ['<name>', 'an application, or one of its services or volumes'] as const;
+const SNAPSHOT = ['[snapshot]', 'the ID of a snapshot; default: the latest backup'] as const;
+
+export interface ReplaceFlags {
+  readonly yes?: boolean;
+  readonly discardCurrent?: boolean;
+}
+
+export function addSnapshotCommands(group: Command, shell: Shell): void {
+  const snapshot = group
+    .command('snapshot')
+    .description(
+      "Takes a snapshot of all volumes of an application, and copies it off its node. The application's writers are frozen for the last pass.",
+    )
+    .argument(...NAME)
+    .option(...ON_OPTION);
+  addExamples(snapshot, 'tendril volume snapshot shop --on ulm').action(
+    (name: string, _flags: unknown, called: Command) =>
+      withVolumes(shell, called, name, async (client) => {
+        const { on, taken } = await client.runJob({ type: 'snapshot' });
+        const size = formatBytes(taken?.sizeBytes ?? 0);
+        shell.stdout.write(`snapshot ${shorten(taken?.id)} of ${name} taken on ${on} (${size})\n`);
+      }),
+  );
+
+  const list = group
+    .command('snapshots')
+    .description('Lists the snapshots of an application, newest first, and where they are stored.')
+    .argument(...NAME)
+    .option(...ON_OPTION)
+    .addOption(new Option('-o, --output <format>', 'output format').choices(['json']));
+  addExamples(
+    list,
+    'tendril volume snapshots shop',
+    'tendril volume snapshots shop --on ulm',
+  ).action((name: string, { output }: { readonly output?: string }, called: Command) =>
+    withVolumes(shell, called, name, async (client) => {
+      const items = await client.listSnapshots();
+      if (output) shell.stdout.write(`${JSON.stringify({ items }, null, 2)}\n`);
+      else if (items.length === 0) shell.stderr.write(`${name} has no snapshots.\n`);
+      else shell.stdout.write(formatSnapshots(items, shell.nowMs()));
+    }),
+  );
+
+  addRestore(group, shell);
+
+  const verify = group
+    .command('verify')
+    .description(
+      'Restores a snapshot into a scratch folder and checks every file. Its copies are checked where they are stored, and repaired. The application keeps running.',
+    )
+    .argument(...NAME)
+    .argument(...SNAPSHOT)
+    .option(...ON_OPTION);
+  addExamples(verify, 'tendril volume verify shop --on ulm').action(
+    (name: string, id: string | undefined, _flags: unknown, called: Command) =>
+      withVolumes(shell, called, name, async (client) => {
+        const chosen = await chooseSnapshot(client, id);
+        await atOrigin(client, chosen).runJob({ type: 'verify', snapshot: chosen.id });
+        shell.stdout.write(`snapshot ${shorten(chosen.id)} of ${name} can be restored\n`);
+      }),
+  );
+}
+
+function addRestore(group: Command, shell: Shell): void {
+  const restore = group
+    .command('restore')
+    .description(
+      "Replaces an application's volumes with a snapshot. The node unpacks the snapshot, stops the application, takes a snapshot of the current data, replaces it and starts the application.",
+    )
+    .argument(...NAME)
+    .argument(...SNAPSHOT)
+    .option(...ON_OPTION)
+    .option('--from <site>', 'use a snapshot of another site');
+  addExamples(
+    addReplaceOptions(restore),
+    'tendril volume restore shop --on ulm',
+    'tendril volume restore shop 3f9a01c2 --on lab --from ulm',
+  ).action(
+    (
+      name: string,
+      id: string | undefined,
+      flags: ReplaceFlags & { from?: string },
+      called: Command,
+    ) =>
+      withVolumes(shell, called, name, async (client) => {
+        const { discardCurrent: discardsCurrent, from } = flags;
+        if (from !== undefined && client.target.on === undefined)
+          throw new InvalidArgumentError('--from needs --on, the site that gets the data');
+        const chosen = await chooseSnapshot(client.at(from ?? client.target.on), id);
+        const target = atOrigin(client, chosen);
+        const place = target.target.on ? ` on ${target.target.on}` : '';
+        const source = `snapshot ${shorten(chosen.id)}, taken on ${placeOf(chosen)} at ${formatTime(chosen.createdAtMs)}`;
+        await confirm(
+          shell,
+          flags,
+          `This stops ${name}${place}, and replaces all of its volumes with\n${source}.`,
+        );
+        const allowsOtherSite = from !== undefined;
+        const action = { snapshot: chosen.id, allowsOtherSite, discardsCurrent };
+        const job = await target.runJob({ type: 'restore', ...action });
+        shell.stdout.write(`${name} restored on ${job.on} from snapshot ${shorten(chosen.id)}\n`);
+        shell.stdout.write(describeUndo(client, job));
+      }),
+  );
+}
+
+export async function forgetLocally(shell: Shell, client: VolumeClient, id: string): Promise<void> {
+  const chosen = await chooseSnapshot(client, id);
+  const { on } = await client.at(pathOf(chosen)).runJob({ type: 'forget', snapshot: chosen.id });
+  shell.stdout.write(`snapshot ${shorten(chosen.id)} deleted on ${on}\n`);
+}
+
+export function addReplaceOptions(command: Command): Command {
+  return command
+    .option('-y, --yes', 'do not ask for confirmation')
+    .option('--discard-current', 'take no snapshot of the data that is replaced');
+}
+
+export async function confirm(shell: Shell, { yes }: ReplaceFlags, facts: string): Promise<void> {
+  const question = { facts, text: 'Continue?', hint: 'To continue, add --yes.' };
+  if (!yes && !(await ask(shell, question))) throw new Exit('interrupted');
+}
+
+export function describeUndo(
+  { target, transport }: VolumeClient,
+  { on, taken }: VolumeJob,
+): string {
+  const site = transport.cluster.length > 0 ? ` --site ${transport.cluster.join('/')}` : '';
+  const command = `tendril${site} volume restore ${target.name} ${shorten(taken?.id)} --on ${on}`;
+  return taken ? `To undo this: ${command}\n` : '';
+}
+
+/** Never guesses between sites, or between the nodes of a service with several replicas. */
+async function chooseSnapshot(
+  client: VolumeClient,
+  id: string | undefined,
+): Promise<ListedSnapshot> {
+  const { name, on } = client.target;
+  const all = await client.listSnapshots();
+  const matching = all.filter((one) => (id === undefined ? isBackup(one) : one.id.startsWith(id)));
+  const ofNode = matching.filter((one) => pathOf(one) === on);
+  const [latest, ...others] = ofNode.length > 0 ? ofNode : matching;
+  const hint = `List the snapshots: tendril volume snapshots ${name}.`;
+  if (!latest) {
+    const what = `${id ? `snapshot ${id}` : 'a backup'} of ${name}${on ? ` from ${on}` : ''}`;
+    throw new HintedError('not_found', what, [], `${hint} To restore another site's, add --from.`);
+  }
+  if (id !== undefined && others.length > 0)
+    throw new HintedError('conflict', `several snapshots begin with ${id}`, [], hint);
+  const places = [...new Set([latest, ...others].map(placeOf))].sort();
+  if (places.length === 1) return latest;
+  const what = `${name} has snapshots from ${places.slice(0, 10).join(', ')}`;
+  throw new HintedError('conflict', what, [], 'Choose a place with --on, or name a snapshot.');
+}
+
+/** Unless the operator names a place, a snapshot goes back to where it was taken. */
+function atOrigin(client: VolumeClient, snapshot: ListedSnapshot): VolumeClient {
+  const origin = snapshot.locations.includes('local') ? pathOf(snapshot) : snapshot.site;
+  return client.at(client.target.on ?? (origin || undefined));
+}
+
+function formatSnapshots(items: readonly ListedSnapshot[], nowMs: number): string {
+  const rows = items.map((one) => [
+    shorten(one.id),
+    placeOf(one),
+    formatAge(nowMs - one.createdAtMs),
+    one.trigger,
+    formatBytes(one.sizeBytes),
+    one.locations.join(','),
+  ]);
+  return formatTable({ head: ['ID', 'TAKEN-ON', 'AGE', 'TRIGGER', 'SIZE', 'STORED'], rows });
+}
+
+function pathOf({ node, site }: ListedSnapshot): string {
+  return site === '' ? node : `${site}/${node}`;
+}
+
+/** The only box of a site usually has the site's name. */
+function placeOf(snapshot: ListedSnapshot): string {
+  return snapshot.site.split('/').at(-1) === snapshot.node ? snapshot.site : pathOf(snapshot);
+}
+
+function shorten(id = ''): string {
+  return id.slice(0, 8);
+}

@@ -1,0 +1,95 @@
+/** Finds the application that a name stands for, and the children that have its data. */
+import { splitLevel } from '../../../core/base/ids.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { HOST_FOLDERS, ownerInCluster } from '../../../core/model/spec/volume.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import {
+  applicationOfUser,
+  type DataUser,
+  foldersWrittenBy,
+} from '../../../services/volumes/core/application-data.ts';
+import { ownerOfService } from '../../../services/volumes/core/volumes.ts';
+import type { DataLayout } from './node-calls.ts';
+
+/** In a deeper tree, a user at a site has to add the level to a name, as in `shop.4`. */
+const SEARCHED_LEVELS = 4;
+
+export interface DataMember extends DataUser {
+  readonly service: ServiceRecord;
+}
+
+export interface LocatedData {
+  readonly layout: DataLayout;
+  /** Empty if the application has been deleted. */
+  readonly members: readonly DataMember[];
+  /** The children that have its volumes or, if none has, its instances. */
+  readonly holders: readonly string[];
+}
+
+function listMembers(state: OrchestratorState): DataMember[] {
+  return [...state.services.values()].flatMap((service) => {
+    const spec = service.specs.get(service.generation);
+    return spec ? { owner: ownerOfService(service), service, spec } : [];
+  });
+}
+
+/** `name` is an application, one of its services, or one of its volumes. */
+export function locateData(state: OrchestratorState, name: string): LocatedData {
+  const [owner = ''] = name.split('/');
+  const all = listMembers(state);
+  const named =
+    all.find((one) => foldersWrittenBy([one]).volumes.includes(name)) ??
+    all.find((one) => one.owner === owner);
+  const application = named ? applicationOfUser(named) : owner;
+  const members = all.filter((one) => applicationOfUser(one) === application);
+  const folders = foldersWrittenBy(members);
+  const own = [...folders.volumes, ...members.map((one) => `${one.owner}/${HOST_FOLDERS}`)];
+  const isMeant = (volume: string) =>
+    name === owner ? own.includes(volume) || volume.startsWith(`${owner}/`) : volume === name;
+  const withVolumes = state.volumes
+    .all()
+    .filter((set) => set.names.some((one) => isMeant(`${set.owner}/${one}`)));
+  const instances = members.flatMap(({ service }) => state.instancesOf(service.key));
+  const holders = (withVolumes.length > 0 ? withVolumes : instances).flatMap(
+    ({ child }) => child ?? [],
+  );
+  return {
+    layout: { application, volumes: [...folders.volumes], hostFolders: [...folders.hostFolders] },
+    members,
+    holders: [...new Set(holders)].sort(),
+  };
+}
+
+/** The name by which a child cluster knows an application or a volume. */
+export function nameInCluster(name: string): string {
+  return name.replace(/^[^/]+/, ownerInCluster);
+}
+
+/** What a user at a site may mean by `shop`: the site's own, or one from a level above. */
+export function listMeanings(name: string): string[] {
+  const names = [name];
+  if (splitLevel(name.split('/')[0] ?? '').level > 0) return names;
+  while (names.length < SEARCHED_LEVELS) names.push(nameInCluster(names.at(-1) ?? name));
+  return names;
+}
+
+/** Chooses the child for a call. `on` is the user's choice, or empty. Throws a CodedError. */
+export function chooseHolder(
+  state: OrchestratorState,
+  { holders, layout: { application }, members }: LocatedData,
+  on: string,
+): string {
+  const [chosen = ''] = on.split('/');
+  if (state.children.has(chosen)) return chosen;
+  if (chosen !== '') throw new CodedError('not_found', `site or node ${chosen}`);
+  // On a replacement box, the instances are not placed until their data is there.
+  const isWaiting = holders.length === 0 && members.length > 0;
+  const [only, ...others] = isWaiting ? state.children.keys() : holders;
+  const { name } = splitLevel(application);
+  if (only === undefined) throw new CodedError('not_found', `application or service ${name}`);
+  if (others.length === 0) return only;
+  const prefix = state.upstream ? `${state.name}/` : '';
+  const choices = [only, ...others].slice(0, 10).map((child) => prefix + child);
+  throw new CodedError('conflict', `choose the place of ${name} with --on: ${choices.join(', ')}`);
+}

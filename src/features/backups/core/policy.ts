@@ -1,0 +1,67 @@
+/** The backup policy of an application, and what it means for its snapshots. */
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { BackupSettings, CopyDestination } from '../../../core/model/spec/volume.ts';
+import type { VolumeSnapshot } from './snapshot.ts';
+
+const DEFAULT_KEEP = 7;
+
+export interface BackupSchedule {
+  readonly cron: string;
+  readonly timeZone: string;
+}
+
+export interface BackupPolicy {
+  readonly schedules: Readonly<Record<'snapshot' | 'verify', readonly BackupSchedule[]>>;
+  readonly keep: number;
+  readonly copyTo: readonly CopyDestination[];
+  readonly beforeUpdate: boolean;
+  readonly hostFolders: boolean;
+}
+
+export function backupSettingsOf({ backup, volumes }: ServiceSpec): BackupSettings[] {
+  return [backup, ...volumes.map((volume) => volume.backup)].filter((one) => one !== undefined);
+}
+
+/**
+ * Merges the settings of an application's services, so that each gets at least what it asks for.
+ */
+export function policyOf(members: readonly { readonly spec: ServiceSpec }[]): BackupPolicy {
+  const all = members.flatMap(({ spec }) => backupSettingsOf(spec));
+  const schedulesIn = (field: 'schedule' | 'verify') =>
+    all.flatMap(({ [field]: cron, timeZone = 'UTC' }) => (cron ? { cron, timeZone } : []));
+  const copyTo = all.flatMap((one) => (one.copyTo ? [one.copyTo] : []));
+  return {
+    schedules: { snapshot: schedulesIn('schedule'), verify: schedulesIn('verify') },
+    keep: Math.max(0, ...all.flatMap(({ keep }) => keep ?? [])) || DEFAULT_KEEP,
+    copyTo: copyTo.length > 0 ? [...new Set(copyTo.flat())] : ['store'],
+    beforeUpdate: all.some(({ beforeUpdate }) => beforeUpdate),
+    hostFolders: all.some(({ hostFolders }) => hostFolders),
+  };
+}
+
+/**
+ * Whether the snapshot is a backup. The others only undo an update or a restore, and stay local.
+ */
+export function isBackup({ trigger }: VolumeSnapshot): boolean {
+  return trigger === 'schedule' || trigger === 'manual';
+}
+
+export function sortNewestFirst<T extends VolumeSnapshot>(snapshots: readonly T[]): T[] {
+  return snapshots.toSorted((a, b) => b.order - a.order);
+}
+
+/**
+ * The snapshots that a node no longer keeps. They are counted, so no clock can expire one early.
+ * While the application is not ready, the data that restores have replaced is kept regardless.
+ */
+export function findExpired<T extends VolumeSnapshot>(
+  snapshots: readonly T[],
+  { isReady, keep }: { readonly isReady: boolean; readonly keep: number },
+): T[] {
+  const counts = new Map<string, number>();
+  return sortNewestFirst(snapshots).filter(({ trigger }) => {
+    const count = (counts.get(trigger) ?? 0) + 1;
+    counts.set(trigger, count);
+    return count > keep && (isReady || trigger !== 'before-restore');
+  });
+}

@@ -1,0 +1,63 @@
+/** The request that authorises and audits each access to an application's data. */
+
+import { hostAccessOf } from '../../../core/access/host-access.ts';
+import { scopeOfVolume } from '../../../core/access/scopes.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { ok } from '../../../core/base/result.ts';
+import type { RequestDefinitions } from '../../../core/orchestrator/requests/definition.ts';
+import { locateData } from './locate.ts';
+import type { JobAction } from './node-calls.ts';
+
+export interface AccessVolumes {
+  readonly type: 'accessVolumes';
+  /** An application, a service or a volume. */
+  readonly name: string;
+  readonly child: string;
+  readonly action: JobAction | { readonly type: 'read'; readonly path: string };
+}
+
+/** Reading or choosing a program's files gives as much power as running a command in it. */
+function touchesFiles(action: AccessVolumes['action']['type']): boolean {
+  return action !== 'snapshot' && action !== 'verify' && action !== 'forget';
+}
+
+export const BACKUP_REQUESTS: RequestDefinitions<AccessVolumes> = {
+  accessVolumes: {
+    since: 1,
+    needs: ({ action: { type }, name }) => [
+      ...(type === 'read' ? [] : [['services.write', scopeOfVolume(name)] as const]),
+      ...(touchesFiles(type) ? [['instances.exec', scopeOfVolume(name)] as const] : []),
+    ],
+    hostUsers: (state, { action, name }) =>
+      touchesFiles(action.type)
+        ? locateData(state, name).members.flatMap(({ service, spec }) =>
+            // An instance may still run an earlier version.
+            [spec, ...state.instancesOf(service.key).map((one) => state.specOf(one))].map(
+              (one) => ({
+                subject: `service ${service.service}`,
+                scope: scopeOfVolume(name),
+                access: hostAccessOf(one),
+              }),
+            ),
+          )
+        : [],
+    audit: ({ action: { type, ...details }, child, name }) => ({
+      action: type,
+      subject: `volume/${name}`,
+      details: { ...details, node: child },
+    }),
+    quota: null,
+    createsIn: null,
+    apply(state, { action: { type }, child, name }, changes) {
+      const member = state.children.get(child);
+      if (member && (type === 'restore' || type === 'import')) {
+        const { volumes } = locateData(state, name).layout;
+        member.expectedVolumes = [
+          ...new Set([...volumes, ...(member.expectedVolumes ?? [])]),
+        ].slice(0, limits.reportedVolumes);
+        changes.event(`volume/${name}`, `${type} requested on ${child}`);
+      }
+      return ok({ effect: 'changed', name });
+    },
+  },
+};

@@ -1,0 +1,51 @@
+/**
+ * Decides when a node takes and verifies snapshots. As with anacron, the times that a box has
+ * missed while it was off lead to one run.
+ *
+ *  - backups/survive-clock-steps: A step of the clock neither stops a schedule nor makes it repeat.
+ */
+import type { BackupSchedule } from './policy.ts';
+
+/** As in cron, a clock that goes back by less than this does not repeat a time. */
+const SMALL_STEP_MS = 3 * 3_600_000;
+const GRACE_MS = { min: 600_000, max: 6 * 3_600_000 };
+
+export type FindStart = (schedule: BackupSchedule, afterMs: number) => number | null;
+
+export class Timetable {
+  readonly #findStart: FindStart;
+  /** When the clock was first seen far behind the last run. */
+  #behindSinceMs = Number.POSITIVE_INFINITY;
+  /** Parsing a schedule with its time zone is too slow for every check of an idle node. */
+  readonly #starts = new Map<string, number>();
+
+  constructor(findStart: FindStart) {
+    this.#findStart = findStart;
+  }
+
+  isDue(schedules: readonly BackupSchedule[], lastRunMs: number, nowMs: number): boolean {
+    const isBehind = nowMs < lastRunMs - SMALL_STEP_MS;
+    this.#behindSinceMs = isBehind
+      ? Math.min(this.#behindSinceMs, nowMs)
+      : Number.POSITIVE_INFINITY;
+    return this.#next(schedules, Math.min(lastRunMs, this.#behindSinceMs)) <= nowMs;
+  }
+
+  /** When the backup after the one at `lastMs` is overdue. Undefined if none is scheduled. */
+  findDeadline(schedules: readonly BackupSchedule[], lastMs: number): number | undefined {
+    const dueMs = this.#next(schedules, lastMs);
+    if (!Number.isFinite(dueMs)) return undefined;
+    const intervalMs = this.#next(schedules, dueMs) - dueMs;
+    return dueMs + Math.max(GRACE_MS.min, Math.min(intervalMs, GRACE_MS.max));
+  }
+
+  #next(schedules: readonly BackupSchedule[], afterMs: number): number {
+    const key = JSON.stringify([schedules, afterMs]);
+    const startMs =
+      this.#starts.get(key) ??
+      Math.min(...schedules.flatMap((one) => this.#findStart(one, afterMs) ?? []));
+    if (this.#starts.size > 8) this.#starts.clear();
+    this.#starts.set(key, startMs);
+    return startMs;
+  }
+}

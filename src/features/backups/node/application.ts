@@ -1,0 +1,129 @@
+/** One application on this node: its instances, its folders and its snapshots. */
+import { realpath, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { SerialQueue } from '../../../async/serial-queue.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { Assignment } from '../../../core/model/messages/messages.ts';
+import { overlaps } from '../../../core/model/spec/host-folders.ts';
+import { HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
+import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import {
+  applicationOfUser,
+  type DataFolders,
+  dataUserOf,
+  foldersWrittenBy,
+} from '../../../services/volumes/core/application-data.ts';
+import { type BackupPolicy, policyOf } from '../core/policy.ts';
+import type { SnapshotCopies } from '../ports/snapshot-copies.ts';
+import type { LocalSnapshots } from './local-snapshots.ts';
+
+export interface BackupComponents {
+  readonly agent: AgentDriver;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly openCopies: () => Promise<SnapshotCopies>;
+  /** Aborts when tendril stops. */
+  readonly signal: AbortSignal;
+}
+
+export class LocalApplication {
+  readonly components: BackupComponents;
+  readonly snapshots: LocalSnapshots;
+  readonly name: string;
+  readonly node: string;
+  readonly #queue = new SerialQueue();
+  #queued = 0;
+
+  constructor(
+    components: BackupComponents,
+    init: Pick<LocalApplication, 'name' | 'node' | 'snapshots'>,
+  ) {
+    this.components = components;
+    this.snapshots = init.snapshots;
+    this.name = init.name;
+    this.node = init.node;
+  }
+
+  get members(): readonly Assignment[] {
+    const { core } = this.components.agent;
+    return [...new Set(core.assignments.map(({ id }) => id))]
+      .flatMap((id) => core.assignmentsOf(id).slice(0, 1))
+      .filter((one) => applicationOfUser(dataUserOf(one)) === this.name);
+  }
+
+  get policy(): BackupPolicy {
+    return policyOf(this.members);
+  }
+
+  get folders(): DataFolders {
+    return foldersWrittenBy(this.members.map(dataUserOf));
+  }
+
+  /** Why the application is not ready on this node, or null if it is. */
+  findUnready(): string | null {
+    const members = this.members.filter(({ isStaging }) => !isStaging);
+    for (const { id } of members) {
+      const { ready, reason, state } = this.components.agent.core.reports.get(id) ?? {};
+      if (state === 'COMPLETED' || (state === 'RUNNING' && ready !== false)) continue;
+      return `${id} is not ready: ${reason || state}`;
+    }
+    return members.length > 0 ? null : `the application does not run on ${this.node}`;
+  }
+
+  get isBusy(): boolean {
+    return this.#queued > 0;
+  }
+
+  /** Runs one operation on the application's repositories at a time. */
+  runExclusively<T>(work: () => Promise<T>): Promise<T> {
+    this.#queued += 1;
+    return this.#queue.run(work).finally(() => {
+      this.#queued -= 1;
+    });
+  }
+
+  /**
+   * The folders that belong in a snapshot, or null if there are none yet. Rejects with
+   * `volume_missing`, because snapshots of a part of the data would displace the complete ones.
+   */
+  async findData(): Promise<DataFolders | null> {
+    const { folders, members, policy } = this;
+    const hostVolumes = members.map((one) => `${dataUserOf(one).owner}/${HOST_FOLDERS}`);
+    const names = [...folders.volumes, ...(policy.hostFolders ? hostVolumes : [])];
+    const all = await this.components.agent.volumes.list();
+    const reports = all.filter(({ name }) => names.includes(name));
+    const missing = reports.find(({ state }) => state === 'missing');
+    if (missing) throw new CodedError('volume_missing', missing.name);
+    return this.keepExisting({
+      volumes: reports.map(({ name }) => name),
+      hostFolders: policy.hostFolders ? folders.hostFolders : [],
+    });
+  }
+
+  /** The folders that exist, without nested ones. Null if there are none. */
+  async keepExisting(folders: DataFolders): Promise<DataFolders | null> {
+    const { files } = this.components.agent.volumes;
+    const ignoreAbsence = (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOENT') throw error;
+    };
+    const [volumes, hostFolders]: [string[], string[]] = [[], []];
+    for (const volume of folders.volumes)
+      if (await files.locate(volume).catch(ignoreAbsence)) volumes.push(volume);
+    for (const path of folders.hostFolders.toSorted()) {
+      const isNested = hostFolders.some((outer) => overlaps(outer, path));
+      if (!isNested && (await stat(path).catch(ignoreAbsence))?.isDirectory())
+        hostFolders.push(path);
+    }
+    await this.refuseOwnFolders(hostFolders);
+    return volumes.length + hostFolders.length > 0 ? { volumes, hostFolders } : null;
+  }
+
+  /** A snapshot must neither contain nor replace the node's keys and other volumes. */
+  async refuseOwnFolders(hostFolders: readonly string[]): Promise<void> {
+    const own = await realpath(dirname(dirname(this.snapshots.directory)));
+    const path = hostFolders.find((one) => overlaps(one, own));
+    if (path) throw new CodedError('conflict', `${path} overlaps the data directory of the node`);
+  }
+}

@@ -1,0 +1,232 @@
+/** Follows the backup policy of one application: takes, copies, verifies and expires snapshots. */
+import { nextStart } from '../../../adapters/cron/next-start.ts';
+import { KeyedQueue } from '../../../async/keyed-queue.ts';
+import { backOffMs } from '../../../core/base/back-off.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { formatBytes } from '../../../core/base/quantity.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { BackupStatus } from '../../../core/model/messages/volume-ids.ts';
+import {
+  COPY_DESTINATIONS,
+  type CopyDestination,
+  HOST_FOLDERS,
+} from '../../../core/model/spec/volume.ts';
+import { dataUserOf } from '../../../services/volumes/core/application-data.ts';
+import { findExpired, isBackup } from '../core/policy.ts';
+import type { VolumeSnapshot } from '../core/snapshot.ts';
+import { Timetable } from '../core/timetable.ts';
+import type { LocalApplication } from './application.ts';
+import { type JobProgress, toCodedError, UNWATCHED } from './job.ts';
+import { verifySnapshot } from './restore.ts';
+import { takeSnapshot } from './take-snapshot.ts';
+
+/**
+ * The shortest and longest back-off. A snapshot freezes the application, so it is retried rarely.
+ */
+const BACK_OFF_MS = {
+  snapshot: [60_000, 6 * 3_600_000],
+  verify: [3_600_000, 24 * 3_600_000],
+  cleanup: [600_000, 6 * 3_600_000],
+  store: [15_000, 900_000],
+  peer: [15_000, 900_000],
+} as const;
+type Activity = keyof typeof BACK_OFF_MS;
+
+export class BackupRunner {
+  readonly #application: LocalApplication;
+  readonly #timetables = { snapshot: new Timetable(nextStart), verify: new Timetable(nextStart) };
+  readonly #running = new Set<Activity>();
+  readonly #failures = new Map<Activity, { count: number; retryAtMs: number; problem: string }>();
+  readonly #uploads = new KeyedQueue();
+  /** While this is above 0, no file of a repository may be deleted. */
+  #uploading = 0;
+
+  constructor(application: LocalApplication) {
+    this.#application = application;
+  }
+
+  /** Starts whatever is due. */
+  check(): void {
+    const { members, policy, snapshots } = this.#application;
+    if (members.length === 0) return;
+    this.#followSchedule('snapshot', () => this.#take('schedule', UNWATCHED));
+    this.#followSchedule('verify', async () => {
+      const latest = snapshots.all.find(isBackup);
+      if (latest) await this.verify(latest.id, UNWATCHED);
+    });
+    const isReady = this.#application.findUnready() === null;
+    const expired = findExpired(snapshots.all, { isReady, keep: policy.keep });
+    if (expired.length > 0 && this.#uploading === 0)
+      this.#attempt('cleanup', () => this.remove(expired));
+    for (const to of COPY_DESTINATIONS) {
+      const next = snapshots.all.find((one) => this.#needsCopy(one, to) && !expired.includes(one));
+      if (next && policy.copyTo.includes(to))
+        this.#attempt(to, () => this.#upload(next, to, UNWATCHED));
+      else this.#failures.delete(to);
+    }
+  }
+
+  /** Undefined if the volume has neither a snapshot nor a schedule. */
+  statusOf(volume: string): BackupStatus | undefined {
+    const { folders, members, policy, snapshots } = this.#application;
+    const { copies, scheduledSinceMs, verifiedAtMs } = snapshots.index;
+    const isHost = members.some((one) => `${dataUserOf(one).owner}/${HOST_FOLDERS}` === volume);
+    const own = snapshots.all.filter((one) =>
+      isHost ? one.hostFolders.length > 0 : one.volumes.includes(volume),
+    );
+    const isCovered = isHost ? policy.hostFolders : folders.volumes.includes(volume);
+    const schedules = isCovered ? policy.schedules.snapshot : [];
+    if (own.length + schedules.length === 0) return undefined;
+    const backups = own.filter(isBackup);
+    const complete = backups.find(({ id }) =>
+      policy.copyTo.every((to) => copies[id]?.includes(to)),
+    );
+    const sinceMs = Math.max(complete?.createdAtMs ?? 0, scheduledSinceMs ?? 0);
+    return {
+      snapshotAtMs: backups[0]?.createdAtMs,
+      copiedAtMs: backups.find(({ id }) => copies[id]?.length)?.createdAtMs,
+      verifiedAtMs,
+      overdueAtMs: sinceMs ? this.#timetables.snapshot.findDeadline(schedules, sinceMs) : undefined,
+      problem: [...this.#failures.values()][0]?.problem,
+    };
+  }
+
+  /** Takes a snapshot for an operator, and makes one attempt at each copy. */
+  async snapshotNow(progress: JobProgress): Promise<void> {
+    const snapshot = await this.#take('manual', progress);
+    const { folders, node, policy } = this.#application;
+    const omitted = policy.hostFolders ? '' : folders.hostFolders.join(', ');
+    if (omitted) progress.warn(`to include ${omitted}, set backup.hostFolders: true`);
+    if (snapshot === null)
+      throw new CodedError('not_found', `a volume of the application on ${node}`);
+    this.#failures.delete('snapshot');
+    for (const to of policy.copyTo)
+      await this.#upload(snapshot, to, progress).catch((error: unknown) =>
+        progress.warn(`not copied to the ${to} yet; the node will retry. ${toCodedError(error)}`),
+      );
+  }
+
+  /** Checks a snapshot, has its copies checked where they are, and repairs damaged ones. */
+  async verify(id: string, progress: JobProgress): Promise<void> {
+    const { components, name, policy, snapshots } = this.#application;
+    await verifySnapshot(this.#application, id, progress);
+    const snapshot = snapshots.all.find((one) => one.id === id);
+    for (const to of policy.copyTo) {
+      if (!snapshot || !snapshots.index.copies[id]?.includes(to)) continue;
+      progress.step(`checking the copy in the ${to}`);
+      if (await (await components.openCopies()).check(to, name, id, components.signal)) continue;
+      progress.warn(`the copy in the ${to} was damaged or missing, so it is sent again`);
+      await this.#recordCopy(id, to, false);
+      await this.#upload(snapshot, to, progress);
+    }
+    this.#failures.delete('verify');
+    await snapshots.change((index) => {
+      index.verifiedAtMs = components.clock.nowMs();
+    });
+  }
+
+  remove(removed: readonly VolumeSnapshot[]): Promise<void> {
+    const { components, snapshots } = this.#application;
+    return this.#application.runExclusively(async () => {
+      if (this.#uploading > 0) await snapshots.unlist(removed.map(({ id }) => id));
+      else await snapshots.remove(removed, components.signal);
+    });
+  }
+
+  #take(trigger: VolumeSnapshot['trigger'], progress: JobProgress): Promise<VolumeSnapshot | null> {
+    return this.#application.runExclusively(async () => {
+      const folders = await this.#application.findData();
+      return folders && takeSnapshot(this.#application, { folders, progress, trigger });
+    });
+  }
+
+  #needsCopy(snapshot: VolumeSnapshot, to: CopyDestination): boolean {
+    const { copies, current } = this.#application.snapshots.index;
+    return (
+      isBackup(snapshot) && snapshot.repository === current && !copies[snapshot.id]?.includes(to)
+    );
+  }
+
+  /** An upload may take hours, so only the listing of its files excludes other work. */
+  #upload(snapshot: VolumeSnapshot, to: CopyDestination, progress: JobProgress): Promise<void> {
+    const { components, snapshots } = this.#application;
+    const onProgress = (bytes: number, totalBytes: number) =>
+      progress.step(`copying to the ${to}: ${formatBytes(bytes)} of ${formatBytes(totalBytes)}`);
+    progress.step(`copying to the ${to}`);
+    return this.#uploads.run(to, async () => {
+      if (snapshots.index.copies[snapshot.id]?.includes(to)) return;
+      const repository = await snapshots.openRepository(snapshot.repository);
+      const { directory, password } = repository;
+      try {
+        const all = await this.#application.runExclusively(() => {
+          this.#uploading += 1;
+          return repository.listFiles();
+        });
+        const files = all.filter(
+          ({ path }) => !path.startsWith('snapshots/') || path.endsWith(snapshot.id),
+        );
+        const transfer = { directory, onProgress, signal: components.signal };
+        await (await components.openCopies()).upload(to, { files, password, snapshot }, transfer);
+        await this.#recordCopy(snapshot.id, to, true);
+      } catch (error) {
+        if (toCodedError(error).code === 'snapshot_damaged')
+          await snapshots.retire(snapshot.repository);
+        throw error;
+      } finally {
+        this.#uploading -= 1;
+      }
+    });
+  }
+
+  #recordCopy(id: string, to: CopyDestination, exists: boolean): Promise<void> {
+    return this.#application.snapshots.change(({ copies }) => {
+      const others = copies[id]?.filter((one) => one !== to) ?? [];
+      copies[id] = exists ? [...others, to] : others;
+    });
+  }
+
+  #followSchedule(activity: 'snapshot' | 'verify', run: () => Promise<unknown>): void {
+    const { components, policy, snapshots } = this.#application;
+    const { clock } = components;
+    const schedules = policy.schedules[activity];
+    const lastRunMs = snapshots.index.lastRunMs[activity];
+    if (schedules.length === 0) {
+      this.#failures.delete(activity);
+      return;
+    }
+    const isNew = lastRunMs === undefined;
+    if (!isNew && !this.#timetables[activity].isDue(schedules, lastRunMs, clock.nowMs())) return;
+    this.#attempt(activity, async () => {
+      if (!isNew) await run();
+      await snapshots.change((index) => {
+        index.lastRunMs[activity] = clock.nowMs();
+        index.scheduledSinceMs = Math.min(index.scheduledSinceMs ?? Infinity, clock.nowMs());
+      });
+    });
+  }
+
+  #attempt(activity: Activity, work: () => Promise<void>): void {
+    const { agent, clock, logger, signal } = this.#application.components;
+    const { count = 0, retryAtMs = 0 } = this.#failures.get(activity) ?? {};
+    if (signal.aborted || this.#running.has(activity) || clock.elapsedMs() < retryAtMs) return;
+    this.#running.add(activity);
+    const failed = (error: unknown) => {
+      const { code, message } = toCodedError(error);
+      // The message may contain the names of files, which only the service's users may see.
+      logger.warn({ application: this.#application.name, activity, code }, 'a backup step failed');
+      const [minMs, maxMs] = BACK_OFF_MS[activity];
+      this.#failures.set(activity, {
+        count: count + 1,
+        retryAtMs: clock.elapsedMs() + backOffMs(count, minMs, maxMs),
+        problem: `${activity}: ${message}`.slice(0, limits.backupProblemLength),
+      });
+    };
+    void work()
+      .then(() => this.#failures.delete(activity), failed)
+      .then(() => {
+        this.#running.delete(activity);
+        this.check();
+        return agent.volumes.refresh();
+      });
+  }
+}

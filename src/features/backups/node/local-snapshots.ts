@@ -1,0 +1,143 @@
+/**
+ * The snapshots of one application on this node: `backups/APPLICATION/index.json`, and beside it a
+ * folder and a password file for each repository. There is more than one only after damage.
+ */
+import { randomBytes } from 'node:crypto';
+import { mkdir, readFile, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import * as z from 'zod/mini';
+import { SerialQueue } from '../../../async/serial-queue.ts';
+import { parseJson } from '../../../core/base/parse-json.ts';
+import { COPY_DESTINATIONS } from '../../../core/model/spec/volume.ts';
+import { replaceFile } from '../../../io/replace-file.ts';
+import { syncFileSystem } from '../../../io/sync-files.ts';
+import { sortNewestFirst } from '../core/policy.ts';
+import { type SnapshotCopy, snapshotSchema, type VolumeSnapshot } from '../core/snapshot.ts';
+import { ResticRepository } from './restic.ts';
+
+const INDEX = 'index.json';
+const { id: snapshotId, repository: repositoryId } = snapshotSchema.shape;
+
+const indexSchema = z.object({
+  snapshots: z._default(z.array(snapshotSchema), () => []),
+  /** Where each snapshot has been copied to, by id. */
+  copies: z._default(z.record(snapshotId, z.array(z.enum(COPY_DESTINATIONS))), () => ({})),
+  /** The repository for new snapshots. */
+  current: z.optional(repositoryId),
+  /** When each schedule last ran, or was first seen. */
+  lastRunMs: z._default(z.partialRecord(z.enum(['snapshot', 'verify']), z.number()), () => ({})),
+  scheduledSinceMs: z.optional(z.number()),
+  verifiedAtMs: z.optional(z.number()),
+  /** The instances of an update that has been staged but not started, and its first snapshot. */
+  update: z.optional(z.object({ instances: z.array(z.string()), snapshot: snapshotId })),
+});
+type SnapshotIndex = z.output<typeof indexSchema>;
+
+export class LocalSnapshots {
+  readonly directory: string;
+  readonly #saves = new SerialQueue();
+  #index: SnapshotIndex;
+
+  private constructor(directory: string, index: SnapshotIndex) {
+    this.directory = directory;
+    this.#index = index;
+  }
+
+  /**
+   * After damage to the index, the old repositories stay on the disk, where restic can read them.
+   */
+  static async open(directory: string): Promise<LocalSnapshots> {
+    const text = await readFile(join(directory, INDEX), 'utf8').catch(() => '');
+    const index = indexSchema.safeParse(parseJson(text)).data ?? indexSchema.parse({});
+    return new LocalSnapshots(directory, index);
+  }
+
+  get index(): Readonly<SnapshotIndex> {
+    return this.#index;
+  }
+
+  /** Newest first. */
+  get all(): readonly VolumeSnapshot[] {
+    return sortNewestFirst(this.#index.snapshots);
+  }
+
+  /** The change takes effect only once it is durable. */
+  change(edit: (index: SnapshotIndex) => unknown): Promise<void> {
+    return this.#saves.run(async () => {
+      const index = structuredClone(this.#index);
+      edit(index);
+      await mkdir(this.directory, { recursive: true, mode: 0o700 });
+      await replaceFile(join(this.directory, INDEX), JSON.stringify(index));
+      this.#index = index;
+    });
+  }
+
+  /** A lost password shows as a damaged repository. */
+  async openRepository(id: string): Promise<ResticRepository> {
+    const directory = join(this.directory, id);
+    const password = await readFile(`${directory}.password`, 'utf8').catch(() => 'lost');
+    return new ResticRepository(directory, password.replaceAll('\0', '') || 'lost');
+  }
+
+  /** Resolves with the id of the repository for new snapshots. */
+  async ensureCurrent(signal: AbortSignal): Promise<string> {
+    if (this.#index.current !== undefined) return this.#index.current;
+    const created = new ResticRepository(
+      join(this.directory, 'new'),
+      randomBytes(32).toString('hex'),
+    );
+    await rm(created.directory, { recursive: true, force: true });
+    await created.create(signal);
+    const id = randomBytes(8).toString('hex');
+    await this.#install(id, created, []);
+    return id;
+  }
+
+  /** Continues a downloaded repository, so that a replacement box uploads only what changes. */
+  async adopt({ password, snapshot }: SnapshotCopy, directory: string): Promise<void> {
+    if (this.#index.current !== undefined || this.all.length > 0) return;
+    await this.#install(snapshot.repository, { directory, password }, [snapshot]);
+  }
+
+  /** New snapshots must not build on a repository with a damaged file. */
+  async retire(repository: string): Promise<void> {
+    if (this.#index.current === repository) await this.change((index) => delete index.current);
+  }
+
+  /** Deletes snapshots, and frees the space of everything that the others do not need. */
+  async remove(removed: readonly VolumeSnapshot[], signal: AbortSignal): Promise<void> {
+    await this.unlist(removed.map(({ id }) => id));
+    for (const id of new Set(removed.map(({ repository }) => repository))) {
+      const kept = this.all.flatMap((one) => (one.repository === id ? one.id : []));
+      const repository = await this.openRepository(id);
+      if (kept.length === 0) {
+        await this.retire(id);
+        for (const end of ['', '.password'])
+          await rm(repository.directory + end, { recursive: true, force: true });
+      } else if (id === this.#index.current) await repository.pruneTo(kept, signal);
+    }
+  }
+
+  /** Forgets snapshots. The next `remove` frees their space. */
+  unlist(ids: readonly string[]): Promise<void> {
+    return this.change((index) => {
+      index.snapshots = index.snapshots.filter(({ id }) => !ids.includes(id));
+      for (const id of ids) delete index.copies[id];
+    });
+  }
+
+  async #install(
+    id: string,
+    { directory, password }: Pick<ResticRepository, 'directory' | 'password'>,
+    copied: readonly VolumeSnapshot[],
+  ): Promise<void> {
+    await replaceFile(join(this.directory, `${id}.password`), password);
+    await rename(directory, join(this.directory, id));
+    await syncFileSystem(this.directory);
+    await this.change((index) => {
+      index.current = id;
+      index.snapshots.push(...copied);
+      for (const one of copied) index.copies[one.id] = [...COPY_DESTINATIONS];
+    });
+  }
+}

@@ -1,0 +1,173 @@
+/** The backups of all applications on a node, and the jobs that operators start there. */
+import { setMaxListeners } from 'node:events';
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { thaw } from '../../../adapters/native/linux/freeze.ts';
+import { unreachable } from '../../../core/base/assert.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { Assignment } from '../../../core/model/messages/messages.ts';
+import type { ByteStream } from '../../../core/model/messages/node-call.ts';
+import { applicationOfUser, dataUserOf } from '../../../services/volumes/core/application-data.ts';
+import { backupLimits } from '../core/limits.ts';
+import type {
+  DataLayout,
+  FilesQuery,
+  JobOrder,
+  JobReference,
+  SnapshotList,
+  VolumeJob,
+} from '../core/node-calls.ts';
+import { backupSettingsOf } from '../core/policy.ts';
+import { type BackupComponents, LocalApplication } from './application.ts';
+import { BackupRunner } from './backup-runner.ts';
+import { RunningJob } from './job.ts';
+import { LocalSnapshots } from './local-snapshots.ts';
+import { restoreSnapshot } from './restore.ts';
+import { findMainPids } from './take-snapshot.ts';
+import { UpdateSnapshots } from './update-snapshots.ts';
+import { copyIntoVolume, importVolume, readVolumeFiles } from './volume-archives.ts';
+
+interface NodeBackupsInit {
+  /** Has a folder for each application. */
+  readonly directory: string;
+  readonly node: string;
+}
+
+interface ApplicationBackups {
+  readonly application: LocalApplication;
+  readonly runner: BackupRunner;
+  readonly updates: UpdateSnapshots;
+}
+
+export class NodeBackups {
+  readonly #components: BackupComponents;
+  readonly #init: NodeBackupsInit;
+  readonly #stopped = new AbortController();
+  readonly #applications = new Map<string, ApplicationBackups>();
+  /** By name and id, so that a job can be reached only under a name that was authorised. */
+  readonly #jobs = new Map<string, RunningJob>();
+  #isThawDue = false;
+
+  constructor(components: Omit<BackupComponents, 'signal'>, init: NodeBackupsInit) {
+    this.#components = { ...components, signal: this.#stopped.signal };
+    this.#init = init;
+    setMaxListeners(0, this.#stopped.signal);
+    components.agent.volumes.findBackupStatus = (volume) =>
+      [...this.#applications.values()].flatMap(({ runner }) => runner.statusOf(volume) ?? [])[0];
+  }
+
+  /** Reads what an earlier process has left. */
+  async open(): Promise<void> {
+    for (const name of await readdir(this.#init.directory).catch(() => [])) await this.#load(name);
+    this.#isThawDue = true;
+  }
+
+  async check(): Promise<void> {
+    const { agent } = this.#components;
+    const isIdle = () => [...this.#applications.values()].every((one) => !one.application.isBusy);
+    if (this.#isThawDue && isIdle()) {
+      this.#isThawDue = false;
+      for (const one of agent.core.assignments) {
+        const pids = await findMainPids(agent, [one]).catch(() => []);
+        if (isIdle()) thaw(pids);
+      }
+    }
+    for (const one of agent.core.assignments)
+      if (backupSettingsOf(one.spec).length > 0)
+        await this.#load(applicationOfUser(dataUserOf(one)));
+    for (const { runner } of this.#applications.values()) runner.check();
+  }
+
+  /** Null unless the instance's application wants a snapshot before the instance starts. */
+  async findUpdateSnapshots(assignment: Assignment): Promise<UpdateSnapshots | null> {
+    const { application, updates } = await this.#load(applicationOfUser(dataUserOf(assignment)));
+    return application.policy.beforeUpdate && !assignment.isRollback ? updates : null;
+  }
+
+  startJob(order: JobOrder): VolumeJob {
+    const { action, id, layout, name } = order;
+    const { agent, clock, logger } = this.#components;
+    const known = this.#jobs.get(`${name} ${id}`);
+    if (known) return known.view;
+    if (!layout) throw new CodedError('invalid_request', 'a job needs a layout');
+    if ((action.type === 'copy' || action.type === 'import') && !layout.volumes.includes(name))
+      throw new CodedError('not_found', `volume ${name}; list the volumes: tendril get volumes`);
+    const { application } = layout;
+    const running = [...this.#jobs.values()].filter(
+      (job) => job.application === application && job.view.state === 'running',
+    );
+    if (running.length >= backupLimits.runningVolumeJobs)
+      throw new CodedError('limit_reached', 'too many jobs are waiting for these volumes');
+    for (const [key, { view }] of this.#jobs)
+      if (this.#jobs.size >= backupLimits.volumeJobs && view.state !== 'running')
+        this.#jobs.delete(key);
+    const job = new RunningJob(clock, id, application);
+    this.#jobs.set(`${name} ${id}`, job);
+    void job
+      .run(() => this.#perform(order, layout, job).finally(() => agent.volumes.refresh()))
+      .then(() => {
+        const outcome = job.view.error?.code ?? 'succeeded';
+        logger.info({ application, action: action.type, outcome }, 'a volume job ended');
+      });
+    return job.view;
+  }
+
+  findJob({ id, name }: JobReference): RunningJob {
+    const job = this.#jobs.get(`${name} ${id}`);
+    if (job) return job;
+    const advice = 'the node may have restarted, so check the data and run the command again';
+    throw new CodedError('not_found', `the job; ${advice}`);
+  }
+
+  listSnapshots(application: string): SnapshotList {
+    const own = this.#applications.get(application)?.application.snapshots.all ?? [];
+    return { items: own.map((one) => ({ ...one, site: '', locations: ['local'] })), problems: [] };
+  }
+
+  readFiles(query: FilesQuery, signal: AbortSignal): Promise<ByteStream> {
+    return readVolumeFiles(this.#components.agent, query, signal);
+  }
+
+  /** Kills the running programs, which also resumes frozen instances. */
+  stop(): void {
+    this.#stopped.abort(new CodedError('unavailable', 'tendril is stopping on the node'));
+  }
+
+  async #perform({ action, name }: JobOrder, layout: DataLayout, job: RunningJob): Promise<void> {
+    const { application, runner } = await this.#load(layout.application);
+    switch (action.type) {
+      case 'snapshot':
+        return runner.snapshotNow(job);
+      case 'verify':
+        return runner.verify(action.snapshot, job);
+      case 'forget': {
+        const found = application.snapshots.all.filter(({ id }) => id === action.snapshot);
+        if (found.length === 0) throw new CodedError('not_found', 'the snapshot');
+        return runner.remove(found);
+      }
+      case 'restore':
+        return restoreSnapshot(application, action, layout, job);
+      case 'import':
+        return importVolume(application, name, action, job);
+      case 'copy':
+        return copyIntoVolume(application, name, action, job);
+      default:
+        return unreachable(action);
+    }
+  }
+
+  async #load(name: string): Promise<ApplicationBackups> {
+    const known = this.#applications.get(name);
+    if (known) return known;
+    const { directory, node } = this.#init;
+    const snapshots = await LocalSnapshots.open(join(directory, name));
+    const application = new LocalApplication(this.#components, { name, node, snapshots });
+    const loaded = this.#applications.get(name) ?? {
+      application,
+      runner: new BackupRunner(application),
+      updates: new UpdateSnapshots(application),
+    };
+    this.#applications.set(name, loaded);
+    return loaded;
+  }
+}

@@ -1,0 +1,255 @@
+/**
+ * Restores and verifies snapshots (ADR 0090).
+ *
+ *  - backups/unpack-before-stop: An application stops for a restore only when its new data is
+ *    complete on the node's disk.
+ *  - backups/keep-replaced-data: Data is replaced only after a snapshot of it is durable, unless
+ *    the operator has chosen to discard it.
+ */
+import { link, mkdir, readdir, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { emptyFolder } from '../../../adapters/native/remove-folder.ts';
+import { sleep } from '../../../async/sleep.ts';
+import { splitLevel } from '../../../core/base/ids.ts';
+import { formatBytes } from '../../../core/base/quantity.ts';
+import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
+import { draftPathOf } from '../../../ports/volume-folders.ts';
+import type { DataFolders } from '../../../services/volumes/core/application-data.ts';
+import type { DataLayout, JobAction } from '../core/node-calls.ts';
+import type { VolumeSnapshot } from '../core/snapshot.ts';
+import type { OpenedCopy } from '../ports/snapshot-copies.ts';
+import type { LocalApplication } from './application.ts';
+import { requireSpace, whileSpaceLasts } from './disk-space.ts';
+import { type JobProgress, toCodedError } from './job.ts';
+import { ResticRepository } from './restic.ts';
+import { withSnapshotWriter } from './take-snapshot.ts';
+
+const READY_WAIT_MS = 120_000;
+/** An orchestrator assigns a waiting application as soon as a node reports its data. */
+const ASSIGNMENT_WAIT_MS = 30_000;
+const DOWNLOAD_RETRY_MS = 10_000;
+/** A restore must not strike long after the operator has given up on it. */
+const DOWNLOAD_STALL_MS = 600_000;
+
+type RestoreAction = Extract<JobAction, { type: 'restore' }>;
+
+interface UnpackOrder extends Pick<RestoreAction, 'allowsOtherSite' | 'snapshot'> {
+  readonly type: 'restore' | 'verify';
+  readonly draft: string;
+  readonly progress: JobProgress;
+}
+
+export async function restoreSnapshot(
+  application: LocalApplication,
+  action: RestoreAction,
+  layout: DataLayout,
+  progress: JobProgress,
+): Promise<void> {
+  const { volumes } = application.components.agent;
+  await volumes.files.withDraft(application.name, async (draft) => {
+    const snapshot = await unpack(application, { ...action, draft, progress });
+    const saved = [...snapshot.volumes, ...snapshot.hostFolders];
+    const isAmong = (names: readonly string[]) => (name: string) =>
+      names.map(draftPathOf).includes(draftPathOf(name));
+    // The orchestrator decides which folders are replaced, because a snapshot can be forged.
+    const folders = {
+      volumes: layout.volumes.filter(isAmong(saved)),
+      hostFolders: layout.hostFolders.filter(isAmong(saved)),
+    };
+    const restored = [...folders.volumes, ...folders.hostFolders];
+    if (restored.length === 0)
+      throw new CodedError('conflict', `the application uses none of ${saved.join(', ')}`);
+    for (const name of saved.filter((one) => !isAmong(restored)(one)))
+      progress.warn(`${name} was skipped, because the application no longer uses it`);
+    const present = (await volumes.list())
+      .filter(({ name, state }) => layout.volumes.includes(name) && state !== 'missing')
+      .map(({ name }) => name);
+    for (const name of present.filter((one) => !restored.includes(one)))
+      progress.warn(`${name} is not in the snapshot, and keeps its data`);
+    await replaceData(application, folders, action.discardsCurrent === true, progress);
+  });
+  await waitUntilReady(application, progress);
+}
+
+/** Unpacks a snapshot into a scratch folder, and reads it back. Rejects with `snapshot_damaged`. */
+export async function verifySnapshot(
+  application: LocalApplication,
+  snapshot: string,
+  progress: JobProgress,
+): Promise<void> {
+  // A draft of its own, so that a scheduled check never refuses an operator's restore.
+  await application.components.agent.volumes.files.withDraft(
+    `${application.name}+verify`,
+    (draft) => unpack(application, { type: 'verify', draft, progress, snapshot }),
+  );
+}
+
+/** Stops the application, and replaces the folders with their drafts. */
+export function replaceData(
+  application: LocalApplication,
+  folders: DataFolders,
+  discardsCurrent: boolean,
+  progress: JobProgress,
+): Promise<void> {
+  const { components, name, snapshots } = application;
+  const { agent, signal } = components;
+  const plan = { ...folders, application: name };
+  let isSaving = false;
+  const replace = (save?: () => Promise<unknown>) => {
+    isSaving = false;
+    progress.step('stopping the application');
+    const reason = 'stopped while its data is being restored';
+    return agent.holds.run({ ...plan, mode: 'stop', reason }, async () => {
+      isSaving = true;
+      await save?.();
+      isSaving = false;
+      progress.step('replacing the data');
+      await agent.volumes.files.replace(plan);
+      await agent.volumes.refresh();
+    });
+  };
+  return application.runExclusively(async () => {
+    await application.refuseOwnFolders(folders.hostFolders);
+    const current = discardsCurrent ? null : await application.keepExisting(folders);
+    if (current === null) return replace();
+    try {
+      isSaving = true;
+      progress.step('checking the local snapshots');
+      const id = snapshots.index.current;
+      if (id && !(await (await snapshots.openRepository(id)).isIntact(signal)))
+        await snapshots.retire(id);
+      const order = { folders: current, progress, trigger: 'before-restore' } as const;
+      await withSnapshotWriter(application, order, (writer) =>
+        replace(() => writer.runPass(false).then(() => writer.commit())),
+      );
+    } catch (error) {
+      if (!isSaving) throw error;
+      const { code, message } = toCodedError(error);
+      const advice =
+        'the current data could not be saved, so it was not replaced; to give it up, add --discard-current';
+      throw new CodedError(code, `${withoutTitle(code, message)}; ${advice}`, [], error);
+    }
+  });
+}
+
+/** Warns if the application does not become ready with its new data. */
+export async function waitUntilReady(
+  application: LocalApplication,
+  progress: JobProgress,
+): Promise<void> {
+  const { clock, signal } = application.components;
+  const startMs = clock.elapsedMs();
+  for (let problem = application.findUnready(); problem; problem = application.findUnready()) {
+    const { members } = application;
+    const waitMs = members.length === 0 ? ASSIGNMENT_WAIT_MS : READY_WAIT_MS;
+    const isOver = signal.aborted || clock.elapsedMs() - startMs > waitMs;
+    if (isOver || members.some(({ stop }) => stop))
+      return progress.warn(`the data is in place, but ${problem}`);
+    progress.step(`the data is in place; ${problem}`);
+    await sleep(clock, 100, signal);
+  }
+}
+
+/** Unpacks the node's own snapshot or, if it has no intact one, a copy. */
+async function unpack(application: LocalApplication, order: UnpackOrder): Promise<VolumeSnapshot> {
+  const { snapshots } = application;
+  const local = snapshots.all.find(({ id }) => id === order.snapshot);
+  if (!local) return unpackCopy(application, order);
+  try {
+    const repository = await snapshots.openRepository(local.repository);
+    await application.runExclusively(() => unpackFrom(application, repository, local, order));
+    return local;
+  } catch (error) {
+    const isGone = (error as NodeJS.ErrnoException).code === 'ENOENT';
+    if (!isGone && toCodedError(error).code !== 'snapshot_damaged') throw error;
+    await snapshots.retire(local.repository);
+    if (!snapshots.index.copies[local.id]?.length) throw error;
+    order.progress.warn(`the snapshot is damaged on ${application.node}, so a copy is used`);
+    await emptyFolder(order.draft);
+    return unpackCopy(application, order);
+  }
+}
+
+async function unpackCopy(
+  application: LocalApplication,
+  order: UnpackOrder,
+): Promise<VolumeSnapshot> {
+  const { components, name, snapshots } = application;
+  const copy = await (await components.openCopies()).open(name, order.snapshot, components.signal);
+  const { isForeign, password, snapshot } = copy;
+  if (splitLevel(snapshot.application).name !== splitLevel(name).name)
+    throw new CodedError('conflict', 'the snapshot belongs to another application');
+  if (isForeign && !order.allowsOtherSite)
+    throw new CodedError(
+      'conflict',
+      'the snapshot has the data of another site; name it with --from',
+    );
+  await requireSpace(order.draft, snapshot.sizeBytes);
+  // Only the latest download is kept, so that the next attempt can continue it.
+  const downloads = join(snapshots.directory, `${order.type}-download`);
+  const directory = join(downloads, snapshot.id);
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  const remove = (path: string) => rm(path, { recursive: true, force: true });
+  for (const other of await readdir(downloads))
+    if (other !== snapshot.id) await remove(join(downloads, other));
+  try {
+    await download(application, copy, directory, order.progress);
+    await unpackFrom(application, new ResticRepository(directory, password), snapshot, order);
+    if (!isForeign && snapshot.application === name)
+      await application
+        .runExclusively(() => snapshots.adopt(copy, directory))
+        .catch(() => undefined);
+  } catch (error) {
+    if (!isLinkFailure(error)) await remove(downloads);
+    throw error;
+  }
+  await remove(downloads);
+  return snapshot;
+}
+
+async function download(
+  { components, snapshots }: LocalApplication,
+  copy: OpenedCopy,
+  directory: string,
+  progress: JobProgress,
+): Promise<void> {
+  const { clock } = components;
+  // Packs that the node still has need not cross the link. The download checks their hashes.
+  for (const { path } of copy.files.filter((file) => file.path.startsWith('data/'))) {
+    await mkdir(dirname(join(directory, path)), { recursive: true });
+    const own = join(snapshots.directory, copy.snapshot.repository, path);
+    await link(own, join(directory, path)).catch(() => undefined);
+  }
+  let latest = { bytes: 0, atMs: clock.elapsedMs() };
+  const onProgress = (bytes: number, totalBytes: number) => {
+    if (bytes > latest.bytes) latest = { bytes, atMs: clock.elapsedMs() };
+    progress.step(`downloading: ${formatBytes(bytes)} of ${formatBytes(totalBytes)}`);
+  };
+  for (; ; await sleep(clock, DOWNLOAD_RETRY_MS, components.signal))
+    try {
+      return await whileSpaceLasts(components, directory, (signal) =>
+        copy.download({ directory, onProgress, signal }),
+      );
+    } catch (error) {
+      const isStalled = clock.elapsedMs() - latest.atMs > DOWNLOAD_STALL_MS;
+      if (!isLinkFailure(error) || isStalled || components.signal.aborted) throw error;
+    }
+}
+
+async function unpackFrom(
+  { components }: LocalApplication,
+  repository: ResticRepository,
+  { id, sizeBytes }: VolumeSnapshot,
+  { draft, progress, type }: UnpackOrder,
+): Promise<void> {
+  progress.step('unpacking the snapshot');
+  await requireSpace(draft, sizeBytes);
+  const devices = await whileSpaceLasts(components, draft, (signal) =>
+    repository.restore(id, draft, type === 'verify', signal),
+  );
+  if (devices > 0) progress.warn(`device files are never restored; skipped: ${devices}`);
+}
+
+function isLinkFailure(error: unknown): boolean {
+  return ['unreachable', 'unavailable'].includes(toCodedError(error).code);
+}

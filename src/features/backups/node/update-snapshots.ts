@@ -1,0 +1,71 @@
+/**
+ * Carries out `backup.beforeUpdate`. The node takes a snapshot while it stages the new version, so
+ * that a failure stops nothing. Just before the new version starts, it replaces that snapshot with
+ * one that also has the latest changes.
+ */
+import { SerialQueue } from '../../../async/serial-queue.ts';
+import type { LocalApplication } from './application.ts';
+import { toCodedError, UNWATCHED } from './job.ts';
+import { takeSnapshot } from './take-snapshot.ts';
+
+export class UpdateSnapshots {
+  readonly #application: LocalApplication;
+  /** The members of an application stage and start at the same time, and share one snapshot. */
+  readonly #queue = new SerialQueue();
+
+  constructor(application: LocalApplication) {
+    this.#application = application;
+  }
+
+  /** Rejects with a CodedError, which fails the update. */
+  stage(instance: string): Promise<void> {
+    return this.#queue.run(async () => {
+      const { snapshots } = this.#application;
+      if (snapshots.index.update?.instances.includes(instance)) return;
+      try {
+        const snapshot = await this.#take();
+        if (snapshot === undefined) return;
+        const staging = this.#application.members.flatMap(({ id, isStaging }) =>
+          isStaging ? id : [],
+        );
+        await snapshots.change((index) => {
+          index.update = { instances: [instance, ...staging], snapshot };
+        });
+      } catch (error) {
+        throw toCodedError(error);
+      }
+    });
+  }
+
+  /** Never rejects, because the old version has already stopped. */
+  async prepare(instance: string): Promise<void> {
+    const { components, name, snapshots } = this.#application;
+    if (!snapshots.index.update?.instances.includes(instance)) return;
+    await this.#queue
+      .run(async () => {
+        const { update } = snapshots.index;
+        if (!update) return;
+        try {
+          // Other work may take long, or may itself be waiting for this start to end.
+          if (!this.#application.isBusy && (await this.#take()))
+            await snapshots.unlist([update.snapshot]);
+        } finally {
+          await snapshots.change((index) => delete index.update);
+        }
+      })
+      .catch((error: unknown) => {
+        const details = { application: name, code: toCodedError(error).code };
+        components.logger.warn(details, 'keeping the snapshot from when the update was staged');
+      });
+  }
+
+  #take(): Promise<string | undefined> {
+    const application = this.#application;
+    return application.runExclusively(async () => {
+      const folders = await application.findData();
+      if (folders === null) return undefined;
+      const order = { folders, progress: UNWATCHED, trigger: 'before-update' } as const;
+      return (await takeSnapshot(application, order)).id;
+    });
+  }
+}

@@ -1,0 +1,78 @@
+/** Backups of a per-site Compose project, whose Postgres has its data in the image's `VOLUME`. */
+import { execFileSync } from 'node:child_process';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { loadImage } from '../rig/debian-image.ts';
+import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { type DockerRig, startDockerRig } from '../rig/docker.ts';
+import { buildPostgresImage, POSTGRES_DATA } from '../rig/postgres-image.ts';
+
+const BOUND_MS = 150_000;
+let engine: DockerRig;
+let edge: Deployment;
+let image: string;
+
+beforeAll(async () => {
+  engine = await startDockerRig({ own: true });
+  image = await loadImage(engine, await buildPostgresImage());
+  edge = await startDeployment({ wires: true, env: { DOCKER_HOST: engine.dockerHost } });
+  await edge.addOrchestrator('ulm', 'root', true);
+});
+
+afterAll(async () => {
+  await edge?.close();
+  await engine?.stop();
+});
+
+async function tendril(words: string): Promise<string> {
+  const { exitCode, stderr, stdout } = await edge.cli('--context', 'root', ...words.split(' '));
+  expect(exitCode, stderr).toBe(0);
+  return stdout + stderr;
+}
+
+async function apply(release: string, backup: object): Promise<void> {
+  const command = ['sh', '-c', `psql -U postgres -Atc 'table sales' >${POSTGRES_DATA}/dump`];
+  const environment = { POSTGRES_HOST_AUTH_METHOD: 'trust', RELEASE: release };
+  const own = { backup: { command }, update: { provenAfter: '1s' } };
+  const services = { db: { image, environment, restart: 'always', 'x-tendril': own } };
+  const project = { services, 'x-tendril': { backup } };
+  await writeFile(join(edge.directory, 'compose.yaml'), JSON.stringify(project));
+  await tendril('apply -f compose.yaml -p shop --per-site --wait');
+}
+
+function query(sql: string): Promise<string> {
+  const ask = async () => {
+    const id = await engine.docker('ps', '-q', '--filter', 'label=tendril.service=shop-db');
+    return engine.docker('exec', id, 'psql', '-U', 'postgres', '-qAtc', sql);
+  };
+  return edge.until('Postgres responds', ask, 60_000);
+}
+
+test('an offline site follows its schedule, and snapshots undo an update and outlast damage', async () => {
+  const folder = join(edge.node('ulm').directory, 'backups/shop.1');
+  await apply('1', { schedule: '* * * * *' });
+  edge.wire('ulm').refuse();
+  await query('create table sales as select 1 as id; select 1');
+  const isTaken = async () =>
+    (await readFile(join(folder, 'index.json'), 'utf8')).includes('"trigger":"schedule"');
+  await edge.until('the offline site takes a snapshot', isTaken, BOUND_MS);
+  edge.wire('ulm').heal();
+  const isCopied = async () => (await edge.api('root').volumes())[0]?.backup?.copiedAtMs;
+  await edge.until('the root has a copy', isCopied, BOUND_MS);
+  expect(await query("select trim(pg_read_file('dump'), E'\\n')")).toBe('1');
+  const findSnapshot = async (pattern: string) =>
+    new RegExp(`^(\\w+) .*${pattern}`, 'm').exec(await tendril('volume snapshots shop'))?.[1];
+  const copied = await findSnapshot('local,store');
+
+  await query('insert into sales values (2) returning id');
+  await apply('2', { beforeUpdate: true });
+  await query('drop table sales; select 1');
+  await tendril(`volume restore shop ${await findSnapshot('before-update')} --yes`);
+  expect(await query('select count(*) from sales')).toBe('2');
+  await tendril(`volume verify shop ${copied}`);
+
+  execFileSync('sh', ['-c', 'truncate -s 100 */data/*/*'], { cwd: folder });
+  expect(await tendril(`volume restore shop ${copied} --yes`)).toContain('a copy is used');
+  expect(await query('select count(*) from sales')).toBe('1');
+}, 600_000);
