@@ -123,6 +123,7 @@ test('a viewer token reads all but users and the audit trail, and changes nothin
     // A WebSocket begins with GET.
     const reads =
       method === 'GET' &&
+      !permission.endsWith('.write') &&
       !['instances.exec', 'users.read', 'audit.read', 'system.logs'].includes(permission);
     const answer = await rawRequest(`${context.server}${path}`, {
       method,

@@ -195,16 +195,20 @@ const WORK_ROWS = [
     name: (one) => `${fullNameOf(one)}/data`,
     body: {},
   }),
-  row('GET /v1/volumes/:name/snapshots', READERS),
+  row('GET /v1/volumes/:name/snapshots', READERS, { name: fullNameOf }),
   row('GET /v1/volumes/:name/files', WRITERS, {
     name: (one) => `${fullNameOf(one)}/data`,
     query: 'format=list',
   }),
   row('POST /v1/volumes/:name/jobs', WRITERS, {
+    name: fullNameOf,
     body: { id: '0'.repeat(32), action: { type: 'forget', snapshot: '0'.repeat(64) } },
   }),
-  row('GET /v1/volumes/:name/jobs', WRITERS, { query: `id=${'0'.repeat(32)}` }),
-  row('POST /v1/volumes/:name/input', WRITERS, { body: { id: '0'.repeat(32), from: 0, data: '' } }),
+  row('GET /v1/volumes/:name/jobs', WRITERS, { name: fullNameOf, query: `id=${'0'.repeat(32)}` }),
+  row('POST /v1/volumes/:name/input', WRITERS, {
+    name: fullNameOf,
+    body: { id: '0'.repeat(32), from: 0, data: '' },
+  }),
   row('GET /v1/decisions', READERS),
   row('GET /v1/decisions/verify', READERS),
   // The first placement is that of the other team.

@@ -8,7 +8,8 @@ import { nameSchema } from '../../../core/model/spec/service.ts';
 import { VOLUME_PATTERN } from '../../../core/model/spec/volume.ts';
 import { backupLimits } from './limits.ts';
 
-const hex = (length: number) => z.string().check(z.regex(new RegExp(`^[0-9a-f]{${length}}$`)));
+const hex = (length: number) =>
+  boundedString(length).check(z.minLength(length), z.regex(/^[0-9a-f]+$/));
 const amount = z.int().check(z.minimum(0));
 
 /** A name as `applicationOfUser` returns it, such as `shop`, or `shop.1` for the parent's. */
