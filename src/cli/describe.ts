@@ -381,5 +381,6 @@ export function eventSection(
   const title =
     own.length > shown.length ? `Events (last ${shown.length} of ${own.length})` : 'Events';
   const grid = gridOf(eventColumns, shown, context);
-  return section(title, formatTable(wrapLastColumn(grid, context.lineWidth, SECTION_INDENT)));
+  const width = context.lineWidth && Math.min(context.lineWidth, LINE_WIDTH); // like other sections
+  return section(title, formatTable(wrapLastColumn(grid, width, SECTION_INDENT)));
 }
