@@ -49,7 +49,12 @@ export function encryptBackup(
       yield { ...entry, kind: 'file', mode: 0o600, uid: 0, gid: 0, target: '', modifiedMs };
   }
   const encrypter = new Encrypter();
-  encrypter.addRecipient(recipient);
+  try {
+    encrypter.addRecipient(recipient);
+  } catch (cause) {
+    const problem = 'the recovery key is not a valid age key; run tendril backup setup again';
+    throw new CodedError('conflict', problem, [], cause);
+  }
   return encrypter.encrypt(ReadableStream.from(writeTar(files())));
 }
 
