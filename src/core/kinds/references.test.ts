@@ -49,7 +49,9 @@ const OTHER_TEXTS = `
   variants.*.architecture placement.architecture.* placement.labels.* placement.location
   placement.site placement.cluster placement.node select schedule.cron schedule.timeZone nodes.select data.* sha256
   prefer regions.*.*.nodes.*.name regions.*.*.nodes.*.labels.* regions.*.*.select
-  regions.*.*.labels.* site sites
+  regions.*.*.labels.* site sites backup.schedule backup.verify backup.timeZone backup.command.*
+  volumes.*.backup.schedule volumes.*.backup.verify volumes.*.backup.timeZone
+  volumes.*.backup.command.*
 `
   .trim()
   .split(/\s+/)

@@ -43,6 +43,7 @@ const OF_SERVICES = {
   restart: true,
   dependsOn: true,
   volumes: true,
+  backup: true,
   health: true,
   selfOrganising: true,
 } as const;
