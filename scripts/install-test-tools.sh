@@ -16,6 +16,7 @@ etcdctl:etcd-client
 openssl:openssl
 age:age
 restic:restic
+rsync:rsync
 curl:curl
 journalctl:systemd
 python3:python3

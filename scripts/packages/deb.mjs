@@ -30,7 +30,7 @@ export function buildDeb(work, out) {
     Section: 'admin',
     Priority: 'optional',
     Depends: `libc6 (>= ${neededGlibc()}), libgcc-s1, libstdc++6, mount${needsAtomic ? ', libatomic1' : ''}`,
-    Recommends: 'iproute2, nftables, restic',
+    Recommends: 'iproute2, nftables, restic, rsync',
     Suggests: 'docker.io, python3',
     Description: `orchestrator for the edge\n ${manifest.description}`,
   };

@@ -21,7 +21,8 @@ const TIERS = [
   { prefix: 'src/adapters/streams/', tier: 'main' },
   { prefix: 'src/adapters/tmpfs/', tier: 'main' },
   { prefix: 'src/adapters/versions/', tier: 'main' },
-  // Single files: one creates device files, and the other needs Python.
+  // Single files that create device files, or need rsync or Python.
+  { prefix: 'src/services/volume-moves/node/copy-programs.test.ts', tier: 'main' },
   { prefix: 'src/drivers/agent/node-devices.test.ts', tier: 'main' },
   { prefix: 'src/cli/api/transport.test.ts', tier: 'main' },
   { prefix: 'src/features/', folder: '/e2e/main/', tier: 'main', isRetried: true },

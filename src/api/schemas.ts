@@ -168,6 +168,8 @@ export const drainBodySchema = z.strictObject({
   draining: z.boolean(),
   /** Drain even if a per-site or per-node service has no other node at its site. */
   force: z.optional(z.boolean()),
+  /** For a node: also move the instances that have data, within its site. */
+  moveVolumes: z.optional(z.boolean()),
 });
 export const removeChildQuerySchema = z.strictObject({
   /** Remove the node or cluster even if it holds volumes or host folders. */

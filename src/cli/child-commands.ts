@@ -4,6 +4,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { limits } from '../core/base/limits/limits.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import { registerNodeLink } from '../services/links/cli/node-link.ts';
+import { followDrain } from '../services/volume-moves/cli/follow-moves.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
 import { type GetFlags, show } from './commands/get.ts';
@@ -105,22 +106,38 @@ function registerDrain(group: Command, shell: Shell, { kind, word, example }: Ch
     )
     .option('--force', 'also stop services that have no other node at their site')
     .argument('<names...>', `names of ${word}s`);
+  if (kind === 'node')
+    drain.option('--move-volumes', 'also move instances with data within the site, and wait');
   addWaitOptions(drain, `the ${word} has no instances; fails if one cannot leave`);
   addExamples(drain, `tendril ${word} drain ${example} --wait`).action(
-    (names: string[], flags: WaitFlags & { force?: boolean }, called: Command) =>
+    (
+      names: string[],
+      flags: WaitFlags & { force?: boolean; moveVolumes?: boolean },
+      called: Command,
+    ) =>
       withClient(shell, called, async (client) => {
         const paths = names.map((written) => nameOf(word, written));
         // Cordon all the children before waiting for any, so that no instance moves to one that is
         // drained next.
         for (const path of paths) {
-          await client.drain(kind, path, true, flags.force);
+          await client.drain(
+            kind,
+            path,
+            true,
+            flags.force,
+            flags.moveVolumes && paths.length === 1,
+          );
           shell.stdout.write(`${word}/${path} draining\n`);
         }
+        for (const path of flags.moveVolumes && paths.length > 1 ? paths : [])
+          await client.drain(kind, path, true, flags.force, true);
         for (const path of paths) {
           // Ask the child's own orchestrator, because it also knows the services that were declared
           // at its site.
           const cluster = [...client.transport.cluster, ...path.split('/')];
           const child = { kind, name: cluster.pop() ?? path };
+          if (flags.moveVolumes)
+            await inCluster(client, cluster, (at) => followDrain(at, shell, child.name));
           await inCluster(client, cluster, (at) =>
             flags.wait
               ? waitUntilDrained(at, shell, child, flags.timeout)

@@ -4,6 +4,7 @@
  */
 
 import type { NodeFeature } from '../server/worker/node-feature.ts';
+import { volumeMovesOnNode } from '../services/volume-moves/node/agent.ts';
 import { artifactsOnNode } from './artifacts/node/agent.ts';
 import { backupsOnNode } from './backups/node/agent.ts';
 import { copiesOnNode } from './backups/node/copies/agent.ts';
@@ -13,6 +14,7 @@ import { tasksOnNode } from './tasks/node/agent.ts';
 import { upgradesOnNode } from './upgrades/node/agent.ts';
 
 export const NODE_FEATURES: readonly NodeFeature[] = [
+  volumeMovesOnNode,
   artifactsOnNode,
   copiesOnNode,
   debugOnNode,

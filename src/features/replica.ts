@@ -4,6 +4,7 @@
  */
 
 import type { ReplicaFeature } from '../server/orchestrator/replica-feature.ts';
+import { volumeMovesOnReplica } from '../services/volume-moves/node/replica.ts';
 import { alertsOnReplica } from './alerts/node/replica.ts';
 import { artifactsOnReplica } from './artifacts/node/replica.ts';
 import { copiesOnReplica } from './backups/node/copies/replica.ts';
@@ -28,4 +29,5 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   upgradesOnReplica,
   recoveryOnReplica,
   backupsOnReplica,
+  volumeMovesOnReplica,
 ];

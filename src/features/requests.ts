@@ -1,5 +1,9 @@
 /** The requests of features. */
 
+import {
+  VOLUME_MOVE_REQUESTS,
+  type VolumeMoveRequest,
+} from '../services/volume-moves/core/requests.ts';
 import type { ObjectRequest } from './artifacts/core/requests.ts';
 import { OBJECT_REQUESTS } from './artifacts/core/requests.ts';
 import { type AccessVolumes, BACKUP_REQUESTS } from './backups/core/requests.ts';
@@ -14,7 +18,8 @@ export type FeatureRequest =
   | MicroCloudRequest
   | ObjectRequest
   | RecoveryRequest
-  | TaskRequest;
+  | TaskRequest
+  | VolumeMoveRequest;
 
 export const FEATURE_REQUESTS = {
   ...BACKUP_REQUESTS,
@@ -22,4 +27,5 @@ export const FEATURE_REQUESTS = {
   ...OBJECT_REQUESTS,
   ...RECOVERY_REQUESTS,
   ...TASK_REQUESTS,
+  ...VOLUME_MOVE_REQUESTS,
 };

@@ -4,6 +4,7 @@ import type { StateQueries } from '../core/orchestrator/state/queries.ts';
 import type { StatePartClass } from '../core/orchestrator/state/state.ts';
 import { applicationQueries } from '../services/applications/core/queries.ts';
 import { InheritedLinks } from '../services/links/core/declared-links.ts';
+import { VolumeMoveTable } from '../services/volume-moves/core/records.ts';
 import { AlertTable } from './alerts/core/alerts.ts';
 import { alertQueries } from './alerts/core/queries.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
@@ -25,6 +26,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   objects: ObjectTable,
   recovery: RecoveryState,
   tasks: TaskQueue,
+  volumeMoves: VolumeMoveTable,
 };
 
 export const FEATURE_QUERIES: readonly StateQueries[] = [

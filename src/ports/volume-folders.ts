@@ -40,8 +40,6 @@ export interface VolumeReplacement {
   /** Full names, such as `db.1/data`. */
   readonly volumes: readonly string[];
   readonly hostFolders: readonly string[];
-  /** New ids, by volume. A volume otherwise keeps its id, or gets a random one if it has none. */
-  readonly ids?: Readonly<Record<string, string>> | undefined;
 }
 
 /** The contents of volumes. A simulated node has none. */
@@ -58,6 +56,8 @@ export interface VolumeFiles {
    * volumes as used. Call it within `withDraft`, under a hold that has stopped their users.
    */
   replace(replacement: VolumeReplacement): Promise<void>;
+  /** Finishes the application's replacement, if a crash has interrupted one. */
+  finishReplacement(application: string): Promise<void>;
 }
 
 export interface VolumeFolders {

@@ -44,7 +44,7 @@ export class DraftedVolumeFiles implements VolumeFiles {
     this.#drafting.add(application);
     try {
       const draft = join(this.#directory, DRAFTS, application, 'data');
-      await this.#finish(application);
+      await this.finishReplacement(application);
       await this.#removeDraft(application);
       await mkdir(draft, { recursive: true, mode: 0o700 });
       return await work(await realpath(draft));
@@ -57,7 +57,7 @@ export class DraftedVolumeFiles implements VolumeFiles {
   async replace(plan: VolumeReplacement): Promise<void> {
     const committed = join(this.#directory, COMMITTED, plan.application);
     await (await loadSteps()).commitReplacement(this.#directory, committed, plan);
-    await this.#finish(plan.application);
+    await this.finishReplacement(plan.application);
   }
 
   isReplacing(volume: string): boolean {
@@ -71,7 +71,7 @@ export class DraftedVolumeFiles implements VolumeFiles {
         .readPlan(join(this.#directory, COMMITTED, application))
         .catch(() => ({ application, volumes: [], hostFolders: [] }));
       if (isHeldBy({ ...plan, mode: 'stop', reason: '' }, dataUserOf(assignment)))
-        await this.#finish(application);
+        await this.finishReplacement(application);
     }
   }
 
@@ -80,13 +80,13 @@ export class DraftedVolumeFiles implements VolumeFiles {
     if (!this.#isResumeDue) return;
     this.#isResumeDue = false;
     for (const application of await this.#listApplications(COMMITTED))
-      await this.#finish(application).catch(() => undefined);
+      await this.finishReplacement(application).catch(() => undefined);
     for (const application of await this.#listApplications(DRAFTS))
       if (!this.#drafting.has(application))
         await this.#removeDraft(application).catch(() => undefined);
   }
 
-  #finish(application: string): Promise<void> {
+  finishReplacement(application: string): Promise<void> {
     const committed = join(this.#directory, COMMITTED, application);
     return this.#queue.run(application, async () => {
       if (!existsSync(committed)) return;

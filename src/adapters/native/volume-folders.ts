@@ -193,12 +193,12 @@ export class FileVolumeFolders implements VolumeFolders {
   }
 
   /** Accepts the new folders as the data of their volumes, even if the old ones were missing. */
-  async #markReplaced({ hostFolders, ids, volumes }: VolumeReplacement): Promise<void> {
+  async #markReplaced({ hostFolders, volumes }: VolumeReplacement): Promise<void> {
     const all = await this.#used.read();
     for (const volume of volumes)
       await this.#run(volume, async () => {
         await discardFill(join(this.#directory, volume));
-        await this.#writeId(volume, ids?.[volume] ?? all.get(volume)?.id);
+        await this.#writeId(volume, all.get(volume)?.id);
         await this.#recordUse(volume);
       });
     for (const [volume, used] of all) {

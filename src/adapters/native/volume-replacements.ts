@@ -34,7 +34,6 @@ const planSchema = z.object({
   application: z.string(),
   volumes: z.array(z.string()),
   hostFolders: z.array(z.string()),
-  ids: z.optional(z.record(z.string(), z.string())),
 });
 
 /** `directory` contains the node's volumes. Changes no data if it rejects before the rename. */

@@ -234,12 +234,13 @@ function writeRoutes(
     },
     (request, reply) => {
       const { name } = request.params;
-      const { draining, force } = request.body;
+      const { draining, force, moveVolumes } = request.body;
       return write(request, reply, '/drain', name, {
         type: 'drainChild',
         child: name,
         draining,
         ...(force && { isForced: true }),
+        ...(moveVolumes && { movesVolumes: true }),
       });
     },
   );

@@ -96,7 +96,7 @@ function migrateRoute(api: Api): void {
         operationId: 'migrateInstance',
         summary: 'Moves an instance: a new one starts, then the old one stops (MIGRATE in edgeIO)',
         description:
-          'Without a cluster or a node, it moves to any other node. With live=true, a virtual machine keeps its memory and its disk; the field `migration` of the instance shows the progress.',
+          'Without a cluster or a node, it moves to any other node. With live=true, a virtual machine keeps its memory and its disk; the field `migration` of the instance shows the progress. An instance with data moves together with its application and volumes; listVolumeMoves shows the progress.',
         tags,
         params: instanceParamsSchema,
         body: migrateBodySchema,

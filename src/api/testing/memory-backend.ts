@@ -378,6 +378,7 @@ export class MemoryBackend implements Backend {
         return this.service(request.name)
           ? changed(request.name)
           : missing(`service ${request.name}`);
+      case 'unlockVolumes':
       case 'migrateInstance':
         return this.instance(request.instance)
           ? changed(request.instance)
@@ -441,6 +442,9 @@ export class MemoryBackend implements Backend {
       case 'beginVolumeDeletion':
       case 'deleteVolume':
       case 'acceptVolumeLoss':
+      case 'advanceVolumeMove':
+      case 'forgetMovedCopy':
+        return changed('');
       case 'accessVolumes':
       case 'cancelRun': {
         const command = { type: 'request', request } as const;

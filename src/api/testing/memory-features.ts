@@ -23,6 +23,7 @@ import {
 import { createUpgradeApi } from '../../features/upgrades/api/index.ts';
 import type { UpgradeRouter } from '../../features/upgrades/api/routes.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { createMoveApi } from '../../services/volume-moves/api/routes.ts';
 import type { ApiFeature } from '../feature.ts';
 import type { MemoryBackend } from './memory-backend.ts';
 
@@ -84,6 +85,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
       isOnline: () => false,
       callNode: fail,
     }),
+    createMoveApi({ list: () => [], unlock: async () => undefined }),
   ];
 }
 

@@ -182,6 +182,8 @@ const WORK_ROWS = [
   row('GET /v1/instances/:id/logs', READERS, instance),
   row('GET /v1/instances/:id/metrics', READERS, instance),
   row('POST /v1/instances/:id/migrate', WRITERS, { ...instance, body: {} }),
+  row('POST /v1/instances/:id/unlock', WRITERS, instance),
+  row('GET /v1/volume-moves', READERS),
   row('GET /v1/debug/:name/exec', WRITERS, { ...service, query: 'command=id' }),
   row('GET /v1/debug/:name/download', WRITERS, { ...instance, query: 'path=data' }),
   row('GET /v1/debug/:name/upload', WRITERS, { ...instance, query: 'path=data&name=x' }),

@@ -26,6 +26,7 @@ import {
 } from '../../api/schemas.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { encodeResource } from '../../core/kinds/registry.ts';
+import { CodedError } from '../../core/model/errors.ts';
 import type { LabelChanges } from '../../core/model/labels.ts';
 import type { ConnectionView } from '../../core/model/messages/connections.ts';
 import type { LinkSettings } from '../../core/model/messages/link-settings.ts';
@@ -252,8 +253,24 @@ export class ApiClient {
     return this.#write(outcomeSchema, 'POST', `${childPath('node', name)}/link`, settings);
   }
 
-  drain(kind: ChildKind, name: string, draining: boolean, force = false): Promise<ApplyOutcome> {
-    const body = force ? { draining, force } : { draining };
+  async hasChild(kind: ChildKind, name: string): Promise<boolean> {
+    try {
+      await this.child(kind, name);
+      return true;
+    } catch (error) {
+      if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
+      return false;
+    }
+  }
+
+  drain(
+    kind: ChildKind,
+    name: string,
+    draining: boolean,
+    force = false,
+    moveVolumes = false,
+  ): Promise<ApplyOutcome> {
+    const body = { draining, ...(force && { force }), ...(moveVolumes && { moveVolumes }) };
     return this.#write(outcomeSchema, 'POST', `${childPath(kind, name)}/drain`, body);
   }
 

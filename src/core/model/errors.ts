@@ -62,6 +62,11 @@ const table = {
     message: 'The live migration failed',
     hint: 'The instance stays where it is. Choose another target with --to, or move it without --live.',
   },
+  move_failed: {
+    status: 409,
+    message: 'The move failed',
+    hint: 'The services and their data stay where they were. Fix the cause and try again.',
+  },
   update_failed: {
     status: 409,
     message: 'The update failed and was rolled back',

@@ -90,6 +90,8 @@ export type ClientRequest =
       readonly draining: boolean;
       /** Drain the child even if that leaves a site without one of its services. */
       readonly isForced?: boolean | undefined;
+      /** Also move the instances that have data, to other nodes of this orchestrator. */
+      readonly movesVolumes?: boolean | undefined;
     }
   /**
    * Changes the labels of a node, or the trusted labels of a cluster. They take precedence over

@@ -34,7 +34,10 @@ import { HandoverOrders } from '../../services/self-organising/core/handover-ord
 import { serviceDirectory } from '../../services/self-organising/core/service-directory.ts';
 import { SiblingGrids } from '../../services/self-organising/core/sibling-grids.ts';
 import { serviceUsersView } from '../../services/self-organising/core/user-views.ts';
+import { chooseMoveTarget } from '../../services/volume-moves/core/choose-target.ts';
+import type { VolumeMove } from '../../services/volume-moves/core/records.ts';
 import { VolumeDecider } from '../../services/volumes/core/volume-decider.ts';
+import type { Result } from '../base/result.ts';
 import type { Leadership } from '../model/messages/leadership.ts';
 import type { DesiredMessage } from '../model/messages/messages.ts';
 import type { PeerReport } from '../model/messages/peer-report.ts';
@@ -256,6 +259,10 @@ export class Orchestrator {
   refuseOutage(child: string, nowMs: number): RequestRefusal | null {
     this.#placer.beginRound(nowMs); // otherwise it uses the candidates of the last round
     return refuseOutage(this.state, child, (...asked) => this.#placer.placesOf(...asked));
+  }
+
+  chooseMoveTarget(move: VolumeMove, nowMs: number): Result<string, string> {
+    return chooseMoveTarget(this.state, this.#placer, move, nowMs);
   }
 
   surveyForRebalance(request: RebalanceRequest, nowMs: number): RebalanceSurvey {

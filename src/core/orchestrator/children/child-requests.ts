@@ -4,6 +4,7 @@ import {
   declaredChildNames,
   reservesAllSiteNames,
 } from '../../../services/values/core/reserved-names.ts';
+import { queueDrainMoves } from '../../../services/volume-moves/core/queue.ts';
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { forgetVolumesOf } from '../../../services/volumes/core/volume-requests.ts';
 import { formatDuration } from '../../base/duration.ts';
@@ -104,10 +105,14 @@ export const setNodeLink: RequestHandler<'setNodeLink'> = (state, { child, setti
   return ok({ effect: 'changed', name: child });
 };
 
-export const drainChild: RequestHandler<'drainChild'> = (state, { child, draining }, changes) => {
+export const drainChild: RequestHandler<'drainChild'> = (state, request, changes, atMs) => {
+  const { child, draining, movesVolumes } = request;
   const member = state.children.get(child);
   if (!member) return refuseRequest('not_found', `node or site ${child}`);
-  if (member.draining === draining) return ok({ effect: 'unchanged', name: child });
+  if (movesVolumes && (!draining || member.record.kind !== 'node'))
+    return refuseRequest('invalid_request', 'only the drain of a node can move volumes');
+  if (movesVolumes) queueDrainMoves(state, child, changes, atMs);
+  else if (member.draining === draining) return ok({ effect: 'unchanged', name: child });
   member.draining = draining;
   member.drainedBy = changes.actor;
   if (draining) member.cordoned = true;
@@ -115,7 +120,7 @@ export const drainChild: RequestHandler<'drainChild'> = (state, { child, drainin
   for (const instance of state.instancesOn(child)) {
     changes.changedServices.add(instance.service);
     const spec = state.specOf(instance);
-    if (draining && isBoundToData(state, instance) && !isForEachPlace(spec))
+    if (draining && !movesVolumes && isBoundToData(state, instance) && !isForEachPlace(spec))
       changes.event(
         `instance/${instance.id}`,
         `not moved: ${child} has its ${describeStateKind(spec)}`,

@@ -300,6 +300,8 @@ export interface RequestedMove {
    * The stage of a live migration (live-moves.ts). Undefined if the successor starts from scratch.
    */
   readonly live?: 'requested' | 'preparing' | 'transferring' | 'switched' | undefined;
+  /** The instance moves with its data, and the reconciler leaves that to the coordinator. */
+  readonly isWithData?: true | undefined;
 }
 
 export function isOverdue({ deadlineMs }: RequestedMove, clock: ClockHistory): boolean {
@@ -316,6 +318,8 @@ export interface InstanceRecord {
   readonly replaces: string | null;
   /** The instance starts only after the one that it replaces has stopped (staging.ts). */
   isStaging?: true | undefined;
+  /** With `isStaging`: it has no volumes until the move of its predecessor is committed. */
+  awaitsData?: true | undefined;
   /** With `isStaging`: it waits only for its application, and starts beside its predecessor. */
   startsBeside?: true | undefined;
   /** With `startsBeside`: the switch has begun, so it waits only for the stopping members. */
@@ -386,6 +390,11 @@ export interface InstanceRecord {
   /** For an instance that is assigned to a cluster: its last traced change (open-traces.ts). */
   trace?: TraceContext | undefined;
   changedAtMs: number;
+}
+
+/** Whether the instance is on either side of a move with data (ADR 0093). */
+export function isInVolumeMove({ awaitsData, move }: InstanceRecord): boolean {
+  return (awaitsData ?? move?.isWithData) === true;
 }
 
 /** The version of the child's desired state that contains the instance's newest spec. */

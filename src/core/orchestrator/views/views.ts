@@ -137,6 +137,8 @@ export function stateOf(
   const isPending = own === 'SCHEDULED_NODE' || own === 'STARTING';
   const fault = isPending ? explainFault(context, instance) : '';
   if (successor === null) return { state: own, reason: fault || report.reason };
+  if (successor.awaitsData)
+    return { state: 'MIGRATING', reason: `its data is being copied for ${successor.id}` };
   const waits = successor.child === null ? waitingReason(successor, context) : '';
   // An update is not a migration: the successor often starts on the same node.
   const isUpdate = successor.generation !== instance.generation && instance.move === null;

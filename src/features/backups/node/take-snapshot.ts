@@ -15,11 +15,11 @@ import { OutputTail } from '../../../drivers/agent/output-tail.ts';
 import { syncFileSystem } from '../../../io/sync-files.ts';
 import { draftPathOf } from '../../../ports/volume-folders.ts';
 import type { DataFolders } from '../../../services/volumes/core/application-data.ts';
+import { whileSpaceLasts } from '../../../services/volumes/node/disk-space.ts';
 import { backupLimits } from '../core/limits.ts';
 import { backupSettingsOf } from '../core/policy.ts';
 import { snapshotSchema, type VolumeSnapshot } from '../core/snapshot.ts';
 import type { LocalApplication } from './application.ts';
-import { whileSpaceLasts } from './disk-space.ts';
 import type { JobProgress } from './job.ts';
 import type { ResticRepository } from './restic.ts';
 

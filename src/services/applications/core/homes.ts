@@ -55,7 +55,9 @@ function placedInstancesOf(state: OrchestratorState, members: readonly ServiceRe
     const spec = currentSpecOf(member);
     const instances = state.instancesOf(member.key).toReversed(); // a successor comes first
     return instances.flatMap((one) =>
-      one.leaving === null && canBeHome(state, spec, one.child) ? { instance: one, spec } : [],
+      one.leaving === null && !one.awaitsData && canBeHome(state, spec, one.child)
+        ? { instance: one, spec }
+        : [],
     );
   });
 }

@@ -6,11 +6,13 @@ import { withClient } from '../../../cli/connect.ts';
 import { fullNameIn } from '../../../cli/namespaces.ts';
 import { addExamples, addWaitOptions, type WaitFlags } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
-import { CodedError } from '../../../core/model/errors.ts';
+import type { InstanceView } from '../../../core/model/views/views.ts';
+import { migrateData } from '../../volume-moves/cli/migrate-data.ts';
 
 interface MigrateFlags extends WaitFlags {
   readonly to?: string;
   readonly live?: boolean;
+  readonly unlock?: boolean;
 }
 
 interface MigrationPlace {
@@ -25,6 +27,8 @@ export function register(program: Command, shell: Shell): void {
       'Moves an instance: a new instance starts on the target, then the old one stops. ' +
         'The old one keeps running if the new one cannot be placed within 2 minutes, or if the new ' +
         'one is not ready within update.deadline.\n\n' +
+        'An instance with data moves with its application and its volumes, and is stopped briefly. ' +
+        'The command waits for such a move (docs/how-to/move-volumes.md).\n\n' +
         'To cancel a migration, migrate the instance to the node where it runs now.',
     )
     .argument('<instance>', 'name of the instance, for example web-3')
@@ -37,7 +41,8 @@ export function register(program: Command, shell: Shell): void {
     .option(
       '--live',
       'move a running virtual machine with its memory and disk, and wait until it has arrived',
-    );
+    )
+    .option('--unlock', 'start with the data of an unfinished move whose orchestrator is lost');
   addWaitOptions(command, 'the new instance is running');
   addExamples(
     command,
@@ -48,9 +53,12 @@ export function register(program: Command, shell: Shell): void {
   ).action(async (instance: string, flags: MigrateFlags, called: Command) => {
     await withClient(shell, called, async (client) => {
       const id = fullNameIn(client, 'instance', instance);
-      const { service, child, node: path } = await client.instance(id);
+      if (flags.unlock) return unlock(client, shell, id);
+      const view = await client.instance(id);
+      const { service, child, node: path } = view;
       const place = flags.to === undefined ? {} : await resolvePlace(client, flags.to);
       if (flags.live) return migrateLive(client, shell, id, place);
+      if (view.isBound) return migrateData(client, shell, view, await pathOf(client, view, place));
       await client.migrate(id, place);
       const effect = isThere(child, path, place) ? 'stays on' : 'is migrating to';
       shell.stdout.write(
@@ -61,6 +69,18 @@ export function register(program: Command, shell: Shell): void {
       await waitForServices(client, shell, [service], flags.timeout);
     });
   });
+}
+
+async function unlock({ transport }: ApiClient, shell: Shell, id: string): Promise<void> {
+  await transport.json('POST', `/v1/instances/${encodeURIComponent(id)}/unlock`);
+  shell.stdout.write(`instance/${id} unlocked\n`);
+}
+
+/** The name of a node alone means a node of this orchestrator, or else of the instance's site. */
+async function pathOf(client: ApiClient, view: InstanceView, { cluster, node }: MigrationPlace) {
+  const path = [cluster, node].flatMap((part) => part?.split('/') ?? []);
+  if (cluster || !node || (await client.hasChild('node', node))) return path;
+  return [...view.node.split('/').slice(0, -1), ...path];
 }
 
 async function migrateLive(client: ApiClient, shell: Shell, id: string, place: MigrationPlace) {
@@ -97,19 +117,9 @@ async function resolvePlace(client: ApiClient, text: string): Promise<MigrationP
   if (rest.length > 0) {
     if (first === 'node') return { node: rest.join('/') };
     // A site may itself be called `site`.
-    if (first === 'cluster' || (first === 'site' && !(await isSite(client, first))))
+    if (first === 'cluster' || (first === 'site' && !(await client.hasChild('cluster', first))))
       return { cluster: rest.join('/') };
     return { cluster: first, node: rest.join('/') };
   }
-  return (await isSite(client, first)) ? { cluster: first } : { node: first };
-}
-
-async function isSite(client: ApiClient, name: string): Promise<boolean> {
-  try {
-    await client.child('cluster', name);
-    return true;
-  } catch (error) {
-    if (!(error instanceof CodedError) || error.code !== 'not_found') throw error;
-    return false;
-  }
+  return (await client.hasChild('cluster', first)) ? { cluster: first } : { node: first };
 }

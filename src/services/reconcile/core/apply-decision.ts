@@ -413,6 +413,8 @@ function createInstance(
     (decision.replaces === null && exceedsMax(service, assignment, decision.addition))
   ) {
     if (decision.child !== null) changes.capacityFreed = true;
+    // A move may have taken the number since the round, so the service is decided again.
+    if (service && decision.number < state.nextNumber) changes.changedServices.add(service.key);
     return;
   }
   state.nextNumber = decision.number + 1;

@@ -41,6 +41,7 @@ import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import {
   assignedVersion,
   type InstanceRecord,
+  isInVolumeMove,
   isOverdue,
   type RequestedMove,
   type ServiceRecord,
@@ -196,7 +197,7 @@ function markLost(plan: ServicePlan): void {
   // new successor can be created.
   for (const [oldId, successor] of plan.successors) {
     const old = plan.find(oldId);
-    const isNeeded = old && (plan.isHere(old) || successor.isStaging);
+    const isNeeded = old && !successor.awaitsData && (plan.isHere(old) || successor.isStaging);
     if (old && isNeeded && plan.lost.has(successor.id)) plan.dropSuccessorOf(old);
   }
 }
@@ -213,7 +214,7 @@ function regainReturned(plan: ServicePlan, instance: InstanceRecord): void {
   }
   plan.decisions.push({ do: 'regain', instance: instance.id });
   plan.lost.delete(instance.id);
-  plan.dropSuccessorOf(instance);
+  if (!isInVolumeMove(instance)) plan.dropSuccessorOf(instance);
 }
 
 function unplaceRefused(plan: ServicePlan): void {
@@ -278,7 +279,7 @@ function beginMoves(plan: ServicePlan): void {
   const { generation } = plan;
   const isAway = testAwayFromHome(plan);
   for (const instance of plan.kept) {
-    if (!plan.isHere(instance) || instance.move?.live) continue;
+    if (!plan.isHere(instance) || instance.move?.live || isInVolumeMove(instance)) continue;
     const successor = plan.successors.get(instance.id);
     const givesUp = instance.move !== null && hasMoveFailed(plan, instance.move, successor);
     const move = givesUp ? null : instance.move;
@@ -376,8 +377,8 @@ function doesCount(plan: ServicePlan, instance: InstanceRecord): boolean {
 
 function placeWaiting(plan: ServicePlan): void {
   for (const instance of plan.kept) {
-    const { child, id } = instance;
-    if (child !== null || plan.stopped.has(id) || plan.unplaced.has(id)) continue;
+    const { awaitsData, child, id } = instance;
+    if (child !== null || awaitsData || plan.stopped.has(id) || plan.unplaced.has(id)) continue;
     if (!plan.mayPlaceMore) return;
     placeInstance(plan, instance);
   }

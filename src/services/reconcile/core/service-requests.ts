@@ -14,7 +14,7 @@ import {
   replicasOf,
 } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { describeStateKind, hasState } from '../../../core/model/spec/volume.ts';
+import { hasState } from '../../../core/model/spec/volume.ts';
 import {
   findTakenPort,
   findUnshared,
@@ -40,6 +40,7 @@ import {
   liveMoveObstacle,
 } from '../../live-migration/core/live-move-requests.ts';
 import { noteVersion } from '../../rollouts/core/versions.ts';
+import { migrateWithData } from '../../volume-moves/core/queue.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { describeUnsharedVolume } from '../../volumes/core/shared-volumes.ts';
 import { stopDeletedInstances } from './apply-decision.ts';
@@ -291,11 +292,10 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
       'conflict',
       `instance ${instance.id} runs on every node, so it cannot move`,
     );
-  if (isBoundToData(state, instance))
-    return refuseRequest(
-      'conflict',
-      `instance ${instance.id} stays on ${instance.child}, which has its ${describeStateKind(state.specOf(instance))}`,
-    );
+  if (isBoundToData(state, instance) || instance.awaitsData)
+    return request.live
+      ? refuseRequest('conflict', `instance ${instance.id} has data; migrate it without --live`)
+      : migrateWithData(state, { instance, wanted: target }, changes, atMs);
   const { application } = state.specOf(instance);
   const service = must(state.services.get(instance.service), 'a service');
   if (isColocated(state.specOf(instance)) && siblingsOf(state, service).length > 0)

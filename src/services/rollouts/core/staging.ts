@@ -158,7 +158,7 @@ function mayStopFirst(plan: ServicePlan, successor: InstanceRecord, old: Instanc
  * those that may start.
  */
 export function advanceStaging(plan: ServicePlan): void {
-  const staging = plan.kept.filter(({ isStaging }) => isStaging);
+  const staging = plan.kept.filter(({ awaitsData, isStaging }) => isStaging && !awaitsData);
   if (staging.length === 0) return;
   const isRecreateDue = recreatedInstances(plan).every(
     ({ id, leaving }) => leaving !== null || isStaged(plan, plan.successors.get(id)),

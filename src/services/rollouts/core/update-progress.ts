@@ -12,6 +12,7 @@ import type {
   ServiceRecord,
   StopReason,
 } from '../../../core/orchestrator/state/records.ts';
+import { isInVolumeMove } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { isColocated } from '../../applications/core/members.ts';
 import { releaseSiblings } from '../../applications/core/site-releases.ts';
@@ -230,7 +231,7 @@ function changesOnlyDependencies(plan: ServicePlan, instance: InstanceRecord): b
 export function finishReplacements(plan: ServicePlan): void {
   for (const [oldId, successor] of plan.successors) {
     const old = plan.find(oldId);
-    if (!old || plan.stopped.has(oldId)) continue;
+    if (!old || plan.stopped.has(oldId) || successor.awaitsData) continue;
     // A stopped service has nothing to hand over, so a drain need not wait for its start.
     const isIdleMove =
       old.generation === successor.generation &&
@@ -336,7 +337,9 @@ export function updateOutdated(plan: ServicePlan): void {
  * already be at the successor, so stopping the successor would leave the service without a running
  * machine (reconcile/ready-before-stop).
  */
-function isInLiveMove(plan: ServicePlan, { move, replaces }: InstanceRecord): boolean {
+function isInLiveMove(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const { move, replaces } = instance;
+  if (isInVolumeMove(instance)) return true; // its coordinator cancels it for the update
   return (move?.live ?? plan.find(replaces ?? '')?.move?.live) !== undefined;
 }
 

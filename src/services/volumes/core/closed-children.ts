@@ -1,14 +1,16 @@
 /**
  * Children that may be dissolved or released without a further check, and must therefore not get
- * any data (topology/closed-before-release).
+ * any data (topology/closed-before-release), and children with the invalid copy of a move.
  */
+
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import { hasState, keepsImageVolumes } from '../../../core/model/spec/volume.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { specOf } from '../../rollouts/core/versions.ts';
+import { listInvalidCopies } from '../../volume-moves/core/records.ts';
 import { type DataContext, hasData } from './reported-data.ts';
-import { isStateful } from './volumes.ts';
+import { isStateful, ownerOfService } from './volumes.ts';
 
 /** Whether this program has run on the own nodes, and has created no volume there. */
 function isKnownStateless(state: OrchestratorState, key: string, spec: ServiceSpec): boolean {
@@ -24,6 +26,8 @@ function isKnownStateless(state: OrchestratorState, key: string, spec: ServiceSp
 function findClosed(state: OrchestratorState, key: string, spec: ServiceSpec): [string, string][] {
   if (!hasState(spec) && !keepsImageVolumes(spec)) return [];
   const closed = state.queries.flatMap((feature) => feature.closedChildren?.(state) ?? []);
+  const service = state.services.get(key);
+  if (service) closed.push(...listInvalidCopies(state, ownerOfService(service), spec));
   if (closed.length === 0 || !isKnownStateless(state, key, spec)) return closed;
   // The own nodes prove nothing about a cluster, whose site values may name another image.
   return closed.filter(([name]) => state.children.get(name)?.record.kind !== 'node');

@@ -1,6 +1,6 @@
 /**
  * A hold keeps instances away from data that the node is copying or replacing. Holds are not
- * stored, so no crash can leave an application stopped.
+ * stored, so no crash can leave an application stopped. Only a move restores its hold (ADR 0093).
  *
  *  - volumes/hold-keeps-writers-out: No instance that writes to a held folder begins to start.
  */
@@ -20,6 +20,8 @@ export interface VolumeHold extends DataFolders {
    */
   readonly mode: 'freeze' | 'stop';
   readonly application: string;
+  /** Further services that `stop` stops, named as `volumeOwner` returns them. */
+  readonly owners?: readonly string[];
   /** What a stopped instance reports, such as `its volumes are being restored`. */
   readonly reason: string;
 }
@@ -29,6 +31,7 @@ export function isHeldBy(hold: VolumeHold, user: DataUser): boolean {
   if (hold.mode === 'freeze') return false;
   return (
     applicationOfUser(user) === hold.application ||
+    hold.owners?.includes(user.owner) ||
     user.spec.volumes.some((volume) => hold.volumes.includes(fullVolumeName(user.owner, volume)))
   );
 }

@@ -43,6 +43,7 @@ import type {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Demand } from '../../../core/placement/requirement.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
+import { isInvalidCopy } from '../../volume-moves/core/records.ts';
 import { mergeReports, type VolumeRecord } from './volume-id-table.ts';
 import { servicesOf } from './volume-requests.ts';
 import {
@@ -210,6 +211,7 @@ function isAdoptable(state: OrchestratorState, child: string, record: VolumeReco
   return (
     record.state !== 'deleted' &&
     !sets.some((set) => set.names.includes(name) && isSettled(set)) &&
+    !isInvalidCopy(state, child, record.name) &&
     state.volumes.size < limits.volumeSets / 2
   );
 }

@@ -43,19 +43,26 @@ export const deleteVolume: RequestHandler<'deleteVolume'> = (state, request, cha
   const sets = deletableSets(state, request);
   if (!sets.ok) return sets;
   const what = `${owner}/${name}`;
-  for (const set of sets.value) {
+  dropVolume(state, child, what);
+  for (const service of servicesOf(state, owner)) changes.changedServices.add(service.key);
+  changes.event(`volume/${what}`, `deleted on ${child}`);
+  return ok({ effect: 'deleted', name: what });
+};
+
+/** Removes a volume, such as `db/data`, from the child's sets, and ignores its further reports. */
+export function dropVolume(state: OrchestratorState, child: string, volume: string): void {
+  const [owner = '', name = ''] = volume.split('/');
+  for (const set of state.volumes.of(owner)) {
+    if (set.child !== child || !set.names.includes(name)) continue;
     if (name === HOST_FOLDERS) set.folders = undefined;
     dropFromSet(state, set, name);
   }
   const records = state.volumes.ids.of(child);
   state.volumes.ids.set(
     child,
-    records.map((record) => (record.name === what ? { ...record, state: 'deleted' } : record)),
+    records.map((record) => (record.name === volume ? { ...record, state: 'deleted' } : record)),
   );
-  for (const service of servicesOf(state, owner)) changes.changedServices.add(service.key);
-  changes.event(`volume/${what}`, `deleted on ${child}`);
-  return ok({ effect: 'deleted', name: what });
-};
+}
 
 function deletableSets(
   state: OrchestratorState,

@@ -199,6 +199,7 @@ export function inheritsVolumes(
   instance: InstanceRecord,
   child = instance.child,
 ): boolean {
+  if (instance.awaitsData) return true;
   if (!instance.isStaging) return false;
   return replacedInstances(state, instance).some(
     (old) => old.child !== null && old.child === (child ?? old.child) && hasVolumes(state, old),
@@ -233,7 +234,7 @@ export function claimVolumes(
 ): void {
   const volumes = usedVolumesOf(state, instance.service, state.specOf(instance));
   const { child } = instance;
-  if (volumes.length === 0 || child === null) return;
+  if (volumes.length === 0 || child === null || instance.awaitsData) return;
   const owner = ownerOf(state, instance);
   const copies = instancesOfOwner(state, instance).filter((one) => one.child === child).length;
   const shared = volumes.filter(
@@ -281,10 +282,11 @@ export function leaveVolumes(
   const { child, id } = instance;
   // A successor that is staging on the same child takes the volumes over.
   const isInherited = state.successorOf(id)?.child === child;
+  const hasNeverRun = isRefused || (instance.isStaging && state.assignmentOf(instance)?.isStaging);
   const hasOtherUser = ({ names, owner, users }: VolumeSet) =>
     users && instancesUsing(state, `${owner}/${names[0]}`, child).some((one) => one.id !== id);
   for (const set of latestSetsOf(state, instance))
-    if (isRefused && !set.isUsed && !isInherited && !hasOtherUser(set)) state.volumes.remove(set);
+    if (hasNeverRun && !set.isUsed && !isInherited && !hasOtherUser(set)) state.volumes.remove(set);
     else state.volumes.put(set);
 }
 
@@ -476,7 +478,8 @@ export function assertVolumes(state: OrchestratorState): void {
       !hasState(state.specOf(instance))
     )
       continue;
-    if (inheritsVolumes(state, instance)) continue;
+    const hasMovedAway = instance.leaving !== null && instance.move?.isWithData;
+    if (hasMovedAway || inheritsVolumes(state, instance)) continue;
     const owner = ownerOf(state, instance);
     const key = `${owner} ${child}`;
     assert(

@@ -34,7 +34,7 @@ export class VolumeHolds {
     const { changed, confirmStop, core } = this.#components;
     await this.#waitWhile(() => {
       const other = [...this.#holds].find((one) => haveCommonFolder(one, hold));
-      if (other) return `${other.application} is busy: ${other.reason}`;
+      if (other) return `the application is busy: ${other.reason}`;
       this.#holds.add(hold);
       return null;
     });
@@ -53,6 +53,16 @@ export class VolumeHolds {
       this.#holds.delete(hold);
       changed([...this.#holds]);
     }
+  }
+
+  /** Imposes the hold at once, even beside another one. Returns a function that lifts it. */
+  keep(hold: VolumeHold): () => void {
+    const { changed } = this.#components;
+    changed([...this.#holds.add(hold)]);
+    return () => {
+      this.#holds.delete(hold);
+      changed([...this.#holds]);
+    };
   }
 
   instancesUnder(hold: VolumeHold): readonly Assignment[] {

@@ -1,5 +1,5 @@
 /**
- * Stops work on snapshots before it fills a disk.
+ * Stops a snapshot, a restore or a move before it fills a disk.
  *
  *  - backups/leave-space-for-services: A snapshot, a download or a restore fails while the disk
  *    still has space for the services, and before the node would stop one of them.

@@ -1,0 +1,139 @@
+/** Finds the instances and volumes that can only move together. */
+import { scopeOfInstance } from '../../../core/access/scopes.ts';
+import { must } from '../../../core/base/assert.ts';
+import { isEqual } from '../../../core/base/equal.ts';
+import { hostFoldersOf, overlaps } from '../../../core/model/spec/host-folders.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import { fullVolumeName, isHostFolders } from '../../../core/model/spec/volume.ts';
+import type { InstanceRecord, VolumeSet } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { isColocated, isOutdatedInstance } from '../../applications/core/members.ts';
+import { isOnTrial } from '../../rollouts/core/versions.ts';
+import {
+  applicationOfUser,
+  type DataUser,
+  foldersWrittenBy,
+} from '../../volumes/core/application-data.ts';
+import { ownerOf } from '../../volumes/core/volumes.ts';
+import { moveLimits } from './limits.ts';
+import type { MovedData } from './schema.ts';
+
+interface MovingInstance extends DataUser {
+  readonly instance: InstanceRecord;
+}
+
+export interface MoveGroup {
+  readonly child: string;
+  readonly members: readonly MovingInstance[];
+  readonly sets: readonly VolumeSet[];
+  readonly data: Omit<MovedData, 'id'>;
+}
+
+/** The group has the instance's application, and whatever shares data with one of its members. */
+export function findMoveGroup(state: OrchestratorState, first: InstanceRecord): MoveGroup {
+  const child = must(first.child, 'a placed instance');
+  const toMember = (instance: InstanceRecord) => ({
+    instance,
+    owner: ownerOf(state, instance),
+    spec: state.specOf(instance),
+  });
+  const setsHere = state.volumes.all().filter((set) => set.child === child);
+  const isStaying = (one: InstanceRecord) => one !== first && one.leaving === null;
+  const others = new Set(state.instancesOn(child).filter(isStaying).map(toMember));
+  const members = [toMember(first)];
+  for (const member of members)
+    for (const other of others) {
+      const sharesSet = setsHere.some((set) => usesSet(member, set) && usesSet(other, set));
+      if (!sharesSet && !areTied(member, other)) continue;
+      others.delete(other);
+      members.push(other);
+    }
+  const sets = setsHere.filter((set) => members.some((member) => usesSet(member, set)));
+  const names = sets.flatMap(volumesOfSet);
+  const volumes = state.volumes.ids
+    .of(child)
+    .filter(({ name, state }) => names.includes(name) && state !== 'deleted')
+    .flatMap(({ name }) => (isHostFolders(name) ? [] : name));
+  const { hostFolders } = foldersWrittenBy(members);
+  const data = {
+    owners: [...new Set(members.map(({ owner }) => owner))].sort(),
+    volumes: volumes.sort(),
+    hostFolders: withoutNested(hostFolders),
+  };
+  return { child, members, sets, data };
+}
+
+/** `paths` must be sorted, so that each folder comes before its subfolders. */
+export function withoutNested(paths: readonly string[]): string[] {
+  return paths.filter((path, at) => !paths.slice(0, at).some((outer) => overlaps(outer, path)));
+}
+
+export function volumesOfSet({ names, owner }: VolumeSet): string[] {
+  return names.map((name) => `${owner}/${name}`);
+}
+
+/** Includes the volumes that are no longer declared, because a rollback may need them. */
+function usesSet(user: DataUser, set: VolumeSet): boolean {
+  const { owner, spec } = user;
+  if (set.owner === owner || (isColocated(spec) && set.owner === applicationOfUser(user)))
+    return true;
+  return spec.volumes.some((one) => volumesOfSet(set).includes(fullVolumeName(owner, one)));
+}
+
+function areTied(one: DataUser, other: DataUser): boolean {
+  const areColocated = isColocated(one.spec) && isColocated(other.spec);
+  if (areColocated && applicationOfUser(one) === applicationOfUser(other)) return true;
+  return followsFolderOf(one, other) || followsFolderOf(other, one);
+}
+
+/** A per-node reader, such as a log collector, already runs on the target. */
+function followsFolderOf({ spec }: DataUser, writer: DataUser): boolean {
+  const written = foldersWrittenBy([writer]).hostFolders;
+  return hostFoldersOf(spec)
+    .filter(({ isWritable }) => isWritable || spec.replicas !== 'per-node')
+    .some(({ path }) => written.some((one) => overlaps(one, path)));
+}
+
+/** Why the group cannot leave its child, or null if it can. */
+export function findGroupObstacle(state: OrchestratorState, group: MoveGroup): string | null {
+  const { child, data, members, sets } = group;
+  const scopes = members.map(({ instance }) => scopeOfInstance(instance.id));
+  // This comes first, because the other reasons name instances that the user may not see.
+  if (!scopes.every((scope) => isEqual(scope, scopes[0])))
+    return 'a service of another namespace or orchestrator uses the same host folder';
+  for (const member of members) {
+    const obstacle = findMemberObstacle(state, member);
+    if (obstacle !== null) return `${member.instance.id} ${obstacle}`;
+  }
+  const names = sets.flatMap(volumesOfSet);
+  const missing = state.volumes.ids
+    .of(child)
+    .find(({ name, state }) => names.includes(name) && (state === 'missing' || state === 'lost'));
+  if (missing) return `the volume ${missing.name} is missing on ${child}; restore it first`;
+  if (sets.some(({ deleting }) => deleting?.length)) return 'one of its volumes is being deleted';
+  if (new Set(data.volumes).size < data.volumes.length)
+    return `${child} has several copies of its volumes, and only a single copy can leave a site`;
+  const settings = members.flatMap(({ spec }) => [spec, ...spec.volumes]);
+  if (data.hostFolders.length > 0 && !settings.some(({ backup }) => backup?.hostFolders))
+    return `it writes to the host folder ${data.hostFolders[0]}; to copy host folders too, set backup.hostFolders: true`;
+  return Object.values(data).some(({ length }) => length > moveLimits.names)
+    ? `at most ${moveLimits.names} services, volumes and host folders can move together`
+    : null;
+}
+
+function findMemberObstacle(
+  state: OrchestratorState,
+  { instance, spec }: MovingInstance,
+): string | null {
+  const service = must(state.services.get(instance.service), 'a service');
+  const isAtSite = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
+  if (spec.replicas === 'per-node') return 'runs on every node';
+  if (isAtSite && isForEachPlace(spec)) return 'runs at every site, so it cannot leave its own';
+  if (spec.placement.node !== undefined || spec.placement.cluster === instance.child)
+    return 'is pinned by spec.placement; remove that constraint first';
+  if (service.deleting) return 'is being deleted';
+  if (instance.isStaging || isOnTrial(service) || isOutdatedInstance(state, instance))
+    return 'is being updated; try again afterwards';
+  const isReplaced = instance.move ?? instance.migration ?? state.successorOf(instance.id);
+  return isReplaced && !instance.move?.isWithData ? 'is already being replaced' : null;
+}
