@@ -50,6 +50,28 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     reverts: [REPLACES_MISSING_VOLUMES],
     caught: /shops\/no-lost-sale: \S+ on jena lacks \d+ of \d+ sales/,
   },
+  'a database that crashes during a snapshot restarts only afterwards': {
+    round: { steps: ['snapshotVolume'], site: 'jena' },
+    reverts: [
+      {
+        file: 'src/core/agent/lifecycle.ts',
+        find: 'hold.mode === mode && isUnder(hold, instance)',
+        replace: 'false',
+      },
+    ],
+    caught: /volumes\/hold-keeps-writers-out: \S+ starts on jena/,
+  },
+  'a database is restored only once it has stopped': {
+    round: { steps: ['restoreVolume'], site: 'jena' },
+    reverts: [
+      {
+        file: 'src/services/volumes/node/volume-holds.ts',
+        find: "if (hold.mode === 'stop') {",
+        replace: 'if (false) {',
+      },
+    ],
+    caught: /volumes\/hold-keeps-writers-out: \S+ runs on jena/,
+  },
   'a micro cloud keeps an offline box that has the database': {
     round: { steps: ['loseCloudWorker'], site: 'chain-south-linz' },
     reverts: [

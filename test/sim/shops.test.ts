@@ -1,10 +1,11 @@
 /** The shop journey in virtual time: the `shops/` invariants of src/sim/shops. */
 import { expect, it } from 'vitest';
 import { Prng } from '../../src/core/base/prng.ts';
-import { MACHINE_KNOBS } from '../../src/sim/shops/shop-knobs.ts';
+import { BACKUP_KNOBS, MACHINE_KNOBS } from '../../src/sim/shops/shop-knobs.ts';
 import { runShopSeed } from '../../src/sim/shops/shop-run.ts';
 import {
   planApplicationRound,
+  planBackupRound,
   planCapacityRound,
   planMachineRound,
   planRound,
@@ -15,6 +16,7 @@ import { knobsOfCase, SHOP_CASE_SEED, SHOP_CASES } from './shop-cases.ts';
 
 const SEEDS = Array.from({ length: series(2, 100) }, (_, at) => at + 1);
 const APPLICATION_SEEDS = Array.from({ length: series(0, 20) }, (_, at) => at + 1);
+const BACKUP_SEEDS = Array.from({ length: series(0, 20) }, (_, at) => at + 1);
 const CAPACITY_SEEDS = Array.from({ length: series(0, 3) }, (_, at) => at + 1);
 const MACHINE_SEEDS = Array.from({ length: series(1, 20) }, (_, at) => at + 1);
 /** A seed takes 20 s of CPU time, and shares two cores with the tests of real processes. */
@@ -45,6 +47,15 @@ it.each(MACHINE_SEEDS)(
   { timeout: SEED_TIMEOUT_MS },
   async (seed) => {
     const { sales } = await runShopSeed(seed, null, MACHINE_KNOBS);
+    expect(sales).toBeGreaterThan(0);
+  },
+);
+
+it.each(BACKUP_SEEDS)(
+  'the databases come back after snapshots and restores with seed %i',
+  { timeout: SEED_TIMEOUT_MS },
+  async (seed) => {
+    const { sales } = await runShopSeed(seed, null, BACKUP_KNOBS);
     expect(sales).toBeGreaterThan(0);
   },
 );
@@ -101,6 +112,7 @@ it('random rounds use every step', () => {
   const plans = Array.from({ length: 500 }, () => [
     planRound,
     planApplicationRound,
+    planBackupRound,
     planCapacityRound,
     planMachineRound,
   ]).flat();

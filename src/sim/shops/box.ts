@@ -3,6 +3,7 @@
 import type { AgentInit } from '../../core/agent/agent.ts';
 import { integerBetween, Prng } from '../../core/base/prng.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import type { AgentDriver } from '../../drivers/agent/agent-driver.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import type { ClusterListener } from '../../features/micro-clouds/node/cluster-listener.ts';
@@ -70,8 +71,12 @@ export class Box extends Machine {
     return this.#process?.orchestrator ?? null;
   }
 
+  get agent(): AgentDriver | null {
+    return this.#process?.agent ?? null;
+  }
+
   get hasAgent(): boolean {
-    return Boolean(this.#process?.agent);
+    return this.agent !== null;
   }
 
   /** Ends the process. Returns the function that starts it again, unless it is kept off twice. */

@@ -3,7 +3,9 @@
  * completes migrations.
  */
 import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
+import type { AgentDriver } from '../../drivers/agent/agent-driver.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
+import { SimulationFailure } from '../kernel/failure.ts';
 import { Host, type SimulatedRuntime } from '../runtime.ts';
 import type { Box } from './box.ts';
 import { memberOf } from './shop-application.ts';
@@ -25,6 +27,8 @@ export interface ShopProgram {
 }
 
 export class ShopHost extends Host {
+  /** The agent that is copying or replacing the database's files under a hold. */
+  holder: AgentDriver | null = null;
   readonly #world: ShopWorld;
   readonly #box: Box;
   /** By instance, as of its last start. */
@@ -45,9 +49,19 @@ export class ShopHost extends Host {
     return this.running().flatMap((id) => this.#programs.get(id) ?? []);
   }
 
-  /** Whether no fault of the machine keeps the service from starting. */
+  checkHold({ id, service }: Assignment, event: string): void {
+    if (!this.#isHeld(service)) return;
+    const problem = `${id} ${event} on ${this.#box.name} while its volume is held`;
+    this.#world.fail(new SimulationFailure(`volumes/hold-keeps-writers-out: ${problem}`));
+  }
+
+  #isHeld(service: string): boolean {
+    return service === 'db' && this.holder !== null && this.holder === this.#box.agent;
+  }
+
+  /** Whether neither a hold nor a fault of the machine keeps the service from starting. */
   canStart(service: string): boolean {
-    if (this.findings.DiskUnwritable !== undefined) return false;
+    if (this.findings.DiskUnwritable !== undefined || this.#isHeld(service)) return false;
     const needsEngine = service === 'db' && this.#world.knobs.databaseRuntime === 'container';
     return !needsEngine || (!this.isEngineDown && this.engineHang === null);
   }
@@ -70,6 +84,7 @@ export class ShopHost extends Host {
   override stop(runtime: SimulatedRuntime, id: string, graceMs: number): Promise<void> {
     const program = this.programs().find(({ assignment }) => assignment.id === id);
     const { application, uptime } = this.#world;
+    if (program) this.checkHold(program.assignment, 'is stopped');
     if (program) (memberOf(program.assignment.service) ? application : uptime).checkStop(program);
     return super.stop(runtime, id, graceMs);
   }
@@ -77,6 +92,7 @@ export class ShopHost extends Host {
   #starts(id: string): void {
     const program = this.#programs.get(id);
     if (!program) return;
+    this.checkHold(program.assignment, 'starts');
     this.#world.sales.checkStart(program);
     checkSettings(this.#world, program);
     const member = memberOf(program.assignment.service);

@@ -16,8 +16,10 @@ export interface ShopKnobs extends NodeWorldKnobs {
   readonly rounds: number | readonly RoundPlan[];
   /** The number of rounds with the application, which follow random rounds. */
   readonly applicationRounds: number;
-  /** The number of rounds in which a box breaks while it stays up. They come last. */
+  /** The number of rounds in which a box breaks while it stays up. */
   readonly machineRounds: number;
+  /** The number of rounds with snapshots and restores of volumes. They come last. */
+  readonly backupRounds: number;
   /** The runtime of the databases. Other services are always processes. */
   readonly databaseRuntime: 'process' | 'container';
   /** Whether days pass tick by tick, which takes minutes. Otherwise all clocks skip the hours. */
@@ -26,6 +28,9 @@ export interface ShopKnobs extends NodeWorldKnobs {
 
 /** The knobs of `npm run sim -- shop-machines`. */
 export const MACHINE_KNOBS = { rounds: 0, machineRounds: 3, databaseRuntime: 'container' } as const;
+
+/** The knobs of `npm run sim -- shop-backups`. */
+export const BACKUP_KNOBS = { rounds: 0, backupRounds: 3, databaseRuntime: 'container' } as const;
 
 export function shopKnobsOf(seed: number): ShopKnobs {
   const random = new Prng(seed);
@@ -46,6 +51,7 @@ export function shopKnobsOf(seed: number): ShopKnobs {
     rounds: 8,
     applicationRounds: 0,
     machineRounds: 0,
+    backupRounds: 0,
     databaseRuntime: 'process',
     ticksThroughDays: false,
   };

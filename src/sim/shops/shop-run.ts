@@ -19,6 +19,7 @@ import { ShopWorld } from './shop-world.ts';
 import {
   needsApplication,
   planApplicationRound,
+  planBackupRound,
   planMachineRound,
   planRound,
   type RoundPlan,
@@ -87,6 +88,7 @@ function planRounds(knobs: ShopKnobs, random: Random): readonly RoundPlan[] {
     ...Array.from({ length: knobs.rounds }, () => planRound(random)),
     ...Array.from({ length: knobs.applicationRounds }, () => planApplicationRound(own)),
     ...Array.from({ length: knobs.machineRounds }, () => planMachineRound(own)),
+    ...Array.from({ length: knobs.backupRounds }, () => planBackupRound(own)),
   ];
 }
 

@@ -156,7 +156,8 @@ export class ShopWorld extends NodeWorld<ShopKnobs> {
   }
 }
 
-function simulationOf({ applicationRounds, machineRounds }: ShopKnobs): string {
+function simulationOf({ applicationRounds, backupRounds, machineRounds }: ShopKnobs): string {
+  if (backupRounds > 0) return 'shop-backups';
   if (machineRounds > 0) return 'shop-machines';
   return applicationRounds > 0 ? 'shop-applications' : 'shops';
 }

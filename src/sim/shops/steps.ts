@@ -4,6 +4,7 @@
  */
 import { integerBetween, pick, type Random } from '../../core/base/prng.ts';
 import * as application from './application-steps.ts';
+import { holdDatabase } from './backup-steps.ts';
 import { alarmInRushHour } from './capacity-steps.ts';
 import * as faults from './fault-steps.ts';
 import * as operator from './operator-steps.ts';
@@ -101,12 +102,18 @@ const MACHINE_STEPS = {
   bootWithWrongClock: step([], faults.bootWithWrongClock),
 };
 
+const BACKUP_STEPS = {
+  snapshotVolume: step([], (r) => holdDatabase(r, 'freeze')),
+  restoreVolume: step([], (r) => holdDatabase(r, 'stop')),
+};
+
 export const STEPS = {
   ...OPERATOR_STEPS,
   ...APPLICATION_STEPS,
   ...CAPACITY_STEPS,
   ...FAULT_STEPS,
   ...MACHINE_STEPS,
+  ...BACKUP_STEPS,
 };
 export type StepName = keyof typeof STEPS;
 
@@ -163,6 +170,15 @@ export function planMachineRound(random: Random): RoundPlan {
     [MACHINE_STEPS, 1, 2],
     [OPERATOR_STEPS, 1, 2],
     [FAULT_STEPS, 0, 1],
+  ]);
+}
+
+/** Like `planRound`, while the site's database is snapshotted or restored. */
+export function planBackupRound(random: Random): RoundPlan {
+  return planFrom(random, [
+    [BACKUP_STEPS, 1, 2],
+    [OPERATOR_STEPS, 1, 2],
+    [{ ...FAULT_STEPS, ...MACHINE_STEPS }, 0, 2],
   ]);
 }
 
