@@ -10,7 +10,12 @@ import { runFormationSeed } from '../src/sim/formation/formation-run.ts';
 import { runGossipSeed } from '../src/sim/gossip/gossip-run.ts';
 import { runGroupSeed } from '../src/sim/group/group-run.ts';
 import { runRaftSeed } from '../src/sim/raft/raft-run.ts';
-import { BACKUP_KNOBS, MACHINE_KNOBS, type ShopKnobs } from '../src/sim/shops/shop-knobs.ts';
+import {
+  BACKUP_KNOBS,
+  MACHINE_KNOBS,
+  MOVE_KNOBS,
+  type ShopKnobs,
+} from '../src/sim/shops/shop-knobs.ts';
 import { runShopSeed } from '../src/sim/shops/shop-run.ts';
 import { runTasksSeed } from '../src/sim/tasks/task-run.ts';
 
@@ -22,6 +27,7 @@ WHAT
   shop-applications  the same shops, with releases of a per-site application
   shop-machines  the same shops, with broken engines, disks and clocks
   shop-backups  the same shops, whose databases are frozen and stopped for backups
+  shop-moves   the same shops, with databases that move between boxes
   tasks        tasks in whole deployments
   users        self-organising services and their users
   formations   clusters that are formed from free nodes, changed and dissolved
@@ -204,6 +210,7 @@ function simulationsOf(what: string): readonly Simulation[] | null {
   if (what === 'shop-applications') return [shops(what, { rounds: 0, applicationRounds: 3 })];
   if (what === 'shop-backups') return [shops(what, BACKUP_KNOBS)];
   if (what === 'shop-machines') return [shops(what, MACHINE_KNOBS)];
+  if (what === 'shop-moves') return [shops(what, MOVE_KNOBS)];
   if (what === 'tasks') return [tasks];
   if (what === 'formations') return [formations];
   if (what === 'gossip') return [gossip];

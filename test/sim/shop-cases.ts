@@ -72,6 +72,17 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     ],
     caught: /volumes\/hold-keeps-writers-out: \S+ runs on jena/,
   },
+  'a database moves to another box with all of its sales': {
+    round: { steps: ['moveDatabase'], site: 'graz' },
+    reverts: [
+      {
+        file: 'src/services/volume-moves/node/node-transfer.ts',
+        find: "return { ...data, mode: 'stop',",
+        replace: "return { ...data, owners: [], volumes: [], mode: 'stop',",
+      },
+    ],
+    caught: /shops\/no-lost-sale/,
+  },
   'a micro cloud keeps an offline box that has the database': {
     round: { steps: ['loseCloudWorker'], site: 'chain-south-linz' },
     reverts: [

@@ -1,13 +1,14 @@
 /** The shop journey in virtual time: the `shops/` invariants of src/sim/shops. */
 import { expect, it } from 'vitest';
 import { Prng } from '../../src/core/base/prng.ts';
-import { BACKUP_KNOBS, MACHINE_KNOBS } from '../../src/sim/shops/shop-knobs.ts';
+import { BACKUP_KNOBS, MACHINE_KNOBS, MOVE_KNOBS } from '../../src/sim/shops/shop-knobs.ts';
 import { runShopSeed } from '../../src/sim/shops/shop-run.ts';
 import {
   planApplicationRound,
   planBackupRound,
   planCapacityRound,
   planMachineRound,
+  planMoveRound,
   planRound,
   STEPS,
 } from '../../src/sim/shops/steps.ts';
@@ -56,6 +57,15 @@ it.each(BACKUP_SEEDS)(
   { timeout: SEED_TIMEOUT_MS },
   async (seed) => {
     const { sales } = await runShopSeed(seed, null, BACKUP_KNOBS);
+    expect(sales).toBeGreaterThan(0);
+  },
+);
+
+it.each(BACKUP_SEEDS)(
+  'no sale is lost when databases move with seed %i',
+  { timeout: SEED_TIMEOUT_MS },
+  async (seed) => {
+    const { sales } = await runShopSeed(seed, null, MOVE_KNOBS);
     expect(sales).toBeGreaterThan(0);
   },
 );
@@ -115,6 +125,7 @@ it('random rounds use every step', () => {
     planBackupRound,
     planCapacityRound,
     planMachineRound,
+    planMoveRound,
   ]).flat();
   const used = new Set(plans.flatMap((plan) => plan(random).steps));
   expect([...used].sort()).toEqual(Object.keys(STEPS).sort());

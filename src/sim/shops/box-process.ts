@@ -22,6 +22,8 @@ import {
 } from '../../features/micro-clouds/node/cluster-listener.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { silentLogger } from '../../ports/logger.ts';
+import { MoveCoordinator } from '../../services/volume-moves/node/coordinator.ts';
+import { NodeMoves } from '../../services/volume-moves/node/node-moves.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import { newAgent } from '../node-machine.ts';
 import { machineName } from '../uplink-end.ts';
@@ -29,6 +31,7 @@ import type { Box } from './box.ts';
 import { joinRequests, SOFTWARE } from './joining.ts';
 import type { ShopWorld } from './shop-world.ts';
 import { ROOT } from './site.ts';
+import { simulateMoveSteps } from './volume-moves.ts';
 
 /** What a box does, as its data directory says. */
 export interface BoxPart {
@@ -45,6 +48,8 @@ export class BoxProcess {
   /** Null until the orchestrator answers requests. */
   orchestrator: OrchestratorDriver | null = null;
   agent: AgentDriver | null = null;
+  moves: NodeMoves | null = null;
+  #coordinator: MoveCoordinator | null = null;
   readonly #world: ShopWorld;
   readonly #box: Box;
   readonly #part: BoxPart;
@@ -76,7 +81,7 @@ export class BoxProcess {
     const { disk, orchestrates, parent } = this.#part;
     this.#lifetime.isOver = true;
     this.orchestrator = null;
-    this.agent = null;
+    this.agent = this.moves = null;
     disk.crash(random);
     this.#box.host.processEnded(false);
     if (orchestrates !== null) network.processEnded(orchestrates, isPowerCut);
@@ -91,6 +96,8 @@ export class BoxProcess {
 
   async #stop(): Promise<void> {
     await this.started;
+    this.#coordinator?.stop();
+    this.moves = null;
     await this.agent?.close();
     // The other subsystems stop meanwhile, and the orchestrator reports that its node is gone.
     await sleep(this.#clock, integerBetween(this.#world.random, 1, 1_000));
@@ -118,6 +125,7 @@ export class BoxProcess {
                 newSessionId: () => world.newId('session'),
               },
         logger: silentLogger,
+        onStateChanged: () => this.#coordinator?.check(),
         onStreamRequest: () => undefined,
         // A new micro cloud is complete once its members have heard each other's gossip.
         onChildConnected: (member) => {
@@ -146,6 +154,18 @@ export class BoxProcess {
     if (parent !== null && !driver.core.state.children.has(box.name))
       for (const request of joinRequests(box.name, 'worker')) await driver.submit(request);
     if (!lifetime.isOver) this.orchestrator = driver;
+    this.#startCoordinator(driver);
+  }
+
+  #startCoordinator(driver: OrchestratorDriver): void {
+    this.#coordinator = new MoveCoordinator({
+      clock: this.#clock,
+      driver,
+      logger: silentLogger,
+      steps: simulateMoveSteps(this.#world, this.#box, this.#clock),
+      isInCharge: () => driver.core.areChildrenKnown,
+    });
+    this.#coordinator.check();
   }
 
   async #startAgent(parent: string): Promise<void> {
@@ -156,11 +176,17 @@ export class BoxProcess {
       uplink: observeCluster(uplink, this.#cluster),
       newSessionId: () => world.newId('session'),
     };
-    this.agent = newAgent(box, this.#lifetime, this.#clock, link, {
-      store: new MemoryStore(this.#part.disk),
+    const store = new MemoryStore(this.#part.disk);
+    const agent = newAgent(box, this.#lifetime, this.#clock, link, {
+      store,
       volumes: box.volumes,
       openArtifacts: async () => must(box.site, 'a site').artifactPlacer(this.#clock),
     });
-    await this.agent.start();
+    this.agent = agent;
+    const { drafts } = box.volumes;
+    const moves = new NodeMoves({ agent, clock: this.#clock, drafts, logger: silentLogger, store });
+    await moves.readMarks();
+    await agent.start();
+    if (!this.#lifetime.isOver) this.moves = moves;
   }
 }

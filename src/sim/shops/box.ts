@@ -7,6 +7,7 @@ import type { AgentDriver } from '../../drivers/agent/agent-driver.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import type { ClusterListener } from '../../features/micro-clouds/node/cluster-listener.ts';
+import type { NodeMoves } from '../../services/volume-moves/node/node-moves.ts';
 import { Machine } from '../kernel/machine.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import { type BoxPart, BoxProcess } from './box-process.ts';
@@ -73,6 +74,10 @@ export class Box extends Machine {
 
   get agent(): AgentDriver | null {
     return this.#process?.agent ?? null;
+  }
+
+  get moves(): NodeMoves | null {
+    return this.#process?.moves ?? null;
   }
 
   get hasAgent(): boolean {

@@ -18,8 +18,10 @@ export interface ShopKnobs extends NodeWorldKnobs {
   readonly applicationRounds: number;
   /** The number of rounds in which a box breaks while it stays up. */
   readonly machineRounds: number;
-  /** The number of rounds with snapshots and restores of volumes. They come last. */
+  /** The number of rounds with snapshots and restores of volumes. */
   readonly backupRounds: number;
+  /** The number of rounds in which a database moves to another box. They come last. */
+  readonly moveRounds: number;
   /** The runtime of the databases. Other services are always processes. */
   readonly databaseRuntime: 'process' | 'container';
   /** Whether days pass tick by tick, which takes minutes. Otherwise all clocks skip the hours. */
@@ -31,6 +33,9 @@ export const MACHINE_KNOBS = { rounds: 0, machineRounds: 3, databaseRuntime: 'co
 
 /** The knobs of `npm run sim -- shop-backups`. */
 export const BACKUP_KNOBS = { rounds: 0, backupRounds: 3, databaseRuntime: 'container' } as const;
+
+/** The knobs of `npm run sim -- shop-moves`. */
+export const MOVE_KNOBS = { rounds: 0, moveRounds: 4, databaseRuntime: 'container' } as const;
 
 export function shopKnobsOf(seed: number): ShopKnobs {
   const random = new Prng(seed);
@@ -52,6 +57,7 @@ export function shopKnobsOf(seed: number): ShopKnobs {
     applicationRounds: 0,
     machineRounds: 0,
     backupRounds: 0,
+    moveRounds: 0,
     databaseRuntime: 'process',
     ticksThroughDays: false,
   };

@@ -21,6 +21,7 @@ import {
   planApplicationRound,
   planBackupRound,
   planMachineRound,
+  planMoveRound,
   planRound,
   type RoundPlan,
   STEPS,
@@ -89,6 +90,7 @@ function planRounds(knobs: ShopKnobs, random: Random): readonly RoundPlan[] {
     ...Array.from({ length: knobs.applicationRounds }, () => planApplicationRound(own)),
     ...Array.from({ length: knobs.machineRounds }, () => planMachineRound(own)),
     ...Array.from({ length: knobs.backupRounds }, () => planBackupRound(own)),
+    ...Array.from({ length: knobs.moveRounds }, () => planMoveRound(own)),
   ];
 }
 

@@ -156,7 +156,13 @@ export class ShopWorld extends NodeWorld<ShopKnobs> {
   }
 }
 
-function simulationOf({ applicationRounds, backupRounds, machineRounds }: ShopKnobs): string {
+function simulationOf({
+  applicationRounds,
+  backupRounds,
+  machineRounds,
+  moveRounds,
+}: ShopKnobs): string {
+  if (moveRounds > 0) return 'shop-moves';
   if (backupRounds > 0) return 'shop-backups';
   if (machineRounds > 0) return 'shop-machines';
   return applicationRounds > 0 ? 'shop-applications' : 'shops';

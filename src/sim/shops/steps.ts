@@ -2,6 +2,7 @@
  * The steps of the simulated shop journey, and which of them may overlap. To cover a new operation
  * or fault, add a row to `STEPS`.
  */
+
 import { integerBetween, pick, type Random } from '../../core/base/prng.ts';
 import * as application from './application-steps.ts';
 import { holdDatabase } from './backup-steps.ts';
@@ -11,6 +12,7 @@ import * as operator from './operator-steps.ts';
 import type { Round } from './round.ts';
 import { SITE_NAMES, type SiteName } from './shop-services.ts';
 import * as site from './site-steps.ts';
+import { moveDatabase } from './volume-moves.ts';
 
 /**
  * - `releases`: it uploads an artifact and applies a service.
@@ -107,7 +109,10 @@ const BACKUP_STEPS = {
   restoreVolume: step([], (r) => holdDatabase(r, 'stop')),
 };
 
+const MOVE_STEPS = { moveDatabase: step([], moveDatabase) };
+
 export const STEPS = {
+  ...MOVE_STEPS,
   ...OPERATOR_STEPS,
   ...APPLICATION_STEPS,
   ...CAPACITY_STEPS,
@@ -180,6 +185,16 @@ export function planBackupRound(random: Random): RoundPlan {
     [OPERATOR_STEPS, 1, 2],
     [{ ...FAULT_STEPS, ...MACHINE_STEPS }, 0, 2],
   ]);
+}
+
+/** Like `planRound`, with a move at a site that has several boxes. */
+export function planMoveRound(random: Random): RoundPlan {
+  const { steps } = planFrom(random, [
+    [MOVE_STEPS, 1, 1],
+    [OPERATOR_STEPS, 0, 1],
+    [{ ...FAULT_STEPS, ...MACHINE_STEPS }, 1, 2],
+  ]);
+  return { steps, site: pick(random, ['graz', 'chain-south-linz']) };
 }
 
 export function needsApplication({ steps }: RoundPlan): boolean {

@@ -4,7 +4,9 @@
  *  - shops/no-needless-downtime: A healthy instance stops only for an update or on request, and a
  *    site never stays without a service that it could run.
  */
+
 import { must } from '../../core/base/assert.ts';
+import { isInvalidCopy } from '../../services/volume-moves/core/records.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { Box } from './box.ts';
 import type { MemberService } from './shop-application.ts';
@@ -98,8 +100,11 @@ export class Uptime {
   }
 
   couldRun(site: Site, service: string): boolean {
-    const children = this.#world.viewOf(site.leader)?.state.children;
-    const keepers = site.boxes.filter(({ volumes }) => volumes.hasDataOf(service));
+    const state = this.#world.viewOf(site.leader)?.state;
+    const children = state?.children;
+    const keepers = site.boxes
+      .filter(({ volumes }) => volumes.hasDataOf(service))
+      .filter(({ name }) => !state || !isInvalidCopy(state, name, `${service}.1/data`));
     return (keepers.length > 0 ? keepers : site.members.filter(isForShop)).some((box) => {
       const child = children?.get(box.name);
       const hasData = keepers.length === 0 || box.volumes.isMounted;

@@ -8,6 +8,7 @@ import type { Assignment } from '../../core/model/messages/messages.ts';
 import type { VolumeReport } from '../../core/model/messages/volume-ids.ts';
 import { fullVolumeName, volumeOwner } from '../../core/model/spec/volume.ts';
 import type { PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
+import type { MoveDrafts } from '../../services/volume-moves/node/node-transfer.ts';
 import { checkVolume } from '../../services/volumes/core/volume-check.ts';
 
 interface SalesFolder {
@@ -24,6 +25,23 @@ export class VolumeDisk implements VolumeFolders {
   readonly #underMountPoint = new Map<string, SalesFolder>();
   readonly #usedIds = new Map<string, string>();
 
+  /** By move: the sales of each of its volumes. */
+  readonly received = new Map<string, readonly number[][]>();
+  readonly drafts: MoveDrafts = {
+    install: async ({ id: move, volumes }, mark) => {
+      if (!this.isMounted) throw new CodedError('conflict', 'the disk is not mounted');
+      await mark();
+      for (const [at, name] of volumes.entries()) {
+        const id = this.#newId();
+        this.#folders.set(name, { id, sales: this.received.get(move)?.[at] ?? [] });
+        this.#usedIds.set(name, id);
+      }
+    },
+    finishInstallation: async () => undefined,
+    remove: async ({ id }) => void this.received.delete(id),
+    emptyHostFolders: async () => undefined,
+  };
+
   constructor(newId: () => string) {
     this.#newId = newId;
   }
@@ -35,6 +53,11 @@ export class VolumeDisk implements VolumeFolders {
   /** `source`: as in `PlacedVolume`. */
   salesIn(source: string): number[] {
     return this.#folders.get(source)?.sales ?? [];
+  }
+
+  copySales(source: string): number[] {
+    if (!this.#folders.has(source)) throw new CodedError('conflict', `${source} is missing`);
+    return [...this.salesIn(source)];
   }
 
   /** Whether the disk, mounted or not, has a volume of the service. */
