@@ -30,7 +30,7 @@ export class StepRelay implements MoveSteps {
     this.#components = components;
   }
 
-  /** Adds a level to each name, so the parent cannot reach the site's own volumes. Never rejects. */
+  /** Adds a level to each name, so the parent cannot reach the site's own volumes. */
   async serveParent(request: StreamRequest): Promise<void> {
     try {
       const order = parseMoveOrder(request.headers[MOVE_HEADER]);

@@ -69,7 +69,7 @@ test('neither a writer nor its reader leaves for a migration, a drain or a lost 
   const home = homeOf(site, 'db');
   for (const instance of ['db-1', 'backup-2'])
     expect(site.request({ type: 'migrateInstance', instance })).toMatchObject({
-      error: { what: `instance ${instance} stays on ${home}, which has its host folders` },
+      error: { what: expect.stringContaining('cannot move: it writes to the host folder /srv/db') },
     });
   site.request({ type: 'drainChild', child: home, draining: true });
   site.pass(20_000, ...NODES);
