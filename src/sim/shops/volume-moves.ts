@@ -80,7 +80,9 @@ export function simulateMoveSteps(world: ShopWorld, own: Box, clock: Clock): Mov
   return {
     async call(order, signal) {
       const { data, node: child, step } = order;
-      if (step === 'discard') await world.request(own, { type: 'forgetMovedCopy', child, data });
+      const forget = { type: 'forgetMovedCopy', child, data } as const;
+      if (step === 'discard' && !(await world.request(own, forget)).ok)
+        throw new CodedError('unavailable', child);
       return send(order, signal, (moves) => {
         if (step === 'stop') void sendHeartbeats(order, moves, signal);
         return moves.run(step as ControlStep, data);

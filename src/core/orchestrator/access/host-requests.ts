@@ -10,6 +10,7 @@
 
 import { findEquivalentRequests } from '../../../services/applications/core/requests.ts';
 import { rollbackTarget, specOf } from '../../../services/rollouts/core/versions.ts';
+import { findMoveGroup } from '../../../services/volume-moves/core/group.ts';
 import {
   beyondAllowance,
   describeHostAccess,
@@ -110,7 +111,7 @@ function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly
     case 'startApplication':
       return findEquivalentRequests(state, request).flatMap((one) => hostUsersOf(state, one));
     case 'migrateInstance':
-      return ofInstance(state, request.instance);
+      return ofMigration(state, request.instance);
     case 'applyResource':
       return ofResource(state, request);
     default:
@@ -148,6 +149,18 @@ function ofInstance(state: OrchestratorState, id: string): HostUser[] {
   const instance = state.instances.get(id);
   if (!instance) return [];
   const access = hostAccessOf(state.specOf(instance));
+  return [{ subject: `instance ${id}`, scope: scopeOfInstance(id), access }];
+}
+
+/** An instance takes along its application, and the services that share its data. */
+function ofMigration(state: OrchestratorState, id: string): HostUser[] {
+  const instance = state.instances.get(id);
+  if (!instance?.child) return ofInstance(state, id);
+  const access = findMoveGroup(state, instance)
+    .members.filter(
+      (one) => scopeOfInstance(one.instance.id).namespace === scopeOfInstance(id).namespace,
+    )
+    .flatMap(({ spec }) => hostAccessOf(spec));
   return [{ subject: `instance ${id}`, scope: scopeOfInstance(id), access }];
 }
 

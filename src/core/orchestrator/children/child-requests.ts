@@ -4,6 +4,7 @@ import {
   declaredChildNames,
   reservesAllSiteNames,
 } from '../../../services/values/core/reserved-names.ts';
+import { returnToSources } from '../../../services/volume-moves/core/last-copy.ts';
 import { queueDrainMoves } from '../../../services/volume-moves/core/queue.ts';
 import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
 import { forgetVolumesOf } from '../../../services/volumes/core/volume-requests.ts';
@@ -159,6 +160,7 @@ export const removeChild: RequestHandler<'removeChild'> = (state, { child }, cha
   if (replica !== null && !replica.ok) return replica;
   if (!member) return replica ?? refuseRequest('not_found', `node or site ${child}`);
   endMembership(state, member, changes);
+  returnToSources(state, child, changes);
   forgetVolumesOf(state, child, changes);
   addRevocation(state, keyIdOf(member.record));
   return ok({ effect: 'deleted', name: child });

@@ -9,6 +9,7 @@ import { shareManualRollback } from '../../../services/applications/core/trials.
 import { applyVersionDecision } from '../../../services/applications/core/verdicts.ts';
 import { applyDecision } from '../../../services/reconcile/core/apply-decision.ts';
 import { applyParentDesired } from '../../../services/reconcile/core/parent-desired.ts';
+import { abandonMoves } from '../../../services/volume-moves/core/advance.ts';
 import { recordVolumes } from '../../../services/volumes/core/volume-ids.ts';
 import { isClockSet } from '../../base/clock-history.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -69,6 +70,7 @@ function applyCommand(
       return;
     case 'recovered':
       applyRecovery(state, command, atMs, changes);
+      abandonMoves(state, changes, atMs);
       return;
     case 'request':
       changes.answer = answerOnce(state, command.idempotencyKey, () => {

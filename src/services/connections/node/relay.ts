@@ -183,7 +183,7 @@ export class Relay implements Subsystem {
     return this.#connectTo(instance, { [KEY]: key, [ROUTE]: stepToReplica(key) });
   }
 
-  /** Opens a stream to a child for a debug session. Rejects with a `CodedError`. */
+  /** Opens a stream to a child for a debug session or a move. Rejects with a `CodedError`. */
   async openStream(child: string, headers: Record<string, string>): Promise<OpenedStream> {
     return (await this.#tunnelTo(child).get()).open(headers);
   }

@@ -293,7 +293,7 @@ export function updateOutdated(plan: ServicePlan): void {
     one.replaces !== null && plan.find(one.replaces) ? 2 : Number(plan.isReady(one));
   const outdated = plan.kept
     .filter((one) => !plan.hasCurrentVersion(one) && plan.isUpdatable(one))
-    .filter((one) => !one.isStaging && !isInLiveMove(plan, one))
+    .filter((one) => !one.isStaging && !mustAwaitMove(plan, one))
     .filter((one) => !(plan.isSuccessor(one) && hasSwitched(plan, one)))
     .toSorted((a, b) => turnOf(a) - turnOf(b));
   if (outdated.length === 0) return;
@@ -337,7 +337,7 @@ export function updateOutdated(plan: ServicePlan): void {
  * already be at the successor, so stopping the successor would leave the service without a running
  * machine (reconcile/ready-before-stop).
  */
-function isInLiveMove(plan: ServicePlan, instance: InstanceRecord): boolean {
+function mustAwaitMove(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { move, replaces } = instance;
   if (isInVolumeMove(instance)) return true; // its coordinator cancels it for the update
   return (move?.live ?? plan.find(replaces ?? '')?.move?.live) !== undefined;

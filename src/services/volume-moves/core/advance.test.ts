@@ -1,10 +1,13 @@
 /** The phases of a move in the log. The test plays the coordinator. */
+
 import { expect, test } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
+import { encodeCommand } from '../../../core/orchestrator/state/commands.ts';
 import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { volumeViews } from '../../volumes/core/volume-requests.ts';
 import type { MoveTransition } from './advance.ts';
-import { movesOf } from './records.ts';
+import { findCurrentHolder } from './last-copy.ts';
+import { isInvalidCopy, movesOf } from './records.ts';
 
 const NODES = ['n1', 'n2'];
 const volumes = [{ name: 'data', path: 'data' }];
@@ -54,7 +57,7 @@ test('moves/one-valid-copy: a further replica gets neither copy, before or after
   site.converge(...NODES);
   site.pass(5_000, ...NODES);
   expect([holders(site), active(site)]).toEqual([['n2'], [[], ['db-2']]]);
-  expect(advance(site, { do: 'fail', problem: 'from a former leader' }).ok).toBe(false);
+  expect(advance(site, { do: 'fail', problem: 'from a former leader' })?.ok).toBe(false);
 });
 
 test('moves/commit-after-report: the move fails if the target has reported no volume', () => {
@@ -96,4 +99,28 @@ test('a pinned instance stays, and no target is chosen that has a copy of its ow
   expect(choose()).toMatchObject({ value: 'n2' });
   reportVolume(site, 'n2', 'present');
   expect(choose()).toMatchObject({ error: 'n2 already has a volume db/data' });
+});
+
+test('moves/keep-last-copy: the service returns to the source if the target is removed', () => {
+  const site = beginSwitch();
+  reportVolume(site, 'n2', 'present');
+  advance(site, { do: 'commit' });
+  advance(site, { do: 'finish', problem: undefined });
+  site.node('n3');
+  expect(findCurrentHolder(site.core.state, moveAt(site))).toBe('n2');
+  site.request({ type: 'removeChild', child: 'n2', acceptsLoss: true });
+  const { data } = moveAt(site);
+  expect(site.request({ type: 'forgetMovedCopy', child: 'n1', data })?.ok).toBe(false);
+  site.converge('n1');
+  site.pass(5_000, 'n1', 'n3');
+  expect([holders(site), site.on('n1').length, site.on('n3')]).toEqual([['n1'], 1, []]);
+});
+
+test('a restored log takes neither copy for invalid, because the move may have succeeded', () => {
+  const site = beginSwitch();
+  const command = { type: 'recovered', epoch: 'e2', id: 'r', name: 'r', former: [] } as const;
+  const data = encodeCommand({ atMs: site.nowMs, command });
+  site.step({ type: 'entryCommitted', index: site.entries.length + 1, data });
+  expect(moveAt(site).phase).toBe('failed');
+  expect(NODES.filter((node) => isInvalidCopy(site.core.state, node, 'db/data'))).toEqual([]);
 });

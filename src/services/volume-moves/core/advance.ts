@@ -6,6 +6,7 @@
  *  - moves/commit-after-report: That entry requires the ids of the target's volumes, so the target
  *    waits instead of starting empty if it loses them.
  */
+
 import { must, unreachable } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { assignmentIdOf } from '../../../core/base/ids.ts';
@@ -22,6 +23,7 @@ import { applyDecision } from '../../reconcile/core/apply-decision.ts';
 import { dropVolume } from '../../volumes/core/volume-requests.ts';
 import { hasVolumes } from '../../volumes/core/volumes.ts';
 import { findGroupObstacle, findMoveGroup, type MoveGroup, volumesOfSet } from './group.ts';
+import { hasVolumesAt } from './last-copy.ts';
 import { type MoveSide, movesOf, type VolumeMove } from './records.ts';
 import type { MovedData } from './schema.ts';
 
@@ -98,7 +100,7 @@ function proceed(
       move.phase = 'switching';
       return;
     case 'commit':
-      if (hasArrived(state, move)) commit(change, group);
+      if (hasVolumesAt(state, move, move.to)) commit(change, group);
       else fail(change, `${move.to} has not reported the copied volumes`);
       return;
     default:
@@ -118,7 +120,6 @@ export function findRemainingGroup(
   const { data, from, instances, successors, to } = move;
   if (move.isCancelled || (move.isDrain && !state.children.get(from)?.draining))
     return refused(CANCELLED);
-  if (move.epoch !== state.epoch) return refused('the orchestrator was restored from a backup');
   const hasLeft = (child: string | null) => (id: string) =>
     state.instances.get(id)?.leaving !== null || state.instances.get(id)?.child !== child;
   const gone = instances.find(hasLeft(from)) ?? successors.find(hasLeft(to));
@@ -150,13 +151,6 @@ export function findOtherCopy(
     .flatMap((set) => (set.child === child ? volumesOfSet(set) : []))
     .find((name) => names.includes(name));
   return volume === undefined ? null : `already has a volume ${volume}`;
-}
-
-/** Whether the log shows all volumes at the target. */
-export function hasArrived(state: OrchestratorState, { data, to }: VolumeMove): boolean {
-  if (to === null || !state.children.has(to)) return false;
-  const present = state.volumes.ids.of(to).filter((record) => record.state === 'present');
-  return data.volumes.every((volume) => present.some(({ name }) => name === volume));
 }
 
 function prepare(change: MoveChange, { data, members }: MoveGroup, to: string): void {
@@ -199,7 +193,7 @@ function commit(change: MoveChange, { sets }: MoveGroup): void {
 }
 
 function finish({ move, state }: MoveChange, problem: string | undefined): void {
-  const isSafe = hasArrived(state, move);
+  const isSafe = hasVolumesAt(state, move, move.to);
   move.phase = 'moved';
   move.cleanup = { source: isSafe ? 'discard' : 'keep', target: 'keep' };
   move.problem = isSafe ? problem : `${move.to} has lost the data, so ${move.from} keeps its copy`;
@@ -215,6 +209,18 @@ function fail(change: MoveChange, problem: string): void {
   for (const instance of listInstances(state, move.instances)) {
     if (move.to !== null) state.setMove(instance, null);
     changes.event(`instance/${instance.id}`, `stays on ${move.from}: ${move.problem}`, 'warning');
+  }
+}
+
+/**
+ * Ends all moves after a restore. The log may not know how they have really ended, so no copy is
+ * deleted, unlocked or treated as invalid.
+ */
+export function abandonMoves(state: OrchestratorState, changes: Changes, atMs: number): void {
+  for (const move of movesOf(state)) {
+    if (mayStillFail(move)) fail({ state, move, changes, atMs }, 'the orchestrator was restored');
+    if (move.phase === 'starting') move.phase = 'moved';
+    move.cleanup = {};
   }
 }
 

@@ -12,6 +12,8 @@ export const moveLimits = {
   interruptions: 120,
   /** How long the source keeps services stopped for a silent coordinator. Protects uptime. */
   silenceMs: 20_000,
+  /** How long the services stay stopped for a last pass that sends nothing. Protects uptime. */
+  stalledMs: 300_000,
   /** How long the source keeps its copy for services that are not ready. Protects its disk. */
   startMs: 600_000,
   /** How long a target keeps a partial copy without further steps. Protects its disk. */

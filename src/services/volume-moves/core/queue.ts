@@ -68,7 +68,6 @@ function addMove(
     ...request,
     data: { id, ...data },
     phase: 'queued',
-    epoch,
     instances: members.map(({ instance }) => instance.id),
     successors: [],
     from: child,

@@ -12,8 +12,6 @@ export type MoveSide = (typeof MOVE_SIDES)[number];
 export interface VolumeMove {
   data: MovedData;
   phase: VolumeMoveView['phase'];
-  /** The epoch of the log when the move was requested. A restore begins a new one. */
-  readonly epoch: string;
   readonly actor: string | undefined;
   readonly wanted: MigrationTarget;
   readonly isDrain: boolean;

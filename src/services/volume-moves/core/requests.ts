@@ -8,7 +8,7 @@ import {
 } from '../../../core/orchestrator/requests/definition.ts';
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
 import { advanceMove, forgetCopy, type MoveTransition } from './advance.ts';
-import { findMoveOf } from './records.ts';
+import { findMoveOf, movesOf } from './records.ts';
 import type { MovedData } from './schema.ts';
 
 export type VolumeMoveRequest =
@@ -24,6 +24,9 @@ export const VOLUME_MOVE_REQUESTS: RequestDefinitions<VolumeMoveRequest> = {
   forgetMovedCopy: {
     ...internal,
     apply(state, { child, data }) {
+      const move = movesOf(state).find((one) => one.data.id === data.id);
+      if (move?.phase === 'failed' && move.from === child)
+        return refuseRequest('conflict', `the copy on ${child} is in use again`);
       if (state.children.has(child)) forgetCopy(state, child, data);
       return ok({ effect: 'deleted', name: data.id });
     },

@@ -1,4 +1,5 @@
 /** Carries out the moves in the log, one phase at a time (ADR 0093). */
+
 import { sleep } from '../../../async/sleep.ts';
 import { must } from '../../../core/base/assert.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -7,7 +8,8 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
-import { hasArrived, listInstances, type MoveTransition, mayStillFail } from '../core/advance.ts';
+import { listInstances, type MoveTransition, mayStillFail } from '../core/advance.ts';
+import { findCurrentHolder, hasVolumesAt } from '../core/last-copy.ts';
 import { moveLimits } from '../core/limits.ts';
 import {
   findAwaitedSuccessor,
@@ -27,6 +29,8 @@ import type { MoveOrder, StepResponse } from '../core/schema.ts';
 import { describeStepError, isTransient } from './step-streams.ts';
 
 const CHECK_MS = 100;
+/** rsync sends messages of this size while it waits. */
+const KEEPALIVE_BYTES = 4;
 const RETRY_MS = 5_000;
 /** Each pass leaves less for the last one, unless the service writes as fast as the link copies. */
 const PASSES_MAX = 3;
@@ -98,6 +102,8 @@ class MoveRun {
   readonly #move: VolumeMove;
   readonly #abandoned = new AbortController();
   #interruptions = 0;
+  #previousPassMs = 0;
+  #progressAtMs = Number.POSITIVE_INFINITY;
 
   constructor(components: MoveCoordinatorComponents, move: VolumeMove) {
     this.#components = components;
@@ -128,6 +134,10 @@ class MoveRun {
   #findInterruption(): CodedError | null {
     const failure = findMoveFailure(this.#context, this.#move);
     if (failure !== null) return new CodedError('conflict', failure);
+    const idleMs = this.#components.clock.elapsedMs() - this.#progressAtMs;
+    // Comparing large files sends nothing, for about as long as in the previous pass.
+    if (this.#move.phase === 'switching' && idleMs > moveLimits.stalledMs + this.#previousPassMs)
+      return new CodedError('conflict', 'the last pass has stalled; check the disks of both nodes');
     const offline = mayStillFail(this.#move) && findOffline(this.#context, this.#move);
     return offline ? new CodedError('unreachable', offline) : null;
   }
@@ -181,15 +191,19 @@ class MoveRun {
     for (let pass = 1; pass <= PASSES_MAX; pass++) {
       const startMs = clock.elapsedMs();
       await this.#copy(false, signal);
-      if (clock.elapsedMs() - startMs < SHORT_PASS_MS) break;
+      const passMs = clock.elapsedMs() - startMs;
+      this.#previousPassMs = passMs;
+      if (passMs < SHORT_PASS_MS) break;
     }
     await this.#findStagedNodes(signal); // the target may have restarted
+    this.#progressAtMs = clock.elapsedMs();
     await this.#advance({ do: 'switch' });
     if (move.phase !== 'switching') return;
     await steps.call(this.#orderFor('source', 'stop'), signal);
     await this.#copy(true, signal);
     await steps.call(this.#orderFor('target', 'install'), signal);
-    const findUnreported = () => (hasArrived(this.#context.state, move) ? null : 'no report');
+    const findUnreported = () =>
+      hasVolumesAt(this.#context.state, move, move.to) ? null : 'no report';
     await this.#waitWhile(findUnreported, moveLimits.silenceMs, signal);
     await steps.call(this.#orderFor('source', 'lock'), signal);
     await this.#advance({ do: 'commit' });
@@ -206,6 +220,7 @@ class MoveRun {
         ],
         (bytes) => {
           this.sentBytes += bytes;
+          if (bytes > KEEPALIVE_BYTES) this.#progressAtMs = this.#components.clock.elapsedMs();
         },
         signal,
       );
@@ -252,9 +267,18 @@ class MoveRun {
     const users = !isInvalid ? [] : side === 'source' ? move.instances : move.successors;
     const findUser = () => listInstances(state, users)[0]?.id ?? null;
     await this.#waitWhile(findUser, Number.POSITIVE_INFINITY, signal);
-    // A restored log may not know how the move has really ended.
-    const step = (move.epoch === state.epoch && move.cleanup[side]) || 'keep';
-    await this.#callUnlessRemoved(side, step, signal);
+    const isLast = side === 'source' && isInvalid && !(await this.#isIntactElsewhere(signal));
+    await this.#callUnlessRemoved(side, (!isLast && move.cleanup[side]) || 'keep', signal);
+  }
+
+  /** moves/keep-last-copy. Rejects while the child with the data is offline. */
+  async #isIntactElsewhere(signal: AbortSignal): Promise<boolean> {
+    const { core } = this.#components.driver;
+    const holder = findCurrentHolder(core.state, this.#move);
+    if (holder === this.#move.to) await this.#callUnlessRemoved('target', 'end', signal);
+    else if (holder !== null && !core.hasSession(holder))
+      throw new CodedError('unreachable', `${holder} is offline`);
+    return findCurrentHolder(core.state, this.#move) !== null;
   }
 
   #callUnlessRemoved(side: MoveSide, step: MoveOrder['step'], signal: AbortSignal) {

@@ -45,7 +45,12 @@ export async function checkTarget(host: MoveHost, data: MovedData): Promise<void
   await checkServices(host, data);
   const taken = (await host.agent.volumes.list()).find(({ name }) => data.volumes.includes(name));
   if (taken) throw refusal(`it already has a volume ${taken.name}`);
+  const others = host.agent.core.assignments
+    .map(dataUserOf)
+    .filter(({ owner }) => !data.owners.includes(owner));
   for (const path of data.hostFolders) {
+    if (foldersWrittenBy(others).hostFolders.some((other) => overlaps(other, path)))
+      throw refusal(`another service writes to ${path}`);
     const names = await readdir(path).catch((error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT') return [];
       throw error;

@@ -24,6 +24,8 @@ import {
 } from '../core/schema.ts';
 import { holdOf, NodeTransfer, type NodeTransferComponents } from './node-transfer.ts';
 
+/** The second one is a spare copy, because a lost lock could lead to two writers. */
+const DOCUMENTS = [MARKS_DOCUMENT, 'moves-spare.json'];
 const LOCKED = 'its data is locked until the orchestrator confirms or cancels its move';
 
 const markSchema = z.object({ data: movedDataSchema, side: z.enum(['source', 'target']) });
@@ -49,11 +51,14 @@ export class NodeMoves {
   /** Call this before any instance starts. */
   async readMarks(): Promise<void> {
     const { logger, store } = this.#components;
-    const stored = await readEvenIfDamaged(store, MARKS_DOCUMENT);
-    if (stored === null) return;
-    const marks = z.array(markSchema).safeParse(parseJson(Buffer.from(stored).toString())).data;
-    if (!marks) logger.warn({}, 'the marks of moves are damaged, so their copies are kept');
-    for (const mark of marks ?? []) this.#noteMark(mark);
+    for (const name of DOCUMENTS) {
+      const stored = await readEvenIfDamaged(store, name);
+      if (stored === null) return;
+      const marks = z.array(markSchema).safeParse(parseJson(Buffer.from(stored).toString())).data;
+      for (const mark of marks ?? []) this.#noteMark(mark);
+      if (marks) return;
+      logger.warn({ name }, 'a document with the marks of moves is damaged');
+    }
   }
 
   async run(step: ControlStep, data: MovedData): Promise<StepResponse> {
@@ -133,8 +138,9 @@ export class NodeMoves {
     return this.#writes.run(async () => {
       const before = this.#marks.get(id);
       const all = [...this.#marks.values(), mark].filter((one) => one && one !== before);
-      if (all.length > 0) await store.write(MARKS_DOCUMENT, Buffer.from(JSON.stringify(all)));
-      else await store.remove(MARKS_DOCUMENT);
+      for (const name of DOCUMENTS.toReversed())
+        if (all.length > 0) await store.write(name, Buffer.from(JSON.stringify(all)));
+        else await store.remove(name);
       if (mark) this.#noteMark(mark);
       else this.#marks.delete(id);
       before?.release();

@@ -192,7 +192,7 @@ export function ownerOf(
 
 /**
  * Whether a staging instance will get the volumes of its predecessor at `child`. It has no volumes
- * of its own until the predecessor is gone.
+ * of its own until the predecessor is gone, or until a move has brought them.
  */
 export function inheritsVolumes(
   state: OrchestratorState,
