@@ -40,6 +40,10 @@ export interface VolumeReplacement {
   /** Full names, such as `db.1/data`. */
   readonly volumes: readonly string[];
   readonly hostFolders: readonly string[];
+  /** The host folders of each service, as `db.1/host-folders`, for a node that has never run it. */
+  readonly hostVolumes?:
+    | readonly { readonly name: string; readonly folders: readonly string[] }[]
+    | undefined;
 }
 
 /** The contents of volumes. A simulated node has none. */

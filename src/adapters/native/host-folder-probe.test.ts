@@ -151,3 +151,13 @@ test('no service creates a folder in the place of the lost data of another', asy
   sh('rm -r ssd/db');
   await expect(reboot().place(reader)).rejects.toThrow('accept-loss db/host-folders');
 });
+
+test('a replacement node waits for a host folder that its parent expects', async () => {
+  const { db, id, reboot, sh } = await usedFolder();
+  const known = { name: 'host-folders', id };
+  sh('rm -r node');
+  await reboot().place({ ...db, knownVolumes: [known] });
+  sh('rm -r mnt/db/base');
+  await expect(reboot().place({ ...db, knownVolumes: [known] })).rejects.toThrow('has no files');
+  await reboot().place({ ...db, knownVolumes: [{ ...known, isLost: true }] });
+});

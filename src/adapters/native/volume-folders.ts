@@ -18,6 +18,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
 import {
   describeRemedy,
+  expectsHostFolders,
   limitFolders,
   VOLUME_ID_PATTERN,
   type VolumeReport,
@@ -193,7 +194,8 @@ export class FileVolumeFolders implements VolumeFolders {
   }
 
   /** Accepts the new folders as the data of their volumes, even if the old ones were missing. */
-  async #markReplaced({ hostFolders, volumes }: VolumeReplacement): Promise<void> {
+  async #markReplaced(plan: VolumeReplacement): Promise<void> {
+    const { hostFolders, hostVolumes = [], volumes } = plan;
     const all = await this.#used.read();
     for (const volume of volumes)
       await this.#run(volume, async () => {
@@ -206,6 +208,12 @@ export class FileVolumeFolders implements VolumeFolders {
         hostFolders.some((path) => overlaps(path, one.path)) ? { path: one.path } : one,
       );
       if (watched) await this.#used.set(volume, { ...used, watched });
+    }
+    for (const { folders, name } of hostVolumes) {
+      const restored = folders.filter((one) => hostFolders.some((path) => overlaps(path, one)));
+      if (all.has(name) || restored.length === 0) continue;
+      const watched = restored.map((path) => ({ path }));
+      await this.#used.set(name, { id: createId(), inode: '', folders: restored, watched });
     }
   }
 
@@ -308,6 +316,12 @@ export class FileVolumeFolders implements VolumeFolders {
     const all = await this.#used.read();
     const used = all.get(own);
     if (used && isLossAccepted(used, assignment)) return;
+    for (const path of !used && expectsHostFolders(assignment) ? writable : []) {
+      const { content } = await this.#probe.inspect(path);
+      if (content !== 'absent' && content !== 'empty') continue;
+      const wayOut = describeRemedy(service, { name: HOST_FOLDERS });
+      throw new CodedError('volume_missing', `${path} has no files on this machine; ${wayOut}`);
+    }
     const absent: string[] = [];
     for (const path of creatable)
       if ((await this.#probe.inspect(path)).content === 'absent') absent.push(path);

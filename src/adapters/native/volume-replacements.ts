@@ -34,6 +34,7 @@ const planSchema = z.object({
   application: z.string(),
   volumes: z.array(z.string()),
   hostFolders: z.array(z.string()),
+  hostVolumes: z.optional(z.array(z.object({ name: z.string(), folders: z.array(z.string()) }))),
 });
 
 /** `directory` contains the node's volumes. Changes no data if it rejects before the rename. */

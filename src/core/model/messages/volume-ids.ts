@@ -5,7 +5,12 @@
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { fullVolumeName, VOLUME_PATTERN, type VolumeReference } from '../spec/volume.ts';
+import {
+  fullVolumeName,
+  HOST_FOLDERS,
+  VOLUME_PATTERN,
+  type VolumeReference,
+} from '../spec/volume.ts';
 
 export const VOLUME_ID_PATTERN = /^[0-9a-f]{16}$/;
 const id = boundedString(16).check(z.regex(VOLUME_ID_PATTERN));
@@ -72,6 +77,15 @@ export type KnownVolume = z.output<typeof knownVolumeSchema>;
 export const knownVolumesSchema = z
   .array(knownVolumeSchema)
   .check(maxItems(limits.assignedVolumeIds));
+
+/** Whether the service had host folders with a backup at this place, perhaps on another machine. */
+export function expectsHostFolders(assignment: {
+  readonly knownVolumes?: readonly KnownVolume[] | undefined;
+}): boolean {
+  return (assignment.knownVolumes ?? []).some(
+    ({ isLost, name }) => name === HOST_FOLDERS && !isLost,
+  );
+}
 
 /**
  * Tells a user what to do about a missing volume. `service` is the service's name at the

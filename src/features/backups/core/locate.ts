@@ -54,8 +54,19 @@ export function locateData(state: OrchestratorState, name: string): LocatedData 
   const holders = (withVolumes.length > 0 ? withVolumes : instances).flatMap(
     ({ child }) => child ?? [],
   );
+  const hostVolumes = members
+    .map((one) => ({
+      name: `${one.owner}/${HOST_FOLDERS}`,
+      folders: [...foldersWrittenBy([one]).hostFolders],
+    }))
+    .filter((one) => one.folders.length > 0);
   return {
-    layout: { application, volumes: [...folders.volumes], hostFolders: [...folders.hostFolders] },
+    layout: {
+      application,
+      volumes: [...folders.volumes],
+      hostFolders: [...folders.hostFolders],
+      hostVolumes,
+    },
     members,
     holders: [...new Set(holders)].sort(),
   };

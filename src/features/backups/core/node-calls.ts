@@ -15,6 +15,7 @@ import {
   listedSnapshotSchema,
   snapshotSchema,
   treePathSchema,
+  volumeNameSchema,
 } from './snapshot.ts';
 
 const timeoutMs = 25_000;
@@ -64,7 +65,16 @@ export const jobActionSchema = z.discriminatedUnion('type', [
 export type JobAction = z.output<typeof jobActionSchema>;
 
 /** An application and the folders that it writes to. A replacement box has no assignment yet. */
-const layoutSchema = z.strictObject({ application: applicationNameSchema, ...folderFields });
+const layoutSchema = z.strictObject({
+  application: applicationNameSchema,
+  ...folderFields,
+  /** See `VolumeReplacement`. */
+  hostVolumes: z.optional(
+    z
+      .array(z.strictObject({ name: volumeNameSchema, folders: folderFields.hostFolders }))
+      .check(maxItems(backupLimits.snapshotFolders)),
+  ),
+});
 export type DataLayout = z.output<typeof layoutSchema>;
 
 export const volumeJobSchema = z.strictObject({

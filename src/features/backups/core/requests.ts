@@ -51,9 +51,13 @@ export const BACKUP_REQUESTS: RequestDefinitions<AccessVolumes> = {
     apply(state, { action: { type }, child, name }, changes) {
       const member = state.children.get(child);
       if (member && (type === 'restore' || type === 'import')) {
-        const { volumes } = locateData(state, name).layout;
+        const { hostVolumes = [], volumes } = locateData(state, name).layout;
         member.expectedVolumes = [
-          ...new Set([...volumes, ...(member.expectedVolumes ?? [])]),
+          ...new Set([
+            ...volumes,
+            ...hostVolumes.map((one) => one.name),
+            ...(member.expectedVolumes ?? []),
+          ]),
         ].slice(0, limits.reportedVolumes);
         changes.event(`volume/${name}`, `${type} requested on ${child}`);
       }

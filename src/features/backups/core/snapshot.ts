@@ -22,10 +22,10 @@ export const treePathSchema = boundedString(limits.nodePathLength).check(
   z.regex(/^(?:[a-z0-9-]+(?:\/[a-z0-9-]+)*)?$/, 'expected a name such as ulm or ulm/box2'),
 );
 
+export const volumeNameSchema = boundedString(200).check(z.regex(VOLUME_PATTERN));
+
 export const folderFields = {
-  volumes: z
-    .array(boundedString(200).check(z.regex(VOLUME_PATTERN)))
-    .check(maxItems(backupLimits.snapshotFolders)),
+  volumes: z.array(volumeNameSchema).check(maxItems(backupLimits.snapshotFolders)),
   hostFolders: z.array(pathSchema('file')).check(maxItems(backupLimits.snapshotFolders)),
 };
 

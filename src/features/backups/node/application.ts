@@ -1,9 +1,11 @@
 /** One application on this node: its instances, its folders and its snapshots. */
+
 import { realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
+import { expectsHostFolders } from '../../../core/model/messages/volume-ids.ts';
 import { overlaps } from '../../../core/model/spec/host-folders.ts';
 import { HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
@@ -90,12 +92,18 @@ export class LocalApplication {
    */
   async findData(): Promise<DataFolders | null> {
     const { folders, members, policy } = this;
-    const hostVolumes = members.map((one) => `${dataUserOf(one).owner}/${HOST_FOLDERS}`);
-    const names = [...folders.volumes, ...(policy.hostFolders ? hostVolumes : [])];
+    const hostVolumeOf = (one: Assignment) => `${dataUserOf(one).owner}/${HOST_FOLDERS}`;
+    const names = [...folders.volumes, ...(policy.hostFolders ? members.map(hostVolumeOf) : [])];
     const all = await this.components.agent.volumes.list();
     const reports = all.filter(({ name }) => names.includes(name));
     const missing = reports.find(({ state }) => state === 'missing');
     if (missing) throw new CodedError('volume_missing', missing.name);
+    // On a replacement box, an empty host folder may exist before its data has been restored.
+    for (const expected of policy.hostFolders
+      ? members.filter(expectsHostFolders).map(hostVolumeOf)
+      : [])
+      if (!reports.some(({ name }) => name === expected))
+        throw new CodedError('volume_missing', expected);
     return this.keepExisting({
       volumes: reports.map(({ name }) => name),
       hostFolders: policy.hostFolders ? folders.hostFolders : [],

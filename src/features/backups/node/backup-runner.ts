@@ -66,7 +66,7 @@ export class BackupRunner {
     }
   }
 
-  /** Undefined if the volume has neither a snapshot nor a schedule. */
+  /** Undefined if the volume has neither a snapshot nor a schedule, and is no requested host folder. */
   statusOf(volume: string): BackupStatus | undefined {
     const { folders, members, policy, snapshots } = this.#application;
     const { copies, scheduledSinceMs, verifiedAtMs } = snapshots.index;
@@ -76,7 +76,7 @@ export class BackupRunner {
     );
     const isCovered = isHost ? policy.hostFolders : folders.volumes.includes(volume);
     const schedules = isCovered ? policy.schedules.snapshot : [];
-    if (own.length + schedules.length === 0) return undefined;
+    if (own.length + schedules.length === 0) return isHost && isCovered ? {} : undefined;
     const backups = own.filter(isBackup);
     const complete = backups.find(({ id }) =>
       policy.copyTo.every((to) => copies[id]?.includes(to)),

@@ -13,8 +13,7 @@ import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import { formatBytes } from '../../../core/base/quantity.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
-import { draftPathOf } from '../../../ports/volume-folders.ts';
-import type { DataFolders } from '../../../services/volumes/core/application-data.ts';
+import { draftPathOf, type VolumeReplacement } from '../../../ports/volume-folders.ts';
 import { requireSpace, whileSpaceLasts } from '../../../services/volumes/node/disk-space.ts';
 import type { DataLayout, JobAction } from '../core/node-calls.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
@@ -55,6 +54,7 @@ export async function restoreSnapshot(
     const folders = {
       volumes: layout.volumes.filter(isAmong(saved)),
       hostFolders: layout.hostFolders.filter(isAmong(saved)),
+      hostVolumes: layout.hostVolumes,
     };
     const restored = [...folders.volumes, ...folders.hostFolders];
     if (restored.length === 0)
@@ -87,7 +87,7 @@ export async function verifySnapshot(
 /** Stops the application, and replaces the folders with their drafts. */
 export function replaceData(
   application: LocalApplication,
-  folders: DataFolders,
+  folders: Omit<VolumeReplacement, 'application'>,
   discardsCurrent: boolean,
   progress: JobProgress,
 ): Promise<void> {

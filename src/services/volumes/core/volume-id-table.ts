@@ -120,8 +120,8 @@ export function mergeReports(
     unseen.delete(keyOf(record));
     if (report) return [{ ...report, state: stateAfter(record, report) }];
     // Drop the record instead of marking it as missing. Host folders have no id, so a reinstalled
-    // node could never prove that they are back.
-    if (isHostFolders(record.name)) return [];
+    // node can prove that they are back only by restoring them.
+    if (isHostFolders(record.name) && !record.backup) return [];
     const wasUsed = record.state === 'present' || record.state === 'missing';
     return wasUsed && !remembered.has(record.name) ? [{ ...record, state: 'missing' }] : [];
   });

@@ -100,6 +100,26 @@ test('the loss of host folders can be accepted, and no other node expects them',
   expect(knownAt(site, 'n1')).toEqual([undefined]);
 });
 
+test('a replacement is expected to have the host folders that were backed up', () => {
+  const site = new TestOrchestrator();
+  site.runtimes = ['container'];
+  site.node('n1');
+  const mounts = [{ source: '/srv/db', target: '/db' }];
+  const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', mounts });
+  site.request({ type: 'applyService', name: 'db', labels: {}, spec });
+  site.converge('n1');
+  report(site, 'n1', { ...data(X, 'present', 'db/host-folders'), backup: {} });
+  site.request({ type: 'removeChild', child: 'n1' });
+  site.versions.clear();
+  site.node('n1');
+  report(site, 'n1');
+  expect(knownAt(site, 'n1')).toEqual([[{ name: 'host-folders', id: X }]]);
+  expect(problems(site)).toEqual(['n1 missing']);
+  site.request({ ...accept, name: 'host-folders' });
+  report(site, 'n1');
+  expect(knownAt(site, 'n1')).toEqual([undefined]);
+});
+
 test('a node that is reinstalled under its name has to show the old volume', () => {
   const site = used();
   site.request({ type: 'removeChild', child: 'n1' });

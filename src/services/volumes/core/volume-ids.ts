@@ -15,7 +15,7 @@ import {
   type KnownVolume,
   type VolumeReport,
 } from '../../../core/model/messages/volume-ids.ts';
-import { hostFoldersOf } from '../../../core/model/spec/host-folders.ts';
+import { hostFoldersOf, writableFoldersOf } from '../../../core/model/spec/host-folders.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
@@ -69,14 +69,17 @@ export function knownVolumesOf(
   const records = state.volumes.ids.of(instance.child ?? '');
   if (records.length === 0) return undefined;
   const service = ownerOf(state, instance);
-  const volumes = [...possibleVolumesOf(state.specOf(instance)), { name: HOST_FOLDERS }];
+  const spec = state.specOf(instance);
+  const volumes = [...possibleVolumesOf(spec), { name: HOST_FOLDERS }];
   const known = [...byFullName(service, volumes)].flatMap(([volume, { name, owner }]) =>
     records.flatMap(({ id, ...record }): KnownVolume[] => {
       if (record.name !== volume || record.state === 'deleted') return [];
       const one = owner === undefined ? { name, id } : { name, owner, id };
       if (record.state === 'lost') return [{ ...one, isLost: true }];
-      // Omit host folders, because only the node that used them can recognise them.
-      return name === HOST_FOLDERS ? [] : [one];
+      if (name !== HOST_FOLDERS) return [one];
+      // Only the node that used host folders can recognise them, so another one expects them only
+      // if it can restore them.
+      return record.backup && writableFoldersOf(spec).length > 0 ? [one] : [];
     }),
   );
   known.sort((a, b) => Number(b.isLost ?? false) - Number(a.isLost ?? false));
