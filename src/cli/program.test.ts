@@ -458,7 +458,7 @@ describe('changes', () => {
     rig.backend.stageChild(childView());
     const volume = { name: 'web/data', child: 'n1', instance: 'web-1', createdAtMs: NOW_MS };
     rig.backend.keptVolumes.push(volume);
-    expect(await ok('get volumes')).toMatch(/^web\/data +n1 +web-1 +ok +0s$/m);
+    expect(await ok('get volumes')).toMatch(/^web\/data +n1 +web-1 +ok +- +none$/m);
     expect(await ok('node drain n1')).toBe(
       'node/n1 draining\ninstance/web-1 cannot leave: n1 has its volumes\n',
     );

@@ -82,6 +82,8 @@ export interface VolumeFolders {
   markUsed(assignment: Assignment): Promise<void>;
   /** The volumes that have been used here or have data here, sorted by name. Never rejects. */
   list(): Promise<readonly VolumeReport[]>;
+  /** The disk space of a volume, or of its host folders. Rejects unless all files can be seen. */
+  measure?(volume: VolumeReport): Promise<number>;
   /** Whether the file system of a volume has not responded for a while. */
   isAnyHung?(): boolean;
   /** Deletes a volume and its data. See `volumeOwner` for the format of `owner`. */

@@ -33,7 +33,12 @@ async function start(service: string, fields: object, blobs: readonly InstanceBl
   const assignment = { id: `${service}-1`, service, spec };
   const folders = new FileVolumeFolders((path) => new FileStore(path), directory);
   const hook = createVolumeHook(
-    new NodeVolumes({ folders, assignments: () => [], changed: () => undefined }),
+    new NodeVolumes({
+      clock: { elapsedMs: () => 0 },
+      folders,
+      assignments: () => [],
+      changed: () => undefined,
+    }),
   );
   const placed = await artifacts.place(blobs, true);
   const initial = { assignment, hostPorts: {}, address: '127.0.0.1', artifacts: placed };

@@ -234,6 +234,11 @@ export class FileVolumeFolders implements VolumeFolders {
     return limitFolders(reports);
   }
 
+  async measure({ folders, name }: VolumeReport): Promise<number> {
+    const { measureData } = await import('./linux/data-size.ts');
+    return measureData(folders ?? [await this.files.locate(name)]);
+  }
+
   isAnyHung(): boolean {
     const limitMs = performance.now() - limits.hostFolderTimeoutMs;
     return [...this.#statsSinceMs.values()].some((sinceMs) => sinceMs < limitMs);

@@ -2,6 +2,7 @@
  * The columns of all tables. `wide` columns need `-o wide`; a table without them fits into 80
  * characters.
  */
+
 import { wordForUsers } from '../../core/base/site-word.ts';
 import {
   type CellValue,
@@ -23,6 +24,7 @@ import type {
 } from '../../core/model/views/views.ts';
 import { printable } from '../shell.ts';
 import { formatEndpoint, locateInstance, versionState } from '../texts/services.ts';
+import { describeBackupFault } from '../texts/volumes.ts';
 import { formatAge } from './age.ts';
 import { readableBytes, readableCpu, readablePercent } from './amounts.ts';
 import { type Painter, type Tone, toneOf } from './painter.ts';
@@ -301,21 +303,39 @@ export const tokenColumns: readonly Column<TokenView>[] = [
 export const volumeColumns: readonly Column<VolumeView>[] = [
   { head: 'NAME', cell: (view) => view.name },
   { head: 'NODE', cell: (view) => view.child },
-  { head: 'INSTANCE', cell: (view) => [view.instance, ...(view.otherInstances ?? [])].join(',') },
+  {
+    head: 'INSTANCE',
+    cell: ({ instance, otherInstances: others = [] }, { wide }) =>
+      wide || others.length === 0
+        ? [instance, ...others].join(',')
+        : `${instance} +${others.length}`,
+  },
   { head: 'STATE', cell: (view) => view.problem ?? 'ok' },
-  { head: 'AGE', cell: (view, context) => age(view.createdAtMs, context) },
+  {
+    head: 'SIZE',
+    cell: ({ sizeBytes }) => (sizeBytes === undefined ? '' : readableBytes(sizeBytes)),
+  },
+  {
+    head: 'LAST COPY',
+    cell: (view, context) => {
+      const atMs = view.backup?.copiedAtMs;
+      const text = atMs === undefined ? 'none' : age(atMs, context);
+      const fault = describeBackupFault(view, context.nowMs);
+      return fault === '' ? text : { text: `${text}, ${fault}`, tone: 'bad' };
+    },
+  },
+  { head: 'AGE', wide: true, cell: (view, context) => age(view.createdAtMs, context) },
   { head: 'ID', wide: true, cell: (view) => view.id ?? '' },
   {
-    head: 'COPY',
+    head: 'VERIFIED',
     wide: true,
     cell: ({ backup }, context) =>
-      backup?.copiedAtMs === undefined ? 'none' : age(backup.copiedAtMs, context),
+      backup?.verifiedAtMs === undefined ? '' : age(backup.verifiedAtMs, context),
   },
   {
     head: 'BACKUP-PROBLEM',
     wide: true,
-    cell: ({ backup }, { nowMs }) =>
-      backup?.problem ?? (nowMs > (backup?.overdueAtMs ?? nowMs) ? 'overdue' : ''),
+    cell: ({ backup }) => backup?.verifyProblem ?? backup?.problem ?? '',
   },
 ];
 

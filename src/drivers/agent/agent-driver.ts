@@ -216,6 +216,10 @@ export class AgentDriver {
     this.#parentLink.open();
   }
 
+  get clockSkewMs(): number {
+    return this.#conditions.clockSkewMs;
+  }
+
   runtime(name: RuntimeName): Runtime {
     return this.#runtimes.get(name);
   }
@@ -287,6 +291,7 @@ export class AgentDriver {
 
   #createVolumes(): NodeVolumes {
     return new NodeVolumes({
+      clock: this.#components.clock,
       folders: this.#components.volumes,
       assignments: () => this.core.assignments,
       changed: (reports) => this.#handle({ type: 'volumesChanged', reports }),

@@ -25,6 +25,8 @@ export const volumeLimits = {
   searchedSubfolders: 64,
   /** How long a node waits for a volume or a host folder. Protects its other services. */
   hostFolderTimeoutMs: 10_000,
+  /** How long a node may measure one folder. Protects the sizes of its other volumes. */
+  volumeMeasureMs: 1_800_000,
   /** Volume ids in one assignment. Protects the messages to a cluster with many nodes. */
   assignedVolumeIds: 256,
   /**

@@ -15,9 +15,9 @@ import {
 export const VOLUME_ID_PATTERN = /^[0-9a-f]{16}$/;
 const id = boundedString(16).check(z.regex(VOLUME_ID_PATTERN));
 
-/** The backups of a volume (ADR 0090). Times are by the clock of its node. */
+/** The backups of a volume (ADR 0090). Times are by the root's clock, as its node knows it. */
 export const backupStatusSchema = z.strictObject({
-  /** When the latest backup was taken, and the latest one that has a copy on another machine. */
+  /** When the latest backup was taken, and the latest good one that is on another machine. */
   snapshotAtMs: z.optional(z.number()),
   copiedAtMs: z.optional(z.number()),
   verifiedAtMs: z.optional(z.number()),
@@ -25,6 +25,10 @@ export const backupStatusSchema = z.strictObject({
    * The backup is overdue unless the node reports a newer one by then. Absent without a schedule.
    */
   overdueAtMs: z.optional(z.number()),
+  /** When the last complete backup was taken, or else when the schedule began. */
+  deadlineFromMs: z.optional(z.number()),
+  /** Why the latest verification has failed. */
+  verifyProblem: z.optional(boundedString(limits.backupProblemLength)),
   /** Why the latest attempt to take, copy or verify a snapshot has failed. */
   problem: z.optional(boundedString(limits.backupProblemLength)),
 });
@@ -43,7 +47,11 @@ const volumeReportSchema = z.strictObject({
   folders: z.optional(
     z.array(boundedString(limits.reportedFoldersLength)).check(maxItems(limits.mounts)),
   ),
+  /** The disk space that the files took when they were last measured. */
+  sizeBytes: z.optional(z.int().check(z.minimum(0))),
   backup: z.optional(backupStatusSchema),
+  /** From a cluster, with `backup`: the path from that cluster to the volume's node. */
+  node: z.optional(boundedString(limits.nodePathLength).check(z.regex(/^[a-z0-9/-]+$/))),
 });
 export type VolumeReport = z.output<typeof volumeReportSchema>;
 export const volumeReportsSchema = z

@@ -294,7 +294,9 @@ export const volumeViewSchema = z.strictObject({
    * - `unknown`: a child has reported the volume, but no service here has used it.
    */
   problem: z.optional(z.enum(['missing', 'loss-accepted', 'unknown'])),
-  /** Absent if the volume has neither a snapshot nor a schedule. */
+  /** Absent until it has been measured. If several nodes of a cluster have one, the largest. */
+  sizeBytes: z.optional(z.number()),
+  /** Absent if the volume is not backed up. If several nodes of a cluster have one, the worst. */
   backup: z.optional(backupStatusSchema),
 });
 export type VolumeView = z.output<typeof volumeViewSchema>;

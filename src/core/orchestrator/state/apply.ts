@@ -99,7 +99,8 @@ function applyCommand(
       recordExpiries(state, command.ids);
       return;
     case 'volumesReported':
-      for (const reported of command.children) recordVolumes(state, reported, changes, atMs);
+      for (const reported of command.children)
+        recordVolumes(state, reported, changes, { atMs, referenceMs: command.referenceMs });
       return;
     case 'parentContents':
       for (const id of command.unset) state.parentContents.delete(id);

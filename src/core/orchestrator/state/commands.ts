@@ -273,6 +273,8 @@ export type Command =
   /** The complete list of volumes of each of these children. */
   | {
       readonly type: 'volumesReported';
+      /** The root's time, as the leader knows it. */
+      readonly referenceMs: number;
       readonly children: readonly {
         readonly child: string;
         readonly reports: readonly VolumeReport[];

@@ -1,9 +1,11 @@
 /** Snapshots and restores with Debian's restic, at a one-box site below a root. */
+
 import { execFileSync } from 'node:child_process';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Deployment, startDeployment } from '../../../../test/rig/deployment.ts';
+import { measureData } from '../../../adapters/native/linux/data-size.ts';
 
 let edge: Deployment;
 
@@ -38,6 +40,22 @@ async function volume(words: string): Promise<string> {
   expect(exitCode, stderr).toBe(0);
   return stdout + stderr;
 }
+
+test('a volume without a backup has a size, and a scan writes no access time', async () => {
+  const list = async () => (await edge.cli('--context', 'root', 'get', 'volumes')).stdout;
+  await edge.until(
+    'the size arrives',
+    async () => /till.a .* \d+Ki +none/.test(await list()),
+    60_000,
+  );
+  shell(
+    edge.directory,
+    'mkdir -p m/in; head -c 1M /dev/urandom >m/in/f; ln -s /usr m; touch file; touch -ad @5 m/in',
+  );
+  const bytes = await measureData(['m', 'm/in', 'file'].map((path) => join(edge.directory, path)));
+  expect(bytes / 2 ** 20).toBeCloseTo(1, 1);
+  expect(shell(edge.directory, 'stat -c %X m/in')).toBe('5\n');
+});
 
 test('backups/one-instant, backups/keep-replaced-data: a restore is exact, and can be undone', async () => {
   inVolume(`echo old >owned; chown 4321:4321 owned; chmod 2640 owned; touch -d 2020-02-02 owned

@@ -74,6 +74,14 @@ export class LocalApplication {
     return members.length > 0 ? null : `the application does not run on ${this.node}`;
   }
 
+  /** The root's time, so that ages are right even if this node's clock is wrong. */
+  get referenceMs(): number {
+    return Math.max(
+      0,
+      Math.round(this.components.clock.nowMs() - this.components.agent.clockSkewMs),
+    );
+  }
+
   get isBusy(): boolean {
     return this.#queued > 0;
   }

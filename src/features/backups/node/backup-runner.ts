@@ -40,6 +40,8 @@ export class BackupRunner {
   readonly #uploads = new KeyedQueue();
   /** While this is above 0, no file of a repository may be deleted. */
   #uploading = 0;
+  /** Gives a node that cannot write its index a deadline, too. */
+  #scheduleSeenMs: number | undefined;
 
   constructor(application: LocalApplication) {
     this.#application = application;
@@ -69,7 +71,7 @@ export class BackupRunner {
   /** Undefined if the volume has neither a snapshot nor a schedule, and is no requested host folder. */
   statusOf(volume: string): BackupStatus | undefined {
     const { folders, members, policy, snapshots } = this.#application;
-    const { copies, scheduledSinceMs, verifiedAtMs } = snapshots.index;
+    const { copies, damaged, scheduledSinceMs, verifiedAtMs, verifyProblem } = snapshots.index;
     const isHost = members.some((one) => `${dataUserOf(one).owner}/${HOST_FOLDERS}` === volume);
     const own = snapshots.all.filter((one) =>
       isHost ? one.hostFolders.length > 0 : one.volumes.includes(volume),
@@ -77,16 +79,27 @@ export class BackupRunner {
     const isCovered = isHost ? policy.hostFolders : folders.volumes.includes(volume);
     const schedules = isCovered ? policy.schedules.snapshot : [];
     if (own.length + schedules.length === 0) return isHost && isCovered ? {} : undefined;
-    const backups = own.filter(isBackup);
+    const backups = own.filter((one) => isBackup(one) && !damaged.includes(one.id));
     const complete = backups.find(({ id }) =>
       policy.copyTo.every((to) => copies[id]?.includes(to)),
     );
-    const sinceMs = Math.max(complete?.createdAtMs ?? 0, scheduledSinceMs ?? 0);
+    if (schedules.length > 0) this.#scheduleSeenMs ??= this.#application.referenceMs;
+    const sinceMs = Math.max(
+      complete?.createdAtMs ?? 0,
+      scheduledSinceMs ?? this.#scheduleSeenMs ?? 0,
+    );
+    // The schedule follows this node's clock, but the orchestrators judge by the root's.
+    const { clockSkewMs } = this.#application.components.agent;
+    const deadlineMs = this.#timetables.snapshot.findDeadline(schedules, sinceMs + clockSkewMs);
     return {
       snapshotAtMs: backups[0]?.createdAtMs,
       copiedAtMs: backups.find(({ id }) => copies[id]?.length)?.createdAtMs,
       verifiedAtMs,
-      overdueAtMs: sinceMs ? this.#timetables.snapshot.findDeadline(schedules, sinceMs) : undefined,
+      ...(deadlineMs !== undefined && {
+        overdueAtMs: deadlineMs - clockSkewMs,
+        deadlineFromMs: sinceMs,
+      }),
+      verifyProblem: isCovered ? verifyProblem : undefined,
       problem: [...this.#failures.values()][0]?.problem,
     };
   }
@@ -108,6 +121,33 @@ export class BackupRunner {
 
   /** Checks a snapshot, has its copies checked where they are, and repairs damaged ones. */
   async verify(id: string, progress: JobProgress): Promise<void> {
+    const { snapshots } = this.#application;
+    try {
+      await this.#checkSnapshot(id, progress);
+    } catch (error) {
+      const { code, message } = toCodedError(error);
+      // A lost link or another running check says nothing about the snapshot.
+      const isPostponed = ['unreachable', 'unavailable', 'conflict'].includes(code);
+      if (!isPostponed && snapshots.all.some((one) => one.id === id))
+        await snapshots.change((index) => {
+          index.verifyProblem = `snapshot ${id.slice(0, 8)}: ${message}`.slice(
+            0,
+            limits.backupProblemLength,
+          );
+          if (code === 'snapshot_damaged' || code === 'not_found')
+            index.damaged = [...new Set([...index.damaged, id])];
+        });
+      throw error;
+    }
+    this.#failures.delete('verify');
+    await snapshots.change((index) => {
+      index.verifiedAtMs = this.#application.referenceMs;
+      index.verifyProblem = undefined;
+      index.damaged = index.damaged.filter((one) => one !== id);
+    });
+  }
+
+  async #checkSnapshot(id: string, progress: JobProgress): Promise<void> {
     const { components, name, policy, snapshots } = this.#application;
     await verifySnapshot(this.#application, id, progress);
     const snapshot = snapshots.all.find((one) => one.id === id);
@@ -119,10 +159,6 @@ export class BackupRunner {
       await this.#recordCopy(id, to, false);
       await this.#upload(snapshot, to, progress);
     }
-    this.#failures.delete('verify');
-    await snapshots.change((index) => {
-      index.verifiedAtMs = components.clock.nowMs();
-    });
   }
 
   remove(removed: readonly VolumeSnapshot[]): Promise<void> {
@@ -200,7 +236,10 @@ export class BackupRunner {
       if (!isNew) await run();
       await snapshots.change((index) => {
         index.lastRunMs[activity] = clock.nowMs();
-        index.scheduledSinceMs = Math.min(index.scheduledSinceMs ?? Infinity, clock.nowMs());
+        index.scheduledSinceMs = Math.min(
+          index.scheduledSinceMs ?? Infinity,
+          this.#application.referenceMs,
+        );
       });
     });
   }

@@ -28,6 +28,9 @@ const indexSchema = z.object({
   lastRunMs: z._default(z.partialRecord(z.enum(['snapshot', 'verify']), z.number()), () => ({})),
   scheduledSinceMs: z.optional(z.number()),
   verifiedAtMs: z.optional(z.number()),
+  verifyProblem: z.optional(z.string()),
+  /** The snapshots of which a verification has found no intact version. */
+  damaged: z._default(z.array(snapshotId), () => []),
   /** The instances of an update that has been staged but not started, and its first snapshot. */
   update: z.optional(z.object({ instances: z.array(z.string()), snapshot: snapshotId })),
 });
@@ -122,6 +125,7 @@ export class LocalSnapshots {
   unlist(ids: readonly string[]): Promise<void> {
     return this.change((index) => {
       index.snapshots = index.snapshots.filter(({ id }) => !ids.includes(id));
+      index.damaged = index.damaged.filter((id) => !ids.includes(id));
       for (const id of ids) delete index.copies[id];
     });
   }

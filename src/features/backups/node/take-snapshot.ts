@@ -149,7 +149,7 @@ class SnapshotWriter {
   async commit(): Promise<VolumeSnapshot> {
     const { components, name, node, policy, snapshots } = this.#application;
     const { folders, id, progress, trigger } = this.#init;
-    const createdAtMs = Math.max(0, Math.round(components.clock.nowMs()));
+    const createdAtMs = this.#application.referenceMs;
     const size = await this.#runOnData(`${MARK_RACY}; du -sk /data; true`, components.signal);
     const snapshot = snapshotSchema.parse({
       id: this.#latest,

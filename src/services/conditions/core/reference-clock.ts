@@ -30,6 +30,10 @@ export class ReferenceClock {
   takeFor(link: ObservedChild): number | undefined {
     if (!this.isDueFor(link)) return undefined;
     link.sentClockOffsetMs = this.#offsetMs;
+    return this.nowMs;
+  }
+
+  get nowMs(): number {
     return Math.round(this.#clock.steadyMs + this.#offsetMs);
   }
 

@@ -37,6 +37,7 @@ export class ConditionMonitor {
   #reported: ConditionFindings = {};
   /** The parent's time minus the monotonic time. Null while the parent is offline. */
   #parentOffsetMs: number | null = null;
+  #lastOffsetMs: number | null = null;
   #engineFailures = 0;
   #isPinging = false;
   #cancelTimer: (() => void) | null = null;
@@ -61,6 +62,17 @@ export class ConditionMonitor {
   /** Notes the time that the parent has sent, or null if the link has closed. */
   setParentTime(timeMs: number | null): void {
     this.#parentOffsetMs = timeMs === null ? null : timeMs - this.#components.clock.elapsedMs();
+    this.#lastOffsetMs = this.#parentOffsetMs ?? this.#lastOffsetMs;
+  }
+
+  /**
+   * How far the clock is ahead of the root's, in whole minutes so that it stays the same between
+   * sessions. 0 if the difference is tolerated, or if the parent has never sent its time.
+   */
+  get clockSkewMs(): number {
+    const { clock } = this.#components;
+    const skewMs = clock.nowMs() - clock.elapsedMs() - (this.#lastOffsetMs ?? Number.NaN);
+    return Math.abs(skewMs) > CLOCK_SKEW_MAX_MS ? Math.round(skewMs / 60_000) * 60_000 : 0;
   }
 
   /** Runs the checks now, because one of their results is known to have changed. */

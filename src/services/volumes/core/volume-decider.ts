@@ -43,7 +43,8 @@ export class VolumeDecider implements Decider {
     if (!this.#isDue) return null;
     this.#isDue = false;
     const children = this.#findChanges();
-    return children.length > 0 ? { type: 'volumesReported', children } : null;
+    const referenceMs = this.#context.referenceClock.nowMs;
+    return children.length > 0 ? { type: 'volumesReported', children, referenceMs } : null;
   }
 
   recheck(): void {

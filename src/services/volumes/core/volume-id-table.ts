@@ -11,6 +11,8 @@ export interface VolumeRecord extends Omit<VolumeReport, 'state'> {
    * report cannot bring the volume back.
    */
   readonly state: VolumeReport['state'] | 'lost' | 'deleted';
+  /** The times in `backup` that were in the future, and when each was first reported. */
+  readonly futureTimes?: readonly { readonly claimedMs: number; readonly seenMs: number }[];
 }
 
 type RecordsByChild = readonly (readonly [child: string, records: readonly VolumeRecord[]])[];
@@ -72,7 +74,9 @@ export class VolumeIdTable {
    */
   get forParent(): readonly VolumeReport[] | undefined {
     if (this.#forParent !== null) return this.#forParent;
-    const reports = [...this.#current.values()].flat().flatMap(reportForParent);
+    const reports = [...this.#current].flatMap(([child, records]) =>
+      records.flatMap((record) => reportForParent(child, record)),
+    );
     // Sort missing volumes first, so that the operator still sees them if the list is truncated.
     reports.sort((a, b) => Number(b.state === 'missing') - Number(a.state === 'missing'));
     this.#forParent =
@@ -91,16 +95,30 @@ export class VolumeIdTable {
   }
 }
 
+/** The path to the node that has a volume with a backup, such as `ulm/box`. */
+export function pathOfNode(child: string, { node }: VolumeRecord): string {
+  return node ? `${child}/${node}` : child;
+}
+
 /**
  * Converts a volume record into a report for the parent. Returns nothing for deleted volumes and
  * for those of locally declared services.
  */
-function reportForParent({ name: volume, state, ...rest }: VolumeRecord): VolumeReport[] {
+function reportForParent(child: string, record: VolumeRecord): VolumeReport[] {
+  const { futureTimes: _, name: volume, state, ...rest } = record;
   const [owner = '', name] = volume.split('/');
   const { level, name: service } = splitLevel(owner);
   if (level === 0 || state === 'deleted') return [];
   const ownerAbove = level === 1 ? service : `${service}.${level - 1}`;
-  return [{ ...rest, name: `${ownerAbove}/${name}`, state: state === 'lost' ? 'missing' : state }];
+  const place = rest.backup && { node: pathOfNode(child, record).slice(0, limits.nodePathLength) };
+  return [
+    {
+      ...rest,
+      ...place,
+      name: `${ownerAbove}/${name}`,
+      state: state === 'lost' ? 'missing' : state,
+    },
+  ];
 }
 
 /**
@@ -118,7 +136,13 @@ export function mergeReports(
   const kept = records.flatMap((record): VolumeRecord[] => {
     const report = unseen.get(keyOf(record));
     unseen.delete(keyOf(record));
-    if (report) return [{ ...report, state: stateAfter(record, report) }];
+    // A node that has restarted reports no size until it has measured the volume again.
+    const { futureTimes, sizeBytes } = record;
+    const lasting = {
+      ...(futureTimes && { futureTimes }),
+      ...(sizeBytes !== undefined && { sizeBytes }),
+    };
+    if (report) return [{ ...lasting, ...report, state: stateAfter(record, report) }];
     // Drop the record instead of marking it as missing. Host folders have no id, so a reinstalled
     // node can prove that they are back only by restoring them.
     if (isHostFolders(record.name) && !record.backup) return [];

@@ -44,6 +44,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import type { Demand } from '../../../core/placement/requirement.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { isInvalidCopy } from '../../volume-moves/core/records.ts';
+import { noteFutureTimes } from './backup-status.ts';
 import { mergeReports, type VolumeRecord } from './volume-id-table.ts';
 import { servicesOf } from './volume-requests.ts';
 import {
@@ -127,14 +128,16 @@ export function recordVolumes(
   state: OrchestratorState,
   { child, reports }: { readonly child: string; readonly reports: readonly VolumeReport[] },
   changes: Changes,
-  atMs: number,
+  { atMs, referenceMs }: { readonly atMs: number; readonly referenceMs: number },
 ): void {
   const member = state.children.get(child);
   if (!member) return;
   const mayBringData = member.awaitsVolumeReport || atMs - member.record.joinedAtMs < AFTER_JOIN_MS;
   member.awaitsVolumeReport = undefined;
   const before = new Map(state.volumes.ids.of(child).map((one) => [one.id, one.state]));
-  const records = recordsAfter(state, child, reports);
+  const records = recordsAfter(state, child, reports).map((one) =>
+    noteFutureTimes(one, referenceMs),
+  );
   setRecords(state, child, records, changes);
   for (const record of records) {
     const subject = `volume/${record.name}`;

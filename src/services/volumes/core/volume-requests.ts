@@ -17,6 +17,7 @@ import type {
   VolumeSet,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { worstBackupOf } from './backup-status.ts';
 import { dropFromSet } from './shared-sets.ts';
 import { hasVolumes, instancesUsing, ownerOf, ownerOfService, usedVolumesOf } from './volumes.ts';
 
@@ -179,18 +180,24 @@ function identityOf(
   state: OrchestratorState,
   { child, isUnknown, owner }: VolumeSet,
   name: string,
-): Pick<VolumeView, 'backup' | 'id' | 'problem'> {
+): Pick<VolumeView, 'backup' | 'id' | 'problem' | 'sizeBytes'> {
   const records = state.volumes.ids
     .of(child)
     .filter((record) => record.name === `${owner}/${name}` && record.state !== 'deleted');
+  const sizes = records.flatMap(({ sizeBytes }) => sizeBytes ?? []);
+  const backup = worstBackupOf(records);
+  const data = {
+    ...(sizes.length > 0 && { sizeBytes: Math.max(...sizes) }),
+    ...(backup && { backup }),
+  };
   const missing = records.find((record) => record.state === 'missing');
-  if (missing) return { id: missing.id, problem: 'missing' };
+  if (missing) return { ...data, id: missing.id, problem: 'missing' };
   const lost = records.find((record) => record.state === 'lost');
-  if (lost) return { id: lost.id, problem: 'loss-accepted' };
+  if (lost) return { ...data, id: lost.id, problem: 'loss-accepted' };
   const [first] = records;
   return {
     ...(first && { id: first.id }),
-    ...(first?.backup && { backup: first.backup }),
+    ...data,
     ...(isUnknown && { problem: 'unknown' }),
   };
 }

@@ -23,7 +23,10 @@ function placeBeside(names: readonly string[], others: readonly Assignment[] = [
     remove: async () => undefined,
   };
   const assignments = () => [ofGrandparent, ...others];
-  return new NodeVolumes({ folders, assignments, changed: () => undefined }).place(ofGrandparent);
+  const clock = { elapsedMs: () => 0 };
+  return new NodeVolumes({ clock, folders, assignments, changed: () => undefined }).place(
+    ofGrandparent,
+  );
 }
 
 test('no new volume is created beside the unused volume of another level', async () => {

@@ -1,4 +1,5 @@
 /** The volumes of a node. Tells the agent when one appears, disappears or returns. */
+
 import { must } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { levelOf } from '../../../core/base/ids.ts';
@@ -11,15 +12,18 @@ import {
   possibleVolumesOf,
   volumeOwner,
 } from '../../../core/model/spec/volume.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import type {
   PlacedSeed,
   PlacedVolume,
   VolumeFiles,
   VolumeFolders,
 } from '../../../ports/volume-folders.ts';
+import { SizeTracker } from '../core/size-tracker.ts';
 import { findVolumeOfOtherLevel } from '../core/volume-check.ts';
 
 export interface NodeVolumesComponents {
+  readonly clock: Pick<Clock, 'elapsedMs'>;
   readonly folders: VolumeFolders;
   readonly assignments: () => readonly Assignment[];
   readonly changed: (reports: readonly VolumeReport[]) => void;
@@ -28,6 +32,8 @@ export interface NodeVolumesComponents {
 export class NodeVolumes {
   readonly #components: NodeVolumesComponents;
   #reports: readonly VolumeReport[] = [];
+  readonly #sizes = new SizeTracker();
+  #isMeasuring = false;
   #isListing = false;
   #isListDue = false;
   findBackupStatus: (volume: string) => BackupStatus | undefined = () => undefined;
@@ -55,13 +61,35 @@ export class NodeVolumes {
       this.#isListDue = false;
       const reports = (await this.list()).map((report) => {
         const backup = this.findBackupStatus(report.name);
-        return backup ? { ...report, backup } : report;
+        const sizeBytes = this.#sizes.sizeOf(report);
+        return {
+          ...report,
+          ...(backup && { backup }),
+          ...(sizeBytes !== undefined && { sizeBytes }),
+        };
       });
       if (isEqual(reports, this.#reports)) continue;
       this.#reports = reports;
       this.#components.changed(reports);
     }
     this.#isListing = false;
+    void this.#measure();
+  }
+
+  /** Measures the volumes that are due, one at a time, and then reports their sizes together. */
+  async #measure(): Promise<void> {
+    const { clock, folders } = this.#components;
+    const findDue = () =>
+      folders.isAnyHung?.() ? undefined : this.#sizes.findDue(this.#reports, clock.elapsedMs());
+    if (!folders.measure || this.#isMeasuring || !findDue()) return;
+    this.#isMeasuring = true;
+    for (let due = findDue(); due; due = findDue()) {
+      const startMs = clock.elapsedMs();
+      const bytes = await folders.measure(due).catch(() => undefined);
+      this.#sizes.record(due, bytes, startMs, clock.elapsedMs());
+    }
+    this.#isMeasuring = false;
+    await this.refresh();
   }
 
   async check(assignment: Assignment): Promise<void> {

@@ -196,7 +196,7 @@ test('each level lists a copy under its own names, from the storage alone', asyn
   const copy = await store(1);
   tree.stores.clear();
   expect((await tree.root.list('shop')).items).toEqual([
-    { ...copy.snapshot, site: 'south/ulm', locations: ['store'] },
+    { ...copy.snapshot, site: 'south/ulm', locations: ['store'], storedAtMs: expect.any(Number) },
   ]);
   expect((await tree.south.list('shop.1')).items).toMatchObject([{ site: 'ulm' }]);
   expect((await tree.ulm.list('shop.2')).items).toMatchObject([{ site: '' }]);

@@ -1,0 +1,8 @@
+/** Words for volumes, shared by the command line and the dashboard. */
+import type { VolumeView } from '../../core/model/views/views.ts';
+
+/** What is wrong with the volume's backups, in one word. Empty if nothing is. */
+export function describeBackupFault({ backup }: VolumeView, nowMs: number): string {
+  if (nowMs > (backup?.overdueAtMs ?? nowMs)) return 'overdue';
+  return backup?.verifyProblem || backup?.problem ? 'failing' : '';
+}
