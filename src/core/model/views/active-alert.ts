@@ -11,6 +11,8 @@ export const ALERT_TYPES = [
   'NodeWarning',
   'SiteTraffic', // the link has used most of its monthly budget
   'NodeTraffic',
+  'BackupOverdue',
+  'BackupVerifyFailed',
   'OrchestratorBackupFailed',
   'Declared', // the condition of an Alert resource
 ] as const;
@@ -22,12 +24,12 @@ export const activeAlertSchema = z.strictObject({
   type: z.enum(ALERT_TYPES),
   severity: z.enum(['critical', 'warning']),
   /** The kind of the subject. */
-  kind: z.enum(['service', 'task', 'site', 'node', 'orchestrator', 'alert']),
+  kind: z.enum(['service', 'application', 'task', 'site', 'node', 'orchestrator', 'alert']),
   /** The subject's full name, such as `pos.shop`, or its path, such as `south/ulm`. */
   name: z.string(),
   /** Where the subject was declared: `here`, at the sites `below`, or `above` this orchestrator. */
   declaredAt: z.enum(['here', 'below', 'above']),
-  /** The namespace of a service or a task. Null for other kinds. */
+  /** The namespace of a service, an application or a task. Null for other kinds. */
   namespace: z.nullable(z.string()),
   /** The paths of the affected sites. Empty if only this orchestrator's own nodes are affected. */
   sites: z.array(z.string()),

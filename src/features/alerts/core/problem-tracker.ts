@@ -13,7 +13,14 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { type AlertStep, AlertTable } from './alerts.ts';
 import { alertLimits } from './limits.ts';
-import { idOf, OWN_SOURCE, PROBLEM_TYPES, type Problem, type ProblemSubject } from './problems.ts';
+import {
+  idOf,
+  isInVolumeRecords,
+  OWN_SOURCE,
+  PROBLEM_TYPES,
+  type Problem,
+  type ProblemSubject,
+} from './problems.ts';
 import { type Symptom, SymptomFinder } from './symptoms.ts';
 
 /** How long a service, a link or a disk must be healthy before its alert is resolved. */
@@ -160,12 +167,13 @@ export class ProblemTracker {
   }
 
   #hasRecovered(
-    { type }: ProblemSubject,
+    { level, type }: ProblemSubject,
     source: string,
     { lastMs }: Sighting,
     isFiring: boolean,
   ): boolean {
     const healthyMs = this.#observedMs - lastMs;
+    if (isInVolumeRecords({ level, type })) return healthyMs >= RECOVERY_MS;
     if (source !== OWN_SOURCE) {
       const contact = this.#context.local(SiteIndex).statusOf(source)?.contact ?? 'online';
       return !(isFiring && contact !== 'online') && healthyMs >= REPORTED_RECOVERY_MS;

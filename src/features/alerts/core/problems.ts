@@ -44,6 +44,7 @@ const traffic = {
   predicate: 'is using up its traffic budget',
 } as const;
 const service = { kind: 'service', permission: 'services.read' } as const;
+const backup = { ...service, kind: 'application', severity: 'warning' } as const;
 
 export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
   ServiceDown: { ...service, severity: 'critical', predicate: 'is failing' },
@@ -55,6 +56,8 @@ export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
   NodeWarning: { ...machine, kind: 'node', severity: 'warning', predicate: 'needs attention' },
   SiteTraffic: { ...traffic, kind: 'site' },
   NodeTraffic: { ...traffic, kind: 'node' },
+  BackupOverdue: { ...backup, predicate: 'has an overdue backup' },
+  BackupVerifyFailed: { ...backup, predicate: 'failed a backup verification' },
   OrchestratorBackupFailed: {
     ...machine,
     kind: 'orchestrator',
@@ -73,6 +76,11 @@ export function idOf({ level, name, type }: ProblemSubject): string {
 export function isMachine(type: AlertType): boolean {
   const { kind } = PROBLEM_TYPES[type];
   return kind === 'site' || kind === 'node';
+}
+
+/** Whether this orchestrator finds the problem in its own volume records, wherever the data is. */
+export function isInVolumeRecords({ level, type }: Omit<ProblemSubject, 'name'>): boolean {
+  return level >= 0 && (type === 'BackupOverdue' || type === 'BackupVerifyFailed');
 }
 
 /**

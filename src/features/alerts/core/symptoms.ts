@@ -2,6 +2,7 @@
  * Finds what is wrong right now. An orchestrator judges only its own nodes, the instances on them,
  * and its links to its children. Each cluster below does the same and reports its alerts, so a site
  * also raises alerts while it is offline. Only what has changed or is unhealthy gets looked at.
+ * Backups are the exception to both (backup-symptoms.ts).
  */
 
 import { scopeOfName } from '../../../core/access/scopes.ts';
@@ -25,9 +26,17 @@ import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { joinSitePath } from '../../../services/sites/core/site-path.ts';
 import { explainSkippedSites } from '../../../services/values/core/skipped-sites.ts';
 import { AlertTable } from './alerts.ts';
+import { findBackupSymptoms } from './backup-symptoms.ts';
 import { describeCondition, describeNodes, writtenAlert } from './condition.ts';
 import { CrashCounter } from './crash-counter.ts';
-import { BELOW, idOf, isMachine, OWN_SOURCE, type ProblemSubject } from './problems.ts';
+import {
+  BELOW,
+  idOf,
+  isInVolumeRecords,
+  isMachine,
+  OWN_SOURCE,
+  type ProblemSubject,
+} from './problems.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
 const MINUTE_MS = 60_000;
@@ -89,6 +98,7 @@ export class SymptomFinder {
     const symptoms = [
       ...findFailedTasks(views),
       ...findFailedBackup(views),
+      ...findBackupSymptoms(views.state, this.#context.referenceClock.nowMs),
       ...findDeclared(views),
     ];
     for (const key of this.#services) {
@@ -220,6 +230,7 @@ function findReported(child: string, { local, state }: ViewContext): Symptom[] {
     return overview.alerts.flatMap(({ level, name, reason, type: reported }) => {
       const type = ALERT_TYPES.find((one) => one === reported);
       if (!type) return []; // from a newer version
+      if (isInVolumeRecords({ level: level - depth, type })) return [];
       const isOfSite = isMachine(type) || level < depth;
       return {
         type,

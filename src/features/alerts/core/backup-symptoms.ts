@@ -1,0 +1,57 @@
+/**
+ * Finds the backups that are overdue or have failed their verification.
+ *
+ *  - alerts/deadline-outlives-site: Each orchestrator compares the deadlines in its own log with
+ *    the root's time, so the alert needs neither the site nor its clock.
+ */
+import { splitLevel } from '../../../core/base/ids.ts';
+import {
+  fullVolumeName,
+  listedVolumesOf,
+  possibleVolumesOf,
+} from '../../../core/model/spec/volume.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { applicationOfUser } from '../../../services/volumes/core/application-data.ts';
+import { correctedBackupOf } from '../../../services/volumes/core/backup-status.ts';
+import { pathOfNode } from '../../../services/volumes/core/volume-id-table.ts';
+import { ownerOfService } from '../../../services/volumes/core/volumes.ts';
+import type { Symptom } from './symptoms.ts';
+
+/** Lets the children of an orchestrator that was off report their newer backups. */
+const OVERDUE_MS = 120_000;
+
+export function findBackupSymptoms(state: OrchestratorState, referenceMs: number): Symptom[] {
+  const symptoms: Symptom[] = [];
+  let applications: ReadonlyMap<string, string> | undefined;
+  for (const child of state.volumes.ids.children())
+    for (const record of state.volumes.ids.of(child)) {
+      const backup = correctedBackupOf(record);
+      if (!backup || record.state === 'deleted' || record.state === 'lost') continue;
+      const isOverdue = referenceMs > (backup.overdueAtMs ?? Infinity);
+      if (!isOverdue && !backup.verifyProblem) continue;
+      applications ??= indexApplications(state);
+      const application = applications.get(record.name);
+      if (application === undefined) continue;
+      const path = pathOfNode(child, record).split('/');
+      const node = path.pop();
+      const subject = { ...splitLevel(application), source: path.join('/') };
+      const add = (type: Symptom['type'], cause: string, delayMs: number) =>
+        symptoms.push({ ...subject, type, reason: `${node}: ${cause}`, delayMs });
+      if (isOverdue)
+        add('BackupOverdue', backup.problem ?? 'no new backup has been reported', OVERDUE_MS);
+      if (backup.verifyProblem) add('BackupVerifyFailed', backup.verifyProblem, 0);
+    }
+  return symptoms;
+}
+
+/** The application of each volume that is still in use. */
+function indexApplications(state: OrchestratorState): Map<string, string> {
+  const applications = new Map<string, string>();
+  for (const service of state.services.values()) {
+    const owner = ownerOfService(service);
+    for (const spec of service.deleting ? [] : service.specs.values())
+      for (const volume of [...possibleVolumesOf(spec), ...listedVolumesOf(spec)])
+        applications.set(fullVolumeName(owner, volume), applicationOfUser({ owner, spec }));
+  }
+  return applications;
+}
