@@ -6,6 +6,7 @@
 import { fullName, namespaceOf } from '../core/base/namespaces.ts';
 import { CodedError, type ErrorDetail } from '../core/model/errors.ts';
 import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
+import { printUndoOffers } from '../services/volumes/cli/undo-offers.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { follow } from './api/follow.ts';
 import { HintedError } from './hinted-error.ts';
@@ -90,6 +91,33 @@ export async function waitForServices(
   removed: readonly string[] = [],
 ): Promise<void> {
   const services = new Map<string, ServiceView>();
+  try {
+    await watchUntilReady(client, shell, { names, removed, services, timeoutMs });
+  } catch (error) {
+    const mayHaveRolledBack =
+      error instanceof CodedError && ['update_failed', 'rollout_halted'].includes(error.code);
+    const failed = names
+      .flatMap((name) => services.get(name) ?? [])
+      .filter(({ failedUpdate, halted }) => mayHaveRolledBack && (failedUpdate || halted));
+    for (const service of new Map(failed.map((one) => [one.application ?? one.name, one])).values())
+      await printUndoOffers(client, shell, service);
+    throw error;
+  }
+}
+
+interface ServiceWatch {
+  readonly names: readonly string[];
+  readonly removed: readonly string[];
+  /** Receives the latest view of each service. */
+  readonly services: Map<string, ServiceView>;
+  readonly timeoutMs: number | undefined;
+}
+
+async function watchUntilReady(
+  client: ApiClient,
+  shell: Shell,
+  { names, removed, services, timeoutMs }: ServiceWatch,
+): Promise<void> {
   const instances = new Map<string, InstanceView>();
   /**
    * The update failures that predate this wait, by service, so that they are not reported as new.

@@ -254,7 +254,7 @@ export const assignmentSchema = z.strictObject({
   isStaging: z.optional(z.literal(true)),
   /** With `isStaging`, for a node: the instances that stop before this one starts (ADR 0075). */
   displaces: z.optional(z.array(instanceId).check(maxItems(limits.preemptionVictims))),
-  /** The program ran before a failed update, so a failed dependency must not keep it down. */
+  /** The program ran before a failed update, so it waits for no snapshot or failed dependency. */
   isRollback: z.optional(z.literal(true)),
   /**
    * How many instances the receiving cluster may run for this assignment: its share of the quota of

@@ -2,9 +2,11 @@
  * The identity of volumes (ADR 0057). A node gives each volume a random id and reports it. Its
  * orchestrator records the id, and sends it back with each assignment that uses the volume.
  */
+
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
+import { fullNameSchema } from '../names.ts';
 import {
   fullVolumeName,
   HOST_FOLDERS,
@@ -14,6 +16,11 @@ import {
 
 export const VOLUME_ID_PATTERN = /^[0-9a-f]{16}$/;
 const id = boundedString(16).check(z.regex(VOLUME_ID_PATTERN));
+
+export const undoSnapshotSchema = z.strictObject({
+  id: boundedString(8).check(z.regex(/^[0-9a-f]{8}$/)),
+  createdAtMs: z.number(),
+});
 
 /** The backups of a volume (ADR 0090). Times are by the root's clock, as its node knows it. */
 export const backupStatusSchema = z.strictObject({
@@ -50,10 +57,19 @@ const volumeReportSchema = z.strictObject({
   /** The disk space that the files took when they were last measured. */
   sizeBytes: z.optional(z.int().check(z.minimum(0))),
   backup: z.optional(backupStatusSchema),
+  /** Present if the node has a snapshot from before an update. */
+  beforeUpdate: z.optional(
+    z.strictObject({
+      application: fullNameSchema,
+      /** After a rollback: the data as it was when the current version last ran. */
+      undo: z.optional(undoSnapshotSchema),
+    }),
+  ),
   /** From a cluster, with `backup`: the path from that cluster to the volume's node. */
   node: z.optional(boundedString(limits.nodePathLength).check(z.regex(/^[a-z0-9/-]+$/))),
 });
 export type VolumeReport = z.output<typeof volumeReportSchema>;
+export type BackupReport = Pick<VolumeReport, 'backup' | 'beforeUpdate'>;
 export const volumeReportsSchema = z
   .array(volumeReportSchema)
   .check(maxItems(limits.reportedVolumes));

@@ -70,7 +70,7 @@ export function changedContents(
  * Returns the parts of a spec that cannot change without a restart: everything except settings,
  * placement, and files that can be updated while the program runs.
  */
-function programOf({
+export function programOf({
   application,
   autoscale,
   backup,

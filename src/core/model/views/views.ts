@@ -12,7 +12,7 @@ import { migrationReportSchema } from '../messages/live-migration.ts';
 import { endpointSchema, failureSchema } from '../messages/messages.ts';
 import { nodeUseSchema } from '../messages/node-use.ts';
 import { summarySchema } from '../messages/summary.ts';
-import { backupStatusSchema } from '../messages/volume-ids.ts';
+import { backupStatusSchema, undoSnapshotSchema } from '../messages/volume-ids.ts';
 import { openPortSchema } from '../spec/publish.ts';
 import { nameSchema, serviceSpecSchema, variantsSpecSchema } from '../spec/service.ts';
 import { TOKEN_ROLES } from '../token.ts';
@@ -298,6 +298,14 @@ export const volumeViewSchema = z.strictObject({
   sizeBytes: z.optional(z.number()),
   /** Absent if the volume is not backed up. If several nodes of a cluster have one, the worst. */
   backup: z.optional(backupStatusSchema),
+  /** Present if a node has a snapshot from before an update of this application or service. */
+  beforeUpdate: z.optional(
+    z.strictObject({
+      application: z.string(),
+      /** For each node that has rolled back: the data from when its current version last ran. */
+      undo: z.array(z.strictObject({ node: z.string(), snapshot: undoSnapshotSchema })),
+    }),
+  ),
 });
 export type VolumeView = z.output<typeof volumeViewSchema>;
 

@@ -58,9 +58,7 @@ export function assignmentFor(
       : {}),
     ...((instance.isStaging || instance.displaces) && { isStaging: true as const }),
     ...(instance.displaces && { displaces: [...instance.displaces] }),
-    ...(!isCluster &&
-      spec.dependsOn &&
-      isRollback(service, instance) && { isRollback: true as const }),
+    ...(!isCluster && isRollback(service, instance) && { isRollback: true as const }),
     ...(knownVolumes && { knownVolumes }),
     ...(stop && { stop }),
     ...(instance.migration && { migration: instance.migration }),

@@ -1,5 +1,6 @@
 /** One application on this node: its instances, its folders and its snapshots. */
 
+import { createHash } from 'node:crypto';
 import { realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { SerialQueue } from '../../../async/serial-queue.ts';
@@ -7,6 +8,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { expectsHostFolders } from '../../../core/model/messages/volume-ids.ts';
 import { overlaps } from '../../../core/model/spec/host-folders.ts';
+import { programOf } from '../../../core/model/spec/spec-change.ts';
 import { HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -18,6 +20,8 @@ import {
   foldersWrittenBy,
 } from '../../../services/volumes/core/application-data.ts';
 import { type BackupPolicy, policyOf } from '../core/policy.ts';
+import type { VolumeSnapshot } from '../core/snapshot.ts';
+import { findUndoPoint } from '../core/undo-points.ts';
 import type { SnapshotCopies } from '../ports/snapshot-copies.ts';
 import type { LocalSnapshots } from './local-snapshots.ts';
 
@@ -82,6 +86,15 @@ export class LocalApplication {
     );
   }
 
+  /** After a rollback: the snapshot from when the current version last ran. */
+  findUndoSnapshot(): VolumeSnapshot | undefined {
+    const { members, snapshots } = this;
+    const { undoPoints } = snapshots.index;
+    if (undoPoints.length === 0 || members.some(({ isStaging }) => isStaging)) return undefined;
+    const point = findUndoPoint(undoPoints, members.map(digestProgram));
+    return snapshots.all.find(({ id }) => id === point?.snapshot);
+  }
+
   get isBusy(): boolean {
     return this.#queued > 0;
   }
@@ -142,4 +155,14 @@ export class LocalApplication {
     const path = hostFolders.find((one) => overlaps(one, own));
     if (path) throw new CodedError('conflict', `${path} overlaps the data directory of the node`);
   }
+}
+
+/** Leaves out the secrets, which may have been rotated before a rollback. */
+export function digestProgram({ service, spec }: Assignment): string {
+  const sortKeys = (_key: string, value: unknown) =>
+    typeof value === 'object' && value !== null && !Array.isArray(value)
+      ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
+      : value;
+  const text = JSON.stringify([service, programOf({ ...spec, sealed: undefined })], sortKeys);
+  return createHash('sha256').update(text).digest('hex').slice(0, 16);
 }

@@ -57,7 +57,11 @@ export class BackupRunner {
       if (latest) await this.verify(latest.id, UNWATCHED);
     });
     const isReady = this.#application.findUnready() === null;
-    const expired = findExpired(snapshots.all, { isReady, keep: policy.keep });
+    // A manual rollback takes a snapshot too, which must not displace the one that it will offer.
+    const needed = snapshots.index.undoPoints.slice(-2).map(({ snapshot }) => snapshot);
+    const expired = findExpired(snapshots.all, { isReady, keep: policy.keep }).filter(
+      (one) => !needed.includes(one.id) && one !== this.#application.findUndoSnapshot(),
+    );
     if (expired.length > 0 && this.#uploading === 0)
       this.#attempt('cleanup', () => this.remove(expired));
     for (const to of COPY_DESTINATIONS) {
@@ -68,7 +72,7 @@ export class BackupRunner {
     }
   }
 
-  /** Undefined if the volume has neither a snapshot nor a schedule, and is no requested host folder. */
+  /** Undefined without a snapshot or a schedule, except for requested host folders. */
   statusOf(volume: string): BackupStatus | undefined {
     const { folders, members, policy, snapshots } = this.#application;
     const { copies, damaged, scheduledSinceMs, verifiedAtMs, verifyProblem } = snapshots.index;

@@ -18,6 +18,8 @@ import { ResticRepository } from './restic.ts';
 const INDEX = 'index.json';
 const { id: snapshotId, repository: repositoryId } = snapshotSchema.shape;
 
+const undoPointFields = { snapshot: snapshotId, programs: z.array(z.string()) };
+
 const indexSchema = z.object({
   snapshots: z._default(z.array(snapshotSchema), () => []),
   /** Where each snapshot has been copied to, by id. */
@@ -32,7 +34,9 @@ const indexSchema = z.object({
   /** The snapshots of which a verification has found no intact version. */
   damaged: z._default(z.array(snapshotId), () => []),
   /** The instances of an update that has been staged but not started, and its first snapshot. */
-  update: z.optional(z.object({ instances: z.array(z.string()), snapshot: snapshotId })),
+  update: z.optional(z.object({ instances: z.array(z.string()), ...undoPointFields })),
+  /** Oldest first. */
+  undoPoints: z._default(z.array(z.object(undoPointFields)), () => []),
 });
 type SnapshotIndex = z.output<typeof indexSchema>;
 

@@ -53,7 +53,10 @@ export class NodeBackups {
     this.#init = init;
     setMaxListeners(0, this.#stopped.signal);
     components.agent.volumes.findBackupStatus = (volume) =>
-      [...this.#applications.values()].flatMap(({ runner }) => runner.statusOf(volume) ?? [])[0];
+      [...this.#applications.values()].flatMap(({ runner, updates }) => {
+        const backup = runner.statusOf(volume);
+        return backup ? { backup, ...updates.report() } : [];
+      })[0];
   }
 
   /** Reads what an earlier process has left. */

@@ -6,6 +6,7 @@
  *  - backups/keep-replaced-data: Data is replaced only after a snapshot of it is durable, unless
  *    the operator has chosen to discard it.
  */
+
 import { link, mkdir, readdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { emptyFolder } from '../../../adapters/native/remove-folder.ts';
@@ -17,8 +18,9 @@ import { draftPathOf, type VolumeReplacement } from '../../../ports/volume-folde
 import { requireSpace, whileSpaceLasts } from '../../../services/volumes/node/disk-space.ts';
 import type { DataLayout, JobAction } from '../core/node-calls.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
+import { dropUndone } from '../core/undo-points.ts';
 import type { OpenedCopy } from '../ports/snapshot-copies.ts';
-import type { LocalApplication } from './application.ts';
+import { digestProgram, type LocalApplication } from './application.ts';
 import { type JobProgress, toCodedError } from './job.ts';
 import { ResticRepository } from './restic.ts';
 import { withSnapshotWriter } from './take-snapshot.ts';
@@ -68,6 +70,10 @@ export async function restoreSnapshot(
       progress.warn(`${name} is not in the snapshot, and keeps its data`);
     await replaceData(application, folders, action.discardsCurrent === true, progress);
   });
+  if (application.findUndoSnapshot())
+    await application.snapshots.change((index) => {
+      index.undoPoints = dropUndone(index.undoPoints, application.members.map(digestProgram));
+    });
   await waitUntilReady(application, progress);
 }
 

@@ -3,8 +3,12 @@
  * that a failure stops nothing. Just before the new version starts, it replaces that snapshot with
  * one that also has the latest changes.
  */
+
 import { SerialQueue } from '../../../async/serial-queue.ts';
-import type { LocalApplication } from './application.ts';
+import { splitLevel } from '../../../core/base/ids.ts';
+import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
+import { addUndoPoint } from '../core/undo-points.ts';
+import { digestProgram, type LocalApplication } from './application.ts';
 import { toCodedError, UNWATCHED } from './job.ts';
 import { takeSnapshot } from './take-snapshot.ts';
 
@@ -17,11 +21,22 @@ export class UpdateSnapshots {
     this.#application = application;
   }
 
+  report(): Pick<VolumeReport, 'beforeUpdate'> {
+    const { name, snapshots } = this.#application;
+    if (!snapshots.all.some(({ trigger }) => trigger === 'before-update')) return {};
+    const found = this.#application.findUndoSnapshot();
+    const undo = found && { id: found.id.slice(0, 8), createdAtMs: found.createdAtMs };
+    return { beforeUpdate: { application: splitLevel(name).name, undo } };
+  }
+
   /** Rejects with a CodedError, which fails the update. */
   stage(instance: string): Promise<void> {
     return this.#queue.run(async () => {
       const { snapshots } = this.#application;
       if (snapshots.index.update?.instances.includes(instance)) return;
+      const programs = this.#application.members
+        .filter(({ id, isStaging }) => !isStaging && id !== instance)
+        .map(digestProgram);
       try {
         const snapshot = await this.#take();
         if (snapshot === undefined) return;
@@ -29,8 +44,9 @@ export class UpdateSnapshots {
           isStaging ? id : [],
         );
         await snapshots.change((index) => {
-          index.update = { instances: [instance, ...staging], snapshot };
+          index.update = { instances: [instance, ...staging], programs, snapshot };
         });
+        void this.#application.components.agent.volumes.refresh();
       } catch (error) {
         throw toCodedError(error);
       }
@@ -45,12 +61,17 @@ export class UpdateSnapshots {
       .run(async () => {
         const { update } = snapshots.index;
         if (!update) return;
+        const starting = this.#application.members.map(digestProgram);
+        const point = { programs: update.programs, snapshot: update.snapshot };
         try {
           // Other work may take long, or may itself be waiting for this start to end.
-          if (!this.#application.isBusy && (await this.#take()))
-            await snapshots.unlist([update.snapshot]);
+          if (!this.#application.isBusy) point.snapshot = (await this.#take()) ?? point.snapshot;
+          if (point.snapshot !== update.snapshot) await snapshots.unlist([update.snapshot]);
         } finally {
-          await snapshots.change((index) => delete index.update);
+          await snapshots.change((index) => {
+            delete index.update;
+            index.undoPoints = addUndoPoint(index.undoPoints, point, starting);
+          });
         }
       })
       .catch((error: unknown) => {

@@ -1,7 +1,9 @@
 /** What `apply`, `delete` and `describe` do for an application. */
+
 import type { ResourceHooks } from '../../../cli/feature.ts';
 import { waitUntilDeleted } from '../../../cli/wait-stopped.ts';
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
+import { describeUndoOffers } from '../../volumes/cli/undo-offers.ts';
 import { readApplication } from './application-client.ts';
 import { formatApplication } from './format-application.ts';
 import { waitForApplication } from './wait-for-application.ts';
@@ -18,7 +20,8 @@ export const hooks: ResourceHooks = {
       (one) => `${splitServiceKey(one.name).name}${view.level ? `.${view.level}` : ''}/`,
     );
     const own = volumes.filter((volume) => owners.some((owner) => volume.name.startsWith(owner)));
-    return formatApplication(view, own, events, context);
+    const offers = await describeUndoOffers(client, view, context.nowMs);
+    return formatApplication(view, own, events, context) + offers;
   },
   async waitUntilApplied({ client, shell }, names, timeoutMs) {
     const lines: string[] = [];

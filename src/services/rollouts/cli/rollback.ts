@@ -83,6 +83,12 @@ export function register(program: Command, shell: Shell): void {
         ? client.rollback(name, flags.to)
         : changeApplication(client, name, 'rollback', flags.to);
     };
-    return updateService({ shell, command: called }, words, flags, returnMessage, send);
+    return updateService(
+      { shell, command: called },
+      words,
+      { ...flags, isRollback: true },
+      returnMessage,
+      send,
+    );
   });
 }

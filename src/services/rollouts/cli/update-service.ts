@@ -6,12 +6,16 @@
 import type { Command } from 'commander';
 import type { ApplyOutcome } from '../../../api/schemas.ts';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
+import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
 import { announceSite, withClient } from '../../../cli/connect.ts';
 import type { Reference } from '../../../cli/kinds.ts';
 import type { UpdateWaitFlags } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import { readApplication } from '../../applications/cli/application-client.ts';
 import { findTarget } from '../../applications/cli/find-target.ts';
+import type { ApplicationView } from '../../applications/core/schema.ts';
+import { printUndoOffers, readUndoOffers } from '../../volumes/cli/undo-offers.ts';
 
 /**
  * Sends a request that changes the version of the target in `words`, and reports the outcome.
@@ -20,7 +24,7 @@ import { findTarget } from '../../applications/cli/find-target.ts';
 export async function updateService(
   { shell, command }: { readonly shell: Shell; readonly command: Command },
   words: readonly string[],
-  flags: UpdateWaitFlags,
+  flags: UpdateWaitFlags & { readonly isRollback?: true },
   changed: string | ((client: ApiClient, target: Reference) => Promise<string>),
   send: (client: ApiClient, target: Reference) => Promise<ApplyOutcome>,
 ): Promise<void> {
@@ -29,22 +33,43 @@ export async function updateService(
     const { kind, name } = target;
     const before = kind === 'application' ? await readApplication(client, name) : null;
     announceSite(shell, client.transport);
+    const owner =
+      flags.isRollback && (before ?? (await unlessForbidden(client.service(name), null)));
+    const earlier = owner && (await readUndoOffers(client, owner));
     const { effect } = await send(client, target);
+    const offerUndo = async () => {
+      if (owner && effect !== 'unchanged') await printUndoOffers(client, shell, owner, earlier);
+    };
     const message = typeof changed === 'string' ? changed : await changed(client, target);
     shell.stdout.write(`${kind}/${name} ${effect === 'unchanged' ? effect : message}\n`);
-    if (!flags.wait) return;
-    if (before) {
-      const { waitForApplication } = await import('../../applications/cli/wait-for-application.ts');
-      const known = before.failedUpdate?.generation;
-      shell.stdout.write(
-        `${await waitForApplication(client, shell, name, flags.timeout, known)}\n`,
-      );
-      return;
+    try {
+      if (flags.wait)
+        shell.stdout.write(`${await waitForTarget(client, shell, name, before, flags)}\n`);
+    } catch (error) {
+      // The earlier version may be failing because it cannot read the newer data.
+      if (error instanceof CodedError && ['timed_out', 'service_failed'].includes(error.code))
+        await offerUndo();
+      throw error;
     }
-    const { runningMessage, waitForServices } = await import('../../../cli/wait-running.ts');
-    // At a site, a watch lists a service of the parent under its key.
-    const { name: key } = await client.service(name);
-    await waitForServices(client, shell, [key], flags.timeout);
-    shell.stdout.write(`${await runningMessage(client, name)}\n`);
+    await offerUndo();
   });
+}
+
+/** Resolves to the message to print. `before` is null for a service. */
+async function waitForTarget(
+  client: ApiClient,
+  shell: Shell,
+  name: string,
+  before: ApplicationView | null,
+  { timeout }: UpdateWaitFlags,
+): Promise<string> {
+  if (before) {
+    const { waitForApplication } = await import('../../applications/cli/wait-for-application.ts');
+    return waitForApplication(client, shell, name, timeout, before.failedUpdate?.generation);
+  }
+  const { runningMessage, waitForServices } = await import('../../../cli/wait-running.ts');
+  // At a site, a watch lists a service of the parent under its key.
+  const { name: key } = await client.service(name);
+  await waitForServices(client, shell, [key], timeout);
+  return runningMessage(client, name);
 }

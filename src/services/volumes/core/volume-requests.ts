@@ -19,6 +19,7 @@ import type {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { worstBackupOf } from './backup-status.ts';
 import { dropFromSet } from './shared-sets.ts';
+import { pathOfNode } from './volume-id-table.ts';
 import { hasVolumes, instancesUsing, ownerOf, ownerOfService, usedVolumesOf } from './volumes.ts';
 
 /**
@@ -180,7 +181,7 @@ function identityOf(
   state: OrchestratorState,
   { child, isUnknown, owner }: VolumeSet,
   name: string,
-): Pick<VolumeView, 'backup' | 'id' | 'problem' | 'sizeBytes'> {
+): Pick<VolumeView, 'backup' | 'beforeUpdate' | 'id' | 'problem' | 'sizeBytes'> {
   const records = state.volumes.ids
     .of(child)
     .filter((record) => record.name === `${owner}/${name}` && record.state !== 'deleted');
@@ -195,7 +196,13 @@ function identityOf(
   const lost = records.find((record) => record.state === 'lost');
   if (lost) return { ...data, id: lost.id, problem: 'loss-accepted' };
   const [first] = records;
+  const [application] = records.flatMap(({ beforeUpdate }) => beforeUpdate?.application ?? []);
+  const undo = records.flatMap((record) => {
+    const snapshot = record.beforeUpdate?.undo;
+    return snapshot ? { node: pathOfNode(child, record), snapshot } : [];
+  });
   return {
+    ...(application !== undefined && { beforeUpdate: { application, undo } }),
     ...(first && { id: first.id }),
     ...data,
     ...(isUnknown && { problem: 'unknown' }),

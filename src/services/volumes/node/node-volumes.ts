@@ -5,7 +5,7 @@ import { isEqual } from '../../../core/base/equal.ts';
 import { levelOf } from '../../../core/base/ids.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
-import type { BackupStatus, VolumeReport } from '../../../core/model/messages/volume-ids.ts';
+import type { BackupReport, VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import {
   fullVolumeName,
   ownerOfVolume,
@@ -36,7 +36,7 @@ export class NodeVolumes {
   #isMeasuring = false;
   #isListing = false;
   #isListDue = false;
-  findBackupStatus: (volume: string) => BackupStatus | undefined = () => undefined;
+  findBackupStatus: (volume: string) => BackupReport | undefined = () => undefined;
 
   constructor(components: NodeVolumesComponents) {
     this.#components = components;
@@ -64,7 +64,7 @@ export class NodeVolumes {
         const sizeBytes = this.#sizes.sizeOf(report);
         return {
           ...report,
-          ...(backup && { backup }),
+          ...backup,
           ...(sizeBytes !== undefined && { sizeBytes }),
         };
       });
