@@ -94,7 +94,8 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
   const { autoscale, selfOrganising } = spec;
   const { cluster, ...otherPlacement } = placement;
   const written = {
-    ...rest,
+    ...withWrittenBackup(rest),
+    volumes: spec.volumes.map(withWrittenBackup),
     ...(spec.runtime === 'container' && {
       shmSize: spec.shmSize === undefined ? undefined : writtenBytes(spec.shmSize),
       tmpfs: spec.tmpfs?.map(({ size, ...folder }) => ({
@@ -162,6 +163,13 @@ function writtenAutoscale(autoscale: NonNullable<ServiceSpec['autoscale']>): obj
     upAfter: writtenDuration(autoscale.upAfter),
     downAfter: writtenDuration(autoscale.downAfter),
   };
+}
+
+function withWrittenBackup(owner: Pick<ServiceSpec, 'backup'>): object {
+  const { backup } = owner;
+  if (!backup?.restoreIfMissing) return owner;
+  const restoreIfMissing = { maxAge: writtenDuration(backup.restoreIfMissing.maxAge) };
+  return { ...owner, backup: { ...backup, restoreIfMissing } };
 }
 
 function withWrittenMode(file: { readonly mode?: number | undefined }): object {

@@ -9,7 +9,7 @@ import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { FULL_NAME_SOURCE, fullName, namespaceOf } from '../../base/namespaces.ts';
 import { fullNameSchema } from '../names.ts';
-import { filePathSchema, words } from './fields.ts';
+import { durationSchema, filePathSchema, words } from './fields.ts';
 import { hostFoldersOf, type SpecWithMounts } from './host-folders.ts';
 import { pathSchema } from './paths.ts';
 
@@ -37,6 +37,8 @@ export const sharedBackupSchema = z.strictObject({
   beforeUpdate: z.optional(z.boolean()),
   /** Includes the host folders that the services write to. */
   hostFolders: z.optional(z.boolean()),
+  /** Restores the latest backup if all data is missing, unless it is older than `maxAge`. */
+  restoreIfMissing: z.optional(z.strictObject({ maxAge: durationSchema })),
 });
 
 export const backupSchema = z.strictObject({

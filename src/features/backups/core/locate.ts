@@ -27,7 +27,7 @@ export interface LocatedData {
   readonly holders: readonly string[];
 }
 
-function listMembers(state: OrchestratorState): DataMember[] {
+export function listMembers(state: OrchestratorState): DataMember[] {
   return [...state.services.values()].flatMap((service) => {
     const spec = service.specs.get(service.generation);
     return spec ? { owner: ownerOfService(service), service, spec } : [];

@@ -103,6 +103,8 @@ const jobOrder = z.object({
   action: jobActionSchema,
   /** Only for a node. */
   layout: z.optional(layoutSchema),
+  /** Only for a node: the terms of a restore that no operator has ordered. */
+  automatic: z.optional(z.strictObject({ createdAtMs: z.number(), expiresAtMs: z.number() })),
 });
 export type JobOrder = z.output<typeof jobOrder>;
 

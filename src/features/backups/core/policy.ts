@@ -16,6 +16,8 @@ export interface BackupPolicy {
   readonly copyTo: readonly CopyDestination[];
   readonly beforeUpdate: boolean;
   readonly hostFolders: boolean;
+  /** The strictest `restoreIfMissing.maxAge`. Undefined if only an operator may restore. */
+  readonly restoreMaxAgeMs: number | undefined;
 }
 
 export function backupSettingsOf({ backup, volumes }: ServiceSpec): BackupSettings[] {
@@ -30,12 +32,14 @@ export function policyOf(members: readonly { readonly spec: ServiceSpec }[]): Ba
   const schedulesIn = (field: 'schedule' | 'verify') =>
     all.flatMap(({ [field]: cron, timeZone = 'UTC' }) => (cron ? { cron, timeZone } : []));
   const copyTo = all.flatMap((one) => (one.copyTo ? [one.copyTo] : []));
+  const maxAges = all.flatMap(({ restoreIfMissing }) => restoreIfMissing?.maxAge ?? []);
   return {
     schedules: { snapshot: schedulesIn('schedule'), verify: schedulesIn('verify') },
     keep: Math.max(0, ...all.flatMap(({ keep }) => keep ?? [])) || DEFAULT_KEEP,
     copyTo: copyTo.length > 0 ? [...new Set(copyTo.flat())] : ['store'],
     beforeUpdate: all.some(({ beforeUpdate }) => beforeUpdate),
     hostFolders: all.some(({ hostFolders }) => hostFolders),
+    restoreMaxAgeMs: maxAges.length > 0 ? Math.min(...maxAges) : undefined,
   };
 }
 

@@ -70,6 +70,8 @@ export const listedSnapshotSchema = z.strictObject({
   ...snapshotSchema.shape,
   /** The site that took the snapshot, as seen from the orchestrator that lists it. */
   site: treePathSchema,
+  /** When a store or a peer received its copy, by its own clock. */
+  storedAtMs: z.optional(z.number()),
   locations: z.array(z.enum(SNAPSHOT_LOCATIONS)).check(maxItems(SNAPSHOT_LOCATIONS.length)),
 });
 export type ListedSnapshot = z.output<typeof listedSnapshotSchema>;

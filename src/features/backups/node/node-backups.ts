@@ -136,7 +136,11 @@ export class NodeBackups {
     this.#stopped.abort(new CodedError('unavailable', 'tendril is stopping on the node'));
   }
 
-  async #perform({ action, name }: JobOrder, layout: DataLayout, job: RunningJob): Promise<void> {
+  async #perform(
+    { action, automatic, name }: JobOrder,
+    layout: DataLayout,
+    job: RunningJob,
+  ): Promise<void> {
     const { application, runner } = await this.#load(layout.application);
     switch (action.type) {
       case 'snapshot':
@@ -149,7 +153,7 @@ export class NodeBackups {
         return runner.remove(found);
       }
       case 'restore':
-        return restoreSnapshot(application, action, layout, job);
+        return restoreSnapshot(application, { ...action, automatic }, layout, job);
       case 'import':
         return importVolume(application, name, action, job);
       case 'copy':

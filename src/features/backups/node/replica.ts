@@ -1,26 +1,38 @@
-/** Backups on a replica: the routes, and the check of schedules. */
+/** Backups on a replica: the routes, automatic restores, and the check of schedules. */
+
 import { scheduleProblem } from '../../../adapters/cron/schedule-problem.ts';
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
 import { type CallNode, callNode } from '../../../io/node-client.ts';
 import { dialChild } from '../../../server/orchestrator/dial-child.ts';
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
 import { createBackupApi } from '../api/index.ts';
+import type { VolumeRelayComponents } from '../api/volume-relay.ts';
 import { policyOf } from '../core/policy.ts';
+import { AutomaticRestores } from './automatic-restores.ts';
 import { copiesOnReplica } from './copies/replica.ts';
 
 export const backupsOnReplica: ReplicaFeature = {
   create(components) {
-    const { clock, core, features } = components;
+    const { clock, core, driver, features } = components;
     const { catalog } = features.get(copiesOnReplica);
     const dialer = { clock, dial: (child: string) => dialChild(components, child) };
     const call: CallNode = (...request) => callNode(dialer, ...request);
+    const relay: VolumeRelayComponents = {
+      callNode: call,
+      catalog,
+      isOnline: (child) => core.viewContext(clock.nowMs()).observations.hasSession(child),
+      state: () => core.state,
+    };
+    const restores = new AutomaticRestores({
+      ...relay,
+      clock,
+      driver,
+      isOnline: (child) => core.isServing && relay.isOnline(child),
+    });
     return {
-      api: createBackupApi({
-        callNode: call,
-        catalog,
-        isOnline: (child) => core.viewContext(clock.nowMs()).observations.hasSession(child),
-        state: () => core.state,
-      }),
+      api: createBackupApi(relay),
+      start: async () => restores.start(),
+      stop: async () => restores.stop(),
       refuseRequest: (request) => refuseSchedules(request, clock.nowMs()),
     };
   },

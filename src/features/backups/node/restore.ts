@@ -14,9 +14,12 @@ import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import { formatBytes } from '../../../core/base/quantity.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
+import { hasFiles } from '../../../io/has-files.ts';
 import { draftPathOf, type VolumeReplacement } from '../../../ports/volume-folders.ts';
+import type { DataFolders } from '../../../services/volumes/core/application-data.ts';
 import { requireSpace, whileSpaceLasts } from '../../../services/volumes/node/disk-space.ts';
-import type { DataLayout, JobAction } from '../core/node-calls.ts';
+import { findBrokenTerm } from '../core/automatic-restore.ts';
+import type { DataLayout, JobAction, JobOrder } from '../core/node-calls.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
 import { dropUndone } from '../core/undo-points.ts';
 import type { OpenedCopy } from '../ports/snapshot-copies.ts';
@@ -32,9 +35,9 @@ const DOWNLOAD_RETRY_MS = 10_000;
 /** A restore must not strike long after the operator has given up on it. */
 const DOWNLOAD_STALL_MS = 600_000;
 
-type RestoreAction = Extract<JobAction, { type: 'restore' }>;
+type RestoreAction = Extract<JobAction, { type: 'restore' }> & Pick<JobOrder, 'automatic'>;
 
-interface UnpackOrder extends Pick<RestoreAction, 'allowsOtherSite' | 'snapshot'> {
+interface UnpackOrder extends Pick<RestoreAction, 'allowsOtherSite' | 'automatic' | 'snapshot'> {
   readonly type: 'restore' | 'verify';
   readonly draft: string;
   readonly progress: JobProgress;
@@ -68,7 +71,11 @@ export async function restoreSnapshot(
       .map(({ name }) => name);
     for (const name of present.filter((one) => !restored.includes(one)))
       progress.warn(`${name} is not in the snapshot, and keeps its data`);
-    await replaceData(application, folders, action.discardsCurrent === true, progress);
+    const confirm =
+      action.automatic &&
+      (() => requireNoData(application, { ...folders, volumes: layout.volumes }));
+    await confirm?.();
+    await replaceData(application, folders, action.discardsCurrent === true, progress, confirm);
   });
   if (application.findUndoSnapshot())
     await application.snapshots.change((index) => {
@@ -90,12 +97,13 @@ export async function verifySnapshot(
   );
 }
 
-/** Stops the application, and replaces the folders with their drafts. */
+/** Stops the application, and replaces the folders with their drafts, unless `confirm` rejects. */
 export function replaceData(
   application: LocalApplication,
   folders: Omit<VolumeReplacement, 'application'>,
   discardsCurrent: boolean,
   progress: JobProgress,
+  confirm?: () => Promise<void>,
 ): Promise<void> {
   const { components, name, snapshots } = application;
   const { agent, signal } = components;
@@ -106,6 +114,7 @@ export function replaceData(
     progress.step('stopping the application');
     const reason = 'stopped while its data is being restored';
     return agent.holds.run({ ...plan, mode: 'stop', reason }, async () => {
+      await confirm?.();
       isSaving = true;
       await save?.();
       isSaving = false;
@@ -161,6 +170,7 @@ async function unpack(application: LocalApplication, order: UnpackOrder): Promis
   const { snapshots } = application;
   const local = snapshots.all.find(({ id }) => id === order.snapshot);
   if (!local) return unpackCopy(application, order);
+  await requireTerms(application, order, local);
   try {
     const repository = await snapshots.openRepository(local.repository);
     await application.runExclusively(() => unpackFrom(application, repository, local, order));
@@ -190,6 +200,7 @@ async function unpackCopy(
       'conflict',
       'the snapshot has the data of another site; name it with --from',
     );
+  await requireTerms(application, order, snapshot);
   await requireSpace(order.draft, snapshot.sizeBytes);
   // Only the latest download is kept, so that the next attempt can continue it.
   const downloads = join(snapshots.directory, `${order.type}-download`);
@@ -254,6 +265,35 @@ async function unpackFrom(
     repository.restore(id, draft, type === 'verify', signal),
   );
   if (devices > 0) progress.warn(`device files are never restored; skipped: ${devices}`);
+}
+
+/** Enforces backups/no-silent-fallback before anything is downloaded. */
+async function requireTerms(
+  application: LocalApplication,
+  { automatic }: UnpackOrder,
+  snapshot: VolumeSnapshot,
+): Promise<void> {
+  if (!automatic) return;
+  const { agent, clock } = application.components;
+  const broken = findBrokenTerm(automatic, snapshot.createdAtMs, {
+    nowMs: clock.nowMs(),
+    skewMs: agent.clockSkewMs,
+  });
+  if (broken !== null) throw new CodedError('conflict', broken);
+  await requireNoData(application, snapshot);
+}
+
+/** A volume that counts as missing may still have files, which only an operator can judge. */
+async function requireNoData(application: LocalApplication, folders: DataFolders): Promise<void> {
+  const { volumes } = application.components.agent;
+  const existing = await application.keepExisting(folders);
+  const found = (await volumes.list()).flatMap(({ name, state }) =>
+    state !== 'missing' && folders.volumes.includes(name) ? name : [],
+  );
+  for (const name of existing?.volumes ?? [])
+    if (await hasFiles(await volumes.files.locate(name))) found.push(name);
+  for (const path of existing?.hostFolders ?? []) if (await hasFiles(path)) found.push(path);
+  if (found.length > 0) throw new CodedError('conflict', `the node has data in ${found[0]}`);
 }
 
 function isLinkFailure(error: unknown): boolean {

@@ -338,7 +338,7 @@ export function takeKnownVolumes(
  * The volumes that the parent expects in this cluster, but that no node has used or found, by their
  * full names here.
  */
-function findAbsent(
+export function findAbsent(
   state: OrchestratorState,
   service: ServiceRecord,
 ): ReadonlyMap<string, VolumeReference> {

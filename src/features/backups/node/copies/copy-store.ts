@@ -301,7 +301,8 @@ export class CopyStore {
         reply.problems.push(`the record of copy ${id.slice(0, 8)} in ${copies.folder} is damaged`);
       const site = pathWithin(call.site, copies.site) ?? copies.site;
       for (const { anchor, copy, storedAtMs } of records)
-        if (copy.snapshot) reply.items.push({ ...copy.snapshot, site, locations: ['store'] });
+        if (copy.snapshot)
+          reply.items.push({ ...copy.snapshot, site, storedAtMs, locations: ['store'] });
         else reply.archives.push({ name: copy.repository, bytes: anchor.bytes, storedAtMs });
     }
     return reply;
