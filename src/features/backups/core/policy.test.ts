@@ -1,0 +1,57 @@
+import { expect, test } from 'vitest';
+import { assignment } from '../../../core/agent/testing.ts';
+import { findExpired, policyOf } from './policy.ts';
+import { snapshotAt } from './testing.ts';
+
+test('without settings, nothing happens by itself', () => {
+  expect(policyOf([assignment('db-1')])).toEqual({
+    schedules: { snapshot: [], verify: [] },
+    keep: 7,
+    copyTo: ['store'],
+    beforeUpdate: false,
+    hostFolders: false,
+  });
+  expect(policyOf([assignment('db-1', { backup: { copyTo: [] } })]).copyTo).toEqual([]);
+});
+
+test('the settings of services and volumes are merged', () => {
+  const db = assignment('db-1', {
+    backup: {
+      schedule: '0 3 * * *',
+      keep: 2,
+      copyTo: ['peer'],
+      restoreIfMissing: { maxAge: '1m' },
+    },
+  });
+  const backup = {
+    verify: '0 5 * * 0',
+    timeZone: 'Asia/Tokyo',
+    keep: 3,
+    copyTo: ['store', 'peer'],
+    beforeUpdate: true,
+    restoreIfMissing: { maxAge: '1d' },
+  };
+  const files = assignment('files-1', { volumes: [{ name: 'a', path: 'a', backup }] });
+  expect(policyOf([db, files])).toEqual({
+    schedules: {
+      snapshot: [{ cron: '0 3 * * *', timeZone: 'UTC' }],
+      verify: [{ cron: '0 5 * * 0', timeZone: 'Asia/Tokyo' }],
+    },
+    keep: 3,
+    copyTo: ['peer', 'store'],
+    beforeUpdate: true,
+    hostFolders: false,
+    restoreMaxAgeMs: 60_000,
+  });
+});
+
+test('each trigger is counted by itself, in the order of creation and not by the clock', () => {
+  const all = [snapshotAt(1, { trigger: 'manual' }), snapshotAt(9), snapshotAt(2, { order: 10 })];
+  expect(findExpired(all, { isReady: true, keep: 1 })).toEqual([snapshotAt(9)]);
+});
+
+test('replaced data is kept until the application is ready', () => {
+  const all = [1, 2].map((atMs) => snapshotAt(atMs, { trigger: 'before-restore' }));
+  expect(findExpired(all, { isReady: false, keep: 1 })).toEqual([]);
+  expect(findExpired(all, { isReady: true, keep: 1 })).toEqual([all[0]]);
+});
