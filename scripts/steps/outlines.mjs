@@ -49,10 +49,14 @@ function pathOf(shape, end) {
     .filter((line) => line.length > (end === '' ? 1 : 3))
     .map((line) => {
       const steps = line.slice(1).map(([x, y], index) => [x - line[index][0], y - line[index][1]]);
-      return `M${line[0].join(' ')}l${steps.flat().join(' ')}${end}`;
+      return `${line[0].join(' ')}!${steps.flat().map(encodeStep).join('')}`;
     })
-    .join('')
-    .replaceAll(' -', '-');
+    .join('#');
+}
+
+/** One character compresses better than digits. web/src/map/outlines.ts decodes it. */
+function encodeStep(step) {
+  return String.fromCharCode(36 + (step < 0 ? -2 * step - 1 : 2 * step));
 }
 
 /** The algorithm of Douglas and Peucker. */

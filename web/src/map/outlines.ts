@@ -8,4 +8,21 @@ export interface Outlines {
 
 declare const WORLD_OUTLINES: string;
 
-export const outlines: Outlines = JSON.parse(WORLD_OUTLINES);
+const { borders, land, size }: Outlines = JSON.parse(WORLD_OUTLINES);
+
+export const outlines: Outlines = {
+  size,
+  land: decodePath(land, 'z'),
+  borders: decodePath(borders, ''),
+};
+
+function decodePath(lines: string, end: string): string {
+  return lines
+    .split('#')
+    .map((line) => {
+      const [start, steps = ''] = line.split('!');
+      const codes = [...steps].map((step) => step.charCodeAt(0) - 36);
+      return `M${start}l${codes.map((code) => (code % 2 ? -code - 1 : code) / 2).join(' ')}${end}`;
+    })
+    .join('');
+}
