@@ -20,3 +20,4 @@ export { SitePage } from './sites/site-page.tsx';
 export { RunPage } from './tasks/run-page.tsx';
 export { TaskList, TaskPage } from './tasks/task-list.tsx';
 export { TraceList, TracePage } from './traces/traces.tsx';
+export { VolumeList, VolumePage } from './volumes/volumes.tsx';

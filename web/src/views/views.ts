@@ -54,6 +54,15 @@ export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, Dashboa
     },
   ],
   [
+    'volumes',
+    {
+      title: 'Volumes',
+      icon: 'volumes',
+      List: lazyPage((pages) => pages.VolumeList),
+      Detail: lazyPage((pages) => pages.VolumePage),
+    },
+  ],
+  [
     'nodes',
     {
       title: 'Nodes',
@@ -127,6 +136,7 @@ const NEEDS: ReadonlyMap<string, readonly Permission[]> = new Map([
   ['applications', ['services.read']],
   ['services', ['services.read']],
   ['instances', ['services.read']],
+  ['volumes', ['services.read']],
   ['tasks', ['tasks.read']],
   ['runs', ['tasks.read']],
   ['micro-clouds', ['topologies.read', 'nodes.read']],

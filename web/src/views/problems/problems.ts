@@ -172,7 +172,9 @@ function alertProblem(alert: ActiveAlert): OpenProblem | [] {
   // An alert has the same subject as the problem that the watch shows for it, if there is one.
   const isTraffic = type === 'SiteTraffic' || type === 'NodeTraffic';
   const isWatched =
-    !isTraffic && (kind === 'node' || (type !== 'Declared' && declaredAt !== 'below'));
+    !isTraffic &&
+    kind !== 'application' &&
+    (kind === 'node' || (type !== 'Declared' && declaredAt !== 'below'));
   const isOwnUpdate = type === 'UpdateFailed' && declaredAt === 'here';
   if (isOwnUpdate && isCoveredByApplication(name, applications.value)) return [];
   return {
@@ -188,5 +190,6 @@ function alertHref({ kind, name, declaredAt, sites: [site] }: ActiveAlert): stri
   if (kind === 'node') return nodeHref(name);
   if (kind === 'site') return clusterHref(name);
   if (declaredAt === 'below' && site !== undefined) return clusterHref(site);
+  if (kind === 'application') return href('volumes');
   return kind === 'alert' || kind === 'orchestrator' ? href('events') : href(`${kind}s`, name);
 }
