@@ -62,3 +62,20 @@ test.each([
   // The limit counts from the last message of the parent.
   expect(performance.now() - stoppedMs).toBeGreaterThan(STOP_AFTER_MS - 5_000);
 });
+
+test("backups of a node whose clock is behind have the root's time", async () => {
+  if (!root.isRunning) await root.start();
+  await setClock(site, 'till', -10.5 * DAY_S);
+  const volumes = [{ name: 'data', path: 'data' }];
+  await site.apply('root', 'db', { volumes, backup: { schedule: '0 3 * * *' } });
+  await site.running('root', 'db', 1, 60_000);
+  const { exitCode, stderr } = await site.cli('--context', 'root', 'volume', 'snapshot', 'db');
+  expect(exitCode, stderr).toBe(0);
+  const findCopied = async () =>
+    (await site.api('root').volumes()).find(({ backup }) => backup?.copiedAtMs)?.backup ?? null;
+  const { copiedAtMs = 0, overdueAtMs = 0 } = await site.until('a copy', findCopied, 60_000);
+  expect(Math.abs(Date.now() - copiedAtMs)).toBeLessThan(300_000);
+  expect(overdueAtMs).toBeGreaterThan(Date.now());
+  // 03:00 on the node is 15:00 at the root, and the grace period is 6 hours.
+  expect(new Date(overdueAtMs).getUTCHours()).toBe(21);
+});
