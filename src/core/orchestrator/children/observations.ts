@@ -70,6 +70,8 @@ interface UnprovenInstance {
 
 export class Observations {
   readonly children = new Map<string, ObservedChild>();
+  /** With leadership on demand: the term in which each other replica last reported. */
+  readonly peerReportTerms = new Map<string, number>();
   /** The names of the voting replicas, or null if they are unknown. */
   voters: ReadonlySet<string> | null = null;
   /** Refusals by instance, then by child. */

@@ -109,7 +109,8 @@ export class OnDemandRole implements LeadershipRole {
   }
 
   peerReported(peer: string, report: PeerReport): void {
-    const { feed, nowMs, observations, readings, state } = this.#context;
+    const { feed, leadership, nowMs, observations, readings, state } = this.#context;
+    observations.peerReportTerms.set(peer, leadership.term);
     const isMember = (name: string): boolean => state.children.has(name);
     for (const child of report.children)
       if (isMember(child.name)) readings.reported(child.name, child, nowMs);

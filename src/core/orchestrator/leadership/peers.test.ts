@@ -87,3 +87,20 @@ it('knows that what was given away is free when a decision holds no more', () =>
   expect(decide(PLACED).capacityFreed).toBe(true);
   expect(decide({ do: 'place', instance: 'web-1', child: 'n' }).capacityFreed).toBe(true);
 });
+
+it('takes a volume for missing only on a report of the current term', () => {
+  const replica = new OnDemandReplica();
+  const reports = [{ name: 'db/data', id: '1'.repeat(16), state: 'present' } as const];
+  const findState = () => replica.core.state.volumes.ids.of('n')[0]?.state;
+  replica.take({ type: 'leadershipChanged', leadership: NOBODY });
+  replica.given(...FOUNDED, JOINED);
+  replica.hears('n');
+  replica.given({ type: 'volumesReported', children: [{ child: 'n', reports }] });
+  const leadership = { leads: true, term: 2, leader: 'b', votes: ['b', 'c'] };
+  replica.take({ type: 'leadershipChanged', leadership });
+  replica.pass(2_000);
+  expect(findState()).toBe('present');
+  replica.hears('n');
+  replica.pass(2_000);
+  expect(findState()).toBe('missing');
+});

@@ -51,12 +51,15 @@ export class VolumeDecider implements Decider {
   }
 
   #findChanges(): readonly ChildVolumes[] {
-    const { observations, state } = this.#context;
+    const { leadership, observations, state } = this.#context;
     const changes: ChildVolumes[] = [];
     let count = 0;
     for (const [child, link] of observations.children) {
       const hasLeft = claimOn(state, child)?.isMember === true;
       if ((link.session === null || link.isRecovering) && !hasLeft) continue;
+      // A replica's report from an earlier term may lack a volume that the log already has.
+      const term = link.via === null ? leadership.term : observations.peerReportTerms.get(link.via);
+      if (term !== leadership.term && !hasLeft) continue;
       const reports = (hasLeft ? NONE : link.volumes) ?? NONE;
       const records = state.volumes.ids.of(child);
       const agreed = this.#agreed.get(link);
