@@ -3,10 +3,8 @@
 import { scheduleProblem } from '../../../adapters/cron/schedule-problem.ts';
 import { certificateFingerprint } from '../../../adapters/tls/fingerprint.ts';
 import type { Logger } from '../../../ports/logger.ts';
-import type {
-  ReplicaFeature,
-  ReplicaFeatureComponents,
-} from '../../../server/orchestrator/replica-feature.ts';
+import { claimLead } from '../../../server/orchestrator/claim-lead.ts';
+import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
 import { artifactsOnReplica } from '../../artifacts/node/replica.ts';
 import { copiesOnReplica } from '../../backups/node/copies/replica.ts';
 import { createRecoveryApi } from '../api/index.ts';
@@ -25,7 +23,7 @@ export const recoveryOnReplica: ReplicaFeature = {
     const scheduler = new BackupScheduler({
       clock,
       state,
-      claimLead: () => claimLead(components, settings.profile.leadership === 'on-demand'),
+      claimLead: () => claimLead(components, settings.profile.leadership),
       record: (problem) => driver.submit({ type: 'recordBackupRun', problem }),
       async store(keep, signal) {
         const { storeBackup } = await import('./stored-backups.ts');
@@ -68,12 +66,6 @@ export const recoveryOnReplica: ReplicaFeature = {
     };
   },
 };
-
-function claimLead({ core, group }: ReplicaFeatureComponents, isOnDemand: boolean): boolean {
-  const isFree = group.leader === null && core.preferredLeader === null;
-  if (isOnDemand && group.isVoter && isFree) group.log.wantLeadership();
-  return core.leads;
-}
 
 /** Once a response has begun, its client only sees that the connection breaks. */
 async function* logFailure(file: AsyncIterable<Uint8Array>, logger: Logger) {

@@ -31,6 +31,8 @@ import { describeStepError, isTransient } from './step-streams.ts';
 const CHECK_MS = 100;
 /** rsync sends messages of this size while it waits. */
 const KEEPALIVE_BYTES = 4;
+/** Shorter than the idle time after which an on-demand leader steps down. */
+const CLAIM_MS = 400;
 const RETRY_MS = 5_000;
 /** Each pass leaves less for the last one, unless the service writes as fast as the link copies. */
 const PASSES_MAX = 3;
@@ -87,7 +89,7 @@ export class MoveCoordinator {
       if (!this.#runs.has(move)) this.#runs.set(move, new MoveRun(this.#components, move));
     }
     this.#cancelTimer();
-    if (open.length > 0) this.#cancelTimer = clock.startTimer(10 * CHECK_MS, () => this.check());
+    if (open.length > 0) this.#cancelTimer = clock.startTimer(CLAIM_MS, () => this.check());
   }
 
   stop(): void {

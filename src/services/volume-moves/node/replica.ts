@@ -1,10 +1,8 @@
 /** Moves on a replica: their coordinator, the relay for the parent's moves, and the routes. */
 import { must } from '../../../core/base/assert.ts';
 import { instanceView } from '../../../core/orchestrator/views/views.ts';
-import type {
-  ReplicaFeature,
-  ReplicaFeatureComponents,
-} from '../../../server/orchestrator/replica-feature.ts';
+import { claimLead } from '../../../server/orchestrator/claim-lead.ts';
+import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
 import { ownerOf } from '../../volumes/core/volumes.ts';
 import { createMoveApi } from '../api/routes.ts';
 import { MOVE_HEADER } from '../core/names.ts';
@@ -15,11 +13,15 @@ import { StepRelay } from './step-relay.ts';
 
 export const volumeMovesOnReplica: ReplicaFeature = {
   create(components, { profile }) {
-    const { clock, core, events } = components;
+    const { clock, core, events, group } = components;
     const steps = new StepRelay(components);
-    const isInCharge = () =>
-      core.areChildrenKnown &&
-      (profile.leadership === 'on-demand' ? isFirstVoter(components) : core.leads);
+    let hasLedLast = false;
+    const isInCharge = () => {
+      // A stall of this process lets an on-demand group pause, which must not end a transfer.
+      const isPaused = profile.leadership === 'on-demand' && !group.leader && group.hasQuorum;
+      hasLedLast = claimLead(components, profile.leadership) || (hasLedLast && isPaused);
+      return hasLedLast && core.areChildrenKnown;
+    };
     const coordinator = new MoveCoordinator({ ...components, isInCharge, steps });
     const context = () => core.viewContext(clock.nowMs());
     return {
@@ -50,12 +52,3 @@ export const volumeMovesOnReplica: ReplicaFeature = {
     };
   },
 };
-
-/** Leadership on demand changes too often for a transfer, so one voter coordinates all moves. */
-function isFirstVoter({ core, group }: ReplicaFeatureComponents): boolean {
-  const voters = group
-    .view()
-    .replicas.filter(({ connected, role, self }) => (connected || self) && role === 'voter');
-  const [first] = voters.toSorted((a, b) => (a.name < b.name ? -1 : 1));
-  return core.isServing && first?.self === true;
-}
