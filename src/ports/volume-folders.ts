@@ -40,6 +40,8 @@ export interface VolumeReplacement {
   /** Full names, such as `db.1/data`. */
   readonly volumes: readonly string[];
   readonly hostFolders: readonly string[];
+  /** The volumes that have had their seed on another node (volumes/seed-once). */
+  readonly seeded?: readonly string[] | undefined;
 }
 
 /** The contents of volumes. A simulated node has none. */

@@ -193,12 +193,14 @@ export class FileVolumeFolders implements VolumeFolders {
   }
 
   /** Accepts the new folders as the data of their volumes, even if the old ones were missing. */
-  async #markReplaced({ hostFolders, volumes }: VolumeReplacement): Promise<void> {
+  async #markReplaced({ hostFolders, seeded, volumes }: VolumeReplacement): Promise<void> {
     const all = await this.#used.read();
     for (const volume of volumes)
       await this.#run(volume, async () => {
         await discardFill(join(this.#directory, volume));
-        await this.#writeId(volume, all.get(volume)?.id);
+        const id = await this.#writeId(volume, all.get(volume)?.id);
+        if (seeded?.includes(volume))
+          await this.#storeOf(volume).write(basename(volume) + SEEDED_MARK, Buffer.from(`${id}\n`));
         await this.#recordUse(volume);
       });
     for (const [volume, used] of all) {

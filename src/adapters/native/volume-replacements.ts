@@ -34,6 +34,7 @@ const planSchema = z.object({
   application: z.string(),
   volumes: z.array(z.string()),
   hostFolders: z.array(z.string()),
+  seeded: z.optional(z.array(z.string())),
 });
 
 /** `directory` contains the node's volumes. Changes no data if it rejects before the rename. */

@@ -59,6 +59,16 @@ export async function checkTarget(host: MoveHost, data: MovedData): Promise<void
   }
 }
 
+/** The volumes for which an instance on this node declares a seed. */
+export function listSeededVolumes({ agent }: MoveHost): string[] {
+  return agent.core.assignments.flatMap((assignment) => {
+    const { blobs = [], volumes } = assignment.spec;
+    return volumes
+      .filter((volume) => blobs.some(({ isSeed, path }) => isSeed && path === volume.path))
+      .map((volume) => fullVolumeName(dataUserOf(assignment).owner, volume));
+  });
+}
+
 /** Returns the volumes that the services may use. */
 async function checkServices({ agent, directory }: MoveHost, data: MovedData): Promise<string[]> {
   const users = agent.core.assignments.map(dataUserOf).filter((u) => data.owners.includes(u.owner));

@@ -14,7 +14,7 @@ import { whileSpaceLasts } from '../../volumes/node/disk-space.ts';
 import { MOVE_HEADER } from '../core/names.ts';
 import type { CopyOrder, MovedData } from '../core/schema.ts';
 import { runCopyProgram } from './copy-programs.ts';
-import { checkTarget, locateSources, type MoveHost } from './move-folders.ts';
+import { checkTarget, listSeededVolumes, locateSources, type MoveHost } from './move-folders.ts';
 import { NodeMoves } from './node-moves.ts';
 import type { MoveDrafts } from './node-transfer.ts';
 import {
@@ -126,7 +126,8 @@ class FolderDrafts implements MoveDrafts {
     await checkTarget(this.#host, data);
     await mark();
     const { files } = this.#host.agent.volumes;
-    await files.replace({ application: draftNameOf(data), volumes, hostFolders });
+    const seeded = listSeededVolumes(this.#host);
+    await files.replace({ application: draftNameOf(data), volumes, hostFolders, seeded });
   }
 
   finishInstallation(data: MovedData): Promise<void> {
