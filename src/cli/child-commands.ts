@@ -135,7 +135,7 @@ function registerDrain(group: Command, shell: Shell, { kind, word, example }: Ch
           // Ask the child's own orchestrator, because it also knows the services that were declared
           // at its site.
           const cluster = [...client.transport.cluster, ...path.split('/')];
-          const child = { kind, name: cluster.pop() ?? path };
+          const child = { kind, name: cluster.pop() ?? path, isForced: flags.force };
           if (flags.moveVolumes)
             await inCluster(client, cluster, (at) => followDrain(at, shell, child.name));
           await inCluster(client, cluster, (at) =>

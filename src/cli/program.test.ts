@@ -460,7 +460,7 @@ describe('changes', () => {
     rig.backend.keptVolumes.push(volume);
     expect(await ok('get volumes')).toMatch(/^web\/data +n1 +web-1 +ok +0s$/m);
     expect(await ok('node drain n1')).toBe(
-      'node/n1 draining\ninstance/web-1 cannot leave: n1 has its volumes\n',
+      'node/n1 draining\ninstance/web-1 cannot leave: n1 has its volumes; add --move-volumes\n',
     );
     expect(await ok('delete service web --no-wait')).toBe(
       'service/web deleted\nits data was kept; to delete that too: tendril delete volume web/data\n',

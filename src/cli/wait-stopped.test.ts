@@ -69,7 +69,7 @@ describe('drain --wait', () => {
 
   it('waits for the instances that can leave, and then names the others', async () => {
     const bound = {
-      db: { volumes: [{ name: 'data', path: 'data' }] },
+      db: { replicas: 'per-site' as const, volumes: [{ name: 'data', path: 'data' }] },
       pos: { placement: { ...spec.placement, node: 'n1' } },
     };
     for (const [name, fields] of Object.entries(bound)) {
@@ -83,7 +83,7 @@ describe('drain --wait', () => {
     expect(stderr).toMatch(/^waiting: /);
     expect(stderr.slice(stderr.indexOf('error:')).split('\n')).toEqual([
       'error: Conflict: instances cannot leave node n1',
-      '  instance/db-1: cannot leave: n1 has its volumes',
+      '  instance/db-1: cannot leave: n1 has its volumes; add --move-volumes',
       '  instance/pos-1: cannot leave: its service has placement.node: n1',
       '  hint: The drain continues. To cancel it: tendril node uncordon n1',
       '',

@@ -27,6 +27,7 @@ interface Watched {
 interface DrainedChild {
   readonly kind: ChildKind;
   readonly name: string;
+  readonly isForced?: boolean | undefined;
 }
 
 /** A service or an instance that is still there. */
@@ -78,14 +79,15 @@ export async function waitUntilDeleted(
 export async function waitUntilDrained(
   client: ApiClient,
   shell: Shell,
-  { kind, name }: DrainedChild,
+  drained: DrainedChild,
   timeoutMs: number,
 ): Promise<void> {
+  const { kind, name } = drained;
   const late = AbortSignal.timeout(timeoutMs);
   const visible = await waitForNone(client, shell, timeoutMs, (watched) =>
     [...watched.instance.values()]
       .filter(({ child }) => child === name)
-      .map((instance) => leaving(instance, kind, watched)),
+      .map((instance) => leaving(instance, drained, watched)),
   );
   const left = visible.length > 0 ? visible : await waitForHidden(client, { kind, name }, late);
   if (left.length === 0) return;
@@ -126,7 +128,7 @@ async function waitForHidden(
 export async function nameBound(
   client: ApiClient,
   shell: Shell,
-  { kind, name }: DrainedChild,
+  { isForced, kind, name }: DrainedChild,
 ): Promise<void> {
   const [services, instances] = await unlessForbidden(
     Promise.all([client.services(), client.instances()]),
@@ -135,17 +137,17 @@ export async function nameBound(
   for (const instance of instances) {
     const { child, id, service } = instance;
     const view = child === name && services.find((one) => one.name === service);
-    const bond = view ? whyBound(view, kind, instance) : null;
+    const bond = view ? whyBound(view, kind, instance, isForced) : null;
     if (bond !== null) shell.stdout.write(printable(`instance/${id} cannot leave: ${bond}\n`));
   }
 }
 
-function leaving(instance: InstanceView, kind: ChildKind, watched: Watched): Remainder {
+function leaving(instance: InstanceView, drained: DrainedChild, watched: Watched): Remainder {
   const { id, reason, service, state } = instance;
   if (state === 'STOPPING' || state === 'SCALING') return stopping(instance, watched);
   const subject = `instance/${id}`;
   const view = watched.service.get(service);
-  const bond = view ? whyBound(view, kind, instance) : null;
+  const bond = view ? whyBound(view, drained.kind, instance, drained.isForced) : null;
   if (bond !== null) return { subject, reason: `cannot leave: ${bond}`, obstacle: 'lasting' };
   const successor = [...watched.instance.values()].find(({ replaces }) => replaces === id);
   if (!successor) return { subject, reason: reason || 'waiting for its turn', obstacle: 'none' };

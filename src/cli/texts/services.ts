@@ -33,11 +33,14 @@ export function whyBound(
   { spec }: ServiceView,
   kind: ChildKind,
   { child, isBound }: InstanceView,
+  isForced = false,
 ): string | null {
-  // A per-node or per-site instance is stopped rather than moved.
-  if (typeof spec.replicas !== 'number') return null;
-  if (spec.volumes.length > 0) return `${child} has its volumes`;
-  if (isBound) return `${child} has its data`;
+  // A per-node instance is stopped rather than moved, as is a per-site one that loses its site.
+  const mayStop = spec.replicas === 'per-node' || kind === 'cluster' || isForced;
+  if (typeof spec.replicas !== 'number' && mayStop) return null;
+  const remedy = kind === 'node' ? '; add --move-volumes' : '';
+  if (spec.volumes.length > 0) return `${child} has its volumes${remedy}`;
+  if (isBound) return `${child} has its data${remedy}`;
   return spec.placement[kind] === child
     ? `its service has placement.${wordForUsers(kind)}: ${child}`
     : null;
