@@ -59,9 +59,9 @@ export async function waitForMove(
 ): Promise<VolumeMoveView> {
   let move = first;
   const progress = showProgress(shell.stderr, () => {
-    const { id, sentBytes, waitsFor } = move;
+    const { id, sentBytes = 0, waitsFor } = move;
     const text = [describePhase(move), waitsFor].filter(Boolean).join('; ');
-    const summary = sentBytes ? `${text} (${roundBytes(sentBytes)} sent)` : text;
+    const summary = sentBytes >= 1024 ? `${text} (${roundBytes(sentBytes)} sent)` : text;
     return { outline: summary, summary, obstacles: [{ subject: id, reason: text, text }] };
   });
   try {
