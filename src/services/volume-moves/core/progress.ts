@@ -18,6 +18,11 @@ export function findMoveFailure(context: ViewContext, move: VolumeMove): string 
     if (report?.state === 'FAILED' && report.restarts >= state.specOf(successor).update.maxFailures)
       return `${successor.id} cannot start on ${move.to}: ${report.reason}`;
   }
+  // stops/local-stop-holds: the stop would stay behind, and someone may be repairing the files.
+  const stopped = listInstances(state, move.instances).find(
+    (one) => observations.reportOf(one)?.stoppedBy,
+  );
+  if (stopped) return `${stopped.id} was stopped at ${move.from}; start it there first`;
   const group = findRemainingGroup(state, move);
   if (!group.ok) return group.error;
   return move.phase === 'switching' ? findOffline(context, move) : null;
