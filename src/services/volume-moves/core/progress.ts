@@ -4,6 +4,7 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import { instanceView, stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { stoppedBy } from '../../rollouts/core/stops.ts';
 import { findRemainingGroup, listInstances, mayStillFail } from './advance.ts';
+import { moveLimits } from './limits.ts';
 import { MOVE_SIDES, type MoveSide, type VolumeMove } from './records.ts';
 import type { VolumeMoveView } from './schema.ts';
 
@@ -37,14 +38,18 @@ export function findOffline(context: ViewContext, { from, phase, to }: VolumeMov
 /** Describes a successor that is not staged or, after the commit, not ready. */
 export function findAwaitedSuccessor(context: ViewContext, move: VolumeMove): string | null {
   const { observations, state } = context;
+  // A program that crashes is ready for a moment after each start.
+  const provenAfterOf = (one: InstanceRecord) =>
+    Math.min(state.specOf(one).update.provenAfter, moveLimits.startMs / 2);
   const isDone = (one: InstanceRecord) =>
     one.awaitsData
       ? observations.reportOf(one)?.isStaged
-      : observations.isReady(one) || observations.isCompleted(one);
+      : observations.isProven(one, provenAfterOf(one)) || observations.isCompleted(one);
   const awaited = listInstances(state, move.successors).find(
     (one) => one.leaving === null && !isDone(one) && stoppedBy(context, one) === undefined,
   );
   if (!awaited) return null;
+  if (observations.isReady(awaited)) return `${awaited.id} has yet to stay ready`;
   const now = stateOf(awaited, context);
   return `${awaited.id} is not ready: ${now.reason || now.state}`;
 }

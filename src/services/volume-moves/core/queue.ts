@@ -25,6 +25,8 @@ export function migrateWithData(
     running.isCancelled = true;
     return ok({ effect: 'changed', name: id });
   }
+  if (running?.phase === 'starting')
+    return refuse('its last move is waiting for it to be ready; to end that wait, stop it first');
   if (running) return refuse('it is already moving; wait for that move, or cancel it');
   const isAtSite = state.children.get(child ?? '')?.record.kind === 'cluster';
   if (isAtSite && (named[0] ?? child) === child)
