@@ -44,6 +44,8 @@ export interface VolumeReplacement {
   readonly hostVolumes?:
     | readonly { readonly name: string; readonly folders: readonly string[] }[]
     | undefined;
+  /** The volumes that have had their seed on another node (volumes/seed-once). */
+  readonly seeded?: readonly string[] | undefined;
 }
 
 /** The contents of volumes. A simulated node has none. */

@@ -35,6 +35,7 @@ const planSchema = z.object({
   volumes: z.array(z.string()),
   hostFolders: z.array(z.string()),
   hostVolumes: z.optional(z.array(z.object({ name: z.string(), folders: z.array(z.string()) }))),
+  seeded: z.optional(z.array(z.string())),
 });
 
 /** `directory` contains the node's volumes. Changes no data if it rejects before the rename. */
