@@ -154,15 +154,13 @@ test('of a worker: it is shown, and the program that fills it can be stopped, al
       /Conditions: +the disk is full[\s\S]*Events:[\s\S]*the disk is full/,
     );
 
-    // New instances run on other nodes, or wait and give the reason.
+    // conditions/attempt-anyway: the node gets the instance, but cannot save its assignment.
     await site.apply('root', 'new', { placement });
-    const waits = await site.until(
-      'it waits for a place',
-      async () => (await site.api('root').instances('new')).find(({ refusals }) => refusals[0]),
+    await site.until(
+      'it says why it does not start',
+      async () => (await site.api('root').instances('new'))[0]?.reason.includes('the disk is full'),
       10_000,
     );
-    expect(waits.state).toBe('REQUESTED');
-    expect(waits.refusals.find(({ child }) => child === 'small')?.detail).toBe('has a full disk');
 
     await worker.kill();
     await worker.start();

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { CodedError } from '../../src/core/model/errors.ts';
+import type { ClientRequest } from '../../src/core/model/requests.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
 import { siteKind } from '../../src/services/sites/core/kind.ts';
 import { series } from '../rig/series.ts';
@@ -16,6 +17,11 @@ async function applyShop(s: Scenario, members: Readonly<Record<string, object>>)
   expect(await s.world.submit(s.root, applicationRequest('shop', members))).toMatchObject({
     ok: true,
   });
+}
+
+async function allowPriorities(s: Scenario): Promise<void> {
+  const namespace = { name: 'default', labels: {}, spec: { maxPriority: 9 } };
+  await s.world.submit(s.root, { type: 'applyResource', kind: 'Namespace', ...namespace });
 }
 
 /** Hangs the node's engine and crashes its containers. Returns a function that repairs it. */
@@ -117,8 +123,7 @@ describe.each([
     await s.apply('web', { ...large, image: 'web:2' });
     await s.world.run(30 * SECOND);
     expect(imagesOn(s, own)).toEqual(['web:2']);
-    const namespace = { name: 'default', labels: {}, spec: { maxPriority: 9 } };
-    await s.world.submit(s.root, { type: 'applyResource', kind: 'Namespace', ...namespace });
+    await allowPriorities(s);
     await s.apply('aid', { ...large, priority: 9 });
     await s.world.run(20 * SECOND);
     expect(s.places('aid')).toEqual([own]);
@@ -201,8 +206,7 @@ describe.each([
     const { other, own, s } = await start({ ...large, replicas: 2 });
     const repairs = [own, other].map((node) => breakEngine(s, node, { crashes: false }));
     await s.world.run(40 * SECOND);
-    const namespace = { name: 'default', labels: {}, spec: { maxPriority: 9 } };
-    await s.world.submit(s.root, { type: 'applyResource', kind: 'Namespace', ...namespace });
+    await allowPriorities(s);
     await s.apply('aid', { ...large, priority: 9 });
     await s.world.run(60 * SECOND);
     expect(s.places('web')).toHaveLength(2);
@@ -353,6 +357,62 @@ describe.each(RELEASES.slice(0, series(2, RELEASES.length)))(
     });
   },
 );
+
+describe.each([
+  ['a database', DATA],
+  [
+    'an urgent database that reserves disk space',
+    { ...DATA, priority: 1, resources: { disk: '1Gi' } },
+  ],
+  ['a stateless service', {}],
+])('conditions/attempt-anyway: on the full disk of its only box, %s', (_, own) => {
+  it('returns after a drain, a stop, a restart and a rollback', async () => {
+    const s = await Scenario.boot({ clusters: 1 }, 1, 'container');
+    await allowPriorities(s);
+    const site = s.world.orchestrator('c1');
+    const spec = { ...WEB, ...own, replicas: 'per-site', update: { provenAfter: '60s' } };
+    const submit = async (at: typeof site, request: ClientRequest, images: string[]) => {
+      expect(await s.world.submit(at, request)).toMatchObject({ ok: true });
+      await s.world.run(20 * SECOND);
+      expect(imagesOn(s, 'c1/n1'), request.type).toEqual(images);
+    };
+    const drain = async (image: string) => {
+      await submit(site, { type: 'drainChild', child: 'n1', draining: true, isForced: true }, []);
+      await s.world.submit(site, { type: 'drainChild', child: 'n1', draining: false });
+      await submit(site, { type: 'cordonChild', child: 'n1', cordoned: false }, [image]);
+    };
+    for (const image of ['web:1', 'web:2']) {
+      await s.apply('web', { ...spec, image });
+      await s.world.run(150 * SECOND);
+    }
+    s.world.node('c1/n1').host.isDiskFull = true;
+    await drain('web:2');
+    await submit(s.root, { type: 'stopService', name: 'web' }, []);
+    await submit(s.root, { type: 'startService', name: 'web' }, ['web:2']);
+    const before = s.ids('web');
+    await submit(s.root, { type: 'restartService', name: 'web' }, ['web:2']);
+    expect(s.ids('web')).not.toEqual(before);
+    await drain('web:2'); // the restart is still on trial
+    await submit(s.root, { type: 'rollbackService', name: 'web', to: 1 }, ['web:1']);
+    await drain('web:1');
+  });
+});
+
+it('conditions/attempt-anyway: a preempted instance returns to a full disk', async () => {
+  const s = await Scenario.boot({ clusters: 1 }, 1, 'container');
+  const large = { ...WEB, resources: { cpu: 2 } };
+  await s.apply('web', large);
+  await s.settled();
+  await allowPriorities(s);
+  await s.apply('alarm', { ...large, priority: 1 });
+  await s.world.run(30 * SECOND);
+  s.world.node('c1/n1').host.isDiskFull = true;
+  await s.world.run(20 * SECOND);
+  expect(s.places('web')).toEqual([]);
+  await s.world.submit(s.root, { type: 'deleteService', name: 'alarm' });
+  await s.world.run(60 * SECOND);
+  expect(s.places('web')).toEqual(['c1/n1']);
+});
 
 it('adds a member to an application although the disk of one site is full', async () => {
   const s = await Scenario.boot({ clusters: 2 }, 1, 'container');

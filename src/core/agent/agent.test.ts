@@ -229,7 +229,7 @@ describe('an agent', () => {
     expect(measure(0)).toMatchObject({
       conditions: [{ type: 'DiskFull' }],
       free: { diskBytes: 0 },
-      groups: [{ points: [{ free: { cpuMilli: 0 } }] }],
+      groups: [{ points: [{ free: { diskBytes: 0 } }] }],
     });
     expect(upMessageSchema.safeParse(node.sentMessages()[0]).error).toBeUndefined();
     expect(measure(2 ** 30)).not.toHaveProperty('conditions');

@@ -181,7 +181,7 @@ export class NodeResources {
       position: this.#position,
       total: this.#total,
       devices: this.#devices,
-      free: this.#free(),
+      free: this.#limitToDisk(this.#free()),
       taskRoom: this.taskRoom,
       load: this.#load,
       roundTripMs: this.#roundTripMs,
@@ -201,7 +201,7 @@ export class NodeResources {
 
   #conditions(): NodeCondition[] {
     const all = Object.entries(this.findings);
-    if (this.isDiskFull) all.push(['DiskFull', 'the disk is full, so nothing new can start']);
+    if (this.isDiskFull) all.push(['DiskFull', 'the disk is full, so instances may fail to start']);
     return all.map(([type, detail]) => ({
       type,
       node: this.#node.name,
@@ -244,7 +244,7 @@ export class NodeResources {
   }
 
   freeForTasks(): ResourceVector {
-    return this.#freeWithout(undefined);
+    return this.#limitToDisk(this.#freeWithout(undefined));
   }
 
   #freeWithout(displaced: readonly string[] | undefined): ResourceVector {
@@ -254,7 +254,11 @@ export class NodeResources {
       const need = assignment.isStaging ? this.#needOf(assignment) : requirementOf(assignment.spec);
       reserved = add(reserved, need);
     }
-    const free = subtract(this.#total, reserved);
+    return subtract(this.#total, reserved);
+  }
+
+  /** The measured space steers placement, but refuses no instance (conditions/attempt-anyway). */
+  #limitToDisk(free: ResourceVector): ResourceVector {
     return { ...free, diskBytes: Math.min(free.diskBytes, this.#freeDiskBytes) };
   }
 }

@@ -13,7 +13,7 @@
  */
 
 import { limits } from '../base/limits/limits.ts';
-import { hasFullDisk, sortConditions } from '../model/conditions.ts';
+import { sortConditions } from '../model/conditions.ts';
 import type { NodeCondition } from '../model/messages/summary.ts';
 import {
   type ResourceVector,
@@ -67,7 +67,7 @@ export function summaryOfNode(node: NodeCapacity): Summary {
         ...(node.position ? { position: node.position } : {}),
         radiusKm: 0,
         largest: node.total,
-        points: [{ free: hasFullDisk(node) ? ZERO : node.free, count: 1 }],
+        points: [{ free: node.free, count: 1 }],
       },
     ],
     ...(node.devices?.length ? { devices: [...node.devices] } : {}),

@@ -164,7 +164,6 @@ export function preventsRuntime({ prevents }: ConditionRule, runtime: string): b
   return prevents === 'all' || prevents?.some((one) => one === runtime) === true;
 }
 
-/** A node with a full disk offers no free resources, because it could not save an assignment. */
 export function hasFullDisk(summary: WithConditions): boolean {
   return summary?.conditions?.some(({ type }) => type === 'DiskFull') === true;
 }

@@ -94,7 +94,7 @@ function refusalByGroups(
     when === 'ever' ? [group.largest] : group.points.map(({ free }) => free),
   );
   if (room.some((free) => fits(demand.need, free))) return null;
-  if (childKind === 'node' && hasFullDisk(summary) && when === 'free')
+  if (childKind === 'node' && hasFullDisk(summary) && when === 'free' && demand.need.diskBytes > 0)
     return { kind: 'resources', detail: 'has a full disk' };
   const isAll = matching.length === summary.groups.length;
   const where = childKind === 'node' ? 'here' : isAll ? 'any node' : 'any matching node';

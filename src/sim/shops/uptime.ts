@@ -112,9 +112,7 @@ export class Uptime {
       const isOpen =
         !child?.cordoned || (site.boxes.length === 1 && !this.allowed.drained.has(box));
       const isConnected = children !== undefined && box.hasAgent && !box.lan.isCut;
-      // A full disk takes no new instances (ADR 0082), so drained ones cannot return yet.
-      const hasSpace = !box.host.isDiskFull || !this.allowed.drained.has(box);
-      return isConnected && hasData && isOpen && hasSpace && box.host.canStart(service);
+      return isConnected && hasData && isOpen && box.host.canStart(service);
     });
   }
 

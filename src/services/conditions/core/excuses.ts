@@ -27,7 +27,7 @@ import { isOnTrial, specOf } from '../../rollouts/core/versions.ts';
 import { type FaultContext, findFaultOn } from './steering.ts';
 
 /** Whether the service's current version runs nothing, or a program that has worked before. */
-function isReturning(state: OrchestratorState, key: string): boolean {
+export function isReturning(state: OrchestratorState, key: string): boolean {
   const service = state.services.get(key);
   if (!service || isAbsent(currentSpecOf(service))) return true;
   return (service.versions ?? []).some(

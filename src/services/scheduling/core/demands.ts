@@ -1,4 +1,5 @@
 /** Turns the specs of services into demands for placement, once for all instances of a service. */
+import { requirementOf } from '../../../core/capacity/vectors.ts';
 import type {
   PlacementPolicyName,
   Position,
@@ -7,7 +8,12 @@ import type {
 import type { Addition, MigrationTarget } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { ownNamespaceOf } from '../../../core/placement/dedication.ts';
-import { type Demand, demandOf, type Requirement } from '../../../core/placement/requirement.ts';
+import {
+  type Candidate,
+  type Demand,
+  demandOf,
+  type Requirement,
+} from '../../../core/placement/requirement.ts';
 
 export interface PlacementDemand {
   readonly policy: PlacementPolicyName;
@@ -89,4 +95,25 @@ function nearPlacement(
 ): Pick<ServiceSpec['placement'], 'near' | 'area'> {
   const area = placement.area ?? (radiusKm === null ? undefined : { ...near, radiusKm });
   return { near, area };
+}
+
+/**
+ * A service that has worked returns to its only place even if less space is free than it
+ * reserves, because its own data may be using that space. Reservations still have to fit.
+ */
+export function waiveDisk(
+  state: OrchestratorState,
+  demanded: PlacementDemand,
+  service: string,
+  [only, ...others]: readonly Candidate[],
+): PlacementDemand {
+  const { need } = demanded.demand;
+  if (!only || others.length > 0 || need.diskBytes <= only.summary.free.diskBytes) return demanded;
+  const { versions } = state.services.get(service) ?? {};
+  if (!versions?.some(({ outcome }) => outcome === 'worked')) return demanded;
+  const reservedBytes = state
+    .instancesOn(only.name)
+    .reduce((sum, one) => sum + requirementOf(state.specOf(one)).diskBytes, need.diskBytes);
+  if (reservedBytes > only.summary.total.diskBytes) return demanded;
+  return { ...demanded, demand: { ...demanded.demand, need: { ...need, diskBytes: 0 } } };
 }

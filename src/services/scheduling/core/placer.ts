@@ -32,6 +32,7 @@ import { checkSatisfiable } from '../../../core/placement/satisfiable.ts';
 import { refusalsOf, reserveDemand } from '../../../core/placement/scoring.ts';
 import { ApplicationHomes } from '../../applications/core/homes.ts';
 import { vacate } from '../../applications/core/switch-capacity.ts';
+import { isReturning } from '../../conditions/core/excuses.ts';
 import { findImpaired } from '../../conditions/core/steering.ts';
 import {
   type NearPlace,
@@ -53,7 +54,7 @@ import { excludeClosedChildren } from '../../volumes/core/closed-children.ts';
 import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
 import { VolumePlacer } from '../../volumes/core/volume-placer.ts';
 import { Candidates } from './candidates.ts';
-import { DemandCache, type PlacementDemand } from './demands.ts';
+import { DemandCache, type PlacementDemand, waiveDisk } from './demands.ts';
 import { EXCLUDED_BY_MODULE, type ModulePlacer } from './module-placer.ts';
 import { counted, RankingCache } from './ranking-cache.ts';
 
@@ -287,7 +288,7 @@ export class Placer {
     if (!found.ok && impaired.size > faulty.size && !this.#isPreparing)
       found = this.#find(search, faulty);
     if (!found.ok && faulty.size > 0 && !this.#isPreparing && this.#mayUseFaulty(search, faulty))
-      found = this.#find(search, this.#fullNodesFor(request.service));
+      found = this.#find(search, this.#fullChildrenFor(request, faulty));
     if (found.ok && this.#volumes.handles(spec, request))
       this.#volumes.notePlace(spec, request, found.value.child);
     return found;
@@ -299,16 +300,30 @@ export class Placer {
    */
   #mayUseFaulty({ preemptsExcept, request, spec }: Search, faulty: DistantChildren): boolean {
     if (request.avoid !== null || request.isOptional) return false;
-    const old = this.#state.instances.get(request.replaces ?? '');
-    if (old?.child && old.leaving === null && !old.lost) return faulty.has(old.child);
+    const current = this.#findPredecessorChild(request);
+    if (current !== null) return faulty.has(current);
     return !spec.priority || preemptsExcept !== undefined;
   }
 
-  /** A version on trial would be blamed for the full disk (conditions/stop-harmful-versions). */
-  #fullNodesFor(key: string): DistantChildren {
-    const service = this.#state.services.get(key);
-    const unhealthy = service && isOnTrial(service) ? [...this.#candidates.unhealthy()] : [];
-    const full = unhealthy.filter(({ kind, summary }) => kind === 'node' && hasFullDisk(summary));
+  /** The child that still runs the instance to be replaced. */
+  #findPredecessorChild({ replaces }: PlacementRequest): string | null {
+    const old = this.#state.instances.get(replaces ?? '');
+    return old && old.leaving === null && !old.lost ? old.child : null;
+  }
+
+  /**
+   * A new program on trial would be blamed for the full disk (conditions/stop-harmful-versions). A
+   * successor takes the place of its predecessor instead, whose removal may free space.
+   */
+  #fullChildrenFor(request: PlacementRequest, faulty: DistantChildren): DistantChildren {
+    const service = this.#state.services.get(request.service);
+    const isUntried = service && isOnTrial(service) && !isReturning(this.#state, service.key);
+    if (!isUntried && this.#findPredecessorChild(request) === null) return NO_CHILDREN;
+    // A site holds back the instances that are bound to it by itself.
+    const full = [...this.#candidates.unhealthy()].filter(
+      ({ kind, name, summary }) =>
+        faulty.has(name) && hasFullDisk(summary) && (kind === 'node' || name !== request.place),
+    );
     return new Map(full.map(({ name }) => [name, 'has a full disk']));
   }
 
@@ -330,10 +345,14 @@ export class Placer {
     const demanded = this.#demands.of(own, request);
     const findOnce: FindAmong = (asked, excluded, among) => {
       const candidates = this.#candidatesFor(asked, among);
-      if (!preemptsExcept) return this.#findOnce(demanded, asked, excluded, candidates, among);
+      const isBound = among.length > 0 || asked.place !== undefined;
+      const needed = isBound
+        ? waiveDisk(this.#state, demanded, request.service, candidates)
+        : demanded;
+      if (!preemptsExcept) return this.#findOnce(needed, asked, excluded, candidates, among);
       const isAllowed = ({ name }: Candidate) =>
         !excluded.has(name) && !preemptsExcept.some(({ child }) => child === name);
-      return this.#preempt({ spec: own }, demanded, asked, candidates.filter(isAllowed));
+      return this.#preempt({ spec: own }, needed, asked, candidates.filter(isAllowed));
     };
     if (this.#volumes.handles(spec, request)) {
       const asked = { ...request, exclude, nearPlace: place, demand: demanded.demand };
