@@ -71,9 +71,14 @@ export interface VolumeFolders {
    * Returns the folders of an instance's volumes, creating new ones empty and writable by any of
    * its users. Rejects with `volume_missing`, without creating anything, if a previously used
    * volume or host folder is gone, and with `conflict` if a process may still have access to the
-   * volumes of a container. An empty volume gets all files of its seed, once.
+   * volumes of a container. An empty volume gets all files of its seed, once. `isBorrowed`: a
+   * task mounts the volumes, which does not make them shared.
    */
-  place(assignment: Assignment, seeds?: readonly PlacedSeed[]): Promise<readonly PlacedVolume[]>;
+  place(
+    assignment: Assignment,
+    seeds?: readonly PlacedSeed[],
+    isBorrowed?: boolean,
+  ): Promise<readonly PlacedVolume[]>;
   /** Records on disk that the instance has used its volumes and host folders. Never rejects. */
   markUsed(assignment: Assignment): Promise<void>;
   /** The volumes that have been used here or have data here, sorted by name. Never rejects. */

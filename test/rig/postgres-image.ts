@@ -7,7 +7,8 @@
  *     await engine.docker('exec', container, 'psql', '-U', 'postgres', '-Atc', 'select 1');
  *
  * A new database needs `POSTGRES_PASSWORD` or `POSTGRES_HOST_AUTH_METHOD=trust`, and runs the files
- * `/docker-entrypoint-initdb.d/*.sql`. The image also has `psql`, `pg_isready` and busybox.
+ * `/docker-entrypoint-initdb.d/*.sql`. The image also has `psql`, `pg_dump`, `pg_isready` and
+ * busybox.
  */
 import { readdirSync } from 'node:fs';
 import { buildImage, type CachedImage } from './debian-image.ts';
@@ -48,7 +49,9 @@ export function buildPostgresImage(): Promise<CachedImage> {
   return buildImage({
     name: 'localhost/postgres:test',
     programs: [
-      ...['postgres', 'initdb', 'psql', 'pg_isready'].map((name) => `${home}/bin/${name}`),
+      ...['postgres', 'initdb', 'psql', 'pg_dump', 'pg_isready'].map(
+        (name) => `${home}/bin/${name}`,
+      ),
       // initdb loads these two.
       ...['plpgsql.so', 'dict_snowball.so'].map((name) => `${home}/lib/${name}`),
       '/usr/bin/setpriv',

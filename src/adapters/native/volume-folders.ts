@@ -121,6 +121,7 @@ export class FileVolumeFolders implements VolumeFolders {
   async place(
     assignment: Assignment,
     seeds: readonly PlacedSeed[] = [],
+    isBorrowed = false,
   ): Promise<readonly PlacedVolume[]> {
     const service = volumeOwner(assignment.id, assignment.service);
     // Check all volumes first, so that nothing is created where a disk has yet to be mounted.
@@ -142,7 +143,7 @@ export class FileVolumeFolders implements VolumeFolders {
         // A later version that runs as a process may traverse the service's folder while a replica
         // of this version is still running.
         if (name === IMAGE_VOLUMES) await chmod(source, 0o700);
-        if (isShared(declared)) await this.#markShared(volume);
+        if (isShared(declared) && !isBorrowed) await this.#markShared(volume);
         await finishFill(source);
         const seed = seeds.find((one) => one.path === path);
         if (seed) await this.#seed(volume, seed, isShared(declared), runtime === 'container');

@@ -52,6 +52,7 @@ const OF_PROGRAM: ReferenceFields = {
   'secrets.*.name': 'secret',
   'objects.*.keys': 'object',
   'publish.*.certificate': 'secret',
+  'uses.*.service': 'service',
 };
 
 /** The reference fields of each namespaced kind. */
@@ -61,7 +62,6 @@ export const REFERENCE_FIELDS: Readonly<Record<string, ReferenceFields>> = {
     ...Object.fromEntries(
       Object.entries(OF_RUNTIME).map(([path, named]) => [`variants.*.${path}`, named]),
     ),
-    'uses.*.service': 'service',
     'volumes.*.seed': 'artifact',
   },
   Task: {

@@ -163,6 +163,9 @@ export class AgentDriver {
     this.workloads = components.createWorkloadDriver?.({
       node: this.#labels,
       devices: this.#devices,
+      networks: this.#networks,
+      volumes: this.volumes,
+      holds: () => this.holds.active,
       free: () => this.core.freeForTasks,
       instanceTenants: () => this.core.tenants,
       changed: (change) => this.#handle({ type: 'featureStatusChanged', ...change }),
@@ -289,6 +292,7 @@ export class AgentDriver {
     return new NodeVolumes({
       folders: this.#components.volumes,
       assignments: () => this.core.assignments,
+      workloads: () => this.workloads?.running ?? [],
       changed: (reports) => this.#handle({ type: 'volumesChanged', reports }),
     });
   }
@@ -297,6 +301,7 @@ export class AgentDriver {
     return new VolumeHolds({
       clock: this.#components.clock,
       core: this.core,
+      workloads: () => this.workloads,
       changed: (holds) => this.#handle({ type: 'holdsChanged', holds }),
       confirmStop: ({ id, spec }) => this.runtime(spec.runtime).stop(id, spec.stopGrace),
     });
@@ -417,6 +422,7 @@ export class AgentDriver {
     if (!this.#inputs.take(input)) return;
     this.#sleep();
     if (input.type === 'instanceRemoved') this.workloads?.capacityChanged();
+    if (input.type === 'holdsChanged') this.workloads?.holdsChanged();
   }
 
   /** Failures after `close` are ignored, because the next start finishes what is left. */

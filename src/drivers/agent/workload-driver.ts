@@ -9,8 +9,12 @@ import type { AgentInput } from '../../core/agent/contract.ts';
 import type { DiskVerdict } from '../../core/model/messages/disk-use.ts';
 import type { DesiredMessage } from '../../core/model/messages/messages.ts';
 import type { ResourceVector } from '../../core/model/messages/summary.ts';
+import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { PlaceValues } from '../../core/model/spec/templates.ts';
 import type { LogQuery, Runtime } from '../../ports/runtime.ts';
+import type { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
+import type { DataAccess, VolumeHold } from '../../services/volumes/core/holds.ts';
+import type { NodeVolumes } from '../../services/volumes/node/node-volumes.ts';
 import type { NodeDevices } from './node-devices.ts';
 
 /** What the agent offers to a `WorkloadDriver`. */
@@ -18,6 +22,12 @@ export interface WorkloadHost {
   /** The name and the labels of the node, for templates. */
   readonly node: PlaceValues;
   readonly devices: Pick<NodeDevices, 'claim' | 'release' | 'variablesOf'>;
+  readonly networks: Pick<
+    InstanceNetworks,
+    'exited' | 'open' | 'remove' | 'restoreTasks' | 'variablesOf'
+  >;
+  readonly volumes: Pick<NodeVolumes, 'lend'>;
+  readonly holds: () => readonly VolumeHold[];
   /** The capacity that instances leave free. */
   readonly free: () => ResourceVector;
   readonly instanceTenants: () => Agent['tenants'];
@@ -34,6 +44,10 @@ export interface RunningWorkload {
   /** The disk space that its spec requests. */
   readonly declaredBytes: number;
   readonly runtime: Runtime;
+  readonly isStarting: boolean;
+  /** Undefined if it mounts no data, or has exited. */
+  readonly access: DataAccess | undefined;
+  readonly uses: ServiceSpec['uses'];
 }
 
 export interface WorkloadDriver {
@@ -46,6 +60,9 @@ export interface WorkloadDriver {
   received(message: DesiredMessage): void;
   /** Called when instances may have freed capacity. */
   capacityChanged(): void;
+  holdsChanged(): void;
+  /** Adds to `running` the workloads of runtimes that did not respond at the start. */
+  discover(): Promise<void>;
   /** Called repeatedly while the disk is full. */
   diskFull(): void;
   diskChecked(verdict: DiskVerdict): void;

@@ -119,6 +119,7 @@ export async function startAgent(
   const removedOutputs = new FileRemovedOutputs(clock, join(settings.machine.directory, 'removed'));
   const connections = new AgentConnections(components, {
     agent: () => driver.core,
+    workloads: () => driver.workloads?.running ?? [],
     certificates: new HostCertificates((sealed) => openText(settings.keyPem, sealed)),
     peerPort: settings.profile.peerPort ?? 0,
     address: () => addressOf(settings),

@@ -79,6 +79,16 @@ const volumeSchema = z.strictObject({
 export type DeclaredVolume = z.output<typeof volumeSchema>;
 export const volumesSchema = z.array(volumeSchema).check(maxItems(limits.volumes));
 
+/** A task has no volumes of its own, so it names the owner, and nothing that would fill one. */
+export const borrowedVolumesSchema = z
+  .array(
+    z.extend(z.pick(volumeSchema, { name: true, path: true, readOnly: true }), {
+      /** The service or the application that has the volume. */
+      owner: shortName,
+    }),
+  )
+  .check(maxItems(limits.volumes));
+
 /** Matches a volume's full name, `OWNER/NAME`, such as `db/data` (see `volumeOwner`). */
 export const VOLUME_PATTERN = new RegExp(`^${FULL_NAME_SOURCE}(?:\\.[1-9]\\d?)?/[a-z0-9-]{1,63}$`);
 

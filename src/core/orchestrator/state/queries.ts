@@ -79,7 +79,7 @@ export interface AssignedProgram {
   /** The id by which the child knows the program. */
   readonly id: string;
   readonly scope: Scope;
-  readonly spec: Pick<ServiceSpec, 'blobs' | 'objects'>;
+  readonly spec: Pick<ServiceSpec, 'blobs' | 'objects' | 'uses'>;
 }
 
 /** How a free node is involved in a cluster below this orchestrator. */

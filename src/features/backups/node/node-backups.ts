@@ -23,7 +23,7 @@ import { BackupRunner } from './backup-runner.ts';
 import { RunningJob } from './job.ts';
 import { LocalSnapshots } from './local-snapshots.ts';
 import { restoreSnapshot } from './restore.ts';
-import { findMainPids } from './take-snapshot.ts';
+import { findMainPids, findTaskPids } from './take-snapshot.ts';
 import { UpdateSnapshots } from './update-snapshots.ts';
 import { copyIntoVolume, importVolume, readVolumeFiles } from './volume-archives.ts';
 
@@ -69,6 +69,10 @@ export class NodeBackups {
       this.#isThawDue = false;
       for (const one of agent.core.assignments) {
         const pids = await findMainPids(agent, [one]).catch(() => []);
+        if (isIdle()) thaw(pids);
+      }
+      for (const one of agent.workloads?.running.filter(({ access }) => access) ?? []) {
+        const pids = await findTaskPids(agent, [one]).catch(() => []);
         if (isIdle()) thaw(pids);
       }
     }

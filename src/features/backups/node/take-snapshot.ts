@@ -12,6 +12,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import { OutputTail } from '../../../drivers/agent/output-tail.ts';
+import type { RunningWorkload } from '../../../drivers/agent/workload-driver.ts';
 import { syncFileSystem } from '../../../io/sync-files.ts';
 import { draftPathOf } from '../../../ports/volume-folders.ts';
 import type { DataFolders } from '../../../services/volumes/core/application-data.ts';
@@ -61,7 +62,8 @@ export async function takeSnapshot(
       const writers = agent.holds.instancesUnder(hold);
       const frozen = writers.filter((one) => !isExempt(one));
       const pids = await findMainPids(agent, frozen);
-      await whileFrozen({ clock, limitMs: backupLimits.freezeMs }, pids, (signal) =>
+      const all = [...pids, ...(await findTaskPids(agent, agent.holds.workloadsUnder(hold)))];
+      await whileFrozen({ clock, limitMs: backupLimits.freezeMs }, all, (signal) =>
         writer.runPass(writers.some(isExempt), signal),
       );
       // A start that was already under way ignores the hold.
@@ -190,6 +192,21 @@ export async function findMainPids(
       throw new CodedError('volume_failed', `the processes of ${id} are not visible to tendril`);
   }
   return [...pids];
+}
+
+/** Like `findMainPids`, for tasks. */
+export async function findTaskPids(
+  agent: AgentDriver,
+  tasks: readonly RunningWorkload[],
+): Promise<number[]> {
+  const pids: number[] = [];
+  for (const { id, runtime } of tasks) {
+    const found = await runtime.listeningProcess(id, []);
+    if (found) pids.push(found.pid);
+    else if (agent.workloads?.isRunning(id))
+      throw new CodedError('volume_failed', `the processes of ${id} are not visible to tendril`);
+  }
+  return pids;
 }
 
 async function runCommands(

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { OTHER_TENANT, type Tenant } from '../../../core/access/tenants.ts';
+import type { VolumeHold } from '../../../services/volumes/core/holds.ts';
 import { type NodeTaskEffect, type NodeTaskInput, NodeTasks } from './node-tasks.ts';
 import { taskSpecSchema, workOf } from './task.ts';
 import type { TaskOrders } from './task-messages.ts';
@@ -13,9 +14,11 @@ class Node {
   readonly did: string[] = [];
   freeCpu = 1_000;
   instances: Tenant[] | null = null;
+  holds: VolumeHold[] = [];
   readonly core = new NodeTasks({
     free: () => ({ cpuMilli: this.freeCpu, memoryBytes: MEMORY, diskBytes: 0 }),
     instanceTenants: () => this.instances,
+    holds: () => this.holds,
     outputsKept: 2,
   });
 
@@ -203,5 +206,28 @@ describe('host-access/single-tenant-node: a node that cannot isolate processes',
       outcome: 'refused',
       reason: OTHER_TENANT,
     });
+  });
+});
+
+describe('volumes/hold-keeps-writers-out', () => {
+  const hold = { application: 'db.1', volumes: ['db.1/data'], hostFolders: ['/srv'], reason: '' };
+  const volume = { owner: 'db', name: 'data', path: '/data' };
+
+  it.each([
+    ['freeze', 'a.0.1.0.1', { volumes: [volume] }, true],
+    ['freeze', 'a.0.1.0.1', { mounts: [{ source: '/srv/db', target: '/data' }] }, true],
+    ['freeze', 'a.0.1.0.1', { volumes: [{ ...volume, readOnly: true }] }, false],
+    ['stop', 'a.0.1.0.1', { volumes: [{ ...volume, readOnly: true }] }, true],
+    ['stop', 'other_a.0.1.0.1', { volumes: [volume] }, false],
+    ['stop', 'a.0.1', { volumes: [volume] }, false],
+  ] as const)('under a %s, %s with %j waits: %s', (mode, id, fields, waits) => {
+    const node = new Node();
+    const work = workOf(taskSpecSchema.parse({ runtime: 'container', image: 'a', ...fields }));
+    node.holds = [{ ...hold, mode }];
+    node.order({ works: [{ number: 1, ...work }], start: [{ id, name: 'a', work: 1 }] });
+    expect(node.did).toHaveLength(waits ? 0 : 1);
+    node.holds = [];
+    node.pass(1);
+    expect(node.did).toEqual([`startTask ${id}`]);
   });
 });

@@ -19,7 +19,14 @@ import { type Assignment, reportedReason } from '../../../core/model/messages/me
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import type { FileBlob } from '../../../core/model/spec/artifact.ts';
 import type { PlainSpec, RuntimeName } from '../../../core/model/spec/service.ts';
+import { hasState } from '../../../core/model/spec/volume.ts';
+import {
+  type DataAccess,
+  isAccessHeldBy,
+  type VolumeHold,
+} from '../../../services/volumes/core/holds.ts';
 import type { TaskOrders, TaskReport, TaskRules } from './task-messages.ts';
+import { accessOfTask } from './task-volumes.ts';
 
 /** The data that a runtime stores with a task's processes, for recovery after a restart. */
 export interface TaskNote {
@@ -30,6 +37,7 @@ export interface TaskNote {
   /** The paths of the task's output files. */
   readonly outputs?: readonly string[] | undefined;
   readonly successExitCodes: readonly number[];
+  readonly access?: DataAccess | undefined;
 }
 
 export function isSuccessfulExit({ successExitCodes }: TaskNote, exitCode: number | null): boolean {
@@ -100,6 +108,7 @@ interface WaitingTask {
   readonly assignment: Assignment;
   readonly need: ResourceVector;
   readonly rules: TaskRules;
+  readonly access: DataAccess | undefined;
   readonly sinceMs: number;
 }
 
@@ -108,7 +117,7 @@ interface ActiveTask {
   readonly note: TaskNote;
   isStarting: boolean;
   hasExited?: true;
-  stopping: 'cancelled' | 'timedOut' | 'diskLow' | null;
+  stopping: 'cancelled' | 'timedOut' | 'diskLow' | 'held' | null;
   /** Why the task is being stopped for its disk usage, or a warning about that usage. */
   diskNotice?: string | undefined;
 }
@@ -118,6 +127,7 @@ export interface NodeTasksInit {
   readonly free: () => ResourceVector;
   /** The node's instances, or null if the node isolates processes. */
   readonly instanceTenants: () => readonly Tenant[] | null;
+  readonly holds: () => readonly VolumeHold[];
   /** The number of finished tasks whose output the node keeps. */
   readonly outputsKept: number;
 }
@@ -161,7 +171,7 @@ export class NodeTasks {
     return [...this.#active].map(([id, { runtime }]) => ({ scope: scopeOfAttempt(id), runtime }));
   }
 
-  get active(): ReadonlyMap<string, Pick<ActiveTask, 'note' | 'runtime' | 'stopping'>> {
+  get active(): ReadonlyMap<string, Readonly<ActiveTask>> {
     return this.#active;
   }
 
@@ -191,6 +201,7 @@ export class NodeTasks {
     this.#effects = [];
     this.#handle(nowMs, input);
     this.#endLateTasks(nowMs);
+    this.#stopHeldTasks();
     for (const id of this.#oversized) {
       const runtime = this.#outputs.get(id);
       if (runtime && !this.#reports.has(id)) this.#removeOutput(id, runtime);
@@ -268,6 +279,7 @@ export class NodeTasks {
         assignment: { id, service: name, spec: withEnv(program, env) },
         need: requirementOf(program),
         rules,
+        access: hasState(program) ? accessOfTask(scopeOfAttempt(id), program) : undefined,
         sinceMs: nowMs,
       });
     }
@@ -312,10 +324,20 @@ export class NodeTasks {
     }
   }
 
+  #stopHeldTasks(): void {
+    for (const hold of this.#init.holds()) {
+      if (hold.mode !== 'stop') continue;
+      for (const [id, { hasExited, note, stopping }] of this.#active)
+        if (stopping === null && !hasExited && note.access && isAccessHeldBy(hold, note.access))
+          this.#stop(id, 'held');
+    }
+  }
+
   #startWaiting(nowMs: number): void {
     if (this.#waiting.size === 0) return;
     let free = subtract(this.#init.free(), this.#used);
-    for (const [id, { assignment, need, rules }] of this.#waiting) {
+    for (const [id, { access, assignment, need, rules }] of this.#waiting) {
+      if (access && this.#init.holds().some((hold) => isAccessHeldBy(hold, access))) continue;
       if (!fits(need, free) || !this.#admit(assignment)) continue;
       free = subtract(free, need);
       this.#waiting.delete(id);
@@ -323,7 +345,15 @@ export class NodeTasks {
       const { runtime, stopGrace: graceMs } = assignment.spec;
       const { successExitCodes, timeout: timeoutMs } = rules;
       const outputs = rules.outputs.length > 0 ? rules.outputs.map(({ path }) => path) : undefined;
-      const note = { need, graceMs, startedMs: nowMs, timeoutMs, outputs, successExitCodes };
+      const note = {
+        need,
+        graceMs,
+        startedMs: nowMs,
+        timeoutMs,
+        outputs,
+        successExitCodes,
+        access,
+      };
       this.#active.set(id, { runtime, note, isStarting: true, stopping: null });
       this.#effects.push({ type: 'startTask', assignment, note });
     }
@@ -352,7 +382,8 @@ export class NodeTasks {
     if (task?.stopping === 'timedOut') {
       const seconds = (task.note.timeoutMs ?? 0) / 1_000;
       this.#report(id, { outcome: 'timedOut', reason: `it did not start within ${seconds} s` });
-    } else this.#report(id, { outcome: isNodeUnable ? 'refused' : 'failed', reason });
+    } else if (task?.stopping === 'held') this.#report(id, { outcome: 'returned' });
+    else this.#report(id, { outcome: isNodeUnable ? 'refused' : 'failed', reason });
   }
 
   #ended(nowMs: number, id: string, exit: TaskExit): void {
@@ -361,6 +392,10 @@ export class NodeTasks {
     if (!task) return;
     this.#keepOutput(id, task.runtime);
     if (task.stopping === 'cancelled') return;
+    if (task.stopping === 'held') {
+      this.#report(id, { outcome: 'interrupted', reason: 'its data was being replaced or moved' });
+      return;
+    }
     const isComplete = isSuccessfulExit(task.note, exitCode) && (outputs || !task.note.outputs);
     const outcome = exitCode === null ? 'interrupted' : isComplete ? 'succeeded' : 'failed';
     const isForDisk = task.stopping === 'diskLow';

@@ -26,6 +26,7 @@ export interface TaskChild extends LabelledChild {
    */
   readonly ahead: number;
   readonly dedication?: Dedication | undefined;
+  readonly hasVolume: (volume: string) => boolean;
 }
 
 /** Once a part has waited this long, smaller parts may no longer overtake it. */
@@ -207,10 +208,15 @@ function reserveChild({ demand }: WaitingPart, rooms: ReadonlyMap<string, FreeCa
   able.ahead = 0;
 }
 
+export function hasVolumesFor(child: TaskChild, { volumes }: TaskDemand): boolean {
+  return volumes?.every(child.hasVolume) ?? true;
+}
+
 export function meetsDemand(child: TaskChild, demand: TaskDemand): boolean {
   const { need, runtime, select, since } = demand;
   return (
     since <= child.protocol &&
+    hasVolumesFor(child, demand) &&
     admits(child.dedication, demand.namespace) &&
     child.summary.groups.some(
       (group) =>

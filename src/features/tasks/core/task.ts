@@ -12,6 +12,7 @@ import { checkMountPoints } from '../../../core/model/spec/container.ts';
 import { checkAbilities } from '../../../core/model/spec/runtime-abilities.ts';
 import { VARIABLE_PATTERN } from '../../../core/model/spec/secrets.ts';
 import { runtimeError, serviceSpecSchema } from '../../../core/model/spec/service.ts';
+import { borrowedVolumesSchema } from '../../../core/model/spec/volume.ts';
 import { checkModule } from '../../../core/model/spec/wasm.ts';
 import { taskLimits } from './limits.ts';
 import { type TaskWork, taskRulesSchema } from './task-messages.ts';
@@ -34,7 +35,6 @@ const OF_SERVICES = {
   replicas: true,
   autoscale: true,
   ports: true,
-  uses: true,
   priority: true,
   sharedWith: true,
   placement: true,
@@ -47,16 +47,17 @@ const OF_SERVICES = {
   health: true,
   selfOrganising: true,
 } as const;
+const taskFields = { ...taskRulesSchema.shape, volumes: z._default(borrowedVolumesSchema, []) };
 const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSchema.def.options;
 
 export const taskSpecSchema = z.discriminatedUnion(
   'runtime',
   [
-    z.extend(z.omit(processSpec, OF_SERVICES), taskRulesSchema.shape),
-    z.extend(z.omit(scriptSpec, OF_SERVICES), taskRulesSchema.shape),
-    z.extend(z.omit(containerSpec, OF_SERVICES), taskRulesSchema.shape),
-    z.extend(z.omit(vmSpec, OF_SERVICES), taskRulesSchema.shape),
-    z.extend(z.omit(wasmSpec, OF_SERVICES), taskRulesSchema.shape),
+    z.extend(z.omit(processSpec, OF_SERVICES), taskFields),
+    z.extend(z.omit(scriptSpec, OF_SERVICES), taskFields),
+    z.extend(z.omit(containerSpec, OF_SERVICES), taskFields),
+    z.extend(z.omit(vmSpec, OF_SERVICES), taskFields),
+    z.extend(z.omit(wasmSpec, OF_SERVICES), taskFields),
   ],
   runtimeError,
 );
@@ -118,13 +119,20 @@ export function workOf(spec: TaskSpec | DeclaredTask): TaskWork {
 export function checkProgram(context: z.core.ParsePayload<TaskSpec | DeclaredTask>): void {
   if (context.issues.length > 0) return;
   const { data, error } = serviceSpecSchema.safeParse(partsOf(context.value).program);
-  const { inputs, outputs } = context.value;
+  const { inputs, outputs, runtime, uses, volumes } = context.value;
+  const refuse = (path: PropertyKey[], message: string) =>
+    void context.issues.push({ code: 'custom', input: context.value, message, path });
+  if (volumes.length > 0 && runtime !== 'container') {
+    refuse(['volumes'], 'only a container can mount the volume of a service');
+    return;
+  }
+  for (const [at, { near }] of uses.entries())
+    if (near !== undefined) refuse(['uses', at, 'near'], 'does not apply to tasks; use select');
   if (data) {
     const spec = { ...data, inputs, outputs };
     context.issues.push(...checkAbilities(spec), ...checkModule(spec), ...checkMountPoints(spec));
   }
-  for (const { message, path } of error?.issues ?? [])
-    context.issues.push({ code: 'custom', input: context.value, message, path });
+  for (const { message, path } of error?.issues ?? []) refuse(path, message);
 }
 
 function partsOf(spec: TaskSpec | DeclaredTask): { program: unknown; rules: unknown } {

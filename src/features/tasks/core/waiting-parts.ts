@@ -4,6 +4,7 @@
  * rest.
  */
 
+import { scopeOfRun } from '../../../core/access/scopes.ts';
 import { Heap, type HeapItem } from '../../../core/base/collections/heap.ts';
 import { chargeOf, requirementOf } from '../../../core/capacity/vectors.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
@@ -13,6 +14,7 @@ import type { RuntimeName } from '../../../core/model/spec/service.ts';
 import type { PartOfRun, PartRecord, TaskRun } from './records.ts';
 import type { TaskWork } from './task-messages.ts';
 import { quotaNamespaceOf } from './task-quotas.ts';
+import { accessOfTask } from './task-volumes.ts';
 
 /** What a part requires of a child. Parts with the same `key` have identical requirements. */
 export interface TaskDemand {
@@ -27,6 +29,8 @@ export interface TaskDemand {
   /** The protocol version that the child needs. */
   readonly since: number;
   readonly place?: string | undefined;
+  /** The full names of the volumes that the child must have. */
+  readonly volumes?: readonly string[] | undefined;
   /** Children that have refused the part. */
   readonly refusedBy?: readonly string[] | undefined;
 }
@@ -45,10 +49,12 @@ export function demandOf(
   { place, refusals }: Pick<PartRecord, 'place' | 'refusals'>,
 ): TaskDemand {
   const demand = demandOfWork(work, quotaNamespaceOf(run));
-  if (place === undefined && refusals === undefined) return demand;
+  const hasVolumes = work.program.volumes.length > 0;
+  if (place === undefined && refusals === undefined && !hasVolumes) return demand;
+  const volumes = hasVolumes ? accessOfTask(scopeOfRun(run.id), work.program).mounted : undefined;
   const refusedBy = refusals && Object.keys(refusals).sort();
-  const key = JSON.stringify([place, refusedBy, demand.key]);
-  return { ...demand, place, refusedBy, key };
+  const key = JSON.stringify([place, refusedBy, volumes, demand.key]);
+  return { ...demand, place, refusedBy, volumes, key };
 }
 
 function demandOfWork(work: TaskWork, namespace: string | null): TaskDemand {

@@ -4,6 +4,7 @@
  * orders are held back until the runtime responds, so that the attempts are adopted instead of
  * being refused or run twice.
  */
+import { SerialQueue } from '../../../async/serial-queue.ts';
 import type { RuntimeName } from '../../../core/model/spec/service.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { TaskOrders } from '../core/task-messages.ts';
@@ -29,6 +30,7 @@ export class LateRuntimes {
   readonly #held = new Map<string, HeldOrders>();
   #cancelTimer: (() => void) | null = null;
   #isPolling = false;
+  readonly #adoptions = new SerialQueue();
 
   constructor(components: LateRuntimesComponents) {
     this.#components = components;
@@ -61,6 +63,14 @@ export class LateRuntimes {
     if (start.length < orders.start.length) this.#pollAfter(0);
   }
 
+  /** Adopts the tasks of the missing runtimes that respond now. */
+  adoptAll(): Promise<void> {
+    return this.#adoptions.run(async () => {
+      for (const runtime of this.#missing)
+        if (await this.#components.adopt(runtime)) this.#missing.delete(runtime);
+    });
+  }
+
   close(): void {
     this.#missing.clear();
     this.#held.clear();
@@ -75,9 +85,9 @@ export class LateRuntimes {
   }
 
   async #poll(): Promise<void> {
-    const { adopt, carryOut, clock } = this.#components;
+    const { carryOut, clock } = this.#components;
     this.#isPolling = true;
-    for (const runtime of this.#missing) if (await adopt(runtime)) this.#missing.delete(runtime);
+    await this.adoptAll();
     this.#isPolling = false;
     for (const [id, { orders, runtime, sinceMs }] of this.#held) {
       if (this.#missing.has(runtime) && clock.elapsedMs() - sinceMs < HOLD_MAX_MS) continue;

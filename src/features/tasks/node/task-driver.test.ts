@@ -43,6 +43,15 @@ function driverOf(
       node: { name: 'n1', labels: {} },
       devices: { claim: async () => undefined, release: async () => {}, variablesOf: () => ({}) },
       free: () => ({ cpuMilli: 1_000, memoryBytes: 2 ** 30, diskBytes: 2 ** 30 }),
+      networks: {
+        open: async () => ({}),
+        exited: () => {},
+        remove: async () => {},
+        restoreTasks: () => [],
+        variablesOf: () => ({}),
+      },
+      volumes: { lend: async () => [] },
+      holds: () => [],
       instanceTenants: () => null,
       changed: ({ status }) => {
         const report = status.tasks?.get(ID);

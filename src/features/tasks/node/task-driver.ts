@@ -31,6 +31,7 @@ import { WakeTimer } from '../../../drivers/wake-timer.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { LogQuery, Runtime, RuntimeExit } from '../../../ports/runtime.ts';
+import { clientOfTask } from '../../../services/connections/core/client-ids.ts';
 import type { ArtifactLoader, ArtifactUser } from '../../artifacts/node/artifact-loader.ts';
 import { taskLimits } from '../core/limits.ts';
 import {
@@ -44,6 +45,7 @@ import {
 } from '../core/node-tasks.ts';
 import type { TaskOrders } from '../core/task-messages.ts';
 import { LateRuntimes } from './late-runtimes.ts';
+import { createTaskNetworkHook, createTaskVolumeHook } from './task-hooks.ts';
 import { TaskReporter } from './task-reporter.ts';
 
 export interface TaskDriverComponents {
@@ -61,7 +63,8 @@ export interface TaskDriverComponents {
 /** What the driver needs to know about a task while its files are on disk. */
 interface KnownTask {
   /** Needed to keep the task's secrets out of its results, and its artifacts from being removed. */
-  readonly spec: Pick<ServiceSpec, 'blobs' | 'sealed'> & Partial<Pick<ServiceSpec, 'objects'>>;
+  readonly spec: Pick<ServiceSpec, 'blobs' | 'sealed'> &
+    Partial<Pick<ServiceSpec, 'objects' | 'uses'>>;
 }
 
 /**
@@ -83,6 +86,7 @@ const OF_NODES: readonly ErrorCode[] = [
   'artifact_unavailable',
   'data_dir_read_only',
   'disk_full',
+  'volume_missing',
 ];
 const WAS_OFF = 'the node was down';
 
@@ -116,18 +120,22 @@ export class TaskDriver {
     this.#runtimes = new Map(runtimes.map((runtime) => [runtime.name, runtime]));
     this.#core = new NodeTasks({ ...host, outputsKept: taskLimits.taskOutputs });
     this.#secrets = new SecretOpener(secrets);
-    const complete = assignmentCompleter(host.node, this.#secrets, (task) =>
-      host.devices.variablesOf(task),
-    );
+    const complete = assignmentCompleter(host.node, this.#secrets, (task) => ({
+      ...host.networks.variablesOf(clientOfTask(task.id)),
+      ...host.devices.variablesOf(task),
+    }));
+    this.#retries = new Retries({ clock, logger });
     this.#hooks = new InstanceHooks(
       {
+        network: createTaskNetworkHook(host, this.#retries, this.#runtimes.get('container')),
+        volumes: createTaskVolumeHook(host),
         devices: createDeviceHook(host.devices),
         secrets: createSecretHook(this.#secrets, complete),
         features: components.featureHooks,
       },
       // Release a task's devices as soon as it stops, so that others can use them. The task itself
       // stays in its runtime to keep its output.
-      { releasedWhenStopped: ['features', 'devices'] },
+      { releasedWhenStopped: ['features', 'devices', 'network'] },
     );
     components.artifacts.retain(() => this.#outputs());
     this.#reporter = new TaskReporter({ clock, core: this.#core, host });
@@ -137,7 +145,6 @@ export class TaskDriver {
       carryOut: (orders) => this.#carryOut(orders),
       failed: (error) => this.#failed(error),
     });
-    this.#retries = new Retries({ clock, logger });
     this.#output = new OutputReader(clock, (id) => {
       const task = this.#known.get(id);
       return task ? this.#secrets.valuesOf([task]) : null;
@@ -230,11 +237,14 @@ export class TaskDriver {
   }
 
   get running(): readonly RunningWorkload[] {
-    return [...this.#core.active].map(([id, { note, runtime }]) => ({
+    return [...this.#core.active].map(([id, { hasExited, isStarting, note, runtime }]) => ({
       id,
       scope: scopeOfAttempt(id),
       declaredBytes: note.need.diskBytes,
       runtime: this.#runtime(runtime),
+      isStarting,
+      access: hasExited ? undefined : note.access,
+      uses: this.#known.get(id)?.spec.uses ?? [],
     }));
   }
 
@@ -245,6 +255,14 @@ export class TaskDriver {
   /** Call this when services may have freed capacity. */
   capacityChanged(): void {
     if (this.#core.isAnyWaiting) this.#take({ type: 'timePassed' });
+  }
+
+  holdsChanged(): void {
+    this.#take({ type: 'timePassed' });
+  }
+
+  discover(): Promise<void> {
+    return this.#lateRuntimes.adoptAll();
   }
 
   /** The output of a task, or null if the node does not have it. */
@@ -302,7 +320,7 @@ export class TaskDriver {
       } else if (isSuccessfulExit(note, exitCode) && note.outputs !== undefined) {
         unread.push({ id, runtime, exit });
         // The task has exited, so it needs no capacity and can no longer time out.
-        const ended = { ...note, need: ZERO, timeoutMs: undefined };
+        const ended = { ...note, need: ZERO, timeoutMs: undefined, access: undefined };
         found.push({ ...task, isRunning: true, note: ended, output: '' });
       } else found.push({ ...task, isRunning, note, output: await this.#readEnd(runtime, id) });
     }
@@ -445,11 +463,11 @@ export class TaskDriver {
  * process restarts.
  */
 function writeNote(clock: Clock, note: TaskNote, { spec }: Assignment): string {
-  const { blobs, objects, sealed } = spec;
+  const { blobs, objects, sealed, uses } = spec;
   const stored: StoredNote = {
     ...note,
     startedMs: clock.nowMs(),
-    spec: { blobs, objects, sealed },
+    spec: { blobs, objects, sealed, uses },
   };
   return JSON.stringify(stored);
 }

@@ -60,6 +60,15 @@ export class TaskLoader implements WorkloadDriver {
     this.#driver?.capacityChanged();
   }
 
+  holdsChanged(): void {
+    this.#driver?.holdsChanged();
+  }
+
+  async discover(): Promise<void> {
+    await this.start();
+    await this.#driver?.discover();
+  }
+
   logs(id: string, query: LogQuery): AsyncIterable<Uint8Array> | null {
     return this.#driver?.logs(id, query) ?? null;
   }

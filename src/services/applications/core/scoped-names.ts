@@ -95,8 +95,10 @@ class MemberNames {
     const { kind, metadata } = member;
     const written = fullNameOf(metadata, this.namespace);
     const name = fullName(this.#nameOf(written), namespaceOf(written));
-    // The cast is safe: the spec was parsed with the schema of its kind.
-    const own = kind === 'Service' ? this.#scopeService(member.spec as ServiceSpec) : member.spec;
+    // The cast is safe: the spec was parsed with the schema of its kind, and a task shares the
+    // fields that are renamed.
+    const isProgram = kind === 'Service' || kind === 'Task';
+    const own = isProgram ? this.#scopeProgram(member.spec as ServiceSpec) : member.spec;
     const spec = mapReferences(kind, own, (one) => this.#refer(one.named, one.name));
     return { ...member, metadata: { name, labels: metadata.labels }, spec };
   }
@@ -111,7 +113,7 @@ class MemberNames {
     return name === shortName(name) && this.#members.has(`${kind}/${scoped}`) ? scoped : name;
   }
 
-  #scopeService(spec: ServiceSpec): ServiceSpec {
+  #scopeProgram(spec: ServiceSpec): ServiceSpec {
     const refer = (name: string) => this.#refer('service', name);
     const scoped = {
       ...spec,

@@ -8,7 +8,7 @@
  *    sites, or what runs there.
  */
 
-import { assignmentIdOf, levelOf } from '../../../core/base/ids.ts';
+import { levelOf } from '../../../core/base/ids.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
@@ -23,10 +23,12 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { isSharedWithSites, SITES } from '../../../core/model/spec/sharing.ts';
 import { isSharedWith } from '../../../core/orchestrator/access/namespace-borders.ts';
 import { isSilent } from '../../../core/orchestrator/children/failure-detection.ts';
+import { featureProgramsOn } from '../../../core/orchestrator/state/queries.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { activeAssignments } from '../../reconcile/core/assignments.ts';
+import { clientAtParent, levelOfClient, taskOfClient } from './client-ids.ts';
 import { instancesOfOwnSite, isAtSiteOf, isNode, staysInSite } from './site-scope.ts';
 
 /** A request by an instance or a cluster to use a service. */
@@ -64,14 +66,14 @@ export function findUsedService(context: ViewContext, use: ServiceUse): UsedServ
   const { child, instance, service } = use;
   const { owner, scope } =
     instance === undefined ? { owner: null, scope: use.scope } : findDeclaration(context, use);
-  if (owner?.owner === 'parent')
-    return findAbove(context, { ...use, scope }, assignmentIdOf(instance ?? ''));
+  if (owner?.isOfParent)
+    return findAbove(context, { ...use, scope }, clientAtParent(instance ?? ''));
   if (instance === undefined && state.children.get(child)?.record.kind !== 'cluster')
     throw new CodedError(
       'not_found',
       `the request from ${child} does not name one of its instances`,
     );
-  const user = owner ? namespaceOf(owner.service) : DEFAULT_NAMESPACE;
+  const user = owner?.namespace ?? DEFAULT_NAMESPACE;
   // Only the `default` namespace spans levels of the tree. Any other namespace is unrelated to one
   // with the same name at another level.
   const crossesLevels = user === DEFAULT_NAMESPACE && namespaceOf(service) === DEFAULT_NAMESPACE;
@@ -275,7 +277,7 @@ function assignedServices(
   service: string,
 ): readonly ServiceRecord[] {
   const isMeant = (key: string) =>
-    assignment === undefined || splitServiceKey(key).level === levelOf(assignment) + 1;
+    assignment === undefined || splitServiceKey(key).level === levelOfClient(assignment) + 1;
   const user = namespaceOfId(assignment ?? '');
   return state
     .servicesOfParent(service)
@@ -293,20 +295,41 @@ export function readyCopies(context: ViewContext, assignment: string): readonly 
   return readyAmong(context, context.state.instancesOfAssignment(assignment));
 }
 
+/** The service or the task that a client belongs to. */
+interface ClientOwner {
+  readonly namespace: string;
+  readonly isOfParent: boolean;
+  readonly uses: ServiceSpec['uses'];
+}
+
+/** Returns undefined unless the client is assigned to the child. */
+function findOwner(state: OrchestratorState, child: string, id: string): ClientOwner | undefined {
+  const attempt = taskOfClient(id);
+  if (attempt !== undefined) {
+    const task = featureProgramsOn(state, child).find((one) => one.id === attempt);
+    if (!task) return undefined;
+    const { level, namespace } = task.scope;
+    return { namespace, isOfParent: level > 0, uses: task.spec.uses };
+  }
+  const instance = state.instances.get(id);
+  const service = state.services.get(instance?.service ?? '');
+  if (!service || instance?.child !== child) return undefined;
+  const uses = service.specs.get(instance.generation)?.uses ?? [];
+  return { namespace: namespaceOf(service.service), isOfParent: service.owner === 'parent', uses };
+}
+
 function findDeclaration(
   { state }: ViewContext,
   { child, instance: id = '', service: used }: ServiceUse,
-): { readonly owner: ServiceRecord; readonly scope: ConnectionScope } {
-  const instance = state.instances.get(id);
-  const service = state.services.get(instance?.service ?? '');
-  const spec = service?.specs.get(instance?.generation ?? 0);
-  const use = spec?.uses.find((one) => one.service === used);
-  if (!service || instance?.child !== child || !use)
+): { readonly owner: ClientOwner; readonly scope: ConnectionScope } {
+  const owner = findOwner(state, child, id);
+  const use = owner?.uses.find((one) => one.service === used);
+  if (!owner || !use)
     throw new CodedError(
       'not_found',
       `${child} has no instance ${id} that lists service ${used} in spec.uses`,
     );
-  return { owner: service, scope: use.scope };
+  return { owner, scope: use.scope };
 }
 
 export function readyInstances(context: ViewContext, key: string): InstanceRecord[] {

@@ -16,8 +16,10 @@ import type { ConnectionView } from '../../../core/model/messages/connections.ts
 import { isSwitchingOver } from '../../../core/model/messages/live-migration.ts';
 import type { PortSpec } from '../../../core/model/spec/service.ts';
 import { mayUse } from '../../../core/model/spec/sharing.ts';
+import type { RunningWorkload } from '../../../drivers/agent/workload-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { allowOptimiser } from '../../../server/up/optimiser.ts';
+import { levelOfClient, taskOfClient } from '../core/client-ids.ts';
 import type { HostCertificates } from './host-certificates.ts';
 import type {
   ConnectedInstances,
@@ -34,6 +36,7 @@ export type OpenConnections = (
 
 export interface AgentConnectionsInit {
   readonly agent: () => Agent;
+  readonly workloads: () => readonly RunningWorkload[];
   readonly certificates: HostCertificates;
   /** The port for direct connections from other nodes, or 0 if this node accepts none. */
   readonly peerPort: number;
@@ -91,12 +94,12 @@ export class AgentConnections {
   }
 
   opened(): Promise<NodeConnections> {
-    const { address, agent, certificates, peerPort } = this.#init;
+    const { address, peerPort } = this.#init;
     if (this.#opening === null) allowOptimiser();
     this.#opening ??= this.#open({
       address,
       clock: this.#clock,
-      instances: connectedInstances(agent, certificates),
+      instances: connectedInstances(this.#init),
       peerUrl: () => (peerPort === 0 ? null : `https://${address()}:${peerPort}`),
     });
     return this.#opening;
@@ -122,10 +125,11 @@ const listenForBoth: ServiceProxySupport['listen'] = async (place, accept) => {
   };
 };
 
-function connectedInstances(
-  agent: () => Agent,
-  certificates: HostCertificates,
-): ConnectedInstances {
+function connectedInstances({
+  agent,
+  certificates,
+  workloads,
+}: AgentConnectionsInit): ConnectedInstances {
   const specsOf = (id: string) =>
     agent()
       .assignmentsOf(id)
@@ -147,7 +151,7 @@ function connectedInstances(
     instancesHere: (id, service) =>
       agent().assignments.flatMap((one) =>
         one.service === service &&
-        levelOf(one.id) === levelOf(id) &&
+        levelOf(one.id) === levelOfClient(id) &&
         mayUse(namespaceOfId(id), namespaceOf(service), one.spec)
           ? one.id
           : [],
@@ -158,9 +162,10 @@ function connectedInstances(
       const [assignment] = agent().assignmentsOf(id);
       return assignment ? certificates.find(assignment, host) : null;
     },
-    useOf: (id, service) =>
-      specsOf(id)
-        .flatMap((spec) => spec.uses)
-        .find((use) => use.service === service),
+    useOf: (id, service) => {
+      const task = taskOfClient(id);
+      const users = task === undefined ? specsOf(id) : workloads().filter((one) => one.id === task);
+      return users.flatMap(({ uses }) => uses).find((use) => use.service === service);
+    },
   };
 }

@@ -29,6 +29,7 @@ import { NO_ADDRESS } from '../../../ports/network-rules.ts';
 import type { InstanceNetwork } from '../../../ports/runtime.ts';
 import { writeWithSpare } from '../../../ports/spare-copies.ts';
 import type { Store } from '../../../ports/store.ts';
+import { taskOfClient } from '../core/client-ids.ts';
 import { DockerRulesCheck, type DockerRulesCheckComponents } from './docker-rules-check.ts';
 import { FirewallGuard } from './firewall-guard.ts';
 import { readNetworkDocument } from './network-documents.ts';
@@ -108,17 +109,32 @@ export class InstanceNetworks {
     for (const [id, rules] of Object.entries(stored ?? {})) this.#instances.set(id, rules);
     await this.#renewRules(); // after a reboot there are none
     // Look up the containers in the background, because the engine may be slow or unavailable.
-    for (const id of this.#instances.keys()) this.#findContainer(id).catch(() => undefined);
+    for (const id of this.#instances.keys())
+      if (taskOfClient(id) === undefined)
+        this.#findContainer(id, this.#components.containerClient).catch(() => undefined);
+  }
+
+  /** Completes `restore` for tasks, which have their own runtimes. Returns the tasks' ids. */
+  restoreTasks(findClient: (task: string) => Promise<ContainerClient | null>): string[] {
+    return [...new Set([...this.#instances.keys(), ...this.#services.clients])].flatMap((id) => {
+      const task = taskOfClient(id);
+      if (task !== undefined)
+        this.#findContainer(id, () => findClient(task)).catch(() => undefined);
+      return task ?? [];
+    });
   }
 
   /**
    * Brings a container's rules up to date with its actual state. It may have exited, or this
    * program may have exited before setting its rules.
    */
-  async #findContainer(id: string): Promise<void> {
+  async #findContainer(
+    id: string,
+    findClient: (id: string) => Promise<ContainerClient | null>,
+  ): Promise<void> {
     const rules = this.#instances.get(id);
     if (!rules || 'uid' in rules.client) return;
-    const client = await this.#components.containerClient(id);
+    const client = await findClient(id);
     if (this.#isClosed || this.#instances.get(id) !== rules) return;
     const { address, startsIn, subnets } = rules.client;
     if (client !== null || startsIn || (subnets && address === null))

@@ -100,6 +100,11 @@ export class ServiceProxy {
         });
   }
 
+  /** The instances and tasks that have listeners. */
+  get clients(): readonly string[] {
+    return [...this.#listeners.keys()];
+  }
+
   /** Opens the listeners for an instance that is starting. */
   async open(
     { id, spec: { uses } }: Assignment,

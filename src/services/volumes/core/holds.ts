@@ -2,7 +2,8 @@
  * A hold keeps instances away from data that the node is copying or replacing. Holds are not
  * stored, so no crash can leave an application stopped. Only a move restores its hold (ADR 0093).
  *
- *  - volumes/hold-keeps-writers-out: No instance that writes to a held folder begins to start.
+ *  - volumes/hold-keeps-writers-out: No instance or task that writes to a held folder begins to
+ *    start.
  */
 import { fullVolumeName } from '../../../core/model/spec/volume.ts';
 import {
@@ -26,12 +27,25 @@ export interface VolumeHold extends DataFolders {
   readonly reason: string;
 }
 
+/** What a program can do with the folders of its node. */
+export interface DataAccess {
+  readonly written: DataFolders;
+  /** The full names of the declared volumes, including the read-only ones. */
+  readonly mounted: readonly string[];
+}
+
+export function accessOf(user: DataUser): DataAccess {
+  const mounted = user.spec.volumes.map((volume) => fullVolumeName(user.owner, volume));
+  return { written: foldersWrittenBy([user]), mounted };
+}
+
+export function isAccessHeldBy(hold: VolumeHold, { mounted, written }: DataAccess): boolean {
+  if (haveCommonFolder(hold, written)) return true;
+  return hold.mode === 'stop' && mounted.some((volume) => hold.volumes.includes(volume));
+}
+
 export function isHeldBy(hold: VolumeHold, user: DataUser): boolean {
-  if (haveCommonFolder(hold, foldersWrittenBy([user]))) return true;
-  if (hold.mode === 'freeze') return false;
-  return (
-    applicationOfUser(user) === hold.application ||
-    hold.owners?.includes(user.owner) ||
-    user.spec.volumes.some((volume) => hold.volumes.includes(fullVolumeName(user.owner, volume)))
-  );
+  const isNamed = applicationOfUser(user) === hold.application || hold.owners?.includes(user.owner);
+  if (hold.mode === 'stop' && isNamed) return true;
+  return isAccessHeldBy(hold, accessOf(user));
 }

@@ -11,6 +11,7 @@ import {
   possibleVolumesOf,
   volumeOwner,
 } from '../../../core/model/spec/volume.ts';
+import type { RunningWorkload } from '../../../drivers/agent/workload-driver.ts';
 import type {
   PlacedSeed,
   PlacedVolume,
@@ -22,6 +23,7 @@ import { findVolumeOfOtherLevel } from '../core/volume-check.ts';
 export interface NodeVolumesComponents {
   readonly folders: VolumeFolders;
   readonly assignments: () => readonly Assignment[];
+  readonly workloads?: () => readonly RunningWorkload[];
   readonly changed: (reports: readonly VolumeReport[]) => void;
 }
 
@@ -77,24 +79,51 @@ export class NodeVolumes {
     return this.#components.folders.place(assignment, seeds);
   }
 
+  /**
+   * Like `place`, for a task that was declared `level` levels above. Rejects with `volume_missing`
+   * unless a service has used each volume here (volumes/no-substitute-folder).
+   */
+  async lend({ service, spec }: Assignment, level: number): Promise<readonly PlacedVolume[]> {
+    const id = `task${'.0'.repeat(level)}`; // the id of an instance at that level
+    const reports = await this.list();
+    // With a known id, `place` never creates the volume.
+    const knownVolumes = spec.volumes.map(({ name, owner }) => {
+      const volume = fullVolumeName(volumeOwner(id, service), { name, owner });
+      const report = reports.find((one) => one.name === volume && one.state === 'present');
+      if (!report) throw new CodedError('volume_missing', `the node does not have ${volume}`);
+      // volumes/no-process-beside-container would keep the service from starting again.
+      if (this.#usersOf(volume).some((user) => user.spec.runtime !== 'container'))
+        throw new CodedError('conflict', `the service of ${volume} does not run in a container`);
+      return { name, owner, id: report.id };
+    });
+    return this.#components.folders.place({ id, service, spec, knownVolumes }, [], true);
+  }
+
+  #usersOf(volume: string): Assignment[] {
+    return this.#components
+      .assignments()
+      .filter(({ id, service, spec }) =>
+        possibleVolumesOf(spec).some(
+          (one) => fullVolumeName(volumeOwner(id, service), one) === volume,
+        ),
+      );
+  }
+
   async markUsed(assignment: Assignment): Promise<void> {
     await this.#components.folders.markUsed(assignment);
     void this.refresh();
   }
 
   /**
-   * Deletes a volume. Rejects with `conflict` while an instance is using it. See `volumeOwner` for
+   * Deletes a volume. Rejects with `conflict` while a program is using it. See `volumeOwner` for
    * the format of `owner`.
    */
   async remove(owner: string, name: string): Promise<void> {
-    const user = this.#components
-      .assignments()
-      .find(({ id, service, spec }) =>
-        possibleVolumesOf(spec).some(
-          (volume) => fullVolumeName(volumeOwner(id, service), volume) === `${owner}/${name}`,
-        ),
-      );
-    if (user) throw new CodedError('conflict', `volume ${owner}/${name} is used by ${user.id}`);
+    const volume = `${owner}/${name}`;
+    const user =
+      this.#usersOf(volume)[0] ??
+      this.#components.workloads?.().find(({ access }) => access?.mounted.includes(volume));
+    if (user) throw new CodedError('conflict', `volume ${volume} is used by ${user.id}`);
     await this.#components.folders.remove(owner, name);
     void this.refresh();
   }

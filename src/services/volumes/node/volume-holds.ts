@@ -4,15 +4,17 @@ import type { Agent } from '../../../core/agent/agent.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
+import type { RunningWorkload, WorkloadDriver } from '../../../drivers/agent/workload-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { dataUserOf, haveCommonFolder } from '../core/application-data.ts';
-import { isHeldBy, type VolumeHold } from '../core/holds.ts';
+import { isAccessHeldBy, isHeldBy, type VolumeHold } from '../core/holds.ts';
 
 const POLL_MS = 25;
 
 export interface VolumeHoldsComponents {
   readonly clock: Clock;
   readonly core: Pick<Agent, 'assignments' | 'findActiveUnder'>;
+  readonly workloads: () => WorkloadDriver | undefined;
   readonly changed: (holds: readonly VolumeHold[]) => void;
   /** Resolves once the runtime has confirmed that the instance has no process. */
   readonly confirmStop: (assignment: Assignment) => Promise<void>;
@@ -24,6 +26,10 @@ export class VolumeHolds {
 
   constructor(components: VolumeHoldsComponents) {
     this.#components = components;
+  }
+
+  get active(): readonly VolumeHold[] {
+    return [...this.#holds];
   }
 
   /**
@@ -40,6 +46,7 @@ export class VolumeHolds {
     });
     try {
       changed([...this.#holds]);
+      await this.#settleWorkloads(hold);
       if (hold.mode === 'stop') {
         await this.#waitWhile(() => {
           const active = core.findActiveUnder(hold);
@@ -67,6 +74,20 @@ export class VolumeHolds {
 
   instancesUnder(hold: VolumeHold): readonly Assignment[] {
     return this.#components.core.assignments.filter((one) => isHeldBy(hold, dataUserOf(one)));
+  }
+
+  workloadsUnder(hold: VolumeHold): readonly RunningWorkload[] {
+    const running = this.#components.workloads()?.running ?? [];
+    return running.filter(({ access }) => access && isAccessHeldBy(hold, access));
+  }
+
+  /** Waits until the tasks under the hold have exited, or for a freeze, have processes. */
+  async #settleWorkloads(hold: VolumeHold): Promise<void> {
+    await this.#components.workloads()?.discover();
+    await this.#waitWhile(() => {
+      const task = this.workloadsUnder(hold).find((one) => hold.mode === 'stop' || one.isStarting);
+      return task ? `task ${task.id} is still using the data` : null;
+    });
   }
 
   async #waitWhile(findObstacle: () => string | null): Promise<void> {

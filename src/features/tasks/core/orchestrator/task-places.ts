@@ -19,13 +19,14 @@ import type { ViewContext } from '../../../../core/orchestrator/views/views.ts';
 import { admits } from '../../../../core/placement/dedication.ts';
 import { quotaOf } from '../../../../core/quotas/namespace-use.ts';
 import { taskLimits } from '../limits.ts';
-import { meetsDemand, type TaskChild } from '../plan-leases.ts';
+import { hasVolumesFor, meetsDemand, type TaskChild } from '../plan-leases.ts';
 import { attemptId, OWN_NODES, type PartOfRun, type RunPlaces, type TaskRun } from '../records.ts';
 import type { PartView, RunView } from '../run-view.ts';
 import { runView } from '../run-views.ts';
 import type { TaskStep } from '../steps.ts';
 import { TaskQueue } from '../task-queue.ts';
 import { explainQuotaWait, quotaNamespaceOf } from '../task-quotas.ts';
+import { hasVolumeAt } from '../task-volumes.ts';
 import { demandOf, type TaskDemand, type WaitingPart } from '../waiting-parts.ts';
 import { quotaLookup } from './quota-lookup.ts';
 
@@ -60,6 +61,7 @@ export function taskChildren(
       ahead: aheadOf(name),
       cluster: kind === 'cluster' ? name : state.name,
       dedication: dedicationOf(state, name),
+      hasVolume: (volume) => hasVolumeAt(state, name, volume),
       isCordoned: member.cordoned || member.draining,
       isConnected: !!link && !!summary && link.session !== null && !isSilent(link, nowMs),
       isLost:
@@ -77,6 +79,7 @@ export function taskChildren(
  */
 export function belongsAt(child: TaskChild, demand: TaskDemand): 'yes' | 'no' | 'unknown' {
   const { cluster, kind, name, summary } = child;
+  if (!hasVolumesFor(child, demand)) return 'no';
   if (meetsDemand({ ...child, summary: includeUnavailable(summary) }, demand)) return 'yes';
   if (!hasUnknownNodes(summary) || !admits(child.dedication, demand.namespace)) return 'no';
   const names: Labels = kind === 'node' ? { cluster, node: name } : { cluster };
@@ -107,12 +110,15 @@ function reasonToWait(context: ViewContext, run: TaskRun): string | null {
     return explainQuotaWait(quotaLookup(context.state), one, demand.charge);
   const barred = children.find((child) => isCandidate({ ...child, dedication: undefined }, demand));
   if (barred) return `${barred.name} is dedicated to namespace ${barred.dedication?.namespace}`;
-  const needs = [...(rules.select ? [rules.select] : []), ...devicesOf(demand)];
+  const needs = [...(rules.select ? [rules.select] : []), ...describeNeeds(demand)];
   return `no connected node has ${[...needs, `the runtime ${demand.runtime}`].join(' and ')}`;
 }
 
-function devicesOf({ need }: TaskDemand): string[] {
-  return Object.entries(need.devices ?? {}).map(([kind, count]) => `${count} device ${kind}`);
+function describeNeeds({ need, volumes = [] }: TaskDemand): string[] {
+  return [
+    ...Object.entries(need.devices ?? {}).map(([kind, count]) => `${count} device ${kind}`),
+    ...volumes.map((volume) => `the volume ${volume}`),
+  ];
 }
 
 /** The nodes and clusters for which a run gets a part, whether they are connected or not. */
@@ -184,9 +190,14 @@ function causeToGiveUp(
     return { outcome: 'refused', reason: `${demand.place} was removed` };
   if (part.refusals && !children.some((child) => isCandidate(child, demand)))
     return { outcome: 'refused', reason: joinRefusals(part.refusals) };
+  if (demand.volumes && !children.some((child) => hasVolumesFor(child, demand)))
+    return {
+      outcome: 'refused',
+      reason: reportedReason(`no node has the volume ${demand.volumes.join(' together with ')}`),
+    };
   if (!run.isOfParent) return null;
   if (children.every((child) => belongsAt(child, demand) === 'no')) {
-    const needs = [...devicesOf(demand), 'the labels and the runtime'].join(', ');
+    const needs = [...describeNeeds(demand), 'the labels and the runtime'].join(', ');
     return { outcome: 'refused', reason: reportedReason(`no node has ${needs} that it needs`) };
   }
   return mayReturn(context, one) && context.clock.ageOf(run.createdAtMs) > RETURN_AFTER_MS
