@@ -72,17 +72,24 @@ export type ChildPeerOutcome = ChildPeer | { readonly refused: string } | null;
  */
 export function peerOf(socket: unknown): ChildPeerOutcome {
   if (!(socket instanceof TLSSocket)) return null;
+  const known = childPeers.get(socket);
+  if (known && !socket.destroyed) return known;
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return null;
   if (!isAuthentic(socket)) return { refused: refusalOf(socket) };
   const child = childOf(certificate);
   if (child === null) return { refused: 'it does not identify a node or a cluster' };
-  return {
+  const peer = {
     ...child,
     publicKeyFingerprint: publicKeyFingerprint(certificate),
     certificateFingerprint: certificateFingerprint(certificate),
   };
+  childPeers.set(socket, peer);
+  return peer;
 }
+
+/** Encoding a public key is slow, and TLS 1.3 cannot renegotiate a connection's certificate. */
+const childPeers = new WeakMap<TLSSocket, ChildPeerOutcome>();
 
 /**
  * Returns the replica that the client's certificate identifies, or null if there is no certificate.

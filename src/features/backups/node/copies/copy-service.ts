@@ -31,7 +31,7 @@ import { type BackupArchives, createArchives } from './archives.ts';
 import { type CopyPlace, CopyRouter } from './copy-router.ts';
 import { CopyStore } from './copy-store.ts';
 import { FolderStorage } from './folder-storage.ts';
-import { decodeFrame, encodeFrame, type SendCopyCall } from './frames.ts';
+import { decodeFrame, encodeFrame, type SendCopyCall, splitFrame } from './frames.ts';
 import { createParentChannel } from './parent-channel.ts';
 import { S3Storage } from './s3-storage.ts';
 
@@ -90,13 +90,13 @@ export class CopyService {
     signal: AbortSignal,
   ): Promise<AsyncIterable<Uint8Array>> {
     const { access, clock, pacer } = this.#components;
-    const pace = (bytes: Buffer) => pacer.pace(peer.name, Readable.from([bytes]));
+    const pace = (pieces: Uint8Array[]) => pacer.pace(peer.name, Readable.from(pieces));
     const call = access.admit(peer, decodeFrame(copyRequestSchema, frame), clock.elapsedMs());
     const [reply] = await Promise.all([
       this.router.route(call, signal, peer.name),
-      finished(Readable.from(pace(frame)).resume()),
+      finished(Readable.from(pace([frame])).resume()),
     ]);
-    return pace(encodeFrame(reply));
+    return pace(splitFrame(reply));
   }
 
   async list(application: string, signal: AbortSignal): ReturnType<CopyCatalog['list']> {

@@ -31,6 +31,7 @@ export async function collect(
     bytes += chunk.length;
     if (bytes > maxBytes) break;
   }
+  if (parts.length === 1 && Buffer.isBuffer(parts[0])) return parts[0].subarray(0, maxBytes);
   return Buffer.concat(parts, Math.min(bytes, maxBytes));
 }
 
@@ -52,8 +53,21 @@ export async function readLocal(
   return handle?.createReadStream({ highWaterMark: copyLimits.copyChunkBytes, ...bounds }) ?? null;
 }
 
+/** Reuses one buffer, because a new one for each chunk keeps the garbage collector busy. */
 export async function hashLocal(path: string): Promise<string | null> {
-  return hashChunks(await readLocal(path));
+  const handle = await open(path).catch(nullIfMissing);
+  if (handle === null) return null;
+  const hash = createHash('sha256');
+  const buffer = Buffer.allocUnsafe(copyLimits.copyChunkBytes);
+  try {
+    for (;;) {
+      const { bytesRead } = await handle.read(buffer, 0, buffer.length, null);
+      if (bytesRead === 0) return hash.digest('hex');
+      hash.update(buffer.subarray(0, bytesRead));
+    }
+  } finally {
+    await handle.close();
+  }
 }
 
 export async function sizeOfLocal(path: string): Promise<number> {

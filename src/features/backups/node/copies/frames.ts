@@ -17,8 +17,13 @@ import { hashOf } from './files.ts';
 /** Passes a request on towards a store. Rejects with a CodedError. */
 export type SendCopyCall = (call: CopyCall, signal: AbortSignal) => Promise<CopyReply>;
 
-export function encodeFrame({ data, ...fields }: CopyCall | CopyReply): Buffer {
-  return Buffer.concat([Buffer.from(`${JSON.stringify(fields)}\n`), data ?? Buffer.alloc(0)]);
+/** The pieces of a frame, for sending it without a copy of its data. */
+export function splitFrame({ data, ...fields }: CopyCall | CopyReply): Uint8Array[] {
+  return [Buffer.from(`${JSON.stringify(fields)}\n`), ...(data?.length ? [data] : [])];
+}
+
+export function encodeFrame(message: CopyCall | CopyReply): Buffer {
+  return Buffer.concat(splitFrame(message));
 }
 
 export function decodeFrame<Fields>(

@@ -1,4 +1,5 @@
 /** Sends requests about copies to the parent, on connections that carry nothing else. */
+import { Readable } from 'node:stream';
 import { parseUrl, tlsOf } from '../../../../adapters/tls/call.ts';
 import { limits } from '../../../../core/base/limits/limits.ts';
 import { CodedError, type ErrorCode } from '../../../../core/model/errors.ts';
@@ -13,7 +14,7 @@ import {
   type CopyReply,
   copyReplySchema,
 } from '../../core/copies/messages.ts';
-import { decodeFrame, encodeFrame, type SendCopyCall } from './frames.ts';
+import { decodeFrame, type SendCopyCall, splitFrame } from './frames.ts';
 
 /** After these errors, another replica of the parent may succeed. */
 const REPLICA_ERRORS: readonly ErrorCode[] = [
@@ -28,15 +29,22 @@ export function createParentChannel(endpoint: () => ParentEndpoint): SendCopyCal
   /** Tried first, so that each chunk crosses the link only once. */
   let workingUrl = '';
 
-  async function post(to: URL, body: Buffer, signal: AbortSignal): Promise<CopyReply> {
+  async function post(
+    to: URL,
+    body: readonly Uint8Array[],
+    signal: AbortSignal,
+  ): Promise<CopyReply> {
     let isPooled = false;
     try {
       const response = await sendRequest({
         to,
         method: 'POST',
         path: COPY_PATH,
-        headers: { 'content-type': COPY_CONTENT_TYPE },
-        body,
+        headers: {
+          'content-type': COPY_CONTENT_TYPE,
+          'content-length': body.reduce((sum, { length }) => sum + length, 0),
+        },
+        body: Readable.from(body),
         tls: tlsOf(endpoint().identity),
         agent,
         signal,
@@ -56,7 +64,7 @@ export function createParentChannel(endpoint: () => ParentEndpoint): SendCopyCal
 
   return async (call, signal) => {
     const { urls } = endpoint();
-    const body = encodeFrame(call);
+    const body = splitFrame(call);
     const errors: CodedError[] = [];
     for (const url of new Set([...urls.filter((one) => one === workingUrl), ...urls])) {
       try {

@@ -58,7 +58,7 @@ export class StoreSpace {
     if (offset === 0 || (offset % TRIM_BYTES) + data.length >= TRIM_BYTES)
       await this.#trimPartials(dirname(path));
     await this.requireDisk(bytes - offset);
-    await createFolder(dirname(path));
+    if (offset === 0) await createFolder(dirname(path));
     await appendFile(path, data, { mode: 0o600 });
   }
 
