@@ -38,6 +38,8 @@ export interface BenchContext {
   readonly workers: number;
   /** Number of instances that `peers` starts at once. */
   readonly instances: number;
+  /** The size of the database in `volumes`. */
+  readonly megabytes: number;
   /** The program of Nomad, for `peers`. */
   readonly nomad: string | undefined;
   /** Saves a plot as `NAME.svg`. The results page shows it below the table. */

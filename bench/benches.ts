@@ -174,6 +174,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./live-migration.ts')).liveMigration,
   },
   {
+    name: 'volumes',
+    summary: 'snapshots and restores of a Postgres of 1 GB, beside restic',
+    load: async () => (await import('./volumes/volumes.ts')).volumes,
+  },
+  {
     name: 'upgrade',
     summary: 'an upgrade of 20 sites with three nodes each, over links of 10 Mbit/s',
     load: async () => (await import('./upgrade.ts')).upgrade,

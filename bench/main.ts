@@ -18,6 +18,7 @@ npm run bench -- NAME [NAME ...]         run them; "all" runs every benchmark
   --nodes N        the most nodes in scale (default 100000, which need about 3 GB of memory)
   --workers N      workers in fleet (default 250, which need about 12 GB of memory)
   --instances N    instances that peers starts at once (default 300)
+  --megabytes N    size of the database in volumes (default 1000)
   --nomad PATH     the program of Nomad; peers measures it too
 `;
 
@@ -34,6 +35,7 @@ async function main(): Promise<number> {
       sites: { type: 'string', default: '20' },
       workers: { type: 'string', default: '250' },
       instances: { type: 'string', default: '300' },
+      megabytes: { type: 'string', default: '1000' },
       nomad: { type: 'string' },
     },
   });
@@ -74,6 +76,7 @@ async function main(): Promise<number> {
       nodes,
       workers,
       instances,
+      megabytes: parseCount('megabytes', values.megabytes, 1),
       nomad: values.nomad,
     });
     const report = { ...header, figures, plots };

@@ -1,0 +1,162 @@
+/** Snapshots and restores of a Postgres over a link of 100 Mbit/s, beside restic (ADR 0090). */
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { readOrNull } from '../../src/adapters/native/linux/proc.ts';
+import { assert } from '../../src/core/base/assert.ts';
+import { Network } from '../../test/rig/network.ts';
+import { type Bench, type BenchContext, type Figure, figure, timeOf } from '../bench.ts';
+import { readCpuMs } from '../process-usage.ts';
+import { withDeployment } from '../with-deployment.ts';
+import { BenchShop, BOUND_MS, SITE } from './shop.ts';
+
+const UPLINK_MEGABITS = 100;
+const ADDED_MB = 10;
+const SAMPLE_MS = 50;
+/** A process below this size is a shell or a wrapper, whose forks may have children. */
+const SHELL_MB = 20;
+
+export const volumes: Bench = {
+  async run(context) {
+    const network = await Network.open();
+    // Behind one router, packets stay in the kernel.
+    const add = (name: string) => network.addBehind('router', name);
+    try {
+      return await withDeployment({ network: { add } }, async (edge) => {
+        const shop = new BenchShop(edge);
+        try {
+          context.logProgress(`filling Postgres with ${context.megabytes} MB`);
+          await shop.open(context.megabytes);
+          return await measureBackups(shop, network, context);
+        } finally {
+          await shop.close();
+        }
+      });
+    } finally {
+      await network.close();
+    }
+  },
+};
+
+async function measureBackups(
+  shop: BenchShop,
+  network: Network,
+  { logProgress }: BenchContext,
+): Promise<Figure[]> {
+  const { edge } = shop;
+  const box = edge.node(SITE);
+  for (const name of ['root', SITE]) await network.limitRate(name, UPLINK_MEGABITS);
+  const readBytes = await network.countBytes('root');
+  const readCpu = () => readCpuMs(box.pid) + readCpuMs(edge.root.pid);
+  const idleMb = residentMbOf(box.pid);
+  const measure = async (what: string, work: () => Promise<unknown>) => {
+    await shop.run(SITE, 'sync', '-f', edge.directory);
+    const [bytes, cpuMs] = [await readBytes(), readCpu()];
+    let extraMb = 0;
+    const sampler = setInterval(() => {
+      extraMb = Math.max(extraMb, residentMbOf(box.pid) - idleMb);
+    }, SAMPLE_MS);
+    const seconds = (await timeOf(work).finally(() => clearInterval(sampler))) / 1_000;
+    const mb = ((await readBytes()) - bytes) / 1e6;
+    logProgress(`${what}: ${seconds.toFixed(1)} s, ${mb.toFixed(1)} MB`);
+    return { seconds, mb, extraMb, cpuMs: readCpu() - cpuMs };
+  };
+  const restic = await startRestic(shop);
+  const snapshot = () => shop.tendril('volume snapshot db');
+  const backUp = () => restic('backup', shop.volume);
+  const sizeMb = Number(await shop.query("select pg_database_size('postgres')")) / 1e6;
+
+  const first = await measure('first snapshot', snapshot);
+  const resticFirst = await measure('restic init and backup', () => restic('init').then(backUp));
+  await shop.addRows(ADDED_MB);
+  const next = await measure('second snapshot', snapshot);
+  const resticNext = await measure('restic backup', backUp);
+
+  await loseLocalData(shop);
+  const restore = await measure('restore', () =>
+    shop.tendril('volume restore db --yes --discard-current'),
+  );
+  await shop.untilReady();
+  assert(Number(await shop.query('select count(*) from sales')) === shop.rows, 'all rows are back');
+  const target = join(edge.directory, 'restored');
+  const resticRestore = await measure('restic restore and sync', async () => {
+    await restic('--no-cache', 'restore', 'latest', '--target', target);
+    await shop.run(SITE, 'sync', '-f', target);
+  });
+  return [
+    figure({ name: 'size of the database', unit: 'MB' }, [sizeMb]),
+    figure(
+      {
+        name: `uplink traffic after ${ADDED_MB} MB of new rows`,
+        unit: 'MB',
+        goal: { atMost: 50 },
+        comparison: `restic: ${resticNext.mb.toFixed(1)} MB`,
+      },
+      [next.mb],
+    ),
+    compareTimes('first snapshot with its copy', first.seconds, resticFirst.seconds),
+    compareTimes('restore from the root', restore.seconds, resticRestore.seconds),
+    figure(
+      { name: 'peak of extra memory on the node', unit: 'MB', goal: { atMost: 200 } },
+      [first, next, restore].map(({ extraMb }) => extraMb),
+      (samples) => Math.max(...samples),
+    ),
+    figure({ name: 'CPU time of site and root for the first copy', unit: 'ms/MB' }, [
+      first.cpuMs / first.mb,
+    ]),
+  ];
+}
+
+/** Like a new box, the node then has no snapshot of its own to restore from. */
+async function loseLocalData(shop: BenchShop): Promise<void> {
+  const { edge } = shop;
+  const box = edge.node(SITE);
+  await shop.query('drop table sales');
+  await box.stop();
+  await rm(join(box.directory, 'backups'), { recursive: true });
+  await box.start();
+  await edge.until(
+    'the site is back',
+    () => shop.tendril('volume ls db/data').then(() => true),
+    BOUND_MS,
+  );
+}
+
+function compareTimes(name: string, seconds: number, resticSeconds: number): Figure {
+  const comparison = `${seconds.toFixed(1)} s; restic: ${resticSeconds.toFixed(1)} s`;
+  return figure({ name, unit: '× restic', goal: { atMost: 1.5 }, comparison }, [
+    seconds / resticSeconds,
+  ]);
+}
+
+/** Serves a repository beside the root. The result runs restic at the site, with its defaults. */
+async function startRestic(shop: BenchShop) {
+  const address = `${shop.addressOf('root')}:8000`;
+  await shop.run('root', 'rclone', 'version'); // fails early if it is not installed
+  shop.serve(
+    'root',
+    'rclone',
+    '-q',
+    'serve',
+    'restic',
+    '--addr',
+    address,
+    join(shop.edge.directory, 'restic'),
+  );
+  const probe = () => shop.run(SITE, 'curl', '-s', `${address}/config`).then(() => true);
+  await shop.edge.until('rclone listens', probe, BOUND_MS);
+  return (...words: string[]) =>
+    shop.run(SITE, 'restic', '-q', '-r', `rest:http://${address}/`, ...words);
+}
+
+/** The memory of a process and its descendants, without Postgres. */
+function residentMbOf(pid: number): number {
+  const status = readOrNull(`/proc/${pid}/status`) ?? '';
+  if (status.startsWith('Name:\tpostgres')) return 0;
+  const ownMb = (Number(/^VmRSS:\s+(\d+)/m.exec(status)?.[1] ?? 0) * 1024) / 1e6;
+  const children: string[] = readOrNull(`/proc/${pid}/task/${pid}/children`)?.match(/\d+/g) ?? [];
+  // Between fork and exec, a child reports the memory of its parent.
+  const commandOf = (one: number | string) => readOrNull(`/proc/${one}/cmdline`);
+  return children
+    .filter((child) => commandOf(child) !== commandOf(pid) || ownMb < SHELL_MB)
+    .reduce((sum, child) => sum + residentMbOf(Number(child)), ownMb);
+}
