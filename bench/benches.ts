@@ -175,7 +175,7 @@ export const benches: readonly BenchEntry[] = [
   },
   {
     name: 'volumes',
-    summary: 'snapshots and restores of a Postgres of 1 GB, beside restic',
+    summary: 'snapshots, a restore and a move of a 1 GB Postgres, beside restic and rsync',
     load: async () => (await import('./volumes/volumes.ts')).volumes,
   },
   {

@@ -11,6 +11,7 @@ export const SITE = 'ulm';
 export const BOUND_MS = 120_000;
 /** The size of a row of `sales` on disk, with its index entry. */
 const ROW_BYTES = 172;
+const SETTINGS = "-k '' -h 127.0.0.1 -c max_wal_size=64MB";
 
 export class BenchShop {
   readonly edge: Deployment;
@@ -24,14 +25,14 @@ export class BenchShop {
     this.#programs = `/usr/lib/postgresql/${version}/bin`;
   }
 
-  get volume(): string {
-    return join(this.edge.node(SITE).directory, 'volumes/db.1/data');
+  volumeAt(node: string): string {
+    return join(this.edge.node(node).directory, 'volumes/db.1/data');
   }
 
   async open(megabytes: number): Promise<void> {
     await this.edge.addOrchestrator(SITE, 'root', true);
     const script = `[ -e data/pg ] || ${this.#programs}/initdb -NU postgres --no-locale data/pg
-exec ${this.#programs}/postgres -D data/pg -k '' -h 127.0.0.1 -c max_wal_size=64MB`;
+exec ${this.#programs}/postgres -D data/pg ${SETTINGS}`;
     await this.edge.apply('root', 'db', {
       command: ['sh', '-ec', script],
       user: 'nobody',
@@ -64,6 +65,12 @@ exec ${this.#programs}/postgres -D data/pg -k '' -h 127.0.0.1 -c max_wal_size=64
 
   query(sql: string, node = SITE): Promise<string> {
     return this.run(node, `${this.#programs}/psql`, '-h127.0.0.1', '-Upostgres', '-qAtc', sql);
+  }
+
+  /** Starts or stops a Postgres outside Tendril, and waits for it. */
+  controlPostgres(node: string, folder: string, action: 'start' | 'stop'): Promise<string> {
+    const command = [`${this.#programs}/pg_ctl`, action, '-D', folder, '-l', '/dev/null'];
+    return this.run(node, 'setpriv', '--reuid', 'nobody', ...command, '-o', SETTINGS);
   }
 
   async tendril(words: string, at = 'root'): Promise<void> {

@@ -7,6 +7,7 @@ import { Network } from '../../test/rig/network.ts';
 import { type Bench, type BenchContext, type Figure, figure, timeOf } from '../bench.ts';
 import { readCpuMs } from '../process-usage.ts';
 import { withDeployment } from '../with-deployment.ts';
+import { measureMove } from './move.ts';
 import { BenchShop, BOUND_MS, SITE } from './shop.ts';
 
 const UPLINK_MEGABITS = 100;
@@ -26,7 +27,9 @@ export const volumes: Bench = {
         try {
           context.logProgress(`filling Postgres with ${context.megabytes} MB`);
           await shop.open(context.megabytes);
-          return await measureBackups(shop, network, context);
+          const figures = await measureBackups(shop, network, context);
+          context.logProgress('moving the database');
+          return [...figures, await measureMove(shop, network)];
         } finally {
           await shop.close();
         }
@@ -62,7 +65,7 @@ async function measureBackups(
   };
   const restic = await startRestic(shop);
   const snapshot = () => shop.tendril('volume snapshot db');
-  const backUp = () => restic('backup', shop.volume);
+  const backUp = () => restic('backup', shop.volumeAt(SITE));
   const sizeMb = Number(await shop.query("select pg_database_size('postgres')")) / 1e6;
 
   const first = await measure('first snapshot', snapshot);

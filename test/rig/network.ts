@@ -265,7 +265,7 @@ export class Network {
   /** Limits what the host sends. As in many routers, up to 400 ms of packets wait in a queue. */
   limitRate(name: string, megabits: number): Promise<void> {
     const queue = `tbf rate ${megabits}mbit burst 32k latency 400ms`.split(' ');
-    return this.#runAt(name, 'tc', 'qdisc', 'add', 'dev', 'out', 'root', ...queue);
+    return this.#runAt(name, 'tc', 'qdisc', 'replace', 'dev', 'out', 'root', ...queue);
   }
 
   /** Limits what a router forwards to its hosts, until the result is called. */
