@@ -174,6 +174,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./live-migration.ts')).liveMigration,
   },
   {
+    name: 'volumes',
+    summary: 'snapshots, a restore and a move of a 1 GB Postgres, beside restic and rsync',
+    load: async () => (await import('./volumes/volumes.ts')).volumes,
+  },
+  {
     name: 'upgrade',
     summary: 'an upgrade of 20 sites with three nodes each, over links of 10 Mbit/s',
     load: async () => (await import('./upgrade.ts')).upgrade,
