@@ -1,9 +1,6 @@
-/**
- * SeaweedFS as an S3 server on loopback, with one bucket and one user whose signatures it checks.
- */
+/** SeaweedFS as an S3 server, with one bucket and one user whose signatures it checks. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,20 +8,29 @@ import { promisify } from 'node:util';
 import type { S3Settings } from '../../src/features/backups/core/copies/schema.ts';
 import { freePort } from './free-port.ts';
 import { killed } from './killed.ts';
+import type { NetworkHost } from './network.ts';
 import { until } from './until.ts';
 
+const run = promisify(execFile);
+
 const CREDENTIALS = { accessKey: 'test-access', secretKey: 'test/secret+key' };
+
+type ServerHost = Pick<NetworkHost, 'address' | 'command'>;
+
+const LOOPBACK: ServerHost = { address: '127.0.0.1', command: [] };
 
 export class SeaweedFs {
   /** The field `s3` of a BackupStore. */
   readonly settings: S3Settings;
   readonly #process: ChildProcess;
   readonly #directory: string;
+  readonly #host: ServerHost;
 
-  private constructor(process: ChildProcess, directory: string, port: number) {
+  private constructor(process: ChildProcess, directory: string, host: ServerHost, port: number) {
+    this.#host = host;
     this.#process = process;
     this.#directory = directory;
-    const endpoint = `http://127.0.0.1:${port}`;
+    const endpoint = `http://${host.address}:${port}`;
     this.settings = {
       endpoint,
       bucket: 'backups',
@@ -34,7 +40,10 @@ export class SeaweedFs {
     };
   }
 
-  static async start(): Promise<SeaweedFs> {
+  static async start(host = LOOPBACK): Promise<SeaweedFs> {
+    await run('weed', ['version']).catch((cause) => {
+      throw new Error('this test needs the program weed of SeaweedFS on the PATH', { cause });
+    });
     const directory = await mkdtemp(join(tmpdir(), 'tendril-seaweedfs-'));
     const user = {
       name: 'test',
@@ -45,8 +54,8 @@ export class SeaweedFs {
     const port = await freePort();
     const flags = [
       '-dir=.',
-      '-ip=127.0.0.1',
-      '-ip.bind=127.0.0.1',
+      `-ip=${host.address}`,
+      `-ip.bind=${host.address}`,
       '-master.telemetry=false',
       '-master.volumeSizeLimitMB=256',
       '-volume.max=32',
@@ -61,7 +70,7 @@ export class SeaweedFs {
         `-${part}.port=${part === 's3' ? port : await freePort()}`,
         `-${part}.port.grpc=${await freePort()}`,
       );
-    const child = spawn('weed', ['server', ...flags], {
+    const child = spawn('env', [...host.command, 'weed', 'server', ...flags], {
       cwd: directory,
       stdio: ['ignore', 'ignore', 'pipe'],
     });
@@ -69,11 +78,7 @@ export class SeaweedFs {
     child.stderr.on('data', (chunk) => {
       log = (log + chunk).slice(-4_000);
     });
-    await once(child, 'spawn').catch(async (cause) => {
-      await rm(directory, { recursive: true });
-      throw new Error('this test needs the program weed of SeaweedFS on the PATH', { cause });
-    });
-    const server = new SeaweedFs(child, directory, port);
+    const server = new SeaweedFs(child, directory, host, port);
     const put = (key: string, body: string) =>
       server.#curl(key, body, '-X', 'PUT', '--data-binary', body).then(() => true);
     try {
@@ -121,7 +126,9 @@ export class SeaweedFs {
       ...signing,
       ...flags,
     ];
-    return (await promisify(execFile)('curl', [...words, `${endpoint}/${bucket}/${key}`])).stdout;
+    return (
+      await run('env', [...this.#host.command, 'curl', ...words, `${endpoint}/${bucket}/${key}`])
+    ).stdout;
   }
 
   async close(): Promise<void> {

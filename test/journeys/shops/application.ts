@@ -120,6 +120,13 @@ echo "closed the books of $SHOP"`;
     return this.#apply('sites', [namespace, ...sites, nightly]);
   }
 
+  /** Gives the root a store in S3, and has each site snapshot the Compose project every minute. */
+  async scheduleBackups(s3: object): Promise<void> {
+    await this.#apply('store', [manifestOf('BackupStore', 'default', { s3 })]);
+    this.project.backupSchedule = '* * * * *';
+    await this.project.apply(this.wanted);
+  }
+
   /** Applies a service of which only one fits on the site's first box, beside the shop. */
   applyLarge(name: LargeService, site: ShopName): Promise<void> {
     const manifest = manifestOf('Service', name, {
@@ -256,7 +263,10 @@ const PROGRAMS: Readonly<Record<ShopService, ProgramFields>> = {
 function storageFields(storage: StorageKind, service: ShopService, path: string): object {
   return {
     volume: { volumes: [{ name: 'data', path }] },
-    'host folder': { mounts: [{ source: `${HOST_FOLDERS}/${service}`, target: path }] },
+    'host folder': {
+      mounts: [{ source: `${HOST_FOLDERS}/${service}`, target: path }],
+      backup: { hostFolders: true },
+    },
     'image volume': {},
   }[storage];
 }

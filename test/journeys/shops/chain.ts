@@ -97,6 +97,23 @@ export class ShopChain {
     };
   }
 
+  /** Creates the root's data directory from a backup, and starts the root. */
+  async restoreRoot(backup: string, key: string, env: readonly string[] = []): Promise<void> {
+    const hq = this.machine(HQ);
+    const words = ['restore', backup, '--key', key, '--data-dir', hq.dataDirectory];
+    this.#timeline.note(`${HQ}$ tendril restore ${backup}`);
+    await hq.run('env', ...env, 'HOME=/run', process.execPath, this.#init.program, ...words);
+    await hq.startTendril();
+    this.#access.token = hq.readDocument('admin-token').trim();
+  }
+
+  /** Boots new boxes in place of the destroyed ones, and joins them under the site's name. */
+  async replaceSite(site: ShopName, format: ShopFormat): Promise<void> {
+    for (const name of BOXES[site])
+      await this.machine(name).powerOn(await dockerDataRoots.get(format));
+    await this.#joinSite(site);
+  }
+
   async #joinSite(site: ShopName): Promise<void> {
     const siteToken = await this.tendril('token', 'create', '--role', 'site', '--name', site);
     const start = (name: BoxName, token: string, ...flags: string[]) =>
@@ -178,11 +195,15 @@ export class ShopChain {
 
   /** Reads a list once. Polling through the command line would cost too much CPU. */
   async tryList<Item>(path: string): Promise<Item[]> {
+    return (await this.tryGet<{ items: Item[] }>(path)).items;
+  }
+
+  async tryGet<Body>(path: string): Promise<Body> {
     const { caPem, localPort, token } = this.#access;
     const url = `https://127.0.0.1:${localPort}/v1/${path}`;
     const { status, text } = await rawRequest(url, { caPem, token });
     if (status !== 200) throw new Error(`GET /v1/${path}: ${status} ${text}`);
-    return JSON.parse(text).items;
+    return JSON.parse(text);
   }
 
   async close(): Promise<void> {

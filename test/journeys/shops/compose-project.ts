@@ -22,6 +22,7 @@ const CRASHES: Readonly<Partial<Record<ShopService, object>>> = {
 };
 
 export class ComposeProject {
+  backupSchedule: string | undefined;
   readonly #chain: ShopChain;
   readonly #init: ShopSettings & { readonly folder: string; readonly evidence: string };
   /** The releases in each good version of the application. */
@@ -36,7 +37,7 @@ export class ComposeProject {
   }
 
   async apply(releases: Releases, bad?: { service: ShopService; defect: BadRelease }) {
-    const { evidence, folder, maxParallel } = this.#init;
+    const { evidence, folder, maxParallel, storage } = this.#init;
     const variables = {
       ...Object.fromEntries(MEMBERS.map((one) => [`${one.toUpperCase()}_RELEASE`, releases[one]])),
       DB_DATA: this.#mountOf('db', POSTGRES_DATA),
@@ -60,8 +61,9 @@ export class ComposeProject {
       one,
       { 'x-tendril': { placement: { labels: labelsOf(one) }, update: updateOf(one) } },
     ]);
+    const backup = { schedule: this.backupSchedule, hostFolders: storage.db === 'host folder' };
     const extension = {
-      'x-tendril': { secret: 'payment', defaults },
+      'x-tendril': { secret: 'payment', backup, defaults },
       services: Object.fromEntries(services),
     };
     const lines = Object.entries(variables).map(([name, value]) => `${name}=${value}\n`);

@@ -55,10 +55,12 @@ export interface JourneyOptions {
   readonly program?: string;
   /** The CPU of each box. By default there is no limit. */
   readonly cores?: number | undefined;
+  /** Runs after the rounds. The properties have to hold afterwards. */
+  readonly ending?: (journey: Journey) => Promise<void>;
 }
 
 export async function runJourney(seed: number, options: JourneyOptions = {}): Promise<void> {
-  const { cores, onlyRounds, program = PROGRAM } = options;
+  const { cores, ending, onlyRounds, program = PROGRAM } = options;
   if (program === PROGRAM) await ensureBuilt();
   const { rounds, settings } = planJourney(seed);
   const folder = await mkdtemp(join(tmpdir(), `tendril-shops-${seed}-`));
@@ -80,6 +82,10 @@ export async function runJourney(seed: number, options: JourneyOptions = {}): Pr
       if (onlyRounds && !onlyRounds.includes(index + 1)) continue;
       timeline.note(`ROUND ${index + 1}: ${describeRound(round)}`);
       await runRound(journey, round);
+    }
+    if (ending) {
+      await ending(journey);
+      await checkProperties(journey);
     }
     timeline.note('passed');
   };

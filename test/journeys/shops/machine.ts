@@ -6,7 +6,7 @@ import { type ChildProcess, execFile, type SpawnOptions, spawn } from 'node:chil
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { appendFileSync, closeSync, existsSync, openSync, readFileSync } from 'node:fs';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { must } from '../../../src/core/base/assert.ts';
@@ -185,6 +185,14 @@ export class ShopMachine {
     await run('sh', ['-c', `find ${groups} -depth -type d -delete || true`]);
   }
 
+  /** Cuts the power and discards the disk, so the next `powerOn` boots a new machine. */
+  async destroy(): Promise<void> {
+    await this.powerOff();
+    await rm(join(this.#init.folder, 'disk.img'));
+    this.#disk = null;
+    this.#uid = null;
+  }
+
   /** Resolves when `tendril` is up. Only the first start needs flags. */
   async startTendril(...flags: string[]): Promise<void> {
     const up = ['up', '--data-dir', this.dataDirectory, '--no-save-context', ...flags];
@@ -219,10 +227,11 @@ export class ShopMachine {
     const tendril = must(this.#tendril, `tendril running on ${this.name}`);
     this.#tendril = null;
     process.kill(childOf(tendril), signal);
+    tendril.kill('SIGCONT'); // `nsenter` freezes with its child.
     await until(`tendril exits on ${this.name}`, () => hasEnded(tendril), WAIT_LIMIT_MS);
   }
 
-  /** Freezes `tendril` until the next power cut. */
+  /** Freezes `tendril` until it is killed. */
   freezeTendril(): void {
     process.kill(childOf(must(this.#tendril, `tendril running on ${this.name}`)), 'SIGSTOP');
   }

@@ -1,9 +1,9 @@
 /** What the operator does. Every seed runs each entry of `OPERATIONS` once. */
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { must } from '../../../src/core/base/assert.ts';
 import { chance, pick } from '../../../src/core/base/prng.ts';
 import type { ServiceView, VersionView } from '../../../src/core/model/views/views.ts';
-import { archiveScript, extractScript } from '../../rig/directory-copy.ts';
 import { buildPackage, changePackage } from '../../rig/packages.ts';
 import { type Operation, permitReplacement, update } from './action.ts';
 import { ENGINE_LOCK } from './faults.ts';
@@ -26,10 +26,13 @@ import {
 } from './layout.ts';
 import { describeProcess } from './monitor.ts';
 import { waitForAlert, waitForConvergence } from './properties.ts';
+import { acceptRestore, recoveryKeyOf } from './recovery.ts';
 import { interruptUpdate, SITE_OPERATIONS } from './site-operations.ts';
 
 /** At a cordoned site, a service neither starts for the first time nor changes its version. */
 const CORDON_LOCKS = ['first start', 'new version'];
+
+const BACKUP_FILE = 'hq.age';
 
 export const OPERATIONS = {
   ...SITE_OPERATIONS,
@@ -215,7 +218,7 @@ export const OPERATIONS = {
     };
   },
 
-  /** The restored root repeats a version number with other contents, which offline sites miss. */
+  /** The operator accepts the loss of an update, and makes another while sites may be held. */
   'backup and restore'(random) {
     const lost = pick(random, SERVICES);
     const later = pick(
@@ -238,6 +241,7 @@ export const OPERATIONS = {
         await restore(journey);
         await update(journey, later);
       },
+      finish: (journey) => acceptRestore(journey, SITES),
     };
   },
 } satisfies Record<string, Operation>;
@@ -289,21 +293,22 @@ async function restartOnce(journey: Journey, restarted: ShopService): Promise<vo
   });
 }
 
-/** Copies the root's data directory (ADR 0058). */
-async function backUp({ chain, scratch }: Journey): Promise<void> {
-  const hq = chain.machine(HQ);
-  await hq.stopTendril('SIGTERM');
-  const folders = { data: hq.dataDirectory, backups: scratch };
-  await hq.run('sh', '-ec', archiveScript(folders));
-  await hq.startTendril();
+async function backUp(journey: Journey): Promise<void> {
+  const { chain, scratch } = journey;
+  await chain.tendril('backup', 'setup', '--key', recoveryKeyOf(journey));
+  await chain.tendril('backup', join(scratch, BACKUP_FILE));
 }
 
-/** The root loses its disk, and starts from the copy. */
-async function restore({ chain, scratch }: Journey): Promise<void> {
+/** The root loses its disk, and starts from the backup. Isolated sites stay held. */
+async function restore(journey: Journey): Promise<void> {
+  const { chain, faults, scratch } = journey;
   const hq = chain.machine(HQ);
   await hq.stopTendril('SIGKILL');
   await hq.run('rm', '-r', hq.dataDirectory);
-  const folders = { data: hq.dataDirectory, backups: scratch };
-  await hq.run('sh', '-ec', extractScript(folders));
-  await hq.startTendril();
+  await chain.restoreRoot(join(scratch, BACKUP_FILE), recoveryKeyOf(journey));
+  const isolated = [...faults].map(({ isolates }) => isolates);
+  await acceptRestore(
+    journey,
+    SITES.filter((site) => !isolated.includes(site)),
+  );
 }

@@ -37,16 +37,24 @@ export function planJourney(seed: number): JourneyPlan {
   const [db = 'volume', mqtt = 'volume'] = shuffle(random, STORAGE_KINDS);
   const format: ShopFormat = seed % 2 === 1 ? 'compose' : 'manifests';
   const settings = { format, storage: { db, mqtt }, maxParallel: pick(random, [1, 3, 3]) };
-  const operations = shuffle(random, Object.keys(OPERATIONS) as OperationName[]);
+  const { snapshot, ...queued } = OPERATIONS;
+  const operations = shuffle(random, Object.keys(queued) as OperationName[]);
   const faultQueue = shuffle(random, Object.keys(FAULTS) as FaultName[]);
-  const rounds: JourneyRound[] = [];
+  const rounds: (JourneyRound & { actions: PlannedAction[]; site: ShopName })[] = [];
   const hasStruck = (name: FaultName) =>
     rounds.some(({ faults }) => faults.some((fault) => fault.name === name));
   while (operations.length > 0 || !faultQueue.every(hasStruck)) {
     const site = pick(random, SITES);
     const actions = takeActions(random, operations, site, format);
-    rounds.push({ actions, faults: takeFaults(random, faultQueue, site, actions) });
+    rounds.push({ actions, faults: takeFaults(random, faultQueue, site, actions), site });
   }
+  // A snapshot locks nothing, so it can join any round, and never makes the plan longer.
+  const { actions, site } = pick(random, rounds);
+  const waiting = actions.filter((action) => 'reachMoment' in action).length;
+  actions.splice(actions.length - waiting, 0, {
+    name: 'snapshot',
+    ...snapshot(random, site, format),
+  });
   return { settings, rounds };
 }
 

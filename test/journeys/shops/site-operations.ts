@@ -168,6 +168,23 @@ export const SITE_OPERATIONS = {
         }),
     };
   },
+
+  /** The till keeps writing. A fault may fail the snapshot, but must leave nothing frozen. */
+  snapshot(_, site, format) {
+    const target = [nameOf('db', format), '--on', site];
+    let attempt: Promise<string | null>;
+    return {
+      target: site,
+      locks: [],
+      async run({ chain }) {
+        attempt = chain.tryTendril('volume', 'snapshot', ...target).catch(() => null);
+      },
+      async finish({ chain }) {
+        if ((await attempt) === null) await chain.tendril('volume', 'snapshot', ...target);
+        await chain.tendril('volume', 'verify', ...target);
+      },
+    };
+  },
 } satisfies Record<string, Operation>;
 
 /**
