@@ -114,20 +114,27 @@ async function readMountTable(): Promise<string> {
   }
 }
 
-/**
- * Returns the innermost mount that contains `path`. `table` is in the format of
- * proc_pid_mountinfo(5).
- */
-function findMount(table: string, path: string): Mount {
-  let found: Mount = { point: '/', root: '/', type: '' };
-  for (const line of table.split('\n')) {
+/** `table` is in the format of proc_pid_mountinfo(5). */
+function parseMounts(table: string): Mount[] {
+  return table.split('\n').map((line) => {
     const fields = line.split(' ');
     const point = (fields[4] ?? '').replace(/\\([0-7]{3})/g, (_, octal: string) =>
       String.fromCharCode(Number.parseInt(octal, 8)),
     );
-    const contains = point === '/' || `${path}/`.startsWith(`${point}/`);
-    if (contains && point.length >= found.point.length)
-      found = { point, root: fields[3] ?? '', type: fields[fields.indexOf('-') + 1] ?? '' };
+    return { point, root: fields[3] ?? '', type: fields[fields.indexOf('-') + 1] ?? '' };
+  });
+}
+
+export async function listMountPoints(): Promise<string[]> {
+  return parseMounts(await readMountTable()).flatMap(({ point }) => point || []);
+}
+
+/** Returns the innermost mount that contains `path`. */
+function findMount(table: string, path: string): Mount {
+  let found: Mount = { point: '/', root: '/', type: '' };
+  for (const mount of parseMounts(table)) {
+    const contains = mount.point === '/' || `${path}/`.startsWith(`${mount.point}/`);
+    if (contains && mount.point.length >= found.point.length) found = mount;
   }
   return found;
 }

@@ -25,16 +25,26 @@ import { IMAGE_VOLUMES } from '../../core/model/spec/volume.ts';
 import { syncFolder } from '../../io/replace-file.ts';
 import { syncFileSystem } from '../../io/sync-files.ts';
 import { DRAFTS, draftPathOf, type VolumeReplacement } from '../../ports/volume-folders.ts';
+import { listMountPoints } from './host-folder-probe.ts';
 import { ioErrorCode } from './io-errors.ts';
 import { runInSandbox } from './linux/data-sandbox.ts';
 import { removeFolder } from './remove-folder.ts';
 
 const PLAN = 'plan.json';
 const planSchema = z.object({
+  mountPoints: z.optional(z.array(z.string())),
   application: z.string(),
   volumes: z.array(z.string()),
   hostFolders: z.array(z.string()),
 });
+
+interface CommittedPlan extends VolumeReplacement {
+  /** Where the disks of the folders were mounted, apart from the disk of the drafts. */
+  readonly mountPoints?: readonly string[] | undefined;
+}
+
+/** What the earlier copies of a replacement add to each disk, by device number. */
+type DiskGrowth = Map<number, { readonly bytes: number; readonly inodes: number }>;
 
 /** `directory` contains the node's volumes. Changes no data if it rejects before the rename. */
 export async function commitReplacement(
@@ -43,6 +53,8 @@ export async function commitReplacement(
   plan: VolumeReplacement,
 ): Promise<void> {
   const drafts = await realpath(join(directory, DRAFTS, plan.application));
+  const mountPoints: string[] = [];
+  const growth: DiskGrowth = new Map();
   for (const name of [...plan.volumes, ...plan.hostFolders]) {
     const draft = join(drafts, 'data', draftPathOf(name));
     if ((await realpath(draft).catch(() => null)) !== draft) throw notFolder(name);
@@ -54,20 +66,21 @@ export async function commitReplacement(
       recursive: true,
       mode: isHostFolder ? 0o755 : 0o700,
     });
-    if (isHostFolder) await requireSpace(draft, folder, name);
+    mountPoints.push(...(await findOwnMounts(folder, drafts)));
+    if (isHostFolder) await requireSpace(draft, folder, name, growth);
     else if (!(await isRenamable(folder, draft))) {
       await mkdir(folder, { recursive: true });
-      await requireSpace(draft, await realpath(folder), name);
+      await requireSpace(draft, await realpath(folder), name, growth);
     }
   }
-  await writeFile(join(drafts, PLAN), JSON.stringify(plan));
+  await writeFile(join(drafts, PLAN), JSON.stringify({ ...plan, mountPoints }));
   await mkdir(dirname(committed), { recursive: true, mode: 0o700 });
   await syncFileSystem(drafts);
   await rename(drafts, committed);
   await syncFolder(dirname(committed));
 }
 
-export async function readPlan(committed: string): Promise<VolumeReplacement> {
+export async function readPlan(committed: string): Promise<CommittedPlan> {
   return planSchema.parse(JSON.parse(await readFile(join(committed, PLAN), 'utf8')));
 }
 
@@ -75,8 +88,13 @@ export async function readPlan(committed: string): Promise<VolumeReplacement> {
 export async function applyReplacement(
   directory: string,
   committed: string,
-  plan: VolumeReplacement,
+  plan: CommittedPlan,
 ): Promise<void> {
+  // After a power cut, the new data must not end up beneath a disk that is mounted later.
+  const mounted = await listMountPoints();
+  const absent = plan.mountPoints?.find((point) => !mounted.includes(point));
+  if (absent)
+    throw new CodedError('volume_missing', `new data is waiting for its disk; mount ${absent}`);
   const drafts = await realpath(committed);
   for (const [at, volume] of plan.volumes.entries()) {
     const [draft, folder] = [join(drafts, 'data', draftPathOf(volume)), join(directory, volume)];
@@ -97,6 +115,21 @@ export async function endReplacement(directory: string, committed: string): Prom
   await mkdir(dirname(drafts), { recursive: true, mode: 0o700 });
   await rename(committed, drafts);
   await syncFolder(dirname(committed));
+}
+
+/**
+ * The mount points that `folder` depends on and `drafts` does not. Rejects if there is one inside
+ * the folder, because deleting the old data would fail halfway.
+ */
+async function findOwnMounts(folder: string, drafts: string): Promise<string[]> {
+  const path = await realpath(folder).catch(() => folder);
+  const all = await listMountPoints();
+  const nested = all.find((point) => point.startsWith(`${path}/`));
+  if (nested)
+    throw new CodedError('conflict', `the data contains another file system; unmount ${nested}`);
+  return all.filter(
+    (point) => `${path}/`.startsWith(`${point}/`) && !drafts.startsWith(`${point}/`),
+  );
 }
 
 /** False for a mount point or a link to another disk, which must stay where it is. */
@@ -134,10 +167,23 @@ async function copyOver(draft: string, folder: string): Promise<void> {
 }
 
 /** A copy that fails after the commit would keep the application stopped. */
-async function requireSpace(draft: string, folder: string, name: string): Promise<void> {
-  const sizes = await runOnBoth('touch /old; du -sk /new; du -sk /old', draft, folder);
-  const [added = 0, freed = 0] = sizes.split('\n').map((line) => 1024 * Number.parseInt(line, 10));
-  if (added - freed > freeBytesOf(await statfs(folder)))
+async function requireSpace(
+  draft: string,
+  folder: string,
+  name: string,
+  growth: DiskGrowth,
+): Promise<void> {
+  const script = 'touch /old; for unit in -k --inodes; do du -s $unit /new; du -s $unit /old; done';
+  const lines = (await runOnBoth(script, draft, folder)).split('\n');
+  const [newKiB = 0, oldKiB = 0, newInodes = 0, oldInodes = 0] = lines.map((line) =>
+    Number.parseInt(line, 10),
+  );
+  const [{ dev }, disk] = [await lstat(folder), await statfs(folder)];
+  const bytes = (growth.get(dev)?.bytes ?? 0) + 1024 * (newKiB - oldKiB);
+  const inodes = (growth.get(dev)?.inodes ?? 0) + newInodes - oldInodes;
+  growth.set(dev, { bytes, inodes });
+  // Btrfs has no fixed number of inodes, and reports 0.
+  if (bytes > freeBytesOf(disk) || (disk.files > 0 && inodes > disk.ffree))
     throw new CodedError('disk_full', `the new data does not fit on the disk of ${name}`);
 }
 
