@@ -113,7 +113,11 @@ export class VolumeRelay {
     for (const one of [...items.filter(isWanted), ...below.flatMap((list) => list.items)]) {
       const first = merged.get(`${one.site} ${one.id}`) ?? one;
       const locations = [...new Set([...first.locations, ...one.locations])].sort();
-      merged.set(`${one.site} ${one.id}`, { ...first, locations });
+      merged.set(`${one.site} ${one.id}`, {
+        ...first,
+        keptOn: first.keptOn ?? one.keptOn,
+        locations,
+      });
     }
     return {
       items: sortNewestFirst([...merged.values()]).slice(0, backupLimits.listedSnapshots),

@@ -122,7 +122,7 @@ function addRestore(group: Command, shell: Shell): void {
 
 export async function forgetLocally(shell: Shell, client: VolumeClient, id: string): Promise<void> {
   const chosen = await chooseSnapshot(client, id);
-  const { on } = await client.at(pathOf(chosen)).runJob({ type: 'forget', snapshot: chosen.id });
+  const { on } = await client.at(keeperOf(chosen)).runJob({ type: 'forget', snapshot: chosen.id });
   shell.stdout.write(`snapshot ${shorten(chosen.id)} deleted on ${on}\n`);
 }
 
@@ -171,7 +171,7 @@ async function chooseSnapshot(
 
 /** Unless the operator names a place, a snapshot goes back to where it was taken. */
 function atOrigin(client: VolumeClient, snapshot: ListedSnapshot): VolumeClient {
-  const origin = snapshot.locations.includes('local') ? pathOf(snapshot) : snapshot.site;
+  const origin = snapshot.locations.includes('local') ? keeperOf(snapshot) : snapshot.site;
   return client.at(client.target.on ?? (origin || undefined));
 }
 
@@ -189,6 +189,10 @@ function formatSnapshots(items: readonly ListedSnapshot[], nowMs: number): strin
 
 function pathOf({ node, site }: ListedSnapshot): string {
   return site === '' ? node : `${site}/${node}`;
+}
+
+function keeperOf(snapshot: ListedSnapshot): string {
+  return pathOf({ ...snapshot, node: snapshot.keptOn ?? snapshot.node });
 }
 
 /** The only box of a site usually has the site's name. */

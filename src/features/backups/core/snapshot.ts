@@ -70,6 +70,8 @@ export const listedSnapshotSchema = z.strictObject({
   ...snapshotSchema.shape,
   /** The site that took the snapshot, as seen from the orchestrator that lists it. */
   site: treePathSchema,
+  /** The node that has the snapshot locally. After a restore, it may differ from `node`. */
+  keptOn: z.optional(nameSchema),
   locations: z.array(z.enum(SNAPSHOT_LOCATIONS)).check(maxItems(SNAPSHOT_LOCATIONS.length)),
 });
 export type ListedSnapshot = z.output<typeof listedSnapshotSchema>;

@@ -121,7 +121,15 @@ export class NodeBackups {
 
   listSnapshots(application: string): SnapshotList {
     const own = this.#applications.get(application)?.application.snapshots.all ?? [];
-    return { items: own.map((one) => ({ ...one, site: '', locations: ['local'] })), problems: [] };
+    return {
+      items: own.map((one) => ({
+        ...one,
+        site: '',
+        keptOn: this.#init.node,
+        locations: ['local'],
+      })),
+      problems: [],
+    };
   }
 
   readFiles(query: FilesQuery, signal: AbortSignal): Promise<ByteStream> {
