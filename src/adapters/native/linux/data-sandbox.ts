@@ -26,6 +26,8 @@ export interface SandboxRequest {
   readonly mayCreateDevices?: boolean;
   readonly mounts: readonly SandboxMount[];
   readonly env?: Readonly<Record<string, string>>;
+  /** Ends the program as soon as its standard error contains this, as if it had exited with 1. */
+  readonly failsAt?: string;
   /** Kills the program. The run then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -86,7 +88,7 @@ export class ToolFailure extends CodedError {
 }
 
 export function startInSandbox(request: SandboxRequest): SandboxedProgram {
-  const { command, env, mounts, name = command[0] ?? '', signal } = request;
+  const { command, env, failsAt, mounts, name = command[0] ?? '', signal } = request;
   const MORE_CAPABILITIES = request.mayCreateDevices ? ',+mknod' : '';
   signal?.throwIfAborted();
   const asRoot = process.getuid?.() === 0 ? [] : ['--map-root-user'];
@@ -107,8 +109,10 @@ export function startInSandbox(request: SandboxRequest): SandboxedProgram {
   };
   signal?.addEventListener('abort', kill);
   let errors = '';
+  const hasFailed = () => failsAt !== undefined && errors.includes(failsAt);
   child.stderr.on('data', (chunk) => {
     errors = (errors + chunk).slice(0, KEPT_ERROR_LENGTH);
+    if (hasFailed()) kill();
   });
   child.stdin.on('error', () => undefined); // the exit code explains why the program stopped reading
   const exit = new Promise<void>((resolve, reject) => {
@@ -117,7 +121,7 @@ export function startInSandbox(request: SandboxRequest): SandboxedProgram {
       signal?.removeEventListener('abort', kill);
       if (signal?.aborted) reject(signal.reason);
       else if (code === 0) resolve();
-      else reject(new ToolFailure(name, code, errors));
+      else reject(new ToolFailure(name, hasFailed() ? 1 : code, errors));
     });
   });
   exit.catch(() => undefined); // the caller reads the output first

@@ -104,6 +104,16 @@ export class LocalSnapshots {
     if (this.#index.current === repository) await this.change((index) => delete index.current);
   }
 
+  /** restic trusts its index, so a new snapshot would silently refer to the data that is lost. */
+  async retireIfDamaged(
+    signal: AbortSignal,
+    depth: { readonly readsData: boolean },
+  ): Promise<void> {
+    const id = this.#index.current;
+    if (id && !(await (await this.openRepository(id)).isIntact(signal, depth)))
+      await this.retire(id);
+  }
+
   /** Deletes snapshots, and frees the space of everything that the others do not need. */
   async remove(removed: readonly VolumeSnapshot[], signal: AbortSignal): Promise<void> {
     await this.unlist(removed.map(({ id }) => id));

@@ -19,6 +19,9 @@ import { REPOSITORY_FILE, type SnapshotCopy } from '../core/snapshot.ts';
 /** restic has saved a snapshot, but could not read every file. */
 const INCOMPLETE_EXIT_CODE = 3;
 
+/** restic retries each file for a minute, which helps with a network but not with a local disk. */
+const RETRY_NOTICE = 'returned error, retrying after';
+
 /** Trades some speed for memory, which a small box has less of. */
 const TUNING = { GOGC: '40', GOMAXPROCS: '2', GOMEMLIMIT: '150MiB', RESTIC_PACK_SIZE: '8' };
 
@@ -46,6 +49,11 @@ export interface BackupPass {
   readonly isLive: boolean;
 }
 
+interface ResticRun extends Partial<SandboxRequest> {
+  /** The application is waiting, so restic does not yield the CPU to other programs. */
+  readonly isUrgent?: boolean;
+}
+
 export class ResticRepository {
   readonly directory: string;
   readonly password: string;
@@ -63,7 +71,8 @@ export class ResticRepository {
   async backUp({ host, isLive, mounts, parent }: BackupPass, signal: AbortSignal): Promise<string> {
     const before = await this.listSnapshots();
     const since = parent && before.includes(parent) ? ['--parent', parent] : ['--force'];
-    await this.#run(BACKUP, ['--host', host, ...since], { mounts, signal }).catch((error) => {
+    const request = { isUrgent: !isLive, mounts, signal };
+    await this.#run(BACKUP, ['--host', host, ...since], request).catch((error) => {
       const isIncomplete = error instanceof ToolFailure && error.exitCode === INCOMPLETE_EXIT_CODE;
       if (!isIncomplete || !isLive || /input\/output error/i.test(error.errors)) throw error;
     });
@@ -85,7 +94,15 @@ export class ResticRepository {
       const isUnreadable =
         error instanceof ToolFailure && error.code !== 'disk_full' && error.exitCode === 1;
       if (!isUnreadable) throw error;
-      throw new CodedError('snapshot_damaged', error.errors.trim().split('\n')[0], [], error);
+      throw new CodedError(
+        'snapshot_damaged',
+        error.errors
+          .trim()
+          .split('\n')[0]
+          ?.replace(/, retrying after [^:]*/, ''),
+        [],
+        error,
+      );
     }
   }
 
@@ -116,12 +133,18 @@ exec restic --no-cache --quiet prune --max-unused 25% --max-repack-size 128M`;
     const kept = new Set(files.map(({ path }) => path));
     for (const { path } of (await this.listFiles()).reverse())
       if (!kept.has(path)) await rm(join(this.directory, path));
+    for (const path of await readdir(this.directory, { recursive: true }))
+      if (path.includes('-tmp-') || /^(?:locks|tmp)\//.test(path))
+        await rm(join(this.directory, path), { recursive: true, force: true });
   }
 
-  /** Reads every file, and has restic look for missing ones. */
-  async isIntact(signal: AbortSignal): Promise<boolean> {
+  /** Has restic look for missing files. With `readsData`, also checks the hash of every file. */
+  async isIntact(
+    signal: AbortSignal,
+    { readsData }: { readonly readsData: boolean },
+  ): Promise<boolean> {
     try {
-      for (const { path } of await this.listFiles()) {
+      for (const { path } of readsData ? await this.listFiles() : []) {
         const hash = createHash('sha256');
         for await (const chunk of createReadStream(join(this.directory, path), { signal }))
           hash.update(chunk);
@@ -140,7 +163,7 @@ exec restic --no-cache --quiet prune --max-unused 25% --max-repack-size 128M`;
   async #run(
     script: string,
     words: readonly string[],
-    { mounts = [], ...request }: Partial<SandboxRequest>,
+    { isUrgent, mounts = [], ...request }: ResticRun,
     isWritable = true,
   ): Promise<string> {
     for (const name of isWritable ? ['locks', 'tmp'] : []) {
@@ -151,7 +174,8 @@ exec restic --no-cache --quiet prune --max-unused 25% --max-repack-size 128M`;
     return runInSandbox({
       ...request,
       name: 'restic',
-      command: ['nice', 'sh', '-ec', script, 'sh', ...words],
+      failsAt: RETRY_NOTICE,
+      command: [...(isUrgent ? [] : ['nice']), 'sh', '-ec', script, 'sh', ...words],
       mounts: [{ source, target: '/repository', isWritable }, ...mounts],
       env: {
         ...TUNING,

@@ -115,9 +115,7 @@ export function replaceData(
     try {
       isSaving = true;
       progress.step('checking the local snapshots');
-      const id = snapshots.index.current;
-      if (id && !(await (await snapshots.openRepository(id)).isIntact(signal)))
-        await snapshots.retire(id);
+      await snapshots.retireIfDamaged(signal, { readsData: true });
       const order = { folders: current, progress, trigger: 'before-restore' } as const;
       await withSnapshotWriter(application, order, (writer) =>
         replace(() => writer.runPass(false).then(() => writer.commit())),

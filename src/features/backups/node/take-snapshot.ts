@@ -4,6 +4,7 @@
  *  - backups/one-instant: A snapshot has all folders as they were at one instant, unless a service
  *    that writes to them has opted out of being frozen.
  */
+import { listMountPoints } from '../../../adapters/native/host-folder-probe.ts';
 import { runInSandbox, type SandboxMount } from '../../../adapters/native/linux/data-sandbox.ts';
 import { whileFrozen } from '../../../adapters/native/linux/freeze.ts';
 import { sleep } from '../../../async/sleep.ts';
@@ -48,6 +49,11 @@ export async function takeSnapshot(
 ): Promise<VolumeSnapshot> {
   const { agent, clock } = application.components;
   const { folders, progress, trigger } = order;
+  // An update checks while it is staged, and not again while the application is down.
+  if (trigger !== 'before-update' || application.members.some(({ isStaging }) => isStaging))
+    await application.snapshots.retireIfDamaged(application.components.signal, {
+      readsData: false,
+    });
   // The update may be the fix for a command that fails.
   for (const member of trigger === 'before-update' ? [] : application.members)
     await runCommands(application, member, progress);
@@ -89,6 +95,9 @@ export async function withSnapshotWriter<T>(
     const source = name.startsWith('/') ? name : await agent.volumes.files.locate(name);
     mounts.push({ source, target: `/data/${draftPathOf(name)}` });
   }
+  for (const point of await listMountPoints())
+    if (mounts.some(({ source }) => point.startsWith(`${source}/`)))
+      order.progress.warn(`${point} is another file system, and is left out`);
   const id = await snapshots.ensureCurrent(signal);
   const repository = await snapshots.openRepository(id);
   const writer = new SnapshotWriter(application, repository, { ...order, id, mounts });
@@ -101,7 +110,7 @@ export async function withSnapshotWriter<T>(
   } catch (error) {
     if (writer.isCommitted || signal.aborted) throw error;
     if (before) await repository.revertTo(before);
-    if (!(await repository.isIntact(signal))) await snapshots.retire(id);
+    await snapshots.retireIfDamaged(signal, { readsData: true });
     throw error;
   }
 }
