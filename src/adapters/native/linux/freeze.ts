@@ -20,13 +20,14 @@ const POLL_MS = 5;
 
 /**
  * Runs `work` while the instances with these main processes are frozen. Rejects with
- * `volume_failed`, and aborts the signal of `work`, after `limitMs`.
+ * `volume_failed`, and aborts the signal of `work`, after `limitMs`, unless nothing is frozen.
  */
 export async function whileFrozen<T>(
   { clock, limitMs }: { readonly clock: Clock; readonly limitMs: number },
   mainPids: readonly number[],
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
+  if (mainPids.length === 0) return work(new AbortController().signal);
   const guardian = spawn('sh', ['-c', GUARDIAN, 'thaw', String(limitMs / 1000)], {
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
