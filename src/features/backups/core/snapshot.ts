@@ -72,6 +72,8 @@ export const listedSnapshotSchema = z.strictObject({
   site: treePathSchema,
   /** When a store or a peer received its copy, by its own clock. */
   storedAtMs: z.optional(z.number()),
+  /** The node that has the snapshot locally. After a restore, it may differ from `node`. */
+  keptOn: z.optional(nameSchema),
   locations: z.array(z.enum(SNAPSHOT_LOCATIONS)).check(maxItems(SNAPSHOT_LOCATIONS.length)),
 });
 export type ListedSnapshot = z.output<typeof listedSnapshotSchema>;
