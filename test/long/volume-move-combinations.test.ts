@@ -135,7 +135,11 @@ async function applyService(at: MachineName, metadata: object, fields: object): 
 
 async function whileCordoned(kind: string, name: string, act: () => Promise<void>) {
   await tendril(`${kind} cordon ${name}`);
-  await act().finally(() => tendril(`${kind} uncordon ${name}`));
+  try {
+    await act();
+  } finally {
+    await tendril(`${kind} uncordon ${name}`);
+  }
 }
 
 const inDatabase = (box: MachineName, script: string) =>

@@ -3,7 +3,6 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { setInterval } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { isConnected } from '../../src/core/model/child-state.ts';
@@ -12,7 +11,6 @@ import { hasMoveEnded } from '../../src/services/volume-moves/core/records.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 
 const BOUND_MS = 150_000;
-const SALE_EVERY_MS = 400;
 const LIMIT = { timeout: 400_000 };
 const NODES = ['ulm-1', 'ulm-2', 'jena'];
 const BIN = `/usr/lib/postgresql/${readdirSync('/usr/lib/postgresql').at(-1)}/bin`;
@@ -37,14 +35,15 @@ async function query(node: string, sql: string): Promise<string> {
 
 async function sell(): Promise<void> {
   let id = 0;
-  for await (const _ of setInterval(SALE_EVERY_MS)) {
-    if (!isOpen) return;
+  const sellOnce = async () => {
     for (const node of holders())
       await query(node, `insert into sales values (${++id})`).then(
         () => sales.push(id),
         () => undefined,
       );
-  }
+    return !isOpen;
+  };
+  await edge.until('the shop closes', sellOnce, Number.POSITIVE_INFINITY);
 }
 
 beforeAll(async () => {

@@ -18,7 +18,8 @@ interface ShopCase {
 export const SHOP_CASE_SEED = 1;
 
 export function knobsOfCase({ round }: ShopCase): Partial<ShopKnobs> {
-  return { rounds: [round], areWorkersOnly: true };
+  // A move needs a second box that may run the database.
+  return { rounds: [round], areWorkersOnly: !round.steps.includes('moveDatabase') };
 }
 
 export const FORGETS_UNAVAILABLE_NODES: SourceFault = {

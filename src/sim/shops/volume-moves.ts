@@ -11,6 +11,7 @@ import type { NodeMoves } from '../../services/volume-moves/node/node-moves.ts';
 import type { Box } from './box.ts';
 import type { Round } from './round.ts';
 import type { ShopWorld } from './shop-world.ts';
+import { isForShop } from './uptime.ts';
 
 /** Moves the database, and in every other round breaks one of the boxes during the switch. */
 export async function moveDatabase(round: Round): Promise<void> {
@@ -31,7 +32,7 @@ export async function moveDatabase(round: Round): Promise<void> {
     await round.keepOff(round.pickBox(), pick(random, ['kill', 'powerCut']), [500, 60_000]);
   }
   await round.waitUntil(isOver);
-  const mustMove = round.isUndisturbed && site.members.length > 1;
+  const mustMove = round.isUndisturbed && site.members.filter(isForShop).length > 1;
   round.checks.push(() => {
     // A box that its micro cloud has replaced in the meantime gets no further steps.
     const holders = findHolders().filter((box) => site.members.includes(box));

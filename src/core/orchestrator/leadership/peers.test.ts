@@ -95,7 +95,7 @@ it('takes a volume for missing only on a report of the current term', () => {
   replica.take({ type: 'leadershipChanged', leadership: NOBODY });
   replica.given(...FOUNDED, JOINED);
   replica.hears('n');
-  replica.given({ type: 'volumesReported', children: [{ child: 'n', reports }] });
+  replica.given({ type: 'volumesReported', referenceMs: 0, children: [{ child: 'n', reports }] });
   const leadership = { leads: true, term: 2, leader: 'b', votes: ['b', 'c'] };
   replica.take({ type: 'leadershipChanged', leadership });
   replica.pass(2_000);
