@@ -444,7 +444,6 @@ export class MemoryBackend implements Backend {
       case 'acceptVolumeLoss':
       case 'advanceVolumeMove':
       case 'forgetMovedCopy':
-        return changed('');
       case 'accessVolumes':
       case 'cancelRun': {
         const command = { type: 'request', request } as const;

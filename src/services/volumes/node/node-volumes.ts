@@ -12,8 +12,8 @@ import {
   possibleVolumesOf,
   volumeOwner,
 } from '../../../core/model/spec/volume.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import type { RunningWorkload } from '../../../drivers/agent/workload-driver.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import type {
   PlacedSeed,
   PlacedVolume,
