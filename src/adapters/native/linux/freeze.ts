@@ -81,7 +81,7 @@ function stopProcess(pid: number): void {
  */
 function listProcesses(mainPids: readonly number[]): number[] {
   const groupOf = (pid: number) => readOrNull(`/proc/${pid}/cgroup`) ?? '';
-  // Any other group may be shared with unrelated programs, such as those of a login session.
+  // Any other group may be shared with unrelated programs, for example in a login session.
   const isPrivate = (group: string) =>
     /tendril-[0-9a-f]{16}-|[0-9a-f]{64}/.test(group) && group !== groupOf(process.pid);
   const groups = mainPids.map(groupOf).filter(isPrivate);
