@@ -1,31 +1,33 @@
 /**
- * TCP ports on loopback that stay free: below those that the kernel gives to outgoing connections
- * (from 32768 on).
+ * TCP ports on loopback that stay free: above those of test/compose, and below those that the
+ * kernel gives to outgoing connections (from 32768 on).
  */
 import { once } from 'node:events';
-import { createServer } from 'node:net';
+import { createServer, type ListenOptions, type Server } from 'node:net';
 
-const FIRST = 18_000;
-const COUNT = 14_000;
-const given = new Set<number>();
+const FIRST = 19_000;
+const COUNT = 13_000;
 
+/** No other test gets the port until this process exits, even while nothing listens on it. */
 export async function freePort(): Promise<number> {
   for (;;) {
     const port = FIRST + Math.floor(Math.random() * COUNT);
-    if (!given.has(port) && (await canListen(port))) {
-      given.add(port);
-      return port;
-    }
+    // An abstract socket is a lock between processes that the kernel releases at their exit.
+    const reservation = await tryListen({ path: `\0tendril-test-port-${port}` });
+    const probe = reservation && (await tryListen({ host: '127.0.0.1', port }));
+    reservation?.unref();
+    probe?.close();
+    if (probe) return port;
   }
 }
 
-async function canListen(port: number): Promise<boolean> {
-  const server = createServer();
-  server.listen(port, '127.0.0.1');
-  const [outcome] = await Promise.race([
-    once(server, 'listening').then(() => [true]),
-    new Promise<[boolean]>((resolve) => server.once('error', () => resolve([false]))),
-  ]);
-  server.close();
-  return outcome === true;
+async function tryListen(options: ListenOptions): Promise<Server | null> {
+  const server = createServer().listen(options);
+  try {
+    await once(server, 'listening');
+    return server;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return null;
+    throw error;
+  }
 }
