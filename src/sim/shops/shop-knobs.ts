@@ -35,7 +35,12 @@ export const MACHINE_KNOBS = { rounds: 0, machineRounds: 3, databaseRuntime: 'co
 export const BACKUP_KNOBS = { rounds: 0, backupRounds: 3, databaseRuntime: 'container' } as const;
 
 /** The knobs of `npm run sim -- shop-moves`. */
-export const MOVE_KNOBS = { rounds: 0, moveRounds: 4, databaseRuntime: 'container' } as const;
+export const MOVE_KNOBS = {
+  rounds: 0,
+  moveRounds: 4,
+  areWorkersOnly: false,
+  databaseRuntime: 'container',
+} as const;
 
 export function shopKnobsOf(seed: number): ShopKnobs {
   const random = new Prng(seed);

@@ -10,6 +10,7 @@ import { ComposeProject } from './compose-project.ts';
 import {
   HEAD_OFFICE,
   isMember,
+  LEDGER,
   MEMBERS,
   type ShopFormat,
   type ShopName,
@@ -137,6 +138,22 @@ echo "closed the books of $SHOP"`;
       resources: { memory: '2200Mi' },
     });
     return this.#apply(name, [manifest]);
+  }
+
+  /** Applies a service that numbers entries in its volume, and reports each once it is durable. */
+  applyLedger(site: ShopName): Promise<void> {
+    const script = `umask 0; while sleep 0.3; do
+  echo >>data/entries; sync data/entries data
+  wc -l <data/entries >>${this.#init.evidence}/${site}.ledger
+done`;
+    const manifest = manifestOf('Service', LEDGER, {
+      runtime: 'process',
+      command: ['sh', '-ec', script],
+      placement: { site },
+      volumes: [{ name: 'data', path: 'data' }],
+      update: { provenAfter: '1s' },
+    });
+    return this.#apply(LEDGER, [manifest]);
   }
 
   /** Gives one shop a new payment key and a new tax rate. */

@@ -18,6 +18,9 @@ export type MachineName = BoxName | typeof HQ;
 export const SERVICES = ['db', 'mqtt', 'till', 'reports'] as const;
 export type ShopService = (typeof SERVICES)[number];
 
+/** A service that exists only for the round in which it moves between the boxes of a site. */
+export const LEDGER = 'ledger';
+
 /**
  * Whether `db`, `mqtt` and `till` are separate services, or one application from a Compose file.
  */

@@ -37,7 +37,7 @@ export function planJourney(seed: number): JourneyPlan {
   const [db = 'volume', mqtt = 'volume'] = shuffle(random, STORAGE_KINDS);
   const format: ShopFormat = seed % 2 === 1 ? 'compose' : 'manifests';
   const settings = { format, storage: { db, mqtt }, maxParallel: pick(random, [1, 3, 3]) };
-  const { snapshot, ...queued } = OPERATIONS;
+  const { snapshot, 'move with data': move, ...queued } = OPERATIONS;
   const operations = shuffle(random, Object.keys(queued) as OperationName[]);
   const faultQueue = shuffle(random, Object.keys(FAULTS) as FaultName[]);
   const rounds: (JourneyRound & { actions: PlannedAction[]; site: ShopName })[] = [];
@@ -50,12 +50,23 @@ export function planJourney(seed: number): JourneyPlan {
   }
   // A snapshot locks nothing, so it can join any round, and never makes the plan longer.
   const { actions, site } = pick(random, rounds);
-  const waiting = actions.filter((action) => 'reachMoment' in action).length;
-  actions.splice(actions.length - waiting, 0, {
-    name: 'snapshot',
-    ...snapshot(random, site, format),
-  });
+  insertAction(actions, { name: 'snapshot', ...snapshot(random, site, format) });
+  // Only jena has two boxes, so the move prefers a round whose faults strike there.
+  const moving: PlannedAction = { name: 'move with data', ...move(random, 'jena') };
+  const free = rounds.filter((round) => !sharesLock(moving, [...round.actions, ...round.faults]));
+  const round = free.find((one) => one.site === 'jena') ?? free[0];
+  if (round) insertAction(round.actions, moving);
+  else {
+    const faults = takeFaults(random, faultQueue, 'jena', [moving]);
+    rounds.push({ actions: [moving], faults, site: 'jena' });
+  }
   return { settings, rounds };
+}
+
+/** The actions that wait for the moment of a fault stay last. */
+function insertAction(actions: PlannedAction[], added: PlannedAction): void {
+  const waiting = actions.filter((action) => 'reachMoment' in action).length;
+  actions.splice(actions.length - waiting, 0, added);
 }
 
 export function describeRound({ actions, faults }: JourneyRound): string {

@@ -228,11 +228,11 @@ async function compareWithRoot({ application, chain, monitor }: Journey): Promis
 
 const SOURCES = { receipts: 'its database', broker: 'its broker' } as const;
 
-/** The lines that a site's till or nightly task has written. */
+/** The lines that a site's till, ledger or nightly task has written. */
 export function readEvidence(
   { evidence }: Journey,
   site: ShopName,
-  kind: keyof typeof SOURCES | 'nightly',
+  kind: keyof typeof SOURCES | 'ledger' | 'nightly',
 ): string[] {
   const path = join(evidence, `${site}.${kind}`);
   return existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : [];

@@ -1,8 +1,14 @@
 /** Operations that aim at one site: they change only that site, or need it to be cut off. */
+
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { must } from '../../../src/core/base/assert.ts';
 import { chance, integerBetween, pick, type Random } from '../../../src/core/base/prng.ts';
-import type { ServiceView, VersionView } from '../../../src/core/model/views/views.ts';
+import type {
+  InstanceView,
+  ServiceView,
+  VersionView,
+} from '../../../src/core/model/views/views.ts';
 import type { RunView } from '../../../src/features/tasks/core/run-view.ts';
 import type { SiteView } from '../../../src/services/sites/core/schema.ts';
 import { type Operation, type OperatorAction, update } from './action.ts';
@@ -13,6 +19,7 @@ import {
   BOXES,
   HEAD_OFFICE,
   isStateful,
+  LEDGER,
   nameOf,
   referenceTo,
   type ShopFormat,
@@ -182,6 +189,53 @@ export const SITE_OPERATIONS = {
       async finish({ chain }) {
         if ((await attempt) === null) await chain.tendril('volume', 'snapshot', ...target);
         await chain.tendril('volume', 'verify', ...target);
+      },
+    };
+  },
+
+  /** A fault may fail the move. A lost entry or a second writer would repeat a number. */
+  'move with data'(_, site) {
+    let command: string[];
+    let attempt: Promise<unknown>;
+    let target: string | undefined;
+    const findLedger = async ({ chain }: Journey, path: string) =>
+      (await chain.tryList<InstanceView>(path)).filter(({ id }) => id.startsWith(LEDGER));
+    const waitForEntry = (journey: Journey) => {
+      const before = readEvidence(journey, site, LEDGER).length;
+      return journey.timeline.waitFor('the ledger grows', () =>
+        readEvidence(journey, site, LEDGER).length > before ? [] : [`it has ${before} entries`],
+      );
+    };
+    return {
+      target: site,
+      locks: ['first start'],
+      async prepare(journey) {
+        await journey.application.applyLedger(site);
+        await waitForEntry(journey);
+        await journey.timeline.waitFor('the ledger has proved itself', async () => {
+          const versions = await journey.chain.tryList<VersionView>(`services/${LEDGER}/versions`);
+          return versions.flatMap(({ outcome }) => (outcome === 'worked' ? [] : outcome));
+        });
+        const { id, node } = must((await findLedger(journey, 'instances'))[0], 'the ledger');
+        target = BOXES[site].find((box) => `${site}/${box}` !== node);
+        command = ['migrate', id, '--to', `${site}/${target}`];
+      },
+      async run({ chain }) {
+        attempt = chain.tryTendril(...command).catch(() => null);
+      },
+      async finish(journey) {
+        const { chain, timeline } = journey;
+        if ((await attempt) === null) await chain.tendril(...command);
+        await waitForEntry(journey);
+        await timeline.waitFor(`the ledger runs only on ${target}`, async () => {
+          const found = await findLedger(journey, `clusters/${site}/api/instances`);
+          return found.flatMap(({ node }) => (node === target ? [] : `it is on ${node}`));
+        });
+        await chain.tendril('delete', `service/${LEDGER}`, '--ignore-not-found');
+        const numbers = readEvidence(journey, site, LEDGER).map(Number);
+        const repeated = numbers.find((number, at) => number <= (numbers[at - 1] ?? 0));
+        if (repeated !== undefined)
+          timeline.reportViolation(`property 1: the ledger has written entry ${repeated} again`);
       },
     };
   },
