@@ -156,8 +156,10 @@ test('another node of the site takes over the data of a dead one', async () => {
   sh('echo saved >jena-1/volumes/stock.1/data/items');
   const id = await takeSnapshot('stock', 'jena');
   await edge.addNode('jena-2', 'jena');
+  const restore = () => tendril('volume restore stock --on jena/jena-2 --yes');
+  await expect(restore()).rejects.toThrow('--on jena/jena-1');
   await edge.node('jena-1').powerCut();
-  const output = await tendril('volume restore stock --on jena/jena-2 --yes');
+  const output = await edge.until('the site notices the loss', restore, WAIT_MS);
   expect(output).toContain('does not run on jena-2');
   await tendril('--site jena node remove jena-1 --accept-loss');
   const isRunning = async () =>
@@ -170,4 +172,20 @@ test('another node of the site takes over the data of a dead one', async () => {
   await tendril(`volume forget stock ${id} --local`);
   const latest = await takeSnapshot('stock', 'jena');
   expect(await tendril('volume verify stock --on jena/jena-2')).toContain(latest.slice(0, 8));
+});
+
+test('a restore follows a move, and chooses the latest snapshot of either node', async () => {
+  await edge.addNode('jena-3', 'jena');
+  const fileOn = (node: string) => `${node}/volumes/stock.1/data/items`;
+  const migrate = async () =>
+    tendril(`--site jena migrate ${/^stock\S+/m.exec(await tendril('--site jena get instances'))}`);
+  await migrate();
+  sh(`echo newest >${fileOn('jena-3')}`);
+  await takeSnapshot('stock', 'jena');
+  await migrate();
+  for (const on of ['', ' --on jena', ' --on jena/jena-2']) {
+    sh(`echo damaged >${fileOn('jena-2')}`);
+    await tendril(`volume restore stock --yes --discard-current${on}`);
+    expect(sh(`cat ${fileOn('jena-?')}`)).toBe('newest');
+  }
 });

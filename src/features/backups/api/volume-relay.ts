@@ -14,10 +14,12 @@ import type { CallNode } from '../../../io/node-client.ts';
 import { backupLimits } from '../core/limits.ts';
 import {
   chooseHolder,
+  findOnlyNode,
   type LocatedData,
   listMeanings,
   locateData,
   nameInCluster,
+  requireUsablePlace,
 } from '../core/locate.ts';
 import {
   type DataTarget,
@@ -109,6 +111,7 @@ export class VolumeRelay {
       chosen === '' || (isKnown && !this.#isCluster(chosen))
         ? chosen === '' || site === ''
         : isWithin(site, target.on) || isWithin(target.on, site);
+    const onlyNode = findOnlyNode(this.#components.state(), target.data);
     const merged = new Map<string, ListedSnapshot>();
     for (const one of [...items.filter(isWanted), ...below.flatMap((list) => list.items)]) {
       const first = merged.get(`${one.site} ${one.id}`) ?? one;
@@ -116,6 +119,7 @@ export class VolumeRelay {
       merged.set(`${one.site} ${one.id}`, {
         ...first,
         keptOn: first.keptOn ?? one.keptOn,
+        dataOn: one.site === '' ? onlyNode : (first.dataOn ?? one.dataOn),
         locations,
       });
     }
@@ -157,8 +161,11 @@ export class VolumeRelay {
     { data, name, on, user }: CheckedTarget,
     action: AccessVolumes['action'],
   ): Promise<string> {
-    const child = chooseHolder(this.#components.state(), data, on);
+    const { isOnline, state } = this.#components;
+    const child = chooseHolder(state(), data, on);
     this.#requireOnline(child);
+    if (action.type === 'restore' || action.type === 'import' || action.type === 'copy')
+      requireUsablePlace(state(), data, child, isOnline);
     const outcome = await user.submit({ type: 'accessVolumes', name, child, action });
     if (!outcome.ok) throw refusalError(outcome.error);
     return child;

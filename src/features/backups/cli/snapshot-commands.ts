@@ -103,7 +103,7 @@ function addRestore(group: Command, shell: Shell): void {
         if (from !== undefined && client.target.on === undefined)
           throw new InvalidArgumentError('--from needs --on, the site that gets the data');
         const chosen = await chooseSnapshot(client.at(from ?? client.target.on), id);
-        const target = atOrigin(client, chosen);
+        const target = atOrigin(client, chosen, chosen.dataOn && currentPathOf(chosen));
         const place = target.target.on ? ` on ${target.target.on}` : '';
         const source = `snapshot ${shorten(chosen.id)}, taken on ${placeOf(chosen)} at ${formatTime(chosen.createdAtMs)}`;
         await confirm(
@@ -154,7 +154,7 @@ async function chooseSnapshot(
   const { name, on } = client.target;
   const all = await client.listSnapshots();
   const matching = all.filter((one) => (id === undefined ? isBackup(one) : one.id.startsWith(id)));
-  const ofNode = matching.filter((one) => pathOf(one) === on);
+  const ofNode = matching.filter((one) => currentPathOf(one) === on);
   const [latest, ...others] = ofNode.length > 0 ? ofNode : matching;
   const hint = `List the snapshots: tendril volume snapshots ${name}.`;
   if (!latest) {
@@ -163,16 +163,20 @@ async function chooseSnapshot(
   }
   if (id !== undefined && others.length > 0)
     throw new HintedError('conflict', `several snapshots begin with ${id}`, [], hint);
+  if (others.every((one) => currentPathOf(one) === currentPathOf(latest))) return latest;
   const places = [...new Set([latest, ...others].map(placeOf))].sort();
-  if (places.length === 1) return latest;
   const what = `${name} has snapshots from ${places.slice(0, 10).join(', ')}`;
   throw new HintedError('conflict', what, [], 'Choose a place with --on, or name a snapshot.');
 }
 
-/** Unless the operator names a place, a snapshot goes back to where it was taken. */
-function atOrigin(client: VolumeClient, snapshot: ListedSnapshot): VolumeClient {
+/** Unless the operator names a place, a snapshot goes to `preferred`, or back to its origin. */
+function atOrigin(
+  client: VolumeClient,
+  snapshot: ListedSnapshot,
+  preferred?: string,
+): VolumeClient {
   const origin = snapshot.locations.includes('local') ? keeperOf(snapshot) : snapshot.site;
-  return client.at(client.target.on ?? (origin || undefined));
+  return client.at(client.target.on ?? preferred ?? (origin || undefined));
 }
 
 function formatSnapshots(items: readonly ListedSnapshot[], nowMs: number): string {
@@ -189,6 +193,11 @@ function formatSnapshots(items: readonly ListedSnapshot[], nowMs: number): strin
 
 function pathOf({ node, site }: ListedSnapshot): string {
   return site === '' ? node : `${site}/${node}`;
+}
+
+/** The snapshots from before a move belong to the node that has the data now. */
+function currentPathOf(snapshot: ListedSnapshot): string {
+  return pathOf({ ...snapshot, node: snapshot.dataOn ?? snapshot.node });
 }
 
 function keeperOf(snapshot: ListedSnapshot): string {

@@ -1,12 +1,16 @@
 /** Finds the application that a name stands for, and the children that have its data. */
+
 import { splitLevel } from '../../../core/base/ids.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { HOST_FOLDERS, ownerInCluster } from '../../../core/model/spec/volume.ts';
+import { dedicationOf } from '../../../core/orchestrator/children/dedication.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { admits, ownNamespaceOf } from '../../../core/placement/dedication.ts';
 import {
   applicationOfUser,
   type DataUser,
+  foldersOfApplication,
   foldersWrittenBy,
 } from '../../../services/volumes/core/application-data.ts';
 import { ownerOfService } from '../../../services/volumes/core/volumes.ts';
@@ -43,7 +47,7 @@ export function locateData(state: OrchestratorState, name: string): LocatedData 
     all.find((one) => one.owner === owner);
   const application = named ? applicationOfUser(named) : owner;
   const members = all.filter((one) => applicationOfUser(one) === application);
-  const folders = foldersWrittenBy(members);
+  const folders = foldersOfApplication(members);
   const own = [...folders.volumes, ...members.map((one) => `${one.owner}/${HOST_FOLDERS}`)];
   const isMeant = (volume: string) =>
     name === owner ? own.includes(volume) || volume.startsWith(`${owner}/`) : volume === name;
@@ -103,4 +107,39 @@ export function chooseHolder(
   const prefix = state.upstream ? `${state.name}/` : '';
   const choices = [only, ...others].slice(0, 10).map((child) => prefix + child);
   throw new CodedError('conflict', `choose the place of ${name} with --on: ${choices.join(', ')}`);
+}
+
+/**
+ * Throws `conflict` unless the application may get new data on `child`. A copy beside one that is
+ * in use would change nothing now, and could go live long after it has become outdated.
+ */
+export function requireUsablePlace(
+  state: OrchestratorState,
+  { holders, layout, members }: LocatedData,
+  child: string,
+  isOnline: (child: string) => boolean,
+): void {
+  const instances = members.flatMap(({ service }) => state.instancesOf(service.key));
+  if (holders.includes(child) || instances.some((one) => one.child === child)) return;
+  const dedication = dedicationOf(state, child);
+  if (!members.every(({ service }) => admits(dedication, ownNamespaceOf(service.key))))
+    throw new CodedError('conflict', `${child} is dedicated to another namespace`);
+  const isInUse = (place: string | null) =>
+    place !== null && isOnline(place) && !state.children.get(place)?.cordoned;
+  const current = instances[0]?.child;
+  if (!current || !instances.every((one) => isInUse(one.child))) return;
+  const path = state.upstream ? `${state.name}/${current}` : current;
+  throw new CodedError(
+    'conflict',
+    `${splitLevel(layout.application).name} runs on ${current}, not on ${child}; use --on ${path}, or cordon ${current} if ${child} is to replace it`,
+  );
+}
+
+/** The own node that has the application's only data, whichever node has had the data before. */
+export function findOnlyNode(
+  state: OrchestratorState,
+  { holders }: LocatedData,
+): string | undefined {
+  const nodes = holders.filter((child) => state.children.get(child)?.record.kind === 'node');
+  return nodes.length === 1 ? nodes[0] : undefined;
 }

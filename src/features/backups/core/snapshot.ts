@@ -74,6 +74,8 @@ export const listedSnapshotSchema = z.strictObject({
   storedAtMs: z.optional(z.number()),
   /** The node that has the snapshot locally. After a restore, it may differ from `node`. */
   keptOn: z.optional(nameSchema),
+  /** The node that has the application's data now, if only one node of the site has any. */
+  dataOn: z.optional(nameSchema),
   locations: z.array(z.enum(SNAPSHOT_LOCATIONS)).check(maxItems(SNAPSHOT_LOCATIONS.length)),
 });
 export type ListedSnapshot = z.output<typeof listedSnapshotSchema>;

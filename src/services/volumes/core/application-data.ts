@@ -49,6 +49,21 @@ export function foldersWrittenBy(users: readonly DataUser[]): DataFolders {
   return { volumes: [...new Set(volumes)].sort(), hostFolders: [...new Set(hostFolders)].sort() };
 }
 
+/**
+ * The data of the application that these services make up: what they write, and its own volumes
+ * that they only read, which a task or an operator may have filled.
+ */
+export function foldersOfApplication(members: readonly DataUser[]): DataFolders {
+  const { hostFolders, volumes } = foldersWrittenBy(members);
+  const owners = members.flatMap((member) => [member.owner, applicationOfUser(member)]);
+  const own = members.flatMap(({ owner, spec }) =>
+    spec.volumes
+      .filter((volume) => owners.includes(ownerOfVolume(owner, volume)))
+      .map((volume) => fullVolumeName(owner, volume)),
+  );
+  return { volumes: [...new Set([...volumes, ...own])].sort(), hostFolders };
+}
+
 export function haveCommonFolder(one: DataFolders, other: DataFolders): boolean {
   return (
     one.volumes.some((volume) => other.volumes.includes(volume)) ||
