@@ -76,3 +76,36 @@ test('an offline site follows its schedule, and snapshots undo an update and out
   expect(await tendril(`volume restore shop ${copied} --yes`)).toContain('a copy is used');
   expect(await query('select count(*) from sales')).toBe('1');
 }, 600_000);
+
+test('a snapshot has single host files and read-only volumes', async () => {
+  const sh = (script: string) =>
+    execFileSync('sh', ['-ec', script], { cwd: edge.directory, encoding: 'utf8' });
+  const [file, prices] = ['srv/till.db', 'ulm/volumes/kiosk.1/prices/list'];
+  sh(`mkdir srv; echo sold >${file}; chown 17 ${file}; chmod 640 ${file}`);
+  const till = {
+    image,
+    entrypoint: ['sleep', '9999'],
+    stop_signal: 'SIGKILL',
+    restart: 'always',
+    volumes: [`${edge.directory}/${file}:/till.db`, 'prices:/prices:ro'],
+  };
+  const settings = { backup: { hostFolders: true } };
+  const project = { services: { till }, volumes: { prices: {} }, 'x-tendril': settings };
+  await writeFile(join(edge.directory, 'compose.yaml'), JSON.stringify(project));
+  await tendril('apply -f compose.yaml -p kiosk --per-site --wait --yes');
+  sh(`echo cheap >${prices}`);
+  await tendril('volume snapshot kiosk');
+  for (const damage of [`echo overwritten | tee ${file} ${prices}`, `rm -r srv ${prices}`]) {
+    sh(damage);
+    expect(await tendril('volume restore kiosk --yes')).not.toContain('warning');
+    expect(sh(`cat ${file} ${prices}; stat -c %u:%a ${file}`)).toBe('sold\ncheap\n17:640\n');
+  }
+
+  sh(`echo private >other; ln -sf ../other ${file}`);
+  for (const words of ['snapshot kiosk', 'restore kiosk --yes --discard-current']) {
+    const { exitCode, stderr } = await edge.cli('--context', 'root', 'volume', ...words.split(' '));
+    expect(exitCode).not.toBe(0);
+    expect(stderr).toContain(file);
+  }
+  expect(sh('cat other')).toBe('private\n');
+}, 600_000);

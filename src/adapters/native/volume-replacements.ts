@@ -46,7 +46,12 @@ interface CommittedPlan extends VolumeReplacement {
 }
 
 /** What the earlier copies of a replacement add to each disk, by device number. */
-type DiskGrowth = Map<number, { readonly bytes: number; readonly inodes: number }>;
+type DiskGrowth = Map<number, DiskUsage>;
+
+interface DiskUsage {
+  readonly bytes: number;
+  readonly inodes: number;
+}
 
 /** `directory` contains the node's volumes. Changes no data if it rejects before the rename. */
 export async function commitReplacement(
@@ -60,9 +65,14 @@ export async function commitReplacement(
   for (const name of [...plan.volumes, ...plan.hostFolders]) {
     const draft = join(drafts, 'data', draftPathOf(name));
     if ((await realpath(draft).catch(() => null)) !== draft) throw notFolder(name);
+    const isHostFolder = plan.hostFolders.includes(name);
+    if (isHostFolder && (await lstat(draft)).isFile()) {
+      await checkHostFile(draft, name, growth);
+      mountPoints.push(...(await findOwnMounts(name, drafts)));
+      continue;
+    }
     // The engine mounts the subfolders of this volume, and would follow a link there.
     await requireFolders(draft, basename(name) === IMAGE_VOLUMES ? 2 : 0, name);
-    const isHostFolder = plan.hostFolders.includes(name);
     const folder = isHostFolder ? name : join(directory, name);
     await mkdir(isHostFolder ? folder : dirname(folder), {
       recursive: true,
@@ -106,8 +116,10 @@ export async function applyReplacement(
       await copyOver(draft, await realpath(folder));
   }
   // A host folder keeps its inode, because programs outside tendril may have it open.
-  for (const path of plan.hostFolders)
-    await copyOver(join(drafts, 'data', draftPathOf(path)), path);
+  for (const path of plan.hostFolders) {
+    const draft = join(drafts, 'data', draftPathOf(path));
+    await ((await lstat(draft)).isFile() ? copyOverFile(draft, path) : copyOver(draft, path));
+  }
 }
 
 /** Ends the commit in one durable step. The replaced data is left in the folder of the drafts. */
@@ -168,6 +180,26 @@ async function copyOver(draft: string, folder: string): Promise<void> {
   await runOnBoth('find /old -mindepth 1 -delete; cp -a /new/. /old; sync -f /old', draft, folder);
 }
 
+async function copyOverFile(draft: string, path: string): Promise<void> {
+  if (!existsSync(path))
+    await runInSandbox({
+      command: ['sh', '-Cc', 'umask 077; : >"/old/$0"', basename(path)],
+      mounts: [{ source: dirname(path), target: '/old', isWritable: true }],
+    });
+  await runOnBoth('cp -aT /new /old; sync -f /old', draft, path);
+}
+
+/** An absent file is created only after the commit, so that no service starts with an empty one. */
+async function checkHostFile(draft: string, path: string, growth: DiskGrowth): Promise<void> {
+  const found = await lstat(path).catch(() => null);
+  if (found?.isFile()) return requireSpace(draft, path, path, growth);
+  if (found) throw new CodedError('conflict', `${path} is a file only in the new data; remove it`);
+  const folder = dirname(path);
+  await mkdir(folder, { recursive: true, mode: 0o755 });
+  await runOnBoth('touch /old', draft, folder);
+  await addGrowth(growth, folder, path, { bytes: (await lstat(draft)).blocks * 512, inodes: 1 });
+}
+
 /** A copy that fails after the commit would keep the application stopped. */
 async function requireSpace(
   draft: string,
@@ -180,9 +212,20 @@ async function requireSpace(
   const [newKiB = 0, oldKiB = 0, newInodes = 0, oldInodes = 0] = lines.map((line) =>
     Number.parseInt(line, 10),
   );
+  const added = { bytes: 1024 * (newKiB - oldKiB), inodes: newInodes - oldInodes };
+  await addGrowth(growth, folder, name, added);
+}
+
+/** Rejects with `disk_full` if the disk of `folder` cannot take that much more. */
+async function addGrowth(
+  growth: DiskGrowth,
+  folder: string,
+  name: string,
+  added: DiskUsage,
+): Promise<void> {
   const [{ dev }, disk] = [await lstat(folder), await statfs(folder)];
-  const bytes = (growth.get(dev)?.bytes ?? 0) + 1024 * (newKiB - oldKiB);
-  const inodes = (growth.get(dev)?.inodes ?? 0) + newInodes - oldInodes;
+  const bytes = (growth.get(dev)?.bytes ?? 0) + added.bytes;
+  const inodes = (growth.get(dev)?.inodes ?? 0) + added.inodes;
   growth.set(dev, { bytes, inodes });
   // Btrfs has no fixed number of inodes, and reports 0.
   if (bytes > freeBytesOf(disk) || (disk.files > 0 && inodes > disk.ffree))

@@ -6,11 +6,13 @@
  *    system's programs. It has no network, cannot open a device in those folders, and
  *    does not outlive tendril.
  */
+
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { CodedError } from '../../../core/model/errors.ts';
+import { requirePipes } from '../../../io/require-pipes.ts';
 
 export interface SandboxMount {
-  /** A folder on this machine. The path must contain no symbolic link. */
+  /** A folder or a regular file on this machine. The path must contain no symbolic link. */
   readonly source: string;
   /** An absolute path in the sandbox, outside all other mounts. */
   readonly target: string;
@@ -46,7 +48,8 @@ const KEPT_OUTPUT_LENGTH = 1024 * 1024;
 
 /**
  * The new root is mounted over /sys, which every machine has and which contains no source. Each
- * source is mounted through the working folder, so it cannot be exchanged after its check.
+ * source is mounted through the working folder or a descriptor, so it cannot be exchanged after
+ * its check.
  */
 const SETUP = `set -e
 echo 1000 >/proc/self/oom_score_adj
@@ -58,10 +61,16 @@ for path in /usr /bin /sbin /lib /lib64; do
 done
 for path in /dev/null /dev/urandom; do : >/sys$path; mount -n -o bind $path /sys$path; done
 while [ "$1" != -- ]; do
-  cd -P "$1"
-  [ "$PWD" = "$1" ] || { echo "$1 is behind a symbolic link" >&2; exit 125; }
-  mkdir -p "/sys$2"
-  mount -n --no-canonicalize -o "bind,nodev,nosuid,noexec,$3" . "/sys$2"
+  if [ -f "$1" ]; then
+    exec 9<"$1"; source=/proc/self/fd/9; found=$(readlink $source)
+    mkdir -p "$(dirname "/sys$2")"; : >"/sys$2"
+  else
+    cd -P "$1"; source=.; found=$PWD
+    mkdir -p "/sys$2"
+  fi
+  [ "$found" = "$1" ] || { echo "$1 is behind a symbolic link" >&2; exit 125; }
+  mount -n --no-canonicalize -o "bind,nodev,nosuid,noexec,$3" $source "/sys$2"
+  exec 9<&-
   shift 3
 done
 shift
@@ -103,6 +112,7 @@ export function startInSandbox(request: SandboxRequest): SandboxedProgram {
     ...['--', ...command],
   ];
   const child = spawn('setpriv', words, { env: { ...env, PATH, MORE_CAPABILITIES, LC_ALL: 'C' } });
+  requirePipes(child);
   const kill = () => {
     child.kill('SIGKILL');
     child.stdout.destroy();

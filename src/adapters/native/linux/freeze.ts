@@ -4,12 +4,14 @@
  *  - backups/always-thaw: A frozen process resumes within the time limit, even if tendril is killed
  *    or hangs meanwhile.
  */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { sleep } from '../../../async/sleep.ts';
 import { formatDuration } from '../../../core/base/duration.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { requirePipes } from '../../../io/require-pipes.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { readOrNull, readStat, signalProcess } from './proc.ts';
 import { descendantsOf } from './process-tree.ts';
@@ -32,6 +34,7 @@ export async function whileFrozen<T>(
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
+  requirePipes(guardian);
   guardian.stdin.on('error', () => undefined);
   const thawed = new AbortController();
   const late = `the last pass took longer than ${formatDuration(limitMs)}; use backup.command with backup.freeze: false`;

@@ -8,6 +8,7 @@
  * of volumes at `VOLUMES_POINT`. The kernel removes the namespace when neither tendril nor an
  * instance uses it.
  */
+
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync, closeSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
@@ -26,6 +27,7 @@ import { promisify } from 'node:util';
 import { assert } from '../../../core/base/assert.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { PlainSpec } from '../../../core/model/spec/service.ts';
+import { requirePipes } from '../../../io/require-pipes.ts';
 import { nodePath } from '../environment.ts';
 import type { InstanceFolders, RunAs } from '../launcher.ts';
 import { NAMESPACE_FD, type UserSwitch, withoutFiles } from './exec-chain.ts';
@@ -318,6 +320,7 @@ async function openNamespace({ unshare, mount }: Tools, mounts: readonly Mount[]
     stdio: 'pipe',
     timeout: TOOL_TIMEOUT_MS,
   });
+  requirePipes(opener);
   const ended = once(opener, 'exit');
   try {
     await readiness(opener);

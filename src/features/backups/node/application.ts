@@ -17,7 +17,7 @@ import {
   applicationOfUser,
   type DataFolders,
   dataUserOf,
-  foldersWrittenBy,
+  foldersOfApplication,
 } from '../../../services/volumes/core/application-data.ts';
 import { type BackupPolicy, policyOf } from '../core/policy.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
@@ -64,7 +64,7 @@ export class LocalApplication {
   }
 
   get folders(): DataFolders {
-    return foldersWrittenBy(this.members.map(dataUserOf));
+    return foldersOfApplication(this.members.map(dataUserOf));
   }
 
   /** Why the application is not ready on this node, or null if it is. */
@@ -131,7 +131,7 @@ export class LocalApplication {
     });
   }
 
-  /** The folders that exist, without nested ones. Null if there are none. */
+  /** The folders and host files that exist, without nested ones. Null if there are none. */
   async keepExisting(folders: DataFolders): Promise<DataFolders | null> {
     const { files } = this.components.agent.volumes;
     const ignoreAbsence = (error: NodeJS.ErrnoException) => {
@@ -141,9 +141,9 @@ export class LocalApplication {
     for (const volume of folders.volumes)
       if (await files.locate(volume).catch(ignoreAbsence)) volumes.push(volume);
     for (const path of folders.hostFolders.toSorted()) {
-      const isNested = hostFolders.some((outer) => overlaps(outer, path));
-      if (!isNested && (await stat(path).catch(ignoreAbsence))?.isDirectory())
-        hostFolders.push(path);
+      if (hostFolders.some((outer) => overlaps(outer, path))) continue;
+      const found = await stat(path).catch(ignoreAbsence);
+      if (found?.isDirectory() || found?.isFile()) hostFolders.push(path);
     }
     await this.refuseOwnFolders(hostFolders);
     return volumes.length + hostFolders.length > 0 ? { volumes, hostFolders } : null;

@@ -42,6 +42,8 @@ export class BackupRunner {
   #uploading = 0;
   /** Gives a node that cannot write its index a deadline, too. */
   #scheduleSeenMs: number | undefined;
+  /** What the latest scheduled snapshot lacks. Nobody has watched it, so the status says so. */
+  #warning: string | undefined;
 
   constructor(application: LocalApplication) {
     this.#application = application;
@@ -51,7 +53,7 @@ export class BackupRunner {
   check(): void {
     const { members, policy, snapshots } = this.#application;
     if (members.length === 0) return;
-    this.#followSchedule('snapshot', () => this.#take('schedule', UNWATCHED));
+    this.#followSchedule('snapshot', () => this.#takeScheduled());
     this.#followSchedule('verify', async () => {
       const latest = snapshots.all.find(isBackup);
       if (latest) await this.verify(latest.id, UNWATCHED);
@@ -104,7 +106,7 @@ export class BackupRunner {
         deadlineFromMs: sinceMs,
       }),
       verifyProblem: isCovered ? verifyProblem : undefined,
-      problem: [...this.#failures.values()][0]?.problem,
+      problem: [...this.#failures.values()][0]?.problem ?? this.#warning,
     };
   }
 
@@ -171,6 +173,12 @@ export class BackupRunner {
       if (this.#uploading > 0) await snapshots.unlist(removed.map(({ id }) => id));
       else await snapshots.remove(removed, components.signal);
     });
+  }
+
+  async #takeScheduled(): Promise<void> {
+    const warnings: string[] = [];
+    await this.#take('schedule', { ...UNWATCHED, warn: (text) => warnings.push(text) });
+    this.#warning = warnings[0]?.slice(0, limits.backupProblemLength);
   }
 
   #take(trigger: VolumeSnapshot['trigger'], progress: JobProgress): Promise<VolumeSnapshot | null> {

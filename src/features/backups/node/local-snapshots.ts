@@ -2,6 +2,7 @@
  * The snapshots of one application on this node: `backups/APPLICATION/index.json`, and beside it a
  * folder and a password file for each repository. There is more than one only after damage.
  */
+
 import { randomBytes } from 'node:crypto';
 import { mkdir, readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,8 +12,10 @@ import { parseJson } from '../../../core/base/parse-json.ts';
 import { COPY_DESTINATIONS } from '../../../core/model/spec/volume.ts';
 import { replaceFile } from '../../../io/replace-file.ts';
 import { syncFileSystem } from '../../../io/sync-files.ts';
+import { systemCode } from '../../../io/system-code.ts';
 import { sortNewestFirst } from '../core/policy.ts';
-import { type SnapshotCopy, snapshotSchema, type VolumeSnapshot } from '../core/snapshot.ts';
+import { snapshotSchema, type VolumeSnapshot } from '../core/snapshot.ts';
+import type { OpenedCopy } from '../ports/snapshot-copies.ts';
 import { ResticRepository } from './restic.ts';
 
 const INDEX = 'index.json';
@@ -54,7 +57,7 @@ export class LocalSnapshots {
    * After damage to the index, the old repositories stay on the disk, where restic can read them.
    */
   static async open(directory: string): Promise<LocalSnapshots> {
-    const text = await readFile(join(directory, INDEX), 'utf8').catch(() => '');
+    const text = await readUnlessLost(join(directory, INDEX));
     const index = indexSchema.safeParse(parseJson(text)).data ?? indexSchema.parse({});
     return new LocalSnapshots(directory, index);
   }
@@ -82,7 +85,7 @@ export class LocalSnapshots {
   /** A lost password shows as a damaged repository. */
   async openRepository(id: string): Promise<ResticRepository> {
     const directory = join(this.directory, id);
-    const password = await readFile(`${directory}.password`, 'utf8').catch(() => 'lost');
+    const password = await readUnlessLost(`${directory}.password`);
     return new ResticRepository(directory, password.replaceAll('\0', '') || 'lost');
   }
 
@@ -96,14 +99,14 @@ export class LocalSnapshots {
     await rm(created.directory, { recursive: true, force: true });
     await created.create(signal);
     const id = randomBytes(8).toString('hex');
-    await this.#install(id, created, []);
+    await this.#install(id, created);
     return id;
   }
 
   /** Continues a downloaded repository, so that a replacement box uploads only what changes. */
-  async adopt({ password, snapshot }: SnapshotCopy, directory: string): Promise<void> {
+  async adopt(copy: OpenedCopy, directory: string): Promise<void> {
     if (this.#index.current !== undefined || this.all.length > 0) return;
-    await this.#install(snapshot.repository, { directory, password }, [snapshot]);
+    await this.#install(copy.snapshot.repository, { directory, password: copy.password }, copy);
   }
 
   /** New snapshots must not build on a repository with a damaged file. */
@@ -147,15 +150,23 @@ export class LocalSnapshots {
   async #install(
     id: string,
     { directory, password }: Pick<ResticRepository, 'directory' | 'password'>,
-    copied: readonly VolumeSnapshot[],
+    copy?: OpenedCopy,
   ): Promise<void> {
     await replaceFile(join(this.directory, `${id}.password`), password);
     await rename(directory, join(this.directory, id));
     await syncFileSystem(this.directory);
     await this.change((index) => {
       index.current = id;
-      index.snapshots.push(...copied);
-      for (const one of copied) index.copies[one.id] = [...COPY_DESTINATIONS];
+      if (!copy) return;
+      index.snapshots.push(copy.snapshot);
+      index.copies[copy.snapshot.id] = [copy.location];
     });
   }
+}
+
+/** Empty if the file is absent or damaged. A shortage on the node says nothing about the file. */
+function readUnlessLost(path: string): Promise<string> {
+  return readFile(path, 'utf8').catch((error: unknown) =>
+    ['EMFILE', 'ENFILE', 'ENOMEM'].includes(systemCode(error)) ? Promise.reject(error) : '',
+  );
 }

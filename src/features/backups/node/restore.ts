@@ -7,7 +7,7 @@
  *    the operator has chosen to discard it.
  */
 
-import { link, mkdir, readdir, rm } from 'node:fs/promises';
+import { link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { emptyFolder } from '../../../adapters/native/remove-folder.ts';
 import { sleep } from '../../../async/sleep.ts';
@@ -290,7 +290,8 @@ async function requireNoData(application: LocalApplication, folders: DataFolders
   );
   for (const name of existing?.volumes ?? [])
     if (await hasFiles(await volumes.files.locate(name))) found.push(name);
-  for (const path of existing?.hostFolders ?? []) if (await hasFiles(path)) found.push(path);
+  for (const path of existing?.hostFolders ?? [])
+    if ((await stat(path)).isFile() || (await hasFiles(path))) found.push(path);
   if (found.length > 0) throw new CodedError('conflict', `the node has data in ${found[0]}`);
 }
 

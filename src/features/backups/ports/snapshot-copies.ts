@@ -14,6 +14,7 @@ export interface CopyTransfer {
 export interface OpenedCopy extends SnapshotCopy {
   /** Whether another site took the snapshot. The node must not keep its repository. */
   readonly isForeign: boolean;
+  readonly location: CopyDestination;
   /**
    * Durably adds the files that the directory lacks or that are damaged there: packs first, then
    * indexes, then the snapshot. Continues an earlier attempt. Rejects with `snapshot_damaged` if

@@ -29,6 +29,8 @@ const upTo = (max: number) => amount.check(z.maximum(max));
 const repository = z.string().check(z.regex(/^[a-zA-Z0-9][\w.-]{0,199}$/));
 /** A place that keeps copies, with `../` for each level up: `../s3`, `folder` or `node box2`. */
 const source = boundedString(200);
+/** The `source` of a peer is this prefix, followed by the name of the node. */
+export const PEER_SOURCE = 'node ';
 export const idPrefixSchema = z
   .string()
   .check(z.regex(/^[0-9a-f]{8,64}$/, 'expected at least 8 characters of a snapshot id'));

@@ -2,6 +2,7 @@
  * Takes a request to the place that serves it: one of the orchestrator's stores, one of its nodes,
  * or its parent. Passwords are encrypted and decrypted here, so no storage and no peer sees one.
  */
+
 import { unreachable } from '../../../../core/base/assert.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
 import { ARCHIVES, translateApplication } from '../../core/copies/layout.ts';
@@ -11,6 +12,7 @@ import {
   type CopyHeader,
   type CopyReply,
   expectReply,
+  PEER_SOURCE,
 } from '../../core/copies/messages.ts';
 import type { ForgottenCopy } from '../../core/copies/schema.ts';
 import { backupLimits } from '../../core/limits.ts';
@@ -153,7 +155,7 @@ export class CopyRouter {
     const nodes =
       application === null || application === ARCHIVES ? [] : this.#rankNodes(application);
     return [
-      ...nodes.map((node) => ({ name: `node ${node}`, node, send: callPeer(node) })),
+      ...nodes.map((node) => ({ name: PEER_SOURCE + node, node, send: callPeer(node) })),
       ...stores(),
       ...(parent ? [{ name: UP, send: parent }] : []),
     ];

@@ -5,7 +5,7 @@ import { limits } from '../../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
 import { systemCode } from '../../../../io/system-code.ts';
 import { inPhases } from '../../core/copies/layout.ts';
-import type { CopyFile } from '../../core/copies/messages.ts';
+import { type CopyFile, PEER_SOURCE } from '../../core/copies/messages.ts';
 import type { CopyTransfer, SnapshotCopies } from '../../ports/snapshot-copies.ts';
 import {
   createFolder,
@@ -56,6 +56,7 @@ export function createNodeCopies(components: TransferComponents): SnapshotCopies
         password,
         files: found.files.map(({ bytes, path }) => ({ path, bytes })),
         isForeign: found.isForeign,
+        location: found.source.startsWith(PEER_SOURCE) ? 'peer' : 'store',
         download: (target) =>
           download(new ChunkTransfer(components, application, target.signal), found, target).catch(
             throwCoded,
