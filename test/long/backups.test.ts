@@ -102,10 +102,13 @@ test('a snapshot has single host files and read-only volumes', async () => {
   }
 
   sh(`echo private >other; ln -sf ../other ${file}`);
-  for (const words of ['snapshot kiosk', 'restore kiosk --yes --discard-current']) {
+  for (const [words, problem] of [
+    ['snapshot kiosk', 'A volume is missing'],
+    ['restore kiosk --yes --discard-current', 'is a file only in the new data'],
+  ] as const) {
     const { exitCode, stderr } = await edge.cli('--context', 'root', 'volume', ...words.split(' '));
     expect(exitCode).not.toBe(0);
-    expect(stderr).toContain(file);
+    expect(stderr).toContain(problem);
   }
   expect(sh('cat other')).toBe('private\n');
 }, 600_000);
