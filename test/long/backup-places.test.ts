@@ -186,6 +186,6 @@ test('a restore follows a move, and chooses the latest snapshot of either node',
   for (const on of ['', ' --on jena', ' --on jena/jena-2']) {
     sh(`echo damaged >${fileOn('jena-2')}`);
     await tendril(`volume restore stock --yes --discard-current${on}`);
-    expect(sh(`cat ${fileOn('jena-?')}`)).toBe('newest');
+    expect(sh(`cat ${fileOn('jena-[23]')}`)).toBe('newest');
   }
 });

@@ -129,7 +129,7 @@ function findMemberObstacle(
   const isAtSite = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
   if (spec.replicas === 'per-node') return 'runs on every node';
   if (isAtSite && isForEachPlace(spec)) return 'runs at every site, so it cannot leave its own';
-  if (spec.placement.node !== undefined || spec.placement.cluster === instance.child)
+  if (spec.placement.node !== undefined || (isAtSite && spec.placement.cluster === instance.child))
     return 'is pinned by spec.placement; remove that constraint first';
   if (service.deleting) return 'is being deleted';
   if (instance.isStaging || isOnTrial(service) || isOutdatedInstance(state, instance))
