@@ -304,7 +304,9 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
       `instance ${instance.id} stays with application ${application?.name}; to move all of it, drain ${instance.child}`,
     );
   const isAnywhere = target.cluster === null && target.node === null;
-  if (isAnywhere && [placement.node, placement.cluster].includes(instance.child))
+  // The first node of a site usually has the site's name.
+  const isAtSite = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
+  if (isAnywhere && [placement.node, isAtSite && placement.cluster].includes(instance.child))
     return refuseRequest(
       'conflict',
       `instance ${instance.id} may run only on ${instance.child}, according to its service's spec.placement`,
