@@ -41,6 +41,10 @@ debootstrap:debootstrap
 systemd-nspawn:systemd-container
 qemu-system-aarch64:qemu-system-arm
 qemu-img:qemu-utils
+qemu-aarch64-static:qemu-user-static
+/usr/aarch64-linux-gnu/lib/libstdc++.so.6:libstdc++6-arm64-cross
+/usr/aarch64-linux-gnu/lib/libatomic.so.1:libatomic1-arm64-cross
+readelf:binutils
 strace:strace
 tinyproxy:tinyproxy-bin
 squid:squid-openssl
@@ -50,6 +54,7 @@ cv2:python3-opencv
 is_present() {
   case $1 in
     cv2) /usr/bin/python3 -c 'import cv2' ;; # a module of the system's Python, not a program
+    /*) [ -e "$1" ] ;;
     *) command -v "$1" ;;
   esac
 }

@@ -1,44 +1,64 @@
 /**
- * Builds the packages of tendril for the platform of this machine (docs/how-to/installing.md).
+ * Builds the packages of tendril, for any architecture on any other (docs/how-to/installing.md).
  *
- *   node scripts/package.mjs [--out FOLDER] [npm] [deb] [image]     without a kind: all three
+ *   node scripts/package.mjs [--out FOLDER] [--arch amd64|arm64]... [--node PATH]... [KIND]...
+ *
+ * The kinds are tarball, deb, image and npm, which is a tarball without Node. By default, it builds
+ * the first three, for the architectures of the given builds of Node, or else for both.
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { ARCHITECTURES, findArchitecture } from './packages/architectures.mjs';
 import { buildDeb } from './packages/deb.mjs';
 import { buildImage } from './packages/image.mjs';
+import { downloadNode, inspectNode } from './packages/node.mjs';
 import { buildTarball } from './packages/tarball.mjs';
 import { installDependencies } from './steps/install.mjs';
 import { root } from './steps/root.mjs';
 import { runNode } from './steps/run.mjs';
 
-const BUILDERS = { npm: buildTarball, deb: buildDeb, image: buildImage };
+const BUILDERS = { tarball: buildTarball, deb: buildDeb, image: buildImage, npm: buildTarball };
 
-const { positionals, values } = parseArgs({
-  options: { out: { type: 'string', default: join(root, 'packages') } },
-  allowPositionals: true,
-});
-const unknown = positionals.find((kind) => !Object.hasOwn(BUILDERS, kind));
-if (unknown !== undefined) {
-  process.stderr.write(`There is no package ${unknown}. Choose from: npm, deb, image.\n`);
-  process.exit(2);
+try {
+  await buildPackages();
+} catch (error) {
+  process.stderr.write(`error: ${error.message}\n`);
+  process.exitCode = 1;
 }
 
-installDependencies();
-if ((await runNode('scripts/build.mjs', ['--if-needed', 'tendril'])) !== 0) process.exit(1);
-process.umask(0o022); // all users of a machine run the installed program
-const out = resolve(values.out);
-mkdirSync(out, { recursive: true });
-for (const kind of positionals.length > 0 ? positionals : Object.keys(BUILDERS)) {
-  const work = mkdtempSync(join(tmpdir(), 'tendril-package-'));
-  try {
-    process.stdout.write(`${BUILDERS[kind](work, out)}\n`);
-  } catch (error) {
-    process.stderr.write(`The package ${kind} cannot be built: ${error.message}\n`);
-    process.exitCode = 1;
-  } finally {
-    rmSync(work, { recursive: true, force: true });
-  }
+async function buildPackages() {
+  const { positionals, values } = parseArgs({
+    options: {
+      out: { type: 'string', default: join(root, 'packages') },
+      arch: { type: 'string', multiple: true },
+      node: { type: 'string', multiple: true },
+    },
+    allowPositionals: true,
+  });
+  const kinds = positionals.length > 0 ? positionals : ['tarball', 'deb', 'image'];
+  const unknown = kinds.find((kind) => !Object.hasOwn(BUILDERS, kind));
+  if (unknown !== undefined)
+    throw new Error(`there is no package ${unknown}; choose from tarball, deb, image and npm`);
+  const given = values.node?.map(inspectNode);
+  const architectures =
+    values.arch?.map(findArchitecture) ?? given?.map((one) => one.architecture) ?? ARCHITECTURES;
+
+  installDependencies();
+  if ((await runNode('scripts/build.mjs', ['--if-needed', 'tendril'])) !== 0) process.exit(1);
+  process.umask(0o022); // all users of a machine run the installed program
+  const out = resolve(values.out);
+  mkdirSync(out, { recursive: true });
+  for (const architecture of architectures)
+    for (const kind of kinds) {
+      const own = given?.find((one) => one.architecture === architecture);
+      const node = kind === 'npm' ? null : (own ?? downloadNode(architecture));
+      const work = mkdtempSync(join(tmpdir(), 'tendril-package-'));
+      try {
+        process.stdout.write(`${BUILDERS[kind]({ architecture, node }, work, out)}\n`);
+      } finally {
+        rmSync(work, { recursive: true, force: true });
+      }
+    }
 }

@@ -1,46 +1,55 @@
-/** The files that all packages contain. */
+/**
+ * The files that all packages contain. A target is `{ architecture, node }`, where `node` comes
+ * from `inspectNode`, or is null.
+ */
+
 import { execFileSync } from 'node:child_process';
-import {
-  chmodSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { dirname, join } from 'node:path';
+import { chmodSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { root } from '../steps/root.mjs';
+import { locateModule } from './downloads.mjs';
+import { formatSbom } from './sbom.mjs';
 
 const readJson = (path) => JSON.parse(readFileSync(join(root, path), 'utf8'));
 
 export const manifest = readJson('package.json');
-export const platform = `${process.platform}-${process.arch}`;
+export const SBOM = 'sbom.cdx.json';
 
-/** Sources of native modules, and their builds for other platforms. */
-const UNUSED = new RegExp(
-  `/classic-level/(deps/|prebuilds/(?!${platform}(/|$)))|/koffi/(doc|lib|vendor)/|\\.(cc|hh|inc)$`,
-);
+export function nameOf({ architecture }) {
+  return `tendril-${manifest.version}-linux-${architecture.cpu}`;
+}
+
+/** Copies the modules that cannot be bundled, and returns their folders. */
+function copyModules({ cpu }, folder) {
+  // Sources of native modules, and their builds for other platforms.
+  const unused = new RegExp(
+    `/classic-level/(deps/|prebuilds/(?!linux-${cpu}(/|$)))|/koffi/(doc|lib|vendor)/|\\.(cc|hh|inc)$`,
+  );
+  const isNeeded = ({ dev, os = ['linux'], cpu: cpus = [cpu] }) =>
+    !dev && os.includes('linux') && cpus.includes(cpu);
+  return Object.entries(readJson('package-lock.json').packages)
+    .filter(([path, entry]) => path !== '' && isNeeded(entry))
+    .map(([path, entry]) => {
+      const filter = (source) => !unused.test(source);
+      cpSync(locateModule(path, entry), join(folder, path), { recursive: true, filter });
+      return join(folder, path);
+    });
+}
 
 /** The program with its native modules, so that no machine needs a registry. */
-export function copyProgram(folder) {
-  const copy = (path) =>
-    cpSync(join(root, path), join(folder, path), {
-      recursive: true,
-      filter: (source) => !UNUSED.test(source),
-    });
+export function copyProgram({ architecture, node }, folder) {
+  const copy = (path) => cpSync(join(root, path), join(folder, path), { recursive: true });
   // dist/ also has the chunks of other programs, and of earlier builds.
-  const built = [
-    ...readJson('dist/.tendril.json').outputs,
-    ...readJson('dist/.web.json').outputs,
-    'third-party-notices.txt',
-  ];
-  const modules = Object.entries(readJson('package-lock.json').packages)
-    .filter(([path, { dev }]) => path !== '' && !dev && existsSync(join(root, path)))
-    .map(([path]) => path);
-  for (const path of ['bin', 'CHANGELOG.md', 'LICENSE', 'README.md', ...modules]) copy(path);
+  const builds = [readJson('dist/.tendril.json'), readJson('dist/.web.json')];
+  for (const path of [...builds.flatMap(({ outputs }) => outputs), 'third-party-notices.txt'])
+    copy(join('dist', path));
+  for (const path of ['bin', 'CHANGELOG.md', 'LICENSE', 'README.md']) copy(path);
   copyDocs(folder);
-  for (const path of built) copy(join('dist', path));
+  for (const [path, source] of node?.files ?? [])
+    cpSync(source, join(folder, 'node', path), { dereference: true });
+  const bundled = builds.flatMap(({ packages }) => packages.map((path) => join(root, path)));
+  const modules = copyModules(architecture, folder);
+  writeFileSync(join(folder, SBOM), formatSbom(manifest, [...bundled, ...modules], node));
   const { name, version, description, license, type, engines, bin, dependencies } = manifest;
   const packed = {
     name,
@@ -52,8 +61,9 @@ export function copyProgram(folder) {
     bin,
     dependencies,
     bundleDependencies: Object.keys(dependencies),
-    os: [process.platform],
-    cpu: [process.arch],
+    os: ['linux'],
+    cpu: [architecture.cpu],
+    nodeVersion: node?.version,
   };
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(packed, null, 2)}\n`);
 }
@@ -64,35 +74,16 @@ export function copyDocs(folder) {
     cpSync(join(root, path), join(folder, path), { recursive: true });
 }
 
-/** The program with the Node that runs this script, below the root of a system. */
-export function installWithNode(system) {
+/** The program with its Node, below the root of a system. */
+export function installWithNode(target, system) {
   const folder = join(system, 'usr/lib/tendril');
-  copyProgram(folder);
-  cpSync(process.execPath, join(folder, 'node'));
-  cpSync(nodeLicence(), join(folder, 'LICENSE.node'));
+  copyProgram(target, folder);
   const launcher = join(folder, 'bin/tendril');
   const text = readFileSync(launcher, 'utf8');
-  writeFileSync(launcher, text.replace(/^#!.*/, '#!/usr/lib/tendril/node'));
+  writeFileSync(launcher, text.replace(/^#!.*/, '#!/usr/lib/tendril/node/bin/node'));
   chmodSync(launcher, 0o755);
   mkdirSync(join(system, 'usr/bin'), { recursive: true });
   symlinkSync('../lib/tendril/bin/tendril', join(system, 'usr/bin/tendril'));
-}
-
-function nodeLicence() {
-  const prefix = dirname(dirname(process.execPath));
-  const places = ['LICENSE', 'share/doc/node/LICENSE', 'share/doc/nodejs/LICENSE'];
-  const found = places.map((path) => join(prefix, path)).find((path) => existsSync(path));
-  if (found === undefined) throw new Error(`the licence of Node is not below ${prefix}`);
-  return found;
-}
-
-/** The shared libraries that Node loads. Those of Node's own builds are on every Debian. */
-export function nodeLibraries() {
-  const paths = execFileSync('ldd', [process.execPath], { encoding: 'utf8' }).match(/\/\S+/g);
-  const common = /\/(ld-linux[^/]*|lib(atomic|c|dl|gcc_s|m|pthread|rt|stdc\+\+)\.so\.\d+)$/;
-  const other = paths.find((path) => !common.test(path));
-  if (other !== undefined) throw new Error(`this Node needs ${other}; use one from nodejs.org`);
-  return paths;
 }
 
 /** The same files give the same archive. */

@@ -1,9 +1,9 @@
 /** The package for Debian and its relatives: the program, Node, and a unit for systemd. */
 import { execFileSync } from 'node:child_process';
-import { chmodSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../steps/root.mjs';
-import { installWithNode, manifest, nodeLibraries } from './contents.mjs';
+import { installWithNode, manifest } from './contents.mjs';
 
 /** Where the files of scripts/packages/debian/ go. */
 const PLACES = {
@@ -13,12 +13,12 @@ const PLACES = {
   prerm: 'DEBIAN/prerm',
 };
 
-export function buildDeb(work, out) {
-  const architecture = execFileSync('dpkg', ['--print-architecture'], { encoding: 'utf8' }).trim();
+export function buildDeb(target, work, out) {
+  const architecture = target.architecture.name;
   // For dpkg, a tilde marks a pre-release.
   const version = manifest.version.replace('-', '~');
-  const needsAtomic = nodeLibraries().some((path) => path.includes('libatomic'));
-  installWithNode(work);
+  const needsAtomic = target.node.systemLibraries.has('libatomic.so.1');
+  installWithNode(target, work);
   chmodSync(work, 0o755);
   for (const [name, place] of Object.entries(PLACES))
     cpSync(join(root, 'scripts/packages/debian', name), join(work, place));
@@ -29,7 +29,7 @@ export function buildDeb(work, out) {
     Maintainer: 'The Tendril authors',
     Section: 'admin',
     Priority: 'optional',
-    Depends: `libc6 (>= ${neededGlibc()}), libgcc-s1, libstdc++6, mount${needsAtomic ? ', libatomic1' : ''}`,
+    Depends: `libc6 (>= ${target.node.glibc}), libgcc-s1, libstdc++6, mount${needsAtomic ? ', libatomic1' : ''}`,
     Recommends: 'iproute2, nftables, restic, rsync',
     Suggests: 'docker.io, python3',
     Description: `orchestrator for the edge\n ${manifest.description}`,
@@ -40,10 +40,4 @@ export function buildDeb(work, out) {
   const file = join(out, `tendril_${version}_${architecture}.deb`);
   execFileSync('dpkg-deb', ['--root-owner-group', '-Zgzip', '-z6', '--build', work, file]);
   return file;
-}
-
-/** The newest version among the symbols that Node uses. */
-function neededGlibc() {
-  const symbols = readFileSync(process.execPath, 'latin1').matchAll(/GLIBC_2\.(\d+)/g);
-  return `2.${Math.max(...[...symbols].map(([, minor]) => Number(minor)))}`;
 }

@@ -1,21 +1,22 @@
 /**
  * The container image, as an archive for `docker load`. It has no base image: its one layer has the
- * program, Node, and the libraries of this machine that Node needs.
+ * program, Node, and the system libraries that this Node or one from an upgrade needs.
  */
+
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { installWithNode, manifest, nodeLibraries, platform, tar } from './contents.mjs';
+import { basename, join } from 'node:path';
+import { installWithNode, manifest, nameOf, tar } from './contents.mjs';
+import { SYSTEM_LIBRARIES } from './node.mjs';
 
-/** Images name architectures as Go does. */
-const ARCHITECTURES = { x64: 'amd64', ia32: '386' };
 /** On Debian: the licences of the libraries. */
 const NOTICES = ['libc6', 'libstdc++6'].map((name) => `/usr/share/doc/${name}/copyright`);
 
-export function buildImage(work, out) {
+export function buildImage(target, work, out) {
   const system = join(work, 'system');
-  installWithNode(system);
-  for (const path of [...nodeLibraries(), ...NOTICES.filter((notice) => existsSync(notice))])
+  installWithNode(target, system);
+  copyLibraries(target.architecture, system);
+  for (const path of NOTICES.filter((notice) => existsSync(notice)))
     cpSync(path, join(system, path), { dereference: true });
   mkdirSync(join(system, 'var/lib'), { recursive: true });
   mkdirSync(join(system, 'var/lib/tendril'), { mode: 0o700 });
@@ -24,7 +25,7 @@ export function buildImage(work, out) {
 
   const layer = createHash('sha256').update(readFileSync(join(work, 'layer.tar')));
   const config = {
-    architecture: ARCHITECTURES[process.arch] ?? process.arch,
+    architecture: target.architecture.name,
     os: 'linux',
     config: {
       Entrypoint: ['/usr/bin/tendril'],
@@ -40,7 +41,21 @@ export function buildImage(work, out) {
   const index = [{ Config: 'config.json', RepoTags: [tag], Layers: ['layer.tar'] }];
   writeFileSync(join(work, 'config.json'), JSON.stringify(config));
   writeFileSync(join(work, 'manifest.json'), JSON.stringify(index));
-  const file = join(out, `tendril-${manifest.version}-${platform}.image.tar.gz`);
+  const file = join(out, `${nameOf(target)}.image.tar.gz`);
   tar(file, work, ['manifest.json', 'config.json', 'layer.tar'], '--gzip');
   return file;
+}
+
+/** Takes the libraries of this machine, or those that Debian has for cross-compilers. */
+function copyLibraries({ loader, name, triplet }, system) {
+  const paths = [loader, ...SYSTEM_LIBRARIES.map((library) => `/lib/${triplet}/${library}`)];
+  const folder = [`/usr/lib/${triplet}`, `/usr/${triplet}/lib`].find((one) =>
+    paths.every((path) => existsSync(join(one, basename(path)))),
+  );
+  if (folder === undefined)
+    throw new Error(
+      `the image needs libraries for ${name}: apt install libstdc++6-${name}-cross libatomic1-${name}-cross`,
+    );
+  for (const path of paths)
+    cpSync(join(folder, basename(path)), join(system, path), { dereference: true });
 }

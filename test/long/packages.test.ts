@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startDockerRig } from '../rig/docker.ts';
-import { buildPackage, changePackage } from '../rig/packages.ts';
+import { buildPackage, changePackage, PACKAGE_SCRIPT } from '../rig/packages.ts';
 import { until } from '../rig/until.ts';
 
 const run = promisify(execFile);
@@ -163,4 +163,27 @@ test('npm installs the tarball without a registry', async () => {
   expect(stdout).toMatch(/^tendril \d/);
   const page = join(prefix, 'lib/node_modules/tendril/docs/reference/limits.md');
   expect(await readFile(page, 'utf8')).toMatch(/^# Limits/);
+});
+
+test('a download of Node is used only if it has the published hash', async () => {
+  const source = await readFile(join(PACKAGE_SCRIPT, '../packages/node.mjs'), 'utf8');
+  const version = /NODE_VERSION = '(.*)'/.exec(source)?.[1];
+  const name = `node-v${version}-linux-${process.arch}.tar.gz`;
+  const sh = (script: string) => run('sh', ['-ec', script], { cwd: folder });
+  // The build never runs Node, so any small program can take its place in the mirror.
+  await sh(`mkdir -p v${version} node/bin node/include/node; cp /bin/true node/bin/node
+printf '#define NODE_%s_VERSION 77\\n' MAJOR MINOR PATCH >node/include/node/node_version.h
+cd v${version}; tar -czf ${name} -C .. node; sha256sum ${name} >SHASUMS256.txt; echo >>${name}`);
+  const build = () =>
+    sh(`export NODEJS_ORG_MIRROR=file://$PWD TENDRIL_PACKAGE_CACHE=$PWD/cache
+${process.execPath} ${PACKAGE_SCRIPT} --out mirrored --arch ${process.arch} tarball`);
+  await expect(build()).rejects.toThrow('does not have its published hash');
+  await sh(`truncate -s -1 v${version}/${name}`);
+  await build();
+
+  const { components } = JSON.parse((await sh('cat mirrored/*.cdx.json')).stdout);
+  const names = components.map((one: { name: string }) => one.name);
+  expect(names).toEqual(expect.arrayContaining(['fastify', 'koffi', 'preact']));
+  expect(names).not.toContain('vitest');
+  expect(components.at(-1)).toMatchObject({ name: 'node', version: '77.77.77' });
 });
