@@ -1,61 +1,101 @@
-/** Reads the tarball that `npm run package` builds. */
-import { Readable } from 'node:stream';
+/** Reads the tarball that `npm run package` builds. All functions fail with `invalid_package`. */
+import { pipeline, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { promisify } from 'node:util';
-import { gunzip } from 'node:zlib';
+import { createGunzip, createGzip } from 'node:zlib';
 import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { type PackageFacts, VERSION_PATTERN } from '../../core/base/versions.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { readTar, segmentsOf } from '../../formats/tar.ts';
+import { readTar, segmentsOf, type TarEntry, writeTar } from '../../formats/tar.ts';
+import { systemCode } from '../../io/system-code.ts';
 import { PROGRAM_PATH } from './version-folders.ts';
 
 export interface PackageContents extends PackageFacts {
+  /** The version of the Node that belongs to the package, if it has one. */
+  readonly nodeVersion: string | undefined;
   /** The files, keyed by their path in the package. */
   readonly files: ReadonlyMap<string, Uint8Array>;
 }
 
+type PackedBytes = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+
+const NODE_FOLDER = 'node/';
+const versionSchema = z.string().check(z.regex(VERSION_PATTERN));
+
 const manifestSchema = z.object({
   name: z.literal('tendril'),
-  version: z.string().check(z.regex(VERSION_PATTERN)),
+  version: versionSchema,
+  nodeVersion: z.optional(versionSchema),
   os: z.tuple([z.string()]),
   cpu: z.tuple([z.string()]),
 });
 
-/** Unpacks and validates a package. Rejects with `invalid_package`. */
+/** Unpacks and validates a package without Node, such as the `program` of `splitPackage`. */
 export async function readPackage(packed: Uint8Array): Promise<PackageContents> {
-  const archive = await promisify(gunzip)(packed, { maxOutputLength: limits.packageBytes }).catch(
-    (error: NodeJS.ErrnoException) => {
-      throw new CodedError('invalid_package', whyNotUnpacked(error), [], error);
-    },
-  );
-  const files = await filesIn(archive).catch((error: Error) => {
-    const what =
-      error instanceof CodedError ? 'its archive is damaged or incomplete' : error.message;
-    throw new CodedError('invalid_package', what, [], error);
-  });
+  const files = new Map<string, Buffer>();
+  for await (const { content, path } of readFiles([packed], limits.packageBytes))
+    files.set(path, await buffer(Readable.from(content)));
   const manifest = manifestSchema.safeParse(parseJson(files.get('package.json')?.toString() ?? ''));
   if (!manifest.success || !files.has(PROGRAM_PATH))
     throw new CodedError('invalid_package', 'it is not a tendril package for a specific platform');
-  const { cpu, os, version } = manifest.data;
-  return { version, platform: `${os[0]}-${cpu[0]}`, files };
+  const { cpu, nodeVersion, os, version } = manifest.data;
+  return { version, nodeVersion, platform: `${os[0]}-${cpu[0]}`, files };
 }
 
-function whyNotUnpacked({ code }: NodeJS.ErrnoException): string {
-  if (code === 'Z_BUF_ERROR') return 'it is truncated';
-  if (code === 'ERR_BUFFER_TOO_LARGE') return `it unpacks to over ${limits.packageBytes} bytes`;
-  return 'it is damaged, or it is not a .tgz file';
-}
-
-async function filesIn(archive: Buffer): Promise<Map<string, Buffer>> {
-  const files = new Map<string, Buffer>();
-  for await (const { content, kind, path } of readTar(Readable.from([archive]))) {
-    if (kind === 'folder') continue;
-    const [top, ...segments] = segmentsOf(path);
-    if (kind !== 'file' || top !== 'package' || segments.includes('..'))
-      throw new Error(`${path} is not a plain file of the package`);
-    files.set(segments.join('/'), await buffer(Readable.from(content)));
+/**
+ * Separates Node, which is nine tenths of a package and changes less often, so that only the nodes
+ * that lack it download it. Both parts have the format of a package.
+ */
+export async function splitPackage(packed: Buffer): Promise<{ program: Buffer; nodejs?: Buffer }> {
+  let hasNode = false;
+  async function* select(wantsNode: boolean): AsyncGenerator<TarEntry> {
+    for await (const entry of readFiles([packed], limits.fullPackageBytes)) {
+      const isNode = entry.path.startsWith(NODE_FOLDER);
+      hasNode ||= isNode;
+      const path = `package/${entry.path.slice(isNode ? NODE_FOLDER.length : 0)}`;
+      if (isNode === wantsNode) yield { ...entry, path };
+    }
   }
-  return files;
+  const pack = (entries: AsyncIterable<TarEntry>) =>
+    buffer(pipeline(writeTar(entries), createGzip(), () => undefined));
+  const nodejs = await pack(select(true));
+  return hasNode ? { program: await pack(select(false)), nodejs } : { program: packed };
+}
+
+/** Yields the files with their paths in the package, and keeps none of them in memory. */
+export async function* readFiles(packed: PackedBytes, maxBytes: number): AsyncGenerator<TarEntry> {
+  for await (const entry of explainDamage(readTar(decompress(packed, maxBytes)))) {
+    if (entry.kind === 'folder') continue;
+    const [top, ...segments] = segmentsOf(entry.path);
+    if (entry.kind !== 'file' || top !== 'package' || segments.includes('..'))
+      throw new CodedError('invalid_package', `${entry.path} is not a plain file of the package`);
+    yield { ...entry, path: segments.join('/'), content: explainDamage(entry.content) };
+  }
+}
+
+async function* decompress(packed: PackedBytes, maxBytes: number): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
+  for await (const chunk of pipeline(Readable.from(packed), createGunzip(), () => undefined)) {
+    bytes += chunk.length;
+    if (bytes > maxBytes)
+      throw new CodedError('invalid_package', `it unpacks to over ${maxBytes} bytes`);
+    yield chunk;
+  }
+}
+
+/** By the error codes of zlib and of the tar reader. */
+const DAMAGES: Readonly<Record<string, string>> = {
+  Z_BUF_ERROR: 'it is truncated',
+  Z_DATA_ERROR: 'it is damaged, or it is not a .tgz file',
+  runtime_failed: 'its archive is damaged or incomplete',
+};
+
+async function* explainDamage<T>(items: Iterable<T> | AsyncIterable<T>): AsyncGenerator<T> {
+  try {
+    yield* items;
+  } catch (error) {
+    const damage = DAMAGES[systemCode(error)];
+    throw damage ? new CodedError('invalid_package', damage, [], error) : error;
+  }
 }

@@ -1,13 +1,16 @@
 /** Replaces the current process using execve(2), which Node 20 does not expose. */
+import { execFile } from 'node:child_process';
 import { realpath } from 'node:fs/promises';
-import { getSystemErrorName } from 'node:util';
+import { getSystemErrorName, promisify } from 'node:util';
 import koffi from 'koffi';
 import { CodedError } from '../../core/model/errors.ts';
+import type { NodeBuild } from './version-folders.ts';
 
 const libc = koffi.load(null);
 const execve = libc.func('int execve(const char *, const char **, const char **)');
 const fcntl = libc.func('int fcntl(int, int, ...)');
 const F_SETFD = 2;
+const PROBE_TIMEOUT_MS = 60_000;
 
 /**
  * Checks that the files from which this process started still exist. A process can outlive them,
@@ -23,16 +26,35 @@ export async function checkReplaceable(): Promise<void> {
     });
 }
 
+/** Rejects unless the build runs on this machine, because there is no way back from execve. */
+export async function checkNodeStarts({ executable, version }: NodeBuild): Promise<void> {
+  const options = { killSignal: 'SIGKILL', timeout: PROBE_TIMEOUT_MS } as const;
+  const problem = await promisify(execFile)(
+    executable,
+    ['-p', 'process.versions.node'],
+    options,
+  ).then(
+    ({ stdout }) => (stdout.trim() === version ? null : 'it has another version'),
+    ({ code, signal, stderr }) =>
+      code === 'EACCES'
+        ? 'mount the data directory without noexec'
+        : stderr?.trim().split('\n')[0]?.replaceAll(executable, 'node') ||
+          `it ended with ${signal ?? code}`,
+  );
+  if (problem !== null)
+    throw new CodedError('invalid_package', `Node ${version} does not start here: ${problem}`);
+}
+
 /**
  * Starts this program again with the same arguments. The process keeps its id, so systemd, a
  * container engine and a shell notice nothing.
  */
-export function replaceProcess(env: NodeJS.ProcessEnv): never {
+export function replaceProcess(env: NodeJS.ProcessEnv, executable = process.execPath): never {
   // Clear the close-on-exec flag that Node sets on the standard streams, so that the new program
   // inherits them.
   for (const descriptor of [0, 1, 2]) fcntl(descriptor, F_SETFD, 'int', 0);
-  const words = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
+  const words = [executable, ...process.execArgv, ...process.argv.slice(1)];
   const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
-  execve(process.execPath, [...words, null], [...variables, null]);
-  throw new Error(`${process.execPath} cannot be started: ${getSystemErrorName(-koffi.errno())}`);
+  execve(executable, [...words, null], [...variables, null]);
+  throw new Error(`${executable} cannot be started: ${getSystemErrorName(-koffi.errno())}`);
 }

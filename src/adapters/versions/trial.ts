@@ -8,6 +8,8 @@ import { spawn } from 'node:child_process';
 import { CONFIRMED } from './launch.ts';
 
 export interface TrialInit {
+  /** The Node that runs the version. The default is the running one. */
+  readonly executable?: string | undefined;
   /** The arguments for Node. */
   readonly words: readonly string[];
   readonly env: NodeJS.ProcessEnv;
@@ -24,7 +26,7 @@ const STOP_TIMEOUT_MS = 10_000;
 /** Runs the new version on trial. Resolves with the reason if it failed, or with null otherwise. */
 export async function runTrial(init: TrialInit): Promise<string | null> {
   const { accept, env, stopped, timeoutMs, words } = init;
-  const child = spawn(process.execPath, words, {
+  const child = spawn(init.executable ?? process.execPath, words, {
     env,
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
   });

@@ -1,14 +1,17 @@
 /**
  * The versions that upgrades have installed on a node, in `versions/` of its data directory. The
- * file `current` names the last version that has passed its trial.
+ * file `current` names the last version that has passed its trial. Each version names its Node in
+ * a file, and the builds of Node are beside the versions, which share them (ADR 0095).
  *
  *  - upgrade/atomic-switch: `current` changes atomically, and only after the whole version is on
  *    disk. After a power cut at any moment, a node therefore starts a version that has worked.
  */
+
 import { existsSync, readFileSync, statSync } from 'node:fs';
-import { mkdir, open, readdir, rm } from 'node:fs/promises';
+import { mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { VERSION_PATTERN } from '../../core/base/versions.ts';
+import type { TarEntry } from '../../formats/tar.ts';
 import { replaceFile, syncFolder } from '../../io/replace-file.ts';
 import { syncEach } from '../../io/sync-files.ts';
 
@@ -17,6 +20,12 @@ import { syncEach } from '../../io/sync-files.ts';
  */
 export const PROGRAM_PATH = 'dist/tendril.js';
 const CURRENT = 'current';
+const NODE_VERSION_FILE = '.node-version';
+
+export interface NodeBuild {
+  readonly version: string;
+  readonly executable: string;
+}
 
 export class VersionFolders {
   readonly #dataDirectory: string;
@@ -29,6 +38,18 @@ export class VersionFolders {
 
   programOf(version: string): string {
     return join(this.#directory, version, PROGRAM_PATH);
+  }
+
+  /** The Node that the version needs. Null if it is the running one, or is not in `versions/`. */
+  findOtherNode(version: string): NodeBuild | null {
+    try {
+      const wanted = readFileSync(join(this.#directory, version, NODE_VERSION_FILE), 'utf8');
+      const executable = join(this.#directory, folderOfNode(wanted), 'bin/node');
+      const isOther = VERSION_PATTERN.test(wanted) && wanted !== process.versions.node;
+      return isOther && existsSync(executable) ? { version: wanted, executable } : null;
+    } catch {
+      return null;
+    }
   }
 
   /** The current version. Null if there is none, or if another user could have written it. */
@@ -48,7 +69,12 @@ export class VersionFolders {
     await replaceFile(join(this.#directory, CURRENT), `${version}\n`);
   }
 
-  async unpack(version: string, files: ReadonlyMap<string, Uint8Array>): Promise<void> {
+  async unpack(
+    version: string,
+    packed: ReadonlyMap<string, Uint8Array>,
+    nodeVersion = process.versions.node,
+  ): Promise<void> {
+    const files = new Map(packed).set(NODE_VERSION_FILE, Buffer.from(nodeVersion));
     const folders = new Set([this.#dataDirectory]);
     const pathOf = (name: string) => join(this.#directory, version, name);
     for (const name of files.keys()) {
@@ -56,26 +82,54 @@ export class VersionFolders {
       if (!folders.has(folder)) await mkdir(folder, { recursive: true, mode: 0o700 });
       for (let up = folder; !folders.has(up); up = dirname(up)) folders.add(up);
     }
-    await syncEach([...files], ([name, content]) => writeDurably(pathOf(name), content));
+    await syncEach([...files], ([name, content]) => writeDurably(pathOf(name), content, 0o600));
     await syncEach([...folders], syncFolder);
   }
 
-  /** Removes all installed versions except `version`. */
+  /** Writes a build of Node, and gives it its name only if `check` resolves. */
+  async unpackNode(
+    version: string,
+    files: AsyncIterable<Pick<TarEntry, 'content' | 'path'>>,
+    check: (build: NodeBuild) => Promise<void>,
+  ): Promise<void> {
+    const draft = join(this.#directory, folderOfNode('draft'));
+    const folders = new Set([draft]);
+    for await (const { content, path } of files) {
+      const folder = dirname(join(draft, path));
+      await mkdir(folder, { recursive: true, mode: 0o700 });
+      await writeDurably(join(draft, path), content, 0o755);
+      folders.add(folder);
+    }
+    await check({ version, executable: join(draft, 'bin/node') });
+    await syncEach([...folders], syncFolder);
+    await rename(draft, join(this.#directory, folderOfNode(version)));
+    await syncFolder(this.#directory);
+  }
+
+  /** Removes everything except `version` and the running Node. */
   async keepOnly(version: string): Promise<void> {
     if (!existsSync(this.#directory)) return;
     // If another version has superseded the one in `current`, delete the file instead of updating
     // it, because it may only name a version that has passed its trial.
     if (this.current() !== version) await rm(join(this.#directory, CURRENT), { force: true });
     for (const name of await readdir(this.#directory))
-      if (name !== version && name !== CURRENT)
+      if (![version, CURRENT, folderOfNode(process.versions.node)].includes(name))
         await rm(join(this.#directory, name), { recursive: true, force: true });
   }
 }
 
-async function writeDurably(path: string, content: Uint8Array): Promise<void> {
-  const file = await open(path, 'w', 0o600);
+function folderOfNode(version: string): string {
+  return `node-${version}`;
+}
+
+async function writeDurably(
+  path: string,
+  content: Uint8Array | TarEntry['content'],
+  mode: number,
+): Promise<void> {
+  const file = await open(path, 'w', mode);
   try {
-    await file.writeFile(content);
+    await writeFile(file, content);
     await file.sync();
   } finally {
     await file.close();

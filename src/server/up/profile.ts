@@ -1,5 +1,7 @@
 /** The settings of a node, stored in its data directory. */
+
 import * as z from 'zod/mini';
+import { UPGRADE_KEY_PATTERN } from '../../core/base/versions.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { labelsSchema } from '../../core/model/labels.ts';
 import { MEASURED_RESOURCES } from '../../core/model/spec/self-organising.ts';
@@ -99,6 +101,7 @@ const profileSchema = z.object({
   memory: z.optional(z.number()),
   /** Whether a service may run with the rights of tendril. */
   isolation: z.optional(z.enum(ISOLATIONS)),
+  upgradeKey: z.optional(z.string().check(z.regex(UPGRADE_KEY_PATTERN))),
 });
 /** Kept between starts, so that a restart needs no options. */
 export type Profile = z.output<typeof profileSchema>;

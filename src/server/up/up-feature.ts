@@ -1,9 +1,11 @@
 /** What a feature adds to the process of `tendril up` (`src/features/up.ts`). */
+
 import type { RecentLines } from '../../adapters/log-lines/recent-lines.ts';
 import type { LaunchVariables } from '../../adapters/versions/launch.ts';
 import type { CommandEntry } from '../../cli/command-list.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
+import type { Store } from '../../ports/store.ts';
 import type { NodeComponents, NodeParts, NodeSettings } from './run-node.ts';
 
 export interface UpFeature<Service = unknown> {
@@ -35,6 +37,9 @@ export interface ProcessContext extends ProcessControl {
   /** The node's data directory. */
   readonly directory: string;
   readonly software: string;
+  readonly store: Store;
+  /** The value of `--upgrade-key`. */
+  readonly upgradeKey: string | undefined;
 }
 
 /** The services of one process. They outlive a change of the node's role. */

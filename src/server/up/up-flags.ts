@@ -7,6 +7,7 @@ import { OVERLOAD_LIMITS, type OverloadLimits } from '../../core/agent/machine-u
 import { parseDurationMs } from '../../core/base/duration.ts';
 import { parsePosition } from '../../core/base/position.ts';
 import { parseBytes, parseCores } from '../../core/base/quantity.ts';
+import { UPGRADE_KEY_PATTERN } from '../../core/base/versions.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { isTrustedLabel } from '../../core/model/labels.ts';
 import { DEVICE_KIND_HINT, DEVICE_KIND_PATTERN } from '../../core/model/spec/devices.ts';
@@ -62,6 +63,7 @@ export interface UpFlags extends LogFlags, DnsFlags, OidcFlags {
   readonly cpu?: string;
   readonly memory?: string;
   readonly isolation?: string;
+  readonly upgradeKey?: string;
   readonly certificateLifetime?: string;
   readonly saveContext: string | boolean;
   readonly logFormat?: string;
@@ -197,6 +199,10 @@ function addMachineFlags(command: Command): void {
 function addOutputFlags(command: Command): void {
   command
     .option(
+      '--upgrade-key <KEY>',
+      'accept only upgrades signed with this key, from `tendril upgrade-key show`',
+    )
+    .option(
       '--certificate-lifetime <TIME>',
       'lifetime of the certificates that this orchestrator issues (default: 90d)',
     )
@@ -248,6 +254,7 @@ export function parseFlags(
     devices: flags.device?.map(parseDevice),
     cpu: ifGiven(flags.cpu, (text) => amount(parseCores, text, '--cpu')),
     memory: ifGiven(flags.memory, (text) => amount(parseBytes, text, '--memory')),
+    upgradeKey: ifGiven(flags.upgradeKey, parseUpgradeKey),
     isolation: ifGiven(flags.isolation, (text) =>
       oneOf<IsolationMode>(ISOLATIONS, text, '--isolation'),
     ),
@@ -376,5 +383,13 @@ function readPosition(text: string): Position {
   throw new CodedError(
     'invalid_request',
     `--position ${text}: expected LATITUDE,LONGITUDE such as 48.25,11.65`,
+  );
+}
+
+function parseUpgradeKey(text: string): string {
+  if (UPGRADE_KEY_PATTERN.test(text)) return text;
+  throw new CodedError(
+    'invalid_request',
+    '--upgrade-key needs the public key that `tendril upgrade-key show FILE` prints',
   );
 }

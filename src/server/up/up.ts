@@ -68,6 +68,8 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
           logger,
           directory: directory.path,
           software: context.software,
+          store,
+          upgradeKey: profile.upgradeKey,
         }),
         dockerHost: options.dockerHost,
         certificateLifetimeMs: options.certificateLifetimeMs,

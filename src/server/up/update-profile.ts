@@ -68,6 +68,7 @@ export interface UpOptions extends OidcFlags {
   readonly cpu?: number | undefined;
   readonly memory?: number | undefined;
   readonly isolation?: IsolationMode | undefined;
+  readonly upgradeKey?: string | undefined;
   readonly certificateLifetimeMs?: number | undefined;
   readonly dockerHost?: string | undefined;
 }
@@ -212,6 +213,7 @@ function mergeSettings(
     ...optional('cpu', options.cpu ?? stored?.cpu),
     ...optional('memory', options.memory ?? stored?.memory),
     ...optional('isolation', options.isolation ?? stored?.isolation),
+    ...optional('upgradeKey', options.upgradeKey ?? stored?.upgradeKey),
   };
 }
 

@@ -4,7 +4,7 @@ import type { ApiFeature, ForwardedRequest } from '../../../api/feature.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { upgradeOrderSchema } from '../core/schema.ts';
+import { listOrderedBlobs, upgradeOrderSchema } from '../core/schema.ts';
 import { type UpgradeRouter, upgradeRoutes } from './routes.ts';
 
 /** Matches the upgrade route of the cluster, or of a cluster below it. */
@@ -41,6 +41,6 @@ async function readUpgradeOrder(
   const text = Buffer.concat(chunks).toString();
   const order = tolerant(upgradeOrderSchema).safeParse(parseJson(text)).data;
   if (order && request.backend.may('system.write'))
-    router.allowPackage(cluster, order.package.sha256);
+    for (const sha256 of listOrderedBlobs(order)) router.allowPackage(cluster, sha256);
   return text;
 }

@@ -2,18 +2,22 @@
  * Drives the upgrade of one node, following the decisions of
  * `features/upgrades/core/node-upgrade.ts`.
  */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterPath } from '../../../cli/context/cluster-path.ts';
-import type { PackageFacts } from '../../../core/base/versions.ts';
+import { must } from '../../../core/base/assert.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
-import type { FileBlob } from '../../../core/model/spec/artifact.ts';
 import { NodeUpgrade, type UpgradeMove, type UpgradeOutcome } from '../core/node-upgrade.ts';
 import type { NodeToUpgrade } from '../core/schedule.ts';
-import type { UpgradeOrder, UpgradeReport } from '../core/schema.ts';
+import type { OrderedPackage, UpgradeOrder, UpgradeReport } from '../core/schema.ts';
 import type { UpgradeClient } from './upgrade-client.ts';
 
-export interface SentPackage extends PackageFacts {
-  readonly file: FileBlob;
+export interface SentRelease {
+  readonly version: string;
+  /** By platform. */
+  readonly packages: ReadonlyMap<string, OrderedPackage>;
+  /** The public half of the key that has signed the packages. */
+  readonly key: string | undefined;
 }
 
 /** Each poll costs a connection at every level, so the interval grows while nothing changes. */
@@ -30,12 +34,14 @@ const UNANSWERED: readonly ErrorCode[] = ['unreachable', 'unavailable', 'not_lea
 export async function upgradeNode(
   client: UpgradeClient,
   node: NodeToUpgrade,
-  sent: SentPackage,
+  { packages, version }: SentRelease,
   onReport: (report: UpgradeReport) => void,
 ): Promise<UpgradeOutcome> {
-  const upgrade = new NodeUpgrade(sent, performance.now());
+  const upgrade = new NodeUpgrade({ version, platforms: [...packages.keys()] }, performance.now());
+  // Any package will do for the first report, which names the node's platform.
+  let ordered = must([...packages.values()][0], 'a package');
   const send = (step: UpgradeOrder['step']) =>
-    client.send(node.cluster, node.name, { step, version: sent.version, package: sent.file });
+    client.send(node.cluster, node.name, { ...ordered, step });
   const ended = new AbortController();
   let announced: Promise<void> | undefined;
   let move: UpgradeMove = { type: 'order', step: 'report' };
@@ -45,6 +51,8 @@ export async function upgradeNode(
       await announced;
       try {
         const report = await send(move.step);
+        // The node has followed the rotations, which would only make each further poll larger.
+        ordered = { ...(packages.get(report.platform) ?? ordered), rotations: undefined };
         onReport(report);
         move = upgrade.reported(report, performance.now());
       } catch (error) {

@@ -7,28 +7,31 @@ import { readableBytes } from '../../../cli/output/amounts.ts';
 import { type ProgressDisplay, showProgress } from '../../../cli/output/progress.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { unreachable } from '../../../core/base/assert.ts';
+import { listNames } from '../../../core/base/list-names.ts';
 import type { UpgradeOutcome } from '../core/node-upgrade.ts';
 import { type NodeToUpgrade, sequenceNodes, UpgradeSchedule } from '../core/schedule.ts';
 import type { UpgradeReport } from '../core/schema.ts';
 import { survey } from './survey.ts';
 import { UpgradeClient } from './upgrade-client.ts';
-import { type SentPackage, upgradeNode } from './upgrade-node.ts';
+import { type SentRelease, upgradeNode } from './upgrade-node.ts';
 
 export class TreeUpgrade {
   readonly #shell: Shell;
   readonly #client: UpgradeClient;
   readonly #top: ClusterPath;
-  readonly #package: SentPackage;
+  readonly #release: SentRelease;
   /** The current activity of each node that is being upgraded. */
   readonly #activities = new Map<NodeToUpgrade, string>();
   readonly #counts = { upgraded: 0, unchanged: 0, passedOver: 0, failed: 0 };
+  /** The paths of the nodes that have pinned no key, or another one than that of this upgrade. */
+  readonly #unpinned = new Set<string>();
   #progress: ProgressDisplay | null = null;
 
-  constructor(shell: Shell, transport: ApiTransport, sent: SentPackage) {
+  constructor(shell: Shell, transport: ApiTransport, sent: SentRelease) {
     this.#shell = shell;
     this.#client = new UpgradeClient(transport);
     this.#top = transport.cluster;
-    this.#package = sent;
+    this.#release = sent;
   }
 
   /** Runs the upgrade. Throws `Exit` unless all nodes end up on the new version. */
@@ -55,8 +58,10 @@ export class TreeUpgrade {
   }
 
   async #upgrade(node: NodeToUpgrade, schedule: UpgradeSchedule): Promise<void> {
-    const outcome = await upgradeNode(this.#client, node, this.#package, (report) => {
-      this.#activities.set(node, activityOf(report, this.#package));
+    const outcome = await upgradeNode(this.#client, node, this.#release, (report) => {
+      this.#activities.set(node, activityOf(report, this.#release));
+      if (this.#release.key && report.key !== this.#release.key)
+        this.#unpinned.add([...node.cluster, node.name].join('/'));
       this.#showActivities();
     });
     this.#activities.delete(node);
@@ -78,7 +83,7 @@ export class TreeUpgrade {
     this.#progress?.end();
     this.#progress = null;
     this.#counts[outcome.type] += 1;
-    const line = `${path.join('/')}: ${describe(outcome, this.#package.version)}`;
+    const line = `${path.join('/')}: ${describe(outcome, this.#release.version)}`;
     this.#shell.stdout.write(`${printable(line)}\n`);
   }
 
@@ -93,6 +98,10 @@ export class TreeUpgrade {
     };
     const parts = Object.entries(counts).flatMap(([what, n]) => (n > 0 ? `${n} ${what}` : []));
     this.#shell.stdout.write(`${parts.join(', ')}\n`);
+    if (this.#unpinned.size > 0)
+      this.#shell.stderr.write(
+        printable(`warning: this key is not pinned on ${listNames([...this.#unpinned])}\n`),
+      );
     if (failed + passedOver === 0) return;
     const cause = failed > 0 ? 'the upgrade has stopped' : 'some nodes were skipped';
     this.#shell.stderr.write(
@@ -102,10 +111,13 @@ export class TreeUpgrade {
   }
 }
 
-function activityOf(report: UpgradeReport, { file, version }: SentPackage): string {
+function activityOf(report: UpgradeReport, { packages, version }: SentRelease): string {
   const { phase, receivedBytes } = report;
-  if (phase === 'preparing')
-    return `has ${readableBytes(receivedBytes)} of ${readableBytes(file.bytes)}`;
+  const { nodejs, package: program } = packages.get(report.platform) ?? {};
+  if (phase === 'preparing' && program) {
+    const bytes = program.bytes + (receivedBytes > program.bytes ? (nodejs?.bytes ?? 0) : 0);
+    return `has ${readableBytes(receivedBytes)} of ${readableBytes(bytes)}`;
+  }
   if (report.version === version) return `reports ${version}`;
   return phase === 'idle' || phase === 'failed' ? `runs ${report.version}` : 'restarts';
 }

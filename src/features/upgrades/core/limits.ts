@@ -10,4 +10,6 @@ export const upgradeLimits = {
    * that stalls.
    */
   nodeUpgradeMs: 30 * 60_000,
+  /** Rotations that an upgrade key remembers for offline nodes. Protects the size of orders. */
+  upgradeKeyRotations: 32,
 } as const;

@@ -4,7 +4,7 @@ import type { UpgradeReport } from './schema.ts';
 
 /** `1 idle`: version 1.0.0 reports this phase. `-`: no answer. Each takes a minute. */
 function movesAfter(answers: string, platform = 'linux-x64'): string {
-  const upgrade = new NodeUpgrade({ version: '2.0.0', platform: 'linux-x64' }, 0);
+  const upgrade = new NodeUpgrade({ version: '2.0.0', platforms: ['linux-x64'] }, 0);
   const moves = answers.split(', ').map((answer, minute): UpgradeMove => {
     const nowMs = minute * 60_000;
     if (answer === '-') return upgrade.unanswered('silent', nowMs);

@@ -5,7 +5,6 @@
 
 import { unreachable } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import type { PackageFacts } from '../../../core/base/versions.ts';
 import { upgradeLimits } from './limits.ts';
 import type { UpgradeOrder, UpgradeReport } from './schema.ts';
 
@@ -35,18 +34,24 @@ const FIRST_SILENCE_MS = 30_000;
 
 const ASK_AGAIN = { type: 'order', step: 'report' } as const;
 
+interface UpgradeGoal {
+  readonly version: string;
+  /** The platforms for which there is a package. */
+  readonly platforms: readonly string[];
+}
+
 export class NodeUpgrade {
-  readonly #package: PackageFacts;
+  readonly #goal: UpgradeGoal;
   /** The most advanced upgrade step that has been ordered so far. */
   #stage: 'none' | 'prepare' | 'restart' = 'none';
   #from = '';
   readonly #startedMs: number;
   #heardMs: number;
 
-  constructor(facts: PackageFacts, nowMs: number) {
+  constructor(goal: UpgradeGoal, nowMs: number) {
     this.#startedMs = nowMs;
     this.#heardMs = nowMs;
-    this.#package = facts;
+    this.#goal = goal;
   }
 
   /** Whether the orchestrator should expect the node to be offline. */
@@ -61,9 +66,9 @@ export class NodeUpgrade {
     }
     if (report.phase === 'starting') return this.#wait('it has not joined its group', nowMs);
     this.#heardMs = nowMs;
-    if (report.version === this.#package.version) return this.#hasNewVersion(report);
-    if (report.platform !== this.#package.platform) {
-      const reason = `its platform is ${report.platform}, but the package is for ${this.#package.platform}`;
+    if (report.version === this.#goal.version) return this.#hasNewVersion(report);
+    if (!this.#goal.platforms.includes(report.platform)) {
+      const reason = `its platform is ${report.platform}, but the package is for ${this.#goal.platforms.join(' and ')}`;
       return { type: 'passedOver', reason };
     }
     this.#from = report.version;

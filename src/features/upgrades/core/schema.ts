@@ -2,18 +2,31 @@
  * The orders that an operator sends to a node during an upgrade, and the node's responses (ADR
  * 0035).
  */
+
 import * as z from 'zod/mini';
-import { boundedString } from '../../../core/base/length-checks.ts';
+import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { VERSION_PATTERN } from '../../../core/base/versions.ts';
+import { UPGRADE_KEY_PATTERN, VERSION_PATTERN } from '../../../core/base/versions.ts';
 import { fileBlobSchema } from '../../../core/model/spec/artifact.ts';
+import { upgradeLimits } from './limits.ts';
 
 const releaseSchema = z.string().check(z.regex(VERSION_PATTERN));
+export const upgradeKeySchema = z.string().check(z.regex(UPGRADE_KEY_PATTERN));
+/** 64 bytes in base64url. */
+const signatureSchema = z.string().check(z.regex(/^[\w-]{86}$/));
+
+/** Oldest first. In each one, the key `from` has signed that `to` replaces it. */
+export const keyRotationsSchema = z
+  .array(
+    z.strictObject({ from: upgradeKeySchema, to: upgradeKeySchema, signature: signatureSchema }),
+  )
+  .check(maxItems(upgradeLimits.upgradeKeyRotations));
+export type KeyRotations = z.output<typeof keyRotationsSchema>;
 
 /**
  * Each order can be repeated.
  *
- *   report   changes nothing
+ *   report   changes nothing, except that the node follows `rotations`
  *   prepare  fetches, verifies and unpacks the package, while the node works
  *   restart  starts the prepared version on trial
  *   confirm  ends the trial: the version stays
@@ -22,9 +35,22 @@ const releaseSchema = z.string().check(z.regex(VERSION_PATTERN));
 export const upgradeOrderSchema = z.strictObject({
   step: z.enum(['report', 'prepare', 'restart', 'confirm', 'cancel']),
   version: releaseSchema,
+  /** The package without its Node. */
   package: fileBlobSchema,
+  /** The package's Node, which a node downloads only if it runs another version. */
+  nodejs: z.optional(fileBlobSchema),
+  /** The operator's signature of the three fields above (ADR 0096). */
+  signature: z.optional(signatureSchema),
+  rotations: z.optional(keyRotationsSchema),
 });
 export type UpgradeOrder = z.output<typeof upgradeOrderSchema>;
+/** What all orders for one package have in common. */
+export type OrderedPackage = Omit<UpgradeOrder, 'step'>;
+
+/** The hashes of the blobs that a node may download for the order. */
+export function listOrderedBlobs({ nodejs, package: program }: OrderedPackage): string[] {
+  return nodejs ? [program.sha256, nodejs.sha256] : [program.sha256];
+}
 
 export const upgradeReportSchema = z.strictObject({
   /** The version that the node is currently running. */
@@ -35,6 +61,8 @@ export const upgradeReportSchema = z.strictObject({
   phase: z.enum(['idle', 'preparing', 'prepared', 'restarting', 'starting', 'trial', 'failed']),
   /** How much of the package has arrived, during the `preparing` phase. */
   receivedBytes: z.int(),
+  /** The key whose signature the node requires, if it has pinned one. */
+  key: z.optional(upgradeKeySchema),
   /** Why the upgrade failed. */
   problem: boundedString(limits.reasonLength),
 });

@@ -10,11 +10,20 @@ export const upgradesInProcess: UpFeature<Promise<Upgrader>> = {
       summary: 'upgrade tendril on all nodes',
       load: () => import('./upgrade-command.ts'),
     },
+    {
+      name: 'upgrade-key',
+      group: 'Nodes and sites:',
+      summary: 'create or rotate the key that signs upgrades',
+      load: () => import('./key-command.ts'),
+    },
   ],
-  async createService({ clock, directory, launch, logger, restart, software, untilStarted }) {
+  async createService(context) {
+    const { clock, directory, launch, logger, restart, software, store, upgradeKey } = context;
     // Wait for start-up to finish, because a new version must not pass its trial before all of its
     // subsystems have started.
-    const [{ Upgrader }] = await Promise.all([import('./upgrader.ts'), untilStarted()]);
-    return new Upgrader({ clock, logger, restart }, { directory, launch, version: software });
+    const [{ Upgrader }] = await Promise.all([import('./upgrader.ts'), context.untilStarted()]);
+    const { PinnedKey } = await import('./upgrade-keys.ts');
+    const key = upgradeKey === undefined ? undefined : await PinnedKey.open(store, upgradeKey);
+    return new Upgrader({ clock, key, logger, restart }, { directory, launch, version: software });
   },
 };

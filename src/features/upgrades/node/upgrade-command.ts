@@ -7,20 +7,26 @@ import { createHash } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
-import { readPackage } from '../../../adapters/versions/package-file.ts';
+import { readPackage, splitPackage } from '../../../adapters/versions/package-file.ts';
 import { withClient } from '../../../cli/connect.ts';
 import { addExamples, wholeNumber } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { blobOf } from '../../../core/model/spec/artifact.ts';
+import { blobOf, type FileBlob } from '../../../core/model/spec/artifact.ts';
 import { BlobClient } from '../../artifacts/cli/blob-client.ts';
 import { sendContents } from '../../artifacts/cli/send.ts';
+import type { BlobOrigin } from '../../artifacts/cli/sources.ts';
+import type { SentRelease } from '../cli/upgrade-node.ts';
 import { TreeUpgrade } from '../cli/upgrade-tree.ts';
 import { upgradeLimits } from '../core/limits.ts';
+import type { OrderedPackage } from '../core/schema.ts';
+import { readSigningKey } from './key-command.ts';
+import { publicKeyOf, signPackage } from './upgrade-keys.ts';
 
 interface UpgradeFlags {
-  readonly file: string;
+  readonly file: readonly string[];
+  readonly key?: string;
   readonly maxParallel: number;
 }
 
@@ -33,23 +39,55 @@ export function register(program: Command, shell: Shell): void {
         `report back within ${limits.upgradeTrialMs / 60_000} minutes, and the upgrade stops ` +
         'there. Run it again to continue.',
     )
-    .requiredOption('-f, --file <package>', 'the .tgz file that `npm run package` builds')
+    .requiredOption(
+      '-f, --file <packages...>',
+      'the .tgz files of `npm run package`, one for each architecture',
+    )
+    .option('--key <file>', 'sign with this key, from `tendril upgrade-key create`')
     .option('--max-parallel <number>', 'number of nodes to upgrade at a time', parallelOption, 1);
   addExamples(
     command,
     'tendril upgrade --file tendril-0.2.0-linux-x64.tgz --site garching',
-    'tendril upgrade --file tendril-0.2.0-linux-x64.tgz --max-parallel 5',
+    'tendril upgrade --file packages/*.tgz --key upgrade.key --max-parallel 5',
   ).action(async (flags: UpgradeFlags, called: Command) => {
-    const bytes = await readPackageFile(resolve(shell.cwd, flags.file));
-    const { platform, version } = await readPackage(bytes);
-    const file = { sha256: createHash('sha256').update(bytes).digest('hex'), bytes: bytes.length };
+    const { lines, origins, release } = await readRelease(shell, flags);
     await withClient(shell, called, async ({ transport }) => {
-      const blobs = new BlobClient(transport);
-      await sendContents(blobs, shell, [{ blob: blobOf(file), bytes }], async () => undefined);
-      shell.stdout.write(`tendril ${version} for ${platform}\nsha256 ${file.sha256}\n`);
-      await new TreeUpgrade(shell, transport, { file, platform, version }).run(flags.maxParallel);
+      await sendContents(new BlobClient(transport), shell, origins, async () => undefined);
+      shell.stdout.write(`${lines.join('\n')}\n`);
+      await new TreeUpgrade(shell, transport, release).run(flags.maxParallel);
     });
   });
+}
+
+async function readRelease({ cwd }: Shell, flags: UpgradeFlags) {
+  const key = flags.key === undefined ? undefined : await readSigningKey(resolve(cwd, flags.key));
+  const packages = new Map<string, OrderedPackage>();
+  const origins: BlobOrigin[] = [];
+  const lines: string[] = [];
+  const addBlob = (bytes: Buffer): FileBlob => {
+    const file = { sha256: createHash('sha256').update(bytes).digest('hex'), bytes: bytes.length };
+    origins.push({ blob: blobOf(file), bytes });
+    return file;
+  };
+  let first = '';
+  for (const path of flags.file) {
+    const packed = await readPackageFile(resolve(cwd, path));
+    const { nodejs, program } = await splitPackage(packed);
+    const { nodeVersion, platform, version } = await readPackage(program);
+    first ||= version;
+    if (version !== first)
+      throw new CodedError('invalid_package', `${path} has version ${version}, not ${first}`);
+    if (packages.has(platform))
+      throw new CodedError('invalid_package', `${path} is the second one for ${platform}`);
+    const ordered = { version, package: addBlob(program), nodejs: nodejs && addBlob(nodejs) };
+    packages.set(platform, key ? signPackage(key, ordered) : ordered);
+    lines.push(
+      `tendril ${version} for ${platform}${nodeVersion ? `, with Node ${nodeVersion}` : ''}`,
+      `sha256 ${ordered.package.sha256}`,
+    );
+  }
+  const release: SentRelease = { version: first, packages, key: key && publicKeyOf(key) };
+  return { lines, origins, release };
 }
 
 function parallelOption(text: string): number {
@@ -61,7 +99,7 @@ function parallelOption(text: string): number {
 async function readPackageFile(path: string): Promise<Buffer> {
   const found = await stat(path).catch(() => null);
   if (!found?.isFile()) throw new CodedError('invalid_package', `there is no file ${path}`);
-  if (found.size > limits.packageBytes)
-    throw new CodedError('invalid_package', `it has over ${limits.packageBytes} bytes`);
+  if (found.size > limits.fullPackageBytes)
+    throw new CodedError('invalid_package', `it has over ${limits.fullPackageBytes} bytes`);
   return readFile(path);
 }

@@ -17,7 +17,12 @@ import type { ArtifactService } from '../../artifacts/node/artifact-service.ts';
 import type { UpgradeRouter } from '../api/routes.ts';
 import { upgradeEventOf } from '../core/events.ts';
 import { ORDER_UPGRADE } from '../core/node-calls.ts';
-import { type UpgradeOrder, type UpgradeReport, upgradeReportSchema } from '../core/schema.ts';
+import {
+  listOrderedBlobs,
+  type UpgradeOrder,
+  type UpgradeReport,
+  upgradeReportSchema,
+} from '../core/schema.ts';
 import { upgradesInProcess } from './up.ts';
 
 export interface UpgradeServiceComponents extends ChildDialer {
@@ -72,7 +77,7 @@ export class UpgradeService implements UpgradeRouter {
     const fetch = (blob: BlobReference) => artifacts.read(blob, 0);
     const announced = core.state.replicas.get(profile.uid)?.software ?? '';
     if (announced === software) return upgrader.carryOut(order, fetch);
-    return { ...upgrader.carryOut({ ...order, step: 'report' }, fetch), phase: 'starting' };
+    return { ...(await upgrader.carryOut({ ...order, step: 'report' }, fetch)), phase: 'starting' };
   }
 
   async expectRestart(child: string): Promise<void> {
@@ -101,7 +106,7 @@ export class UpgradeService implements UpgradeRouter {
     }
     if (core.state.children.get(node)?.record.kind !== 'node')
       throw new CodedError('not_found', `node ${node}`);
-    this.allowPackage(node, order.package.sha256);
+    for (const sha256 of listOrderedBlobs(order)) this.allowPackage(node, sha256);
     const dial = (child: string) => dialChild(this.#components, child);
     return callNode({ clock, dial }, node, ORDER_UPGRADE, order);
   }

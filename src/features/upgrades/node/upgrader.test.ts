@@ -18,7 +18,7 @@ it('prepares no version if the program that has started the node is gone', async
   );
   const send = (step: 'prepare' | 'report') =>
     upgrader.carryOut({ ...ORDER, step }, () => Promise.reject(new Error('no package')));
-  send('prepare');
-  await until('it has failed', () => send('report').phase === 'failed', 10_000);
-  expect(send('report').problem).toContain('/uninstalled/bin/tendril is gone');
+  await send('prepare');
+  await until('it has failed', async () => (await send('report')).phase === 'failed', 10_000);
+  expect((await send('report')).problem).toContain('/uninstalled/bin/tendril is gone');
 });

@@ -4,9 +4,11 @@
  */
 
 import { createHash } from 'node:crypto';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { codedFileError } from '../../../adapters/file-store/files.ts';
 import { CONFIRMED, LAUNCH, type LaunchVariables } from '../../../adapters/versions/launch.ts';
-import { readPackage } from '../../../adapters/versions/package-file.ts';
+import { readFiles, readPackage } from '../../../adapters/versions/package-file.ts';
 import { VersionFolders } from '../../../adapters/versions/version-folders.ts';
 import { unreachable } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -14,10 +16,11 @@ import { isNewer } from '../../../core/base/versions.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import { PROTOCOL_VERSION } from '../../../core/model/protocol-version.ts';
-import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts';
+import { type BlobReference, blobOf, type FileBlob } from '../../../core/model/spec/artifact.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { UpgradeOrder, UpgradeReport } from '../core/schema.ts';
+import type { PinnedKey } from './upgrade-keys.ts';
 
 /** Time for the response to an order to be sent before the node stops. */
 const RESPONSE_MS = 200;
@@ -26,6 +29,8 @@ const PLATFORM = `${process.platform}-${process.arch}`;
 export interface UpgraderComponents {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Without a key, the node accepts unsigned packages. */
+  readonly key?: PinnedKey | undefined;
   /** Stops the node, and then calls `replace`. */
   readonly restart: (replace: () => never) => void;
 }
@@ -59,8 +64,9 @@ export class Upgrader {
         : { phase: 'failed', problem: `${failure}, so the node rolled back to ${init.version}` };
   }
 
-  /** Throws `conflict` if another upgrade is under way. */
-  carryOut(order: UpgradeOrder, fetch: FetchBlob): UpgradeReport {
+  /** Rejects with `conflict` if another upgrade is under way. */
+  async carryOut(order: UpgradeOrder, fetch: FetchBlob): Promise<UpgradeReport> {
+    await this.#components.key?.follow(order.rotations ?? []);
     const before = this.#report();
     switch (order.step) {
       case 'report':
@@ -89,6 +95,7 @@ export class Upgrader {
       version: this.#init.version,
       platform: PLATFORM,
       phase: state.phase,
+      key: this.#components.key?.current,
       receivedBytes: state.phase === 'preparing' ? state.receivedBytes : 0,
       problem: state.phase === 'failed' ? reportedReason(state.problem) : '',
     };
@@ -122,6 +129,7 @@ export class Upgrader {
     progress: { receivedBytes: number },
   ): Promise<() => never> {
     const { directory, launch, version: ownVersion } = this.#init;
+    this.#components.key?.requireSignature(order);
     if (launch.installed === undefined)
       throw new CodedError(
         'conflict',
@@ -133,11 +141,19 @@ export class Upgrader {
         `the newer version ${launch.installed} is installed on the node`,
       );
     // Load this native module now, so that a load failure aborts the upgrade before the node stops.
-    const { checkReplaceable, replaceProcess } = await import(
+    const { checkNodeStarts, checkReplaceable, replaceProcess } = await import(
       '../../../adapters/versions/replace-process.ts'
     );
     await checkReplaceable();
-    const { files, platform, version } = await readPackage(await download(order, fetch, progress));
+    const program = startDownload(order.package, limits.packageBytes, fetch, progress);
+    const packed = await buffer(Readable.from(program.chunks));
+    program.verify();
+    const {
+      files,
+      nodeVersion = process.versions.node,
+      platform,
+      version,
+    } = await readPackage(packed);
     if (platform !== PLATFORM || version !== order.version)
       throw new CodedError(
         'invalid_package',
@@ -146,23 +162,33 @@ export class Upgrader {
     const folders = new VersionFolders(directory);
     try {
       await folders.keepOnly(ownVersion);
-      await folders.unpack(version, files);
+      if (nodeVersion !== process.versions.node) {
+        if (!order.nodejs) throw new CodedError('invalid_package', `it lacks Node ${nodeVersion}`);
+        const { fullPackageBytes: maxBytes } = limits;
+        const { chunks, verify } = startDownload(order.nodejs, maxBytes, fetch, progress);
+        await folders.unpackNode(nodeVersion, readFiles(chunks, maxBytes), (build) => {
+          verify();
+          return checkNodeStarts(build);
+        });
+      }
+      await folders.unpack(version, files, nodeVersion);
     } catch (error) {
       await folders.keepOnly(ownVersion).catch(() => undefined); // the disk may be full
-      throw codedFileError(error);
+      throw error instanceof CodedError ? error : codedFileError(error);
     }
     const request = { [LAUNCH.next]: version, [LAUNCH.previous]: String(PROTOCOL_VERSION) };
     return () => replaceProcess({ ...process.env, ...request });
   }
 
-  #restart({ package: { sha256 }, version }: UpgradeOrder): void {
-    const { clock, logger, restart } = this.#components;
+  #restart(order: UpgradeOrder): void {
+    const { clock, key, logger, restart } = this.#components;
     const state = this.#state;
     if (state.phase !== 'prepared') return;
-    if (state.sha256 !== sha256)
+    key?.requireSignature(order); // the key may have been rotated since
+    if (state.sha256 !== order.package.sha256)
       throw new CodedError('conflict', 'another upgrade has prepared its package on this node');
     this.#state = { phase: 'restarting' };
-    logger.info({ version }, 'starting a new version on trial');
+    logger.info({ version: order.version }, 'starting a new version on trial');
     clock.startTimer(RESPONSE_MS, () => restart(state.replace));
   }
 
@@ -176,23 +202,28 @@ export class Upgrader {
 }
 
 /**
- * Downloads the package and verifies it. The check is needed because the blob store forwards bytes
- * before it has verified them.
+ * Call `verify` before using the chunks, because the blob store forwards bytes before it has
+ * verified them. It is a separate step, since gunzip may stop reading before the end.
  */
-async function download(
-  { package: file }: UpgradeOrder,
+function startDownload(
+  file: FileBlob,
+  maxBytes: number,
   fetch: FetchBlob,
   progress: { receivedBytes: number },
-): Promise<Buffer> {
-  if (file.bytes > limits.packageBytes)
-    throw new CodedError('invalid_package', `it has over ${limits.packageBytes} bytes`);
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of await fetch(blobOf(file))) {
-    chunks.push(chunk);
-    progress.receivedBytes += chunk.length;
+): { readonly chunks: AsyncIterable<Uint8Array>; verify(): void } {
+  if (file.bytes > maxBytes)
+    throw new CodedError('invalid_package', `it has over ${maxBytes} bytes`);
+  const hash = createHash('sha256');
+  async function* read(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of await fetch(blobOf(file))) {
+      hash.update(chunk);
+      progress.receivedBytes += chunk.length;
+      yield chunk;
+    }
   }
-  const packed = Buffer.concat(chunks);
-  if (createHash('sha256').update(packed).digest('hex') !== file.sha256)
-    throw new CodedError('artifact_damaged', "the package's hash does not match");
-  return packed;
+  const verify = () => {
+    if (hash.digest('hex') !== file.sha256)
+      throw new CodedError('artifact_damaged', "the package's hash does not match");
+  };
+  return { chunks: read(), verify };
 }
