@@ -296,6 +296,12 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       expect(await run(requestOf('a-2', { capabilities }), command)).toBe('0');
     });
 
+    it('gains privileges only with allowPrivilegeEscalation', async () => {
+      const command = 'grep NoNewPrivs /proc/self/status | cut -f2';
+      expect(await run(requestOf('a-1', {}), command)).toBe('1');
+      expect(await run(requestOf('a-2', { allowPrivilegeEscalation: true }), command)).toBe('0');
+    });
+
     it('has folders in memory, with a limit, for any user', async () => {
       const fields = { user: '1000', tmpfs: [{ path: '/new', size: '1Mi' }] };
       const fill = 'head -c 2000000 /dev/zero > /new/a 2>/dev/null; wc -c < /new/a';

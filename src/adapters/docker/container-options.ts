@@ -45,7 +45,7 @@ export function configOptionsOf(spec: Spec): object {
 /** The fields of `HostConfig`. */
 export function hostOptionsOf(spec: Spec, { isPodman }: EngineInfo): object {
   const { shmSize, sysctls, ulimits } = spec;
-  const security = spec.securityOptions?.map(normaliseSecurityOption);
+  const security = securityOptionsOf(spec);
   const unmasks = !isPodman && security?.includes(UNMASK_PATHS);
   return {
     ShmSize: shmSize && Math.ceil(shmSize),
@@ -70,6 +70,14 @@ export function hostOptionsOf(spec: Spec, { isPodman }: EngineInfo): object {
     Runtime: spec.engineRuntime,
     DeviceCgroupRules: spec.deviceCgroupRules,
   };
+}
+
+/** By default, an intruder in a program that is not root cannot become root in its container. */
+function securityOptionsOf(spec: Spec): string[] | undefined {
+  const options = spec.securityOptions?.map(normaliseSecurityOption);
+  const isChosen = options?.some((option) => option.startsWith('no-new-privileges'));
+  if (isChosen || spec.allowPrivilegeEscalation || spec.privileged) return options;
+  return [...(options ?? []), 'no-new-privileges'];
 }
 
 /** The limits in `HostConfig`. The engine rejects limits that the kernel does not support. */

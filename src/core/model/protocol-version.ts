@@ -76,6 +76,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     pid: 1,
     placement: 1,
     plainEnvironment: 1,
+    allowPrivilegeEscalation: 1,
     ports: 1,
     priority: 1,
     privileged: 1,

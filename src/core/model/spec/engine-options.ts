@@ -160,6 +160,8 @@ export const engineOptionFields = {
   macAddress: z.optional(macAddressSchema),
   /** The container gets only the variables that its spec and its image declare. */
   plainEnvironment: flag,
+  /** Lets setuid programs and file capabilities work, as they do by default in Docker. */
+  allowPrivilegeEscalation: flag,
 };
 
 type EngineOptions = z.output<z.ZodMiniObject<typeof engineOptionFields>>;
