@@ -57,6 +57,20 @@ export class AccessIndex {
     );
   }
 
+  get hasRequirements(): boolean {
+    return this.#allowances.some((one) => one.require);
+  }
+
+  /**
+   * The entries whose requirements cover a scope. They include the namespaces of that name further
+   * up, because the users of those can work in this one too.
+   */
+  requirementsOf({ level, namespace }: Scope): AllowanceEntry[] {
+    return this.#allowances.filter(
+      (one) => one.require && one.name === namespace && one.level >= level,
+    );
+  }
+
   principalOf(identity: Identity): Principal {
     const bindings = this.bindingsOf(identity);
     return {

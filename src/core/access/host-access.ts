@@ -7,7 +7,7 @@
  */
 
 import { subnetContains } from '../base/subnets.ts';
-import type { HostAllowance } from '../model/host-allowance.ts';
+import type { HostAllowance, NamespaceRequirements } from '../model/host-allowance.ts';
 import type { ServiceSpec } from '../model/spec/service.ts';
 import { patchedSpecsOf } from '../model/spec/site-table-schema.ts';
 import { plainSpecsOf } from '../model/spec/variants.ts';
@@ -89,6 +89,24 @@ export function beyondAllowance(wanted: readonly HostAccess[], allow: HostAllowa
   return wanted.filter((access) => !allowed.some((one) => covers(one, access)));
 }
 
+/** Says how the spec would have to change to meet the requirements. Empty if it meets them. */
+export function findUnmetRequirements(
+  spec: ServiceSpec,
+  { nodeLabels = {}, runtimes }: NamespaceRequirements = {},
+): string[] {
+  const problems = patchedSpecsOf(spec)
+    .flatMap(plainSpecsOf)
+    .flatMap(({ placement, runtime }) => [
+      ...(runtimes && !runtimes.includes(runtime)
+        ? [`the runtime ${runtime} is not allowed; use one of [${runtimes.join(', ')}]`]
+        : []),
+      ...Object.entries(nodeLabels)
+        .filter(([key, value]) => placement.labels[key] !== value)
+        .map(([key, value]) => `placement.labels must contain ${key}: ${value}`),
+    ]);
+  return [...new Set(problems)];
+}
+
 /** A human-readable description, such as `the mount /srv/shop (read-only)`. */
 export function describeHostAccess({ kind, readOnly, target }: HostAccess): string {
   const texts = {
@@ -134,4 +152,8 @@ export interface HostUser {
   readonly subject: string;
   readonly scope: Scope;
   readonly access: readonly HostAccess[];
+  /** What has to meet the namespace's requirements. Empty for a resource that runs nothing. */
+  readonly specs: readonly ServiceSpec[];
+  /** Whether the request brings the specs, as opposed to acting on existing ones. */
+  readonly isNew?: boolean;
 }

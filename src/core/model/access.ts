@@ -5,7 +5,7 @@
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits/limits.ts';
-import { hostAllowanceSchema } from './host-allowance.ts';
+import { hostAllowanceSchema, namespaceRequirementsSchema } from './host-allowance.ts';
 
 const text = boundedString(limits.bindingNameLength);
 const names = z.array(text).check(maxItems(limits.bindingNames));
@@ -60,6 +60,7 @@ const allowanceEntrySchema = z.strictObject({
   level,
   name: text,
   allow: hostAllowanceSchema,
+  require: z.optional(namespaceRequirementsSchema),
 });
 export type AllowanceEntry = z.output<typeof allowanceEntrySchema>;
 

@@ -1,8 +1,9 @@
-/** `Namespace.spec.allow`: the host access that the users of a namespace may request. */
+/** `allow` and `require` of a Namespace: what its users may do with machines. */
 
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../base/length-checks.ts';
 import { limits } from '../base/limits/limits.ts';
+import { labelsSchema } from './labels.ts';
 import { networkDriverSchema, networkNameSchema, subnetSchema } from './spec/container-networks.ts';
 import { DEVICE_KIND_PATTERN } from './spec/devices.ts';
 import {
@@ -14,6 +15,7 @@ import {
   ulimitNameSchema,
 } from './spec/engine-options.ts';
 import { findPathProblem, pathSchema, toAbsolutePath } from './spec/paths.ts';
+import type { RuntimeName } from './spec/service.ts';
 
 const listOf = <Item extends z.core.$ZodType>(item: Item) =>
   z.optional(z.array(item).check(maxItems(limits.hostAllowances)));
@@ -88,3 +90,20 @@ export const hostAllowanceSchema = z
     }
   });
 export type HostAllowance = z.output<typeof hostAllowanceSchema>;
+
+const RUNTIMES: { readonly [Name in RuntimeName]: Name } = {
+  container: 'container',
+  javascript: 'javascript',
+  process: 'process',
+  python: 'python',
+  vm: 'vm',
+  wasm: 'wasm',
+};
+
+export const namespaceRequirementsSchema = z.strictObject({
+  /** The only runtimes that programs may use. */
+  runtimes: listOf(z.enum(RUNTIMES)),
+  /** The labels that `placement.labels` of each program must contain. */
+  nodeLabels: z.optional(labelsSchema),
+});
+export type NamespaceRequirements = z.output<typeof namespaceRequirementsSchema>;

@@ -1,7 +1,7 @@
 /** A Namespace: the resources of one team (ADR 0041). */
 
 import * as z from 'zod/mini';
-import { hostAllowanceSchema } from '../../model/host-allowance.ts';
+import { hostAllowanceSchema, namespaceRequirementsSchema } from '../../model/host-allowance.ts';
 import { labelsSchema } from '../../model/labels.ts';
 import { namespaceNameSchema } from '../../model/names.ts';
 import { quotaSchema, quotaUseSchema, rateLimitSchema } from '../../model/quota.ts';
@@ -14,6 +14,8 @@ const namespaceSpecSchema = z.strictObject({
   maxPriority: z.optional(prioritySchema),
   /** The host access that the namespace's services and tasks may have (ADR 0044). */
   allow: z.optional(hostAllowanceSchema),
+  /** The runtimes and nodes to which the namespace is limited (ADR 0097). */
+  require: z.optional(namespaceRequirementsSchema),
 });
 export type NamespaceSpec = z.output<typeof namespaceSpecSchema>;
 

@@ -67,8 +67,10 @@ function ownEntriesOf(state: OrchestratorState): AccessEntry[] {
     });
   const bindings = bindingsIn(state).map(({ name, spec }) => bindingEntryOf(state, name, spec));
   const allowances = state.resourcesOf('Namespace').flatMap(({ name, spec }) => {
-    const { allow } = spec as NamespaceSpec; // it was parsed when it was applied
-    return allow ? { type: 'allowance' as const, level: 0, name, allow } : [];
+    const { allow, require } = spec as NamespaceSpec; // it was parsed when it was applied
+    const entry = { type: 'allowance', level: 0, name, allow: allow ?? {} } as const;
+    if (require) return { ...entry, require };
+    return allow ? entry : [];
   });
   return [...users.values(), ...bindings, ...allowances];
 }

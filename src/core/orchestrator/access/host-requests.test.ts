@@ -116,6 +116,37 @@ test.for(Object.entries(WITH_ACCESS))(
   },
 );
 
+const WITH_PROGRAM = Object.entries(WITH_ACCESS).filter(
+  ([name]) => !/for nodes|allowance/.test(name),
+);
+
+test.for(WITH_PROGRAM)('host-access/meets-requirements: %s', ([, request]) => {
+  const site = startShop();
+  const refusalWith = (require: object) => {
+    site.request(resource('Namespace', 'shop', { allow: ALLOW, require }));
+    return refuseHostAccess(site.core.state, developer(), request)?.details[0]?.message;
+  };
+  expect(refusalWith({ runtimes: ['container'] })).toContain('process is not allowed');
+  expect(refusalWith({ nodeLabels: { team: 'shop' } })).toContain('team: shop');
+  expect(refusalWith({ runtimes: ['process'] })).toBeUndefined();
+});
+
+test('host-access/meets-requirements: a privileged user keeps control of older programs', () => {
+  const site = startShop();
+  site.request(
+    resource('Namespace', 'shop', { allow: ALLOW, require: { runtimes: ['container'] } }),
+  );
+  const refusalOf = (request: ClientRequest) =>
+    refuseHostAccess(site.core.state, developer(['host.privileged']), request);
+  expect(refusalOf(resource('Secret', 'pin.shop', {}))).toBeNull();
+  expect(refusalOf({ type: 'rollbackApplication', name: 'old.shop', to: 1 })).toBeNull();
+  const variants = [
+    { name: 'a', runtime: 'container', image: 'a' },
+    { name: 'b', ...PLAIN },
+  ];
+  expect(refusalOf(service('new.shop', { variants }))).toMatchObject({ code: 'forbidden' });
+});
+
 test('host-access/stopping-is-allowed: a developer can stop, replace and delete such programs', () => {
   const { state } = startShop().core;
   for (const request of [

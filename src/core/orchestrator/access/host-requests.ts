@@ -6,6 +6,8 @@
  *    rest.
  *  - host-access/stopping-is-allowed: Stopping and deleting need no such permission. Reducing an
  *    allowance stops no program.
+ *  - host-access/meets-requirements: No request declares a program that breaks the requirements of
+ *    its namespace. Only a sender with `host.privileged` can start, change or enter an older one.
  */
 
 import { findEquivalentRequests } from '../../../services/applications/core/requests.ts';
@@ -14,6 +16,7 @@ import { findMoveGroup } from '../../../services/volume-moves/core/group.ts';
 import {
   beyondAllowance,
   describeHostAccess,
+  findUnmetRequirements,
   HOST_PERMISSIONS,
   type HostUser,
   hostAccessIn,
@@ -49,7 +52,8 @@ export function refuseHostAccess(
   principal: Principal,
   request: ClientRequest,
 ): RequestRefusal | null {
-  if (listHostPermissions(principal).length === ALL_HOST_PERMISSIONS.length) return null;
+  const hasAll = listHostPermissions(principal).length === ALL_HOST_PERMISSIONS.length;
+  if (hasAll && !accessIndexOf(state).hasRequirements) return null;
   const isPermitted = (one: Permission, scope: Scope) => isAllowed(principal, one, scope);
   return refuseUsers(state, principal.name, isPermitted, hostUsersOf(state, request));
 }
@@ -78,7 +82,10 @@ function refuseUsers(
   isPermitted: (permission: Permission, scope: Scope) => boolean,
   users: readonly HostUser[],
 ): RequestRefusal | null {
-  for (const { access, scope, subject } of users) {
+  for (const user of users) {
+    const { access, scope, subject } = user;
+    const unmet = refuseUnmet(state, user, isPermitted('host.privileged', scope));
+    if (unmet) return unmet;
     const lacking = beyondAllowance(access, accessIndexOf(state).allowanceOf(scope)).filter(
       ({ kind }) => !isPermitted(HOST_PERMISSIONS[kind], scope),
     );
@@ -93,10 +100,25 @@ function refuseUsers(
   return null;
 }
 
+function refuseUnmet(
+  state: OrchestratorState,
+  { isNew, scope, specs, subject }: HostUser,
+  isPrivileged: boolean,
+): RequestRefusal | null {
+  const details = accessIndexOf(state)
+    .requirementsOf(scope)
+    .filter(({ level }) => !isPrivileged || (isNew && level === scope.level))
+    .flatMap((entry) => specs.flatMap((spec) => findUnmetRequirements(spec, entry.require)))
+    .slice(0, limits.errorDetails)
+    .map((message) => ({ field: '', message }));
+  const what = `${subject} does not meet the requirements of namespace ${scope.namespace}`;
+  return details.length > 0 ? { code: 'forbidden', what, details } : null;
+}
+
 function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly HostUser[] {
   switch (request.type) {
     case 'applyService':
-      return [ofSpec(request.name, request.spec)];
+      return [{ ...ofSpec(request.name, request.spec), isNew: true }];
     case 'scaleService':
     case 'restartService':
     case 'startService':
@@ -106,10 +128,13 @@ function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly
       return service ? ofRelease(service, request) : [];
     }
     case 'applyApplication':
+      return findEquivalentRequests(state, request).flatMap((one) => hostUsersOf(state, one));
     case 'rollbackApplication':
     case 'restartApplication':
     case 'startApplication':
-      return findEquivalentRequests(state, request).flatMap((one) => hostUsersOf(state, one));
+      return findEquivalentRequests(state, request)
+        .flatMap((one) => hostUsersOf(state, one))
+        .map((user) => ({ ...user, isNew: false }));
     case 'migrateInstance':
       return ofMigration(state, request.instance);
     case 'applyResource':
@@ -120,7 +145,12 @@ function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly
 }
 
 function ofSpec(service: string, spec: ServiceSpec): HostUser {
-  return { subject: `service ${service}`, scope: scopeOfName(service), access: hostAccessOf(spec) };
+  return {
+    subject: `service ${service}`,
+    scope: scopeOfName(service),
+    access: hostAccessOf(spec),
+    specs: [spec],
+  };
 }
 
 function ofService({ generation, key, specs }: ServiceRecord): HostUser {
@@ -147,21 +177,24 @@ function ofRelease(
  */
 function ofInstance(state: OrchestratorState, id: string): HostUser[] {
   const instance = state.instances.get(id);
-  if (!instance) return [];
-  const access = hostAccessOf(state.specOf(instance));
-  return [{ subject: `instance ${id}`, scope: scopeOfInstance(id), access }];
+  return instance ? [ofInstanceSpecs(id, [state.specOf(instance)])] : [];
+}
+
+function ofInstanceSpecs(id: string, specs: readonly ServiceSpec[]): HostUser {
+  const access = specs.flatMap(hostAccessOf);
+  return { subject: `instance ${id}`, scope: scopeOfInstance(id), access, specs };
 }
 
 /** An instance takes along its application, and the services that share its data. */
 function ofMigration(state: OrchestratorState, id: string): HostUser[] {
   const instance = state.instances.get(id);
   if (!instance?.child) return ofInstance(state, id);
-  const access = findMoveGroup(state, instance)
+  const specs = findMoveGroup(state, instance)
     .members.filter(
       (one) => scopeOfInstance(one.instance.id).namespace === scopeOfInstance(id).namespace,
     )
-    .flatMap(({ spec }) => hostAccessOf(spec));
-  return [{ subject: `instance ${id}`, scope: scopeOfInstance(id), access }];
+    .map(({ spec }) => spec);
+  return [ofInstanceSpecs(id, specs)];
 }
 
 /**
@@ -177,13 +210,13 @@ function ofResource(
   switch (kind) {
     case 'Namespace': {
       const access = hostAccessIn((spec as NamespaceSpec).allow ?? {});
-      return [{ subject, scope: { namespace: name, level: 0 }, access }];
+      return [{ subject, scope: { namespace: name, level: 0 }, access, specs: [] }];
     }
     case 'Config':
     case 'Secret':
     case 'Artifact': {
       const access = (spec as Partial<ConfigSpec>).nodes ? [NODE_ACTION] : [];
-      const own = { subject, scope: scopeOfName(name), access };
+      const own = { subject, scope: scopeOfName(name), access, specs: [] };
       // Programs read the secret of a site under the name that it provides.
       const { provides = name } = spec as Partial<SealedSecretSpec>;
       return [own, ...ofReaders(state, `${kind}/${provides}`)];
@@ -198,10 +231,11 @@ function ofResource(
  * resource needs the same rights, because a variable or a file can make a program do anything.
  */
 function ofReaders(state: OrchestratorState, resource: string): HostUser[] {
-  const programs = programsThatUse(state, resource).map(({ access, name, singular }) => ({
+  const programs = programsThatUse(state, resource).map(({ access, name, singular, spec }) => ({
     subject: `${singular} ${name}`,
     scope: scopeOfName(name),
     access,
+    specs: [spec],
   }));
   return [...usersOf(state, resource).map(ofService), ...programs];
 }

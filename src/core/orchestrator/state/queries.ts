@@ -73,6 +73,7 @@ export interface DeclaredProgram {
   /** The configs, secrets and artifacts that the program uses, as `Config/web`. */
   readonly resources: readonly string[];
   readonly access: readonly HostAccess[];
+  readonly spec: ServiceSpec;
 }
 
 export interface AssignedProgram {

@@ -37,6 +37,7 @@ export const BACKUP_REQUESTS: RequestDefinitions<AccessVolumes> = {
                 subject: `service ${service.service}`,
                 scope: scopeOfVolume(name),
                 access: hostAccessOf(one),
+                specs: [one],
               }),
             ),
           )

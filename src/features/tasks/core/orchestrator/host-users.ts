@@ -11,25 +11,26 @@ export function hostUsersOfTask(
   state: OrchestratorState,
   { name, spec }: Declaration<DeclaredTask>,
 ): HostUser[] {
-  return [ofTask(name, spec), ...ofTasks(state, followersOf(state, [name]))];
+  return [{ ...ofTask(name, spec), isNew: true }, ...ofTasks(state, followersOf(state, [name]))];
 }
 
 export function hostUsersOfRuns(
   state: OrchestratorState,
   { runs, works }: RequestOf<'submitRuns'>,
 ): HostUser[] {
-  const accessOfWorks = works.map(hostAccessOfTask);
+  const programs = works.map((work) => ({ access: hostAccessOfTask(work), specs: [work.program] }));
   const adHoc = runs.flatMap(({ id, work }) => {
-    const access = work === undefined ? [] : (accessOfWorks[work] ?? []);
-    return access.length === 0 ? [] : { subject: `run ${id}`, scope: scopeOfRun(id), access };
+    const program = work === undefined ? undefined : programs[work];
+    return program ? { subject: `run ${id}`, scope: scopeOfRun(id), isNew: true, ...program } : [];
   });
   const names = new Set(runs.flatMap(({ name, work }) => (work === undefined ? name : [])));
   return [...adHoc, ...ofTasks(state, [...names, ...followersOf(state, [...names])])];
 }
 
 function ofTask(name: string, spec: DeclaredTask): HostUser {
-  const access = hostAccessOfTask(workOf(spec));
-  return { subject: `task ${name}`, scope: scopeOfName(name), access };
+  const work = workOf(spec);
+  const access = hostAccessOfTask(work);
+  return { subject: `task ${name}`, scope: scopeOfName(name), access, specs: [work.program] };
 }
 
 function ofTasks(state: OrchestratorState, names: readonly string[]): HostUser[] {

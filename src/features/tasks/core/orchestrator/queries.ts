@@ -17,6 +17,7 @@ export const taskQueries: StateQueries = {
       // The cast is safe: the spec was parsed when it was applied.
       resources: resourcesUsedBy(spec as DeclaredTask),
       access: hostAccessOfTask(workOf(spec as DeclaredTask)),
+      spec: workOf(spec as DeclaredTask).program,
     })),
 
   programsOn(state, child) {
