@@ -4,6 +4,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { limits } from '../core/base/limits/limits.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import { registerNodeLink } from '../services/links/cli/node-link.ts';
+import { addRevokeCommands } from '../services/sites/cli/revoke-commands.ts';
 import { followDrain } from '../services/volume-moves/cli/follow-moves.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
@@ -75,6 +76,7 @@ export function registerChildCommands(program: Command, shell: Shell, init: Chil
   registerDrain(group, shell, init);
   registerLabel(group, shell, init);
   registerReportInterval(group, shell, init);
+  if (word === 'site') addRevokeCommands(group, shell);
   if (kind === 'node') {
     registerNodeLink(group, shell);
     verb(

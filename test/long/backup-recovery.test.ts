@@ -135,7 +135,7 @@ test('backups/no-silent-fallback: a replacement box restores recent backups into
     await engine.docker('rm', '-f', id);
   await rm(directory, { recursive: true });
   shell('rm srv/log; touch srv/stray');
-  await tendril('site remove ulm --accept-loss');
+  await tendril('site replace ulm --yes');
   await edge.addOrchestrator('ulm', 'root', true);
 
   for (const project of ['relative', 'image']) expect(await readLog(project)).toBe('1 1');

@@ -175,6 +175,7 @@ function oneChildRoutes(api: Api, context: RouteContext, kind: Kind): void {
   labelRoute(api, kind, parts, write);
   reportIntervalRoute(api, kind, parts, write);
   if (kind === 'node') linkRoute(api, parts, write);
+  else revocationRoute(api, parts, write);
 }
 
 const config = {
@@ -264,6 +265,33 @@ function writeRoutes(
       return request.query.acceptLoss
         ? write(request, reply, '?acceptLoss=true', name, { ...removal, acceptsLoss: true })
         : write(request, reply, '', name, removal);
+    },
+  );
+}
+
+function revocationRoute(
+  api: Api,
+  { path, tags, params }: ChildRouteParts,
+  write: WriteChild,
+): void {
+  api.put(
+    `${path}/revocation`,
+    {
+      schema: {
+        operationId: 'revokeCluster',
+        summary:
+          "Refuses a cluster's key and join tokens, but keeps its name, instances and volumes",
+        description:
+          'Its Site then has an `exposure`. A new token for its name admits a replacement.',
+        tags,
+        params,
+        response: { 200: outcomeSchema },
+      },
+      config: { ...config, errors: [...config.errors, 'conflict'] },
+    },
+    (request, reply) => {
+      const { name } = request.params;
+      return write(request, reply, '/revocation', name, { type: 'revokeSite', child: name });
     },
   );
 }

@@ -403,6 +403,7 @@ export class MemoryBackend implements Backend {
         );
         return changed(child.name);
       }
+      case 'revokeSite':
       case 'setNodeLink':
       case 'setReportInterval':
         return this.child(request.child)

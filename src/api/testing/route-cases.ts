@@ -251,6 +251,7 @@ const SYSTEM_ROWS = [
     row(`POST /v1/${kind}s/:name/labels`, PROVIDERS, { body: { labels: { a: 'b' } } }),
     row(`DELETE /v1/${kind}s/:name`, PROVIDERS),
   ]),
+  row('PUT /v1/clusters/:name/revocation', PROVIDERS),
   row('POST /v1/nodes/:name/link', PROVIDERS, { body: { link: 'metered' } }),
   row('GET /v1/nodes/:name/usage', BOUND, node),
   row('GET /v1/nodes/:name/connections', BOUND, node),

@@ -1,4 +1,4 @@
-/** `tendril site list | cordon | uncordon | drain | label | remove` */
+/** `tendril site list | cordon | uncordon | drain | label | revoke | replace | remove` */
 import type { Command } from 'commander';
 import { registerChildCommands } from '../child-commands.ts';
 import type { Shell } from '../shell.ts';

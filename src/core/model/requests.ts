@@ -122,6 +122,8 @@ export type ClientRequest =
       readonly name: string;
       readonly child?: string | undefined;
     }
+  /** Refuses the key of a site, which keeps its name, its instances and its volumes. */
+  | { readonly type: 'revokeSite'; readonly child: string }
   /** Ends the membership of a child. Its certificate is refused, and its instances are replaced. */
   | {
       readonly type: 'removeChild';

@@ -150,7 +150,7 @@ async function replaceRoot(journey: Journey, { settings }: SeaweedFs): Promise<v
   );
 }
 
-/** Follows "Replace a dead box" in docs/how-to/backups.md. */
+/** The dead site is still held after the restore, so the operator removes it. */
 async function replaceBox(journey: Journey): Promise<void> {
   const { application, chain, monitor, timeline } = journey;
   await chain.tryTendril('site', 'remove', LOST_SITE, '--accept-loss');

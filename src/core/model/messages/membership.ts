@@ -47,6 +47,8 @@ export interface ChildRecord {
   readonly isFree?: true | undefined;
   /** The child gets nothing until an operator accepts a restore (restore/hold-until-accepted). */
   readonly isHeld?: true | undefined;
+  /** The site has no key until a machine joins in its place (sites/revoked-opens-nothing). */
+  readonly isRevoked?: true | undefined;
 }
 
 /** The other side of a connection, according to its verified certificate. */

@@ -6,7 +6,7 @@
  * Invariants:
  *  - admission/atomic-token-use: The use of a token and the record of the new child are stored
  *    together or not at all.
- *  - admission/one-key-per-name: A name belongs to one key until the child is removed.
+ *  - admission/one-key-per-name: A name belongs to one key until the child is removed or revoked.
  *  - admission/idempotent-retry: A retry with the same key and token gets the same response, and
  *    does not count as another use, because the first response may have been lost.
  *  - admission/members-need-no-token: A member of the cluster's own formation joins without a
@@ -136,14 +136,15 @@ export function admit(
   if (valid.usesLeft === 0) return refused('token_used_up');
   if (!ROLES_OF_KIND[request.kind].includes(valid.role)) return refused('wrong_role');
   if ((valid.name ?? request.name) !== request.name) return refused('wrong_name');
-  if (child !== undefined && !sameChild) return refused('name_taken');
+  const isSuccessor = child?.isRevoked && valid.name === child.name;
+  if (child !== undefined && !sameChild && !isSuccessor) return refused('name_taken');
   return ok({
     token: { ...valid, usesLeft: valid.usesLeft === null ? null : valid.usesLeft - 1 },
     child: {
       name: request.name,
       kind: request.kind,
       publicKeyFingerprint: request.publicKeyFingerprint,
-      joinedAtMs: child?.joinedAtMs ?? request.nowMs,
+      joinedAtMs: child && sameChild ? child.joinedAtMs : request.nowMs,
       joinedWith: valid.id,
       ...(valid.role === 'free' ? { isFree: true } : {}),
     },

@@ -79,7 +79,7 @@ export class ChildSessions {
     const member = state.children.get(child);
     // Refuse messages from non-members, and those that were still in flight when this replica
     // stopped serving (orchestrator/sessions-need-serving).
-    if (!this.#role.isServing || !member) {
+    if (!this.#role.isServing || !member || member.record.isRevoked) {
       this.#disconnect(child);
       return;
     }
@@ -269,7 +269,7 @@ export class ChildSessions {
     this.#instancesChanged(child);
   }
 
-  /** The desired state of a child has changed, or the child was removed. */
+  /** The desired state of a child has changed, or the child was removed or revoked. */
   desiredChanged(child: string): void {
     const { feed, observations, state } = this.#context;
     const link = observations.children.get(child);
@@ -283,7 +283,8 @@ export class ChildSessions {
         this.#sendEmptyDesired(child, session, link);
       }
       observations.forgetChild(child);
-    } else if (link && session !== null) this.#sendDesired(child, session, link.sentVersion);
+    } else if (state.children.get(child)?.record.isRevoked) this.#disconnect(child);
+    else if (link && session !== null) this.#sendDesired(child, session, link.sentVersion);
   }
 
   /**

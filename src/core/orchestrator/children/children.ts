@@ -30,6 +30,10 @@ export function renewChild(
   changes: Changes,
 ): void {
   const hadWork = mayHaveWork(member);
+  if (member.record.isRevoked) {
+    removeRevocation(state, keyIdOf(record)); // the same box may have turned up again
+    changes.event(subjectOf(member), 'joined in place of the revoked machine');
+  }
   member.record = member.record.isHeld ? { ...record, isHeld: true } : record;
   if (mayHaveWork(member) === hadWork) return;
   changes.changedChildren.add(record.name);

@@ -1,5 +1,5 @@
 /** Tells the operator why a machine that has once joined is refused now. */
-import type { ChildPeer } from '../../model/messages/membership.ts';
+import type { ChildPeer, ChildRecord } from '../../model/messages/membership.ts';
 import type { OrchestratorContext } from '../context.ts';
 
 /** A refused machine retries every few seconds, and each event is written to disk. */
@@ -9,9 +9,14 @@ export function noticeRefusal(
   context: OrchestratorContext,
   { kind, name }: Pick<ChildPeer, 'kind' | 'name'>,
 ): void {
-  const message = context.state.children.has(name)
-    ? 'refused a machine with an old key: another one has joined under this name since'
-    : 'refused: it was removed, or it joined after the backup that was restored; see tendril restore diff, or join it again with a new token';
+  const message = explainRefusal(context.state.children.get(name)?.record);
   const event = { level: 'warning', subject: `${kind}/${name}`, message } as const;
   if (!context.hasEvent(event, context.nowMs - REPEAT_MS)) context.addEvent(event);
+}
+
+function explainRefusal(record: ChildRecord | undefined): string {
+  if (record?.isRevoked) return 'refused: it was revoked, and is still trying to connect';
+  if (record)
+    return 'refused a machine with an old key: another one has joined under this name since';
+  return 'refused: it was removed, or it joined after the backup that was restored; see tendril restore diff, or join it again with a new token';
 }

@@ -1,5 +1,6 @@
 /** The requests about children, replicas and tokens. */
 
+import { revokeSite } from '../../../services/sites/core/revoke-site.ts';
 import { FIRST_PROTOCOL_VERSION } from '../../model/protocol-version.ts';
 import type { ClientRequest } from '../../model/requests.ts';
 import { createToken, revokeToken } from '../access/token-requests.ts';
@@ -84,6 +85,14 @@ export const MEMBERSHIP_REQUESTS = {
     quota: null,
     createsIn: null,
     apply: removeChild,
+  },
+  revokeSite: {
+    since: 1,
+    needs: needsNodesWrite,
+    audit: ({ child }) => ofChild(child, 'revoke'),
+    quota: null,
+    createsIn: null,
+    apply: revokeSite,
   },
   registerChild: {
     since: 1,

@@ -407,6 +407,12 @@ export function sentGenerationOf({ generation, sentGeneration }: InstanceRecord)
   return sentGeneration ?? generation;
 }
 
+export interface SentSecret {
+  readonly name: string;
+  /** How many levels above this orchestrator the secret was declared. */
+  readonly level: number;
+}
+
 /** A child, and the version of the desired state that it should have. */
 export interface ChildState {
   record: ChildRecord;
@@ -427,6 +433,10 @@ export interface ChildState {
    * it (site-store.ts).
    */
   sites?: Record<string, SiteStatus> | undefined;
+  /** For a cluster, the most recent first (sites/secrets-are-recorded). */
+  sentSecrets?: readonly SentSecret[] | undefined;
+  /** The ids of the join tokens that the cluster's last revocation has deleted. */
+  revokedTokens?: readonly string[] | undefined;
   /** Set by a restore: the child may have volumes that this log has not recorded. */
   awaitsVolumeReport?: true | undefined;
   /** The volumes that an operator has restored to the child, which may then attract services. */

@@ -4,7 +4,7 @@
  */
 
 import { must, unreachable } from '../../../core/base/assert.ts';
-import { assignmentIdOf } from '../../../core/base/ids.ts';
+import { assignmentIdOf, levelOf } from '../../../core/base/ids.ts';
 import type {
   DecidedBy,
   DecisionCause,
@@ -45,6 +45,7 @@ import {
   isNeeded,
   redirectUsers,
 } from '../../self-organising/core/apply-users.ts';
+import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
 import { claimVolumes, keepVolumes, leaveVolumes } from '../../volumes/core/volumes.ts';
 import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
@@ -510,6 +511,7 @@ function addToDesiredState(
   member.version += 1;
   state.assign(instance, child);
   instance.since = member.version;
+  noteSentSecrets(member, state.specOf(instance), levelOf(instance.id));
   instance.revised = instance.updatedSince = undefined; // versions of the child before
   instance.sentGeneration = undefined;
   instance.changedAtMs = atMs;

@@ -4,6 +4,7 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
+import { levelOf } from '../../../core/base/ids.ts';
 import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';
 import { parentKey, splitServiceKey } from '../../../core/base/parent-key.ts';
 import { isForEachPlace, replicasOf } from '../../../core/model/spec/replica-count.ts';
@@ -19,6 +20,7 @@ import {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
+import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { changeAtChild, isChangedElsewhere, pathOfChild } from '../../values/core/child-specs.ts';
 import { withSharedTable } from '../../values/core/site-table.ts';
 import { stopKeepersOf } from '../../volumes/core/shared-sets.ts';
@@ -152,6 +154,7 @@ export function reviseAssignment(
   const member = must(state.children.get(instance.child), `child ${instance.child}`);
   member.version += 1;
   instance.revised = member.version;
+  noteSentSecrets(member, state.specOf(instance), levelOf(instance.id));
   changes.reassignedChildren.add(instance.child);
 }
 

@@ -86,10 +86,22 @@ export function formatSite(
     member ? linkSection(member) : '',
     declared('Values', VALUE_COLUMNS, inputs?.values),
     declared('Secrets', SECRET_COLUMNS, inputs?.secrets),
+    formatExposure(site),
     declared('Skipped services', SKIPPED_COLUMNS, skippedServices),
     ...(site.state === 'never-connected' ? [] : reported),
     eventSection(events, new Set([`site/${name}`, `cluster/${name}`, `child/${name}`]), context),
   ].join('');
+}
+
+export function formatExposure({ exposure }: SiteView): string {
+  if (!exposure) return '';
+  const list = (title: string, lines: readonly string[]) =>
+    section(title, `${lines.join('\n') || 'none'}\n`);
+  const secrets = exposure.secrets.map(({ level, name }) => name + ' of the parent'.repeat(level));
+  if (!exposure.isComplete) secrets.push('(this list may be incomplete)');
+  return (
+    list('Secrets that it has held', secrets) + list('Revoked join tokens', exposure.revokedTokens)
+  );
 }
 
 function fieldsOf(site: SiteView, context: CellContext): Field[] {

@@ -40,4 +40,6 @@ export const siteLimits = {
   storesAtOnce: 10,
   /** Time between further stores. Protects the disk from a link that keeps flapping. */
   storeEachMs: 2 * 60_000,
+  /** Names of the secrets that one site was sent most recently. Protects the size of snapshots. */
+  sentSecrets: 10_000,
 } as const;

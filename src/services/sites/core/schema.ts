@@ -172,6 +172,16 @@ export const siteViewSchema = z.strictObject({
       secrets: z.array(inputSchema),
     }),
   ),
+  /** What a thief may have. Only a site's own parent shows it, and only after a revocation. */
+  exposure: z.optional(
+    z.strictObject({
+      /** `level`: how far above this orchestrator the secret was declared. */
+      secrets: z.array(z.strictObject({ name: z.string(), level: z.int() })),
+      /** False if the user may not read all secrets, or if the list has reached its limit. */
+      isComplete: z.boolean(),
+      revokedTokens: z.array(z.string()),
+    }),
+  ),
   /** Tasks that were declared at the site, and whose last run has failed. */
   failedTasks: z.array(
     z.strictObject({ name: z.string(), run: z.string(), reason: z.string(), atMs: z.number() }),

@@ -17,8 +17,10 @@ import {
   type SkippedServices,
 } from '../../values/core/site-inputs.ts';
 import { declaredSite, declaredSites } from './declared-sites.ts';
+import { siteLimits } from './limits.ts';
 import { EMPTY_OVERVIEW, type OverviewService, type SiteStatus } from './overview.ts';
 import type { SiteServiceView, SiteView } from './schema.ts';
+import { listSentSecrets } from './sent-secrets.ts';
 import { healthOfSite, isServiceReady } from './site-health.ts';
 import { SiteIndex } from './site-index.ts';
 import { regionOfSite, splitSitePath } from './site-path.ts';
@@ -34,14 +36,25 @@ export function siteViews(context: ViewContext): SiteView[] {
 /** Returns null unless the path is that of a declared Site, or of a cluster with its own nodes. */
 export function siteView(path: string, context: ViewContext): SiteView | null {
   const site = listedSite(path, context, findSkippedServices(context.state));
-  return site && { ...site, inputs: inputsOfSite(context.state, path) };
+  return (
+    site && { ...site, inputs: inputsOfSite(context.state, path), ...exposureOf(path, context) }
+  );
+}
+
+function exposureOf(path: string, { state }: ViewContext): Pick<SiteView, 'exposure'> {
+  const member = state.children.get(path);
+  if (!member?.revokedTokens) return {};
+  const secrets = listSentSecrets(state, member);
+  const isComplete = secrets.length < siteLimits.sentSecrets;
+  return { exposure: { secrets, isComplete, revokedTokens: [...member.revokedTokens] } };
 }
 
 function listedSite(path: string, context: ViewContext, skipped: SkippedServices): SiteView | null {
   const declared = declaredSite(context.state, path);
   const status = context.local(SiteIndex).statusOf(path);
   const { counts, failedTasks, nodes, services } = status?.overview ?? EMPTY_OVERVIEW;
-  if (!declared && counts.nodes === 0) return null;
+  const isRevoked = context.state.children.get(path)?.record.isRevoked;
+  if (!declared && !isRevoked && counts.nodes === 0) return null;
   const joinedAtMs = context.state.children.get(splitSitePath(path)[0])?.record.joinedAtMs ?? 0;
   const region = regionOfSite(path);
   const depth = path.split('/').length;
@@ -56,7 +69,7 @@ function listedSite(path: string, context: ViewContext, skipped: SkippedServices
     spec: declared?.spec ?? (region === '' ? {} : { region }),
     state,
     health,
-    reason,
+    reason: isRevoked ? 'revoked' : reason,
     lastContactMs,
     offlineSinceMs,
     software: status?.software ?? '',
@@ -153,6 +166,13 @@ export function visibleSite(site: SiteView, principal: Principal): SiteView {
     inputs: site.inputs && {
       values: seesValues ? site.inputs.values : [],
       secrets: site.inputs.secrets.filter(mayRead('secrets.read')),
+    },
+    exposure: site.exposure && {
+      secrets: site.exposure.secrets.filter(({ level, name }) =>
+        isAllowed(principal, 'secrets.read', { namespace: namespaceOf(name), level }),
+      ),
+      isComplete: site.exposure.isComplete && isAllowed(principal, 'secrets.read'),
+      revokedTokens: isAllowed(principal, 'nodes.write') ? site.exposure.revokedTokens : [],
     },
     failedTasks: seesTasks ? site.failedTasks : [],
   };

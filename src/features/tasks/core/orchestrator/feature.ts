@@ -1,4 +1,7 @@
+import { scopeOfRun } from '../../../../core/access/scopes.ts';
 import type { OrchestratorFeature } from '../../../../core/orchestrator/feature.ts';
+import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
+import { noteSentSecrets } from '../../../../services/sites/core/sent-secrets.ts';
 import { ObjectTable } from '../../../artifacts/core/object-table.ts';
 import { TaskChanges } from '../changes.ts';
 import { queueRules } from '../kinds/queue/rules.ts';
@@ -51,9 +54,11 @@ export const tasks: OrchestratorFeature<TaskTypes['command']> = {
         store,
         quotas,
       };
-      for (const step of steps)
+      for (const step of steps) {
         if (step.do === 'begin') startScheduled(state, step.task, changes, atMs);
         else applyTaskStep(context, step);
+        if (step.do === 'lease') noteLeasedSecrets(state, step.child, step.attempts);
+      }
       startFollowers(state, changes, atMs);
       traceRuns(state, changes);
     },
@@ -70,3 +75,16 @@ export const tasks: OrchestratorFeature<TaskTypes['command']> = {
   },
   createController: (context) => new TaskController(context),
 };
+
+function noteLeasedSecrets(
+  state: OrchestratorState,
+  child: string,
+  attempts: readonly string[],
+): void {
+  const member = state.children.get(child);
+  if (member?.record.kind !== 'cluster') return;
+  const queue = state.part(TaskQueue);
+  for (const { part, run } of attempts.flatMap((id) => queue.find(id) ?? []))
+    if (part.child === child)
+      noteSentSecrets(member, queue.workOf(run).program, scopeOfRun(run.id).level);
+}

@@ -1,0 +1,40 @@
+/**
+ * Locks a site out without giving up its name or its data (ADR 0098).
+ *
+ *  - sites/revoked-opens-nothing: After a revocation, neither the site's key nor the token with
+ *    which it joined is accepted. Only a new token for its name admits a machine in its place.
+ */
+import { ok } from '../../../core/base/result.ts';
+import { keyIdOf } from '../../../core/model/messages/membership.ts';
+import { addRevocation } from '../../../core/orchestrator/access/revocations.ts';
+import { subjectOf } from '../../../core/orchestrator/children/children.ts';
+import {
+  type RequestHandler,
+  refuseRequest,
+} from '../../../core/orchestrator/requests/request-handler.ts';
+
+/** No key has this fingerprint, so every check of the site's identity fails by itself. */
+const NO_KEY = 'revoked';
+
+export const revokeSite: RequestHandler<'revokeSite'> = (state, { child }, changes) => {
+  const member = state.children.get(child);
+  if (member?.record.kind !== 'cluster') return refuseRequest('not_found', `site ${child}`);
+  if (state.queries.some((feature) => feature.createsCluster?.(state, child)))
+    return refuseRequest('conflict', `${child} is a micro cloud; remove its nodes instead`);
+  const { record } = member;
+  if (record.isRevoked) return ok({ effect: 'unchanged', name: child });
+  const tokens = [...state.tokens.values()].filter(
+    ({ id, name }) => id === record.joinedWith || name === child,
+  );
+  for (const { id, usesLeft } of tokens) {
+    state.tokens.delete(id);
+    if (usesLeft !== 0) addRevocation(state, id);
+  }
+  addRevocation(state, keyIdOf(record));
+  member.revokedTokens = tokens.map(({ id }) => id);
+  member.record = { ...record, publicKeyFingerprint: NO_KEY, isRevoked: true };
+  changes.reassignedChildren.add(child);
+  changes.changedResources.add(`Site/${child}`);
+  changes.event(subjectOf(member), 'revoked', 'warning');
+  return ok({ effect: 'changed', name: child });
+};

@@ -1,0 +1,52 @@
+/**
+ * Remembers the secrets that each site has been assigned, because a stolen card may have any of
+ * them (ADR 0098).
+ *
+ *  - sites/secrets-are-recorded: The entry that assigns a secret to a cluster also records its name.
+ */
+import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { ChildState, SentSecret } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { rowsBelow } from '../../values/core/site-table.ts';
+import { siteLimits } from './limits.ts';
+
+/** `level`: how far above this orchestrator the program was declared. */
+export function noteSentSecrets(member: ChildState, spec: ServiceSpec, level: number): void {
+  if (member.record.kind !== 'cluster' || !(spec.sealed ?? spec.siteTable)) return;
+  const sent = namesIn(spec, member.record.name).map((name) => ({ name, level }));
+  const all = withoutRepeats([...sent, ...(member.sentSecrets ?? [])]);
+  member.sentSecrets = all.slice(0, siteLimits.sentSecrets);
+}
+
+/** Includes all secrets for nodes, because a site can get those by claiming a label. */
+export function listSentSecrets(state: OrchestratorState, member: ChildState): SentSecret[] {
+  const own = state
+    .resourcesOf('Secret')
+    .flatMap(({ name, spec }) => ((spec as SealedSecretSpec).nodes ? { name, level: 0 } : []));
+  const inherited = [...state.parentContents.values()].flatMap(({ id, sealed }) =>
+    sealed ? { name: withoutKind(id), level: 1 } : [],
+  );
+  const all = withoutRepeats([...(member.sentSecrets ?? []), ...own, ...inherited]);
+  return all.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+function namesIn({ sealed, siteTable }: ServiceSpec, child: string): string[] {
+  if (!siteTable) return sealed?.used.map(({ name }) => name) ?? [];
+  return [...rowsBelow(siteTable, child).values()].flatMap((row) =>
+    row.flatMap((item, column) =>
+      item && typeof item !== 'string'
+        ? withoutKind(item.source ?? siteTable.inputs[column] ?? '')
+        : [],
+    ),
+  );
+}
+
+/** Accepts `secret/db` and `secrets.db`. */
+function withoutKind(reference: string): string {
+  return reference.replace(/^\w+[./]/, '');
+}
+
+function withoutRepeats(secrets: readonly SentSecret[]): SentSecret[] {
+  return [...new Map(secrets.map((one) => [`${one.level} ${one.name}`, one])).values()];
+}
