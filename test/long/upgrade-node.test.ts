@@ -36,7 +36,7 @@ async function tendril(words: string): Promise<string> {
 }
 
 const upgrade = (file: string, key = 'own.key') =>
-  tendril(`upgrade --site ulm --file ${file}${key && ` --key ${key}`}`);
+  tendril(`upgrade --file ${file}${key && ` --key ${key}`}`);
 const findExecutable = () => readlink(`/proc/${edge.node('ulm').pid}/exe`);
 
 async function cutPower(meanwhile?: () => Promise<void>): Promise<void> {
@@ -58,7 +58,7 @@ test('upgrade/signed-by-pinned-key: nothing else is even downloaded', async () =
   await copyFile(join(edge.directory, 'own.key'), join(edge.directory, 'old.key'));
   await tendril('upgrade-key rotate own.key');
   await tendril('upgrade-key rotate own.key');
-  expect(await upgrade(withoutNode)).toContain('1 unchanged');
+  expect(await upgrade(withoutNode)).toContain('2 unchanged');
   await cutPower();
   await expect(upgrade(file, 'old.key')).rejects.toThrow('its signature is wrong');
   expect(edge.wire('ulm').bytes - before).toBeLessThan(1e6);

@@ -18,6 +18,8 @@ export interface SentRelease {
   readonly packages: ReadonlyMap<string, OrderedPackage>;
   /** The public half of the key that has signed the packages. */
   readonly key: string | undefined;
+  /** Uploads Node if this node is the first to need it. With `--site`, that uses the uplink. */
+  supplyNodejs(report: UpgradeReport): Promise<void>;
 }
 
 /** Each poll costs a connection at every level, so the interval grows while nothing changes. */
@@ -34,7 +36,7 @@ const UNANSWERED: readonly ErrorCode[] = ['unreachable', 'unavailable', 'not_lea
 export async function upgradeNode(
   client: UpgradeClient,
   node: NodeToUpgrade,
-  { packages, version }: SentRelease,
+  { packages, supplyNodejs, version }: SentRelease,
   onReport: (report: UpgradeReport) => void,
 ): Promise<UpgradeOutcome> {
   const upgrade = new NodeUpgrade({ version, platforms: [...packages.keys()] }, performance.now());
@@ -54,6 +56,7 @@ export async function upgradeNode(
         // The node has followed the rotations, which would only make each further poll larger.
         ordered = { ...(packages.get(report.platform) ?? ordered), rotations: undefined };
         onReport(report);
+        if (report.version !== version) await supplyNodejs(report);
         move = upgrade.reported(report, performance.now());
       } catch (error) {
         move = moveAfter(error, upgrade);

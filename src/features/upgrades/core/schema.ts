@@ -61,6 +61,7 @@ export const upgradeReportSchema = z.strictObject({
   phase: z.enum(['idle', 'preparing', 'prepared', 'restarting', 'starting', 'trial', 'failed']),
   /** How much of the package has arrived, during the `preparing` phase. */
   receivedBytes: z.int(),
+  nodeVersion: z.optional(boundedString(limits.softwareLength)),
   /** The key whose signature the node requires, if it has pinned one. */
   key: z.optional(upgradeKeySchema),
   /** Why the upgrade failed. */

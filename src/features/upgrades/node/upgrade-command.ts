@@ -8,6 +8,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { readPackage, splitPackage } from '../../../adapters/versions/package-file.ts';
+import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { withClient } from '../../../cli/connect.ts';
 import { addExamples, wholeNumber } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
@@ -50,11 +51,21 @@ export function register(program: Command, shell: Shell): void {
     'tendril upgrade --file tendril-0.2.0-linux-x64.tgz --site garching',
     'tendril upgrade --file packages/*.tgz --key upgrade.key --max-parallel 5',
   ).action(async (flags: UpgradeFlags, called: Command) => {
-    const { lines, origins, release } = await readRelease(shell, flags);
+    const { lines, nodeBuilds, programs, ...release } = await readRelease(shell, flags);
     await withClient(shell, called, async ({ transport }) => {
-      await sendContents(new BlobClient(transport), shell, origins, async () => undefined);
+      const send = (origins: readonly BlobOrigin[]) =>
+        sendContents(new BlobClient(transport), shell, origins, async () => undefined);
+      const uploads = new KeyedQueue();
+      const supplyNodejs: SentRelease['supplyNodejs'] = ({ nodeVersion, platform }) =>
+        uploads.run(platform, async () => {
+          const build = nodeBuilds.get(platform);
+          if (!build || build.nodeVersion === nodeVersion) return;
+          await send([build]);
+          nodeBuilds.delete(platform);
+        });
+      await send(programs);
       shell.stdout.write(`${lines.join('\n')}\n`);
-      await new TreeUpgrade(shell, transport, release).run(flags.maxParallel);
+      await new TreeUpgrade(shell, transport, { ...release, supplyNodejs }).run(flags.maxParallel);
     });
   });
 }
@@ -62,13 +73,9 @@ export function register(program: Command, shell: Shell): void {
 async function readRelease({ cwd }: Shell, flags: UpgradeFlags) {
   const key = flags.key === undefined ? undefined : await readSigningKey(resolve(cwd, flags.key));
   const packages = new Map<string, OrderedPackage>();
-  const origins: BlobOrigin[] = [];
+  const programs: BlobOrigin[] = [];
+  const nodeBuilds = new Map<string, BlobOrigin & { readonly nodeVersion: string | undefined }>();
   const lines: string[] = [];
-  const addBlob = (bytes: Buffer): FileBlob => {
-    const file = { sha256: createHash('sha256').update(bytes).digest('hex'), bytes: bytes.length };
-    origins.push({ blob: blobOf(file), bytes });
-    return file;
-  };
   let first = '';
   for (const path of flags.file) {
     const packed = await readPackageFile(resolve(cwd, path));
@@ -79,15 +86,25 @@ async function readRelease({ cwd }: Shell, flags: UpgradeFlags) {
       throw new CodedError('invalid_package', `${path} has version ${version}, not ${first}`);
     if (packages.has(platform))
       throw new CodedError('invalid_package', `${path} is the second one for ${platform}`);
-    const ordered = { version, package: addBlob(program), nodejs: nodejs && addBlob(nodejs) };
+    const ordered = {
+      version,
+      package: describeFile(program),
+      nodejs: nodejs && describeFile(nodejs),
+    };
+    programs.push({ blob: blobOf(ordered.package), bytes: program });
+    if (nodejs && ordered.nodejs)
+      nodeBuilds.set(platform, { blob: blobOf(ordered.nodejs), bytes: nodejs, nodeVersion });
     packages.set(platform, key ? signPackage(key, ordered) : ordered);
     lines.push(
       `tendril ${version} for ${platform}${nodeVersion ? `, with Node ${nodeVersion}` : ''}`,
       `sha256 ${ordered.package.sha256}`,
     );
   }
-  const release: SentRelease = { version: first, packages, key: key && publicKeyOf(key) };
-  return { lines, origins, release };
+  return { lines, nodeBuilds, programs, version: first, packages, key: key && publicKeyOf(key) };
+}
+
+function describeFile(bytes: Buffer): FileBlob {
+  return { sha256: createHash('sha256').update(bytes).digest('hex'), bytes: bytes.length };
 }
 
 function parallelOption(text: string): number {

@@ -94,6 +94,7 @@ export class Upgrader {
     return {
       version: this.#init.version,
       platform: PLATFORM,
+      nodeVersion: process.versions.node,
       phase: state.phase,
       key: this.#components.key?.current,
       receivedBytes: state.phase === 'preparing' ? state.receivedBytes : 0,
