@@ -29,11 +29,14 @@ test('a developer reaches only the required runtime and nodes', { timeout: 300_0
   const program = { runtime: 'process', command: ['sleep', '1000000'] };
   const placement = { labels };
   for (const flags of [ada, `${ada} --site jena`]) {
-    await expect(apply(flags, 'Service', 'web', program)).rejects.toThrow('trusted/team: lab');
-    const script = { runtime: 'python', script: 'pass', placement };
+    await expect(apply(flags, 'Service', 'web', program)).rejects.toThrow('trusted/team=lab');
+    const script = { runtime: 'python', script: 'pass', select: 'trusted/team=lab' };
     await expect(apply(flags, 'Task', 'job', script)).rejects.toThrow('python is not allowed');
-    await expect(tendril(`${flags} run -- true`)).rejects.toThrow('trusted/team: lab');
+    await expect(tendril(`${flags} run --on trusted/team!=lab -- true`)).rejects.toThrow(
+      'trusted/team=lab',
+    );
   }
+  expect(await tendril(`${ada} run --on trusted/team=lab -- echo ran`)).toBe('ran');
   await apply(ada, 'Service', 'web', { ...program, placement, replicas: 3 });
   const nodes = async () => (await edge.running('root', 'web', 3, 60_000)).map(({ node }) => node);
   expect(new Set(await nodes())).toEqual(new Set(['jena/jena-2']));

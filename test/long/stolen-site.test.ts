@@ -83,7 +83,8 @@ beforeAll(async () => {
   for (const name of ['former', 'of-task', 'unused']) await declare('Secret', name, { data });
   const program = { runtime: 'process', secrets: [{ name: 'of-task' }], command: ['true'] };
   await declare('Task', 'job', { ...program, parallel: 'per-site' });
-  await tendril('task submit job --wait');
+  await tendril('task submit job');
+  await untilShown('get runs', /SUCCEEDED/);
   for (const name of ['former', 'payment']) {
     const command = ['sh', '-c', 'echo $KEY >data/key; exec sleep 1000000'];
     await edge.apply('root', 'till', {

@@ -102,7 +102,7 @@ export function findUnmetRequirements(
         : []),
       ...Object.entries(nodeLabels)
         .filter(([key, value]) => placement.labels[key] !== value)
-        .map(([key, value]) => `placement.labels must contain ${key}: ${value}`),
+        .map(([key, value]) => `placement.labels, or a task's select, must have ${key}=${value}`),
     ]);
   return [...new Set(problems)];
 }

@@ -103,7 +103,7 @@ const RUNTIMES: { readonly [Name in RuntimeName]: Name } = {
 export const namespaceRequirementsSchema = z.strictObject({
   /** The only runtimes that programs may use. */
   runtimes: listOf(z.enum(RUNTIMES)),
-  /** The labels that `placement.labels` of each program must contain. */
+  /** The labels that each program must ask for, in `placement.labels` or in `select`. */
   nodeLabels: z.optional(labelsSchema),
 });
 export type NamespaceRequirements = z.output<typeof namespaceRequirementsSchema>;

@@ -55,6 +55,16 @@ export function parseSelector(text: string): Result<Selector, string> {
   return ok(conditions);
 }
 
+/** The labels that every match has, according to the selector's `KEY=VALUE` conditions. */
+export function labelsRequiredBy(selector: string): Labels {
+  const parsed = parseSelector(selector);
+  const pairs = (parsed.ok ? parsed.value : []).flatMap(({ key, text }) => {
+    const [, , sign, value = ''] = COMPARISON.exec(text) ?? [];
+    return sign?.startsWith('=') ? [[key, value.trim()]] : [];
+  });
+  return Object.fromEntries(pairs);
+}
+
 function parseCondition(text: string): Condition | null {
   const [, not, name] = PRESENCE.exec(text) ?? [];
   if (name !== undefined) {

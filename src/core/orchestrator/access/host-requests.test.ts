@@ -9,7 +9,7 @@ import { BUILT_IN_ROLES, type Permission } from '../../access/permissions.ts';
 import type { Principal } from '../../access/principal.ts';
 import type { HostAllowance } from '../../model/host-allowance.ts';
 import type { ClientRequest } from '../../model/requests.ts';
-import { serviceSpecSchema } from '../../model/spec/service.ts';
+import { serviceSpecSchema, variantsSpecSchema } from '../../model/spec/service.ts';
 import { TestOrchestrator } from '../testing/site.ts';
 import { refuseEntry, refuseHostAccess } from './host-requests.ts';
 
@@ -36,7 +36,7 @@ const service = (name: string, spec: object): ClientRequest => ({
   type: 'applyService',
   name,
   labels: {},
-  spec: serviceSpecSchema.parse(spec),
+  spec: ('variants' in spec ? variantsSpecSchema : serviceSpecSchema).parse(spec),
 });
 const run = (name: string, spec?: object): ClientRequest => ({
   type: 'submitRuns',
@@ -127,7 +127,7 @@ test.for(WITH_PROGRAM)('host-access/meets-requirements: %s', ([, request]) => {
     return refuseHostAccess(site.core.state, developer(), request)?.details[0]?.message;
   };
   expect(refusalWith({ runtimes: ['container'] })).toContain('process is not allowed');
-  expect(refusalWith({ nodeLabels: { team: 'shop' } })).toContain('team: shop');
+  expect(refusalWith({ nodeLabels: { team: 'shop' } })).toContain('team=shop');
   expect(refusalWith({ runtimes: ['process'] })).toBeUndefined();
 });
 

@@ -4,7 +4,7 @@ import { scopeOfName, scopeOfRun } from '../../../../core/access/scopes.ts';
 import type { Declaration } from '../../../../core/kinds/kind.ts';
 import type { RequestOf } from '../../../../core/orchestrator/requests/request-handler.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
-import { hostAccessOfTask } from '../host-access.ts';
+import { hostAccessOfTask, specOfTask } from '../host-access.ts';
 import { type DeclaredTask, workOf } from '../task.ts';
 
 export function hostUsersOfTask(
@@ -18,7 +18,10 @@ export function hostUsersOfRuns(
   state: OrchestratorState,
   { runs, works }: RequestOf<'submitRuns'>,
 ): HostUser[] {
-  const programs = works.map((work) => ({ access: hostAccessOfTask(work), specs: [work.program] }));
+  const programs = works.map((work) => ({
+    access: hostAccessOfTask(work),
+    specs: [specOfTask(work)],
+  }));
   const adHoc = runs.flatMap(({ id, work }) => {
     const program = work === undefined ? undefined : programs[work];
     return program ? { subject: `run ${id}`, scope: scopeOfRun(id), isNew: true, ...program } : [];
@@ -30,7 +33,7 @@ export function hostUsersOfRuns(
 function ofTask(name: string, spec: DeclaredTask): HostUser {
   const work = workOf(spec);
   const access = hostAccessOfTask(work);
-  return { subject: `task ${name}`, scope: scopeOfName(name), access, specs: [work.program] };
+  return { subject: `task ${name}`, scope: scopeOfName(name), access, specs: [specOfTask(work)] };
 }
 
 function ofTasks(state: OrchestratorState, names: readonly string[]): HostUser[] {

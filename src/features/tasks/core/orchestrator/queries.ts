@@ -3,7 +3,7 @@ import { scopeOfRun } from '../../../../core/access/scopes.ts';
 import { blobOf } from '../../../../core/model/spec/artifact.ts';
 import type { StateQueries } from '../../../../core/orchestrator/state/queries.ts';
 import { resourcesUsedBy } from '../../../../services/reconcile/core/contents.ts';
-import { hostAccessOfTask } from '../host-access.ts';
+import { hostAccessOfTask, specOfTask } from '../host-access.ts';
 import { resultsOfPlaces } from '../parent-reports.ts';
 import { attemptId } from '../records.ts';
 import { type DeclaredTask, workOf } from '../task.ts';
@@ -17,7 +17,7 @@ export const taskQueries: StateQueries = {
       // The cast is safe: the spec was parsed when it was applied.
       resources: resourcesUsedBy(spec as DeclaredTask),
       access: hostAccessOfTask(workOf(spec as DeclaredTask)),
-      spec: workOf(spec as DeclaredTask).program,
+      spec: specOfTask(workOf(spec as DeclaredTask)),
     })),
 
   programsOn(state, child) {
