@@ -148,6 +148,19 @@ test('backups/no-silent-fallback: a replacement box restores recent backups into
   expect(await findContainer('stale')).toBe('');
 }, 600_000);
 
+test('a version that was applied while its data was missing is the target of a rollback', async () => {
+  const applied = apply('stale', '2');
+  await untilShown('--site ulm get services', /stale-added/);
+  await Promise.all([applied, tendril('volume restore stale --on ulm --yes')]);
+  await untilShown('history stale', /^2 +current/m);
+  await apply('stale', 'bad');
+  await edge.until(
+    'release 2 is back',
+    async () => /bad 2$/.test(await readLog('stale')),
+    BOUND_MS,
+  );
+}, 600_000);
+
 test('a snapshot that fails its verification raises an alert, and is no good copy', async () => {
   for (const node of ['root', 'ulm'])
     shell(

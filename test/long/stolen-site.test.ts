@@ -24,7 +24,11 @@ async function tendril(words: string): Promise<string> {
 const untilShown = (words: string, pattern: RegExp) =>
   edge.until(`${words} shows ${pattern}`, async () => pattern.test(await tendril(words)), WAIT_MS);
 const sh = (script: string) =>
-  execFileSync('sh', ['-ec', script], { cwd: edge.directory, encoding: 'utf8' }).trim();
+  execFileSync('sh', ['-ec', script], {
+    cwd: edge.directory,
+    encoding: 'utf8',
+    stdio: 'pipe',
+  }).trim();
 
 function declare(kind: string, name: string, spec: object): Promise<string> {
   const manifest = { apiVersion: 'tendril/v1', kind, metadata: { name }, spec };

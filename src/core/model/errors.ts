@@ -187,7 +187,7 @@ const table = {
   would_lose_data: {
     status: 409,
     message: 'This would give up data',
-    hint: 'Bring the node back or back up its data first. To give the data up, add --accept-loss. No file is deleted.',
+    hint: 'Bring the node back or back up its data first; for a site with a dead box, use tendril site replace. To give the data up, add --accept-loss. No file is deleted.',
   },
   would_stop_services: {
     status: 409,

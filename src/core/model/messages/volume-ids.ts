@@ -117,5 +117,5 @@ export function expectsHostFolders(assignment: {
  */
 export function describeRemedy(service: string, volume: VolumeReference): string {
   const name = fullVolumeName(service, volume);
-  return `restore the data, or accept the loss: tendril volume accept-loss ${name}`;
+  return `run tendril volume restore, or accept the loss: tendril volume accept-loss ${name}`;
 }

@@ -71,7 +71,8 @@ function addCp(group: Command, shell: Shell): void {
       // As with cp, `site/.` means the contents of the folder.
       const entry = /^\.{0,2}$/.test(basename(source)) ? '.' : basename(source);
       const archive = writeTar(pack(guard, path, entry, skipped(client)));
-      await client.runJob({ type: 'copy', entry, path: to.path }, archive);
+      const { on } = await client.runJob({ type: 'copy', entry, path: to.path }, archive);
+      shell.stdout.write(`copied to ${on}; the application was stopped meanwhile\n`);
     });
   });
 }
@@ -115,6 +116,8 @@ function addArchiveCommands(group: Command, shell: Shell): void {
       const path = file === '-' ? null : (await admit(shell, called, file)).path;
       if (path !== null && (await stat(path)).isDirectory())
         throw new InvalidArgumentError(`${file} is a folder; use tendril volume cp`);
+      if (/\.t?gz$/.test(file))
+        throw new InvalidArgumentError(`${file} is compressed; run gunzip on it first`);
       await confirm(shell, flags, `This stops the application, and replaces ${volume}.`);
       const action = { type: 'import', discardsCurrent: flags.discardCurrent } as const;
       const job = await client.runJob(action, path === null ? shell.stdin : readLazily(path));

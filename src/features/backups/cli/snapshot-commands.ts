@@ -1,4 +1,5 @@
 /** `tendril volume snapshot`, `snapshots`, `restore` and `verify` */
+
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { Exit } from '../../../cli/exit-codes.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
@@ -6,8 +7,9 @@ import { ask } from '../../../cli/manifest/questions.ts';
 import { addExamples } from '../../../cli/options.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
 import { formatTable } from '../../../cli/output/table.ts';
-import type { Shell } from '../../../cli/shell.ts';
-import { formatBytes } from '../../../core/base/quantity.ts';
+import { printable, type Shell } from '../../../cli/shell.ts';
+import { splitLevel } from '../../../core/base/ids.ts';
+import { roundBytes } from '../../../core/base/quantity.ts';
 import type { VolumeJob } from '../core/node-calls.ts';
 import { isBackup } from '../core/policy.ts';
 import type { ListedSnapshot } from '../core/snapshot.ts';
@@ -33,7 +35,7 @@ export function addSnapshotCommands(group: Command, shell: Shell): void {
     (name: string, _flags: unknown, called: Command) =>
       withVolumes(shell, called, name, async (client) => {
         const { on, taken } = await client.runJob({ type: 'snapshot' });
-        const size = formatBytes(taken?.sizeBytes ?? 0);
+        const size = roundBytes(taken?.sizeBytes ?? 0);
         shell.stdout.write(`snapshot ${shorten(taken?.id)} of ${name} taken on ${on} (${size})\n`);
       }),
   );
@@ -109,7 +111,7 @@ function addRestore(group: Command, shell: Shell): void {
         await confirm(
           shell,
           flags,
-          `This stops ${name}${place}, and replaces all of its volumes with\n${source}.`,
+          `This stops ${splitLevel(chosen.application).name}${place}, and replaces\n${listFolders(chosen)}with ${source}.`,
         );
         const allowsOtherSite = from !== undefined;
         const action = { snapshot: chosen.id, allowsOtherSite, discardsCurrent };
@@ -179,13 +181,18 @@ function atOrigin(
   return client.at(client.target.on ?? preferred ?? (origin || undefined));
 }
 
+function listFolders({ hostFolders, volumes }: ListedSnapshot): string {
+  const names = volumes.map((name) => name.replace(/^[^/]+/, (owner) => splitLevel(owner).name));
+  return [...names, ...hostFolders].map((name) => `  ${printable(name)}\n`).join('');
+}
+
 function formatSnapshots(items: readonly ListedSnapshot[], nowMs: number): string {
   const rows = items.map((one) => [
     shorten(one.id),
     placeOf(one),
     formatAge(nowMs - one.createdAtMs),
     one.trigger,
-    formatBytes(one.sizeBytes),
+    roundBytes(one.sizeBytes),
     one.locations.join(','),
   ]);
   return formatTable({ head: ['ID', 'TAKEN-ON', 'AGE', 'TRIGGER', 'SIZE', 'STORED'], rows });

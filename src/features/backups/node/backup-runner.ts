@@ -3,7 +3,7 @@ import { nextStart } from '../../../adapters/cron/next-start.ts';
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { backOffMs } from '../../../core/base/back-off.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { formatBytes } from '../../../core/base/quantity.ts';
+import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { BackupStatus } from '../../../core/model/messages/volume-ids.ts';
 import {
@@ -199,7 +199,7 @@ export class BackupRunner {
   #upload(snapshot: VolumeSnapshot, to: CopyDestination, progress: JobProgress): Promise<void> {
     const { components, snapshots } = this.#application;
     const onProgress = (bytes: number, totalBytes: number) =>
-      progress.step(`copying to the ${to}: ${formatBytes(bytes)} of ${formatBytes(totalBytes)}`);
+      progress.step(`copying to the ${to}: ${roundBytes(bytes)} of ${roundBytes(totalBytes)}`);
     progress.step(`copying to the ${to}`);
     return this.#uploads.run(to, async () => {
       if (snapshots.index.copies[snapshot.id]?.includes(to)) return;
@@ -216,6 +216,7 @@ export class BackupRunner {
         const transfer = { directory, onProgress, signal: components.signal };
         await (await components.openCopies()).upload(to, { files, password, snapshot }, transfer);
         await this.#recordCopy(snapshot.id, to, true);
+        this.#failures.delete(to);
       } catch (error) {
         if (toCodedError(error).code === 'snapshot_damaged')
           await snapshots.retire(snapshot.repository);

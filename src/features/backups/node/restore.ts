@@ -12,7 +12,7 @@ import { dirname, join } from 'node:path';
 import { emptyFolder } from '../../../adapters/native/remove-folder.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
-import { formatBytes } from '../../../core/base/quantity.ts';
+import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
 import { hasFiles } from '../../../io/has-files.ts';
 import { draftPathOf, type VolumeReplacement } from '../../../ports/volume-folders.ts';
@@ -238,7 +238,7 @@ async function download(
   let latest = { bytes: 0, atMs: clock.elapsedMs() };
   const onProgress = (bytes: number, totalBytes: number) => {
     if (bytes > latest.bytes) latest = { bytes, atMs: clock.elapsedMs() };
-    progress.step(`downloading: ${formatBytes(bytes)} of ${formatBytes(totalBytes)}`);
+    progress.step(`downloading: ${roundBytes(bytes)} of ${roundBytes(totalBytes)}`);
   };
   for (; ; await sleep(clock, DOWNLOAD_RETRY_MS, components.signal))
     try {

@@ -3,13 +3,15 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import * as z from 'zod/mini';
 import { accept } from '../../../cli/api/accept.ts';
+import { ApiClient } from '../../../cli/api/api-client.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { withTransport } from '../../../cli/connect.ts';
 import { addExamples, wholeNumber } from '../../../cli/options.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
-import { formatBytes } from '../../../core/base/quantity.ts';
+import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { replaceFile } from '../../../io/replace-file.ts';
 import { systemCode } from '../../../io/system-code.ts';
@@ -19,6 +21,10 @@ import {
   storedBackupsSchema,
 } from '../core/schema.ts';
 import { createRecoveryKey, endorseAuthority, readRecoveryKey } from './recovery-key.ts';
+
+const storeListSchema = z.object({
+  items: z.array(z.object({ spec: z.object({ s3: z.optional(z.unknown()) }) })),
+});
 
 interface SetupFlags {
   readonly key: string;
@@ -88,7 +94,7 @@ function addStoreCommands(backup: Command, shell: Shell): void {
         const rows = accept(storedBackupsSchema, response).items.map(
           ({ bytes, name, storedAtMs }) => [
             printable(name),
-            formatBytes(bytes),
+            roundBytes(bytes),
             new Date(storedAtMs).toISOString(),
           ],
         );
@@ -165,6 +171,15 @@ async function setUp(transport: ApiTransport, shell: Shell, flags: SetupFlags): 
   };
   await transport.json('PUT', '/v1/backup', { body });
   shell.stdout.write(formatStatus(await readStatus(transport)));
+  if (body.schedule && (await isStoreLocal(new ApiClient(transport))))
+    shell.stderr.write(
+      `warning: scheduled backups are stored on ${name}, and would be lost with it\n  hint: Store them in S3: docs/how-to/backup-stores.md\n`,
+    );
+}
+
+async function isStoreLocal(client: ApiClient): Promise<boolean> {
+  const { items } = accept(storeListSchema, await client.transport.json('GET', '/v1/backupstores'));
+  return items[0] ? !items[0].spec.s3 : (await client.status()).parent === null;
 }
 
 function formatStatus({

@@ -72,7 +72,7 @@ export interface TaskStepContext {
 
 /** Keeps a task that crashes its nodes from being retried forever. */
 const INTERRUPTIONS_MAX = 10;
-const NO_PLACE = 'no node has the labels and the runtime that it needs';
+const NO_PLACE = 'no node has the labels, the runtime and the volumes that it needs';
 const RETRY_BACK_OFF_MAX_MS = 3_600_000;
 
 export function applyTaskStep(context: TaskStepContext, step: TaskStep): void {
