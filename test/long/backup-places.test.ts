@@ -189,3 +189,14 @@ test('a restore follows a move, and chooses the latest snapshot of either node',
     expect(sh(`cat ${fileOn('jena-[23]')}`)).toBe('newest');
   }
 });
+
+test('a new box gets the latest snapshot of a site whose data had moved', async () => {
+  for (const node of ['jena', 'jena-2', 'jena-3']) await edge.node(node).powerCut();
+  sh('rm -r jena');
+  await tendril('site replace jena --yes');
+  await edge.addOrchestrator('jena', 'root', true);
+  const isWaiting = async () => (await tendril('--site jena get instances')).includes('stock');
+  await edge.until('the service waits', isWaiting, WAIT_MS);
+  await tendril('volume restore stock --on jena --yes');
+  expect(sh('cat jena/volumes/stock.1/data/items')).toBe('newest');
+});

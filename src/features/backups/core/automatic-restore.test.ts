@@ -42,6 +42,14 @@ test.each([
   });
 });
 
+test('a replaced site gets the latest backup after a move, but not that of one of two replicas', () => {
+  const items = [snapshotAt(ago(9), { node: 'before-a-move' }), snapshotAt(ago(5))];
+  const choose = (isSingleCopy: boolean) =>
+    chooseBackup({ ...missing, isNewSite: true, isSingleCopy }, { items, problems: [] }, NOW_MS);
+  expect(choose(true)).toMatchObject({ value: { createdAtMs: ago(5) } });
+  expect(choose(false).ok).toBe(false);
+});
+
 test('the node trusts neither the listing nor a wrong clock', () => {
   const terms = { createdAtMs: ago(1), expiresAtMs: ago(-1) };
   const check = (createdAtMs: number, nowMs: number, skewMs = 0) =>

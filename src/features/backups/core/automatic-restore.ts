@@ -13,7 +13,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { isFinished, movesOf } from '../../../services/volume-moves/core/records.ts';
 import { applicationOfUser } from '../../../services/volumes/core/application-data.ts';
 import { findAbsent } from '../../../services/volumes/core/volume-ids.ts';
-import { listMembers, locateData } from './locate.ts';
+import { hasSingleCopy, listMembers, locateData } from './locate.ts';
 import type { DataLayout, JobOrder, SnapshotList } from './node-calls.ts';
 import { isBackup, policyOf, sortNewestFirst } from './policy.ts';
 import type { ListedSnapshot } from './snapshot.ts';
@@ -26,6 +26,8 @@ export interface MissingData {
   readonly maxAgeMs: number;
   /** Only the parent remembers the data, because the whole site has been replaced. */
   readonly isNewSite: boolean;
+  /** See `hasSingleCopy`. */
+  readonly isSingleCopy?: boolean;
   /** The nodes that have their own data of this application. */
   readonly otherHolders: readonly string[];
 }
@@ -43,6 +45,7 @@ export function listMissingData(state: OrchestratorState): MissingData[] {
     const { hostFolders, restoreMaxAgeMs: maxAgeMs = 0 } = policyOf(members);
     const hostVolumes = (hostFolders && layout.hostVolumes) || [];
     const names = [...layout.volumes, ...hostVolumes.map(({ name }) => name)];
+    const isSingleCopy = hasSingleCopy({ members });
     const isOnlyChild = state.children.size === 1;
     return (isOnlyChild ? [...state.children.keys()] : holders).flatMap((node) => {
       if (state.children.get(node)?.record.kind !== 'node') return [];
@@ -52,14 +55,14 @@ export function listMissingData(state: OrchestratorState): MissingData[] {
         ? isOnlyChild && members.some(({ service }) => findAbsent(state, service).size > 0)
         : records.every((record) => record.state === 'missing');
       const otherHolders = holders.filter((one) => one !== node);
-      return isMissing ? { layout, node, maxAgeMs, isNewSite, otherHolders } : [];
+      return isMissing ? { layout, node, maxAgeMs, isNewSite, isSingleCopy, otherHolders } : [];
     });
   });
 }
 
 /** Chooses the latest backup, or explains why an operator has to decide. */
 export function chooseBackup(
-  { isNewSite, maxAgeMs, node, otherHolders }: Omit<MissingData, 'layout'>,
+  { isNewSite, isSingleCopy, maxAgeMs, node, otherHolders }: Omit<MissingData, 'layout'>,
   { items, problems: [problem] }: SnapshotList,
   nowMs: number,
 ): Result<RestoreTerms & { readonly id: string }, string> {
@@ -69,7 +72,8 @@ export function chooseBackup(
   );
   const [latest] = sortNewestFirst(own);
   if (!latest) return refused('there is no backup');
-  if (isNewSite ? own.some((one) => one.node !== latest.node) : latest.node !== node)
+  const isMixed = !isSingleCopy && own.some((one) => one.node !== latest.node);
+  if (isNewSite ? isMixed : latest.node !== node)
     return refused('there are backups from another node');
   // The clock of the lost box may have been ahead, but a snapshot is older than its copies.
   const timeOf = ({ createdAtMs, id }: ListedSnapshot) =>

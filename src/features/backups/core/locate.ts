@@ -135,11 +135,18 @@ export function requireUsablePlace(
   );
 }
 
-/** The own node that has the application's only data, whichever node has had the data before. */
-export function findOnlyNode(
-  state: OrchestratorState,
-  { holders }: LocatedData,
-): string | undefined {
-  const nodes = holders.filter((child) => state.children.get(child)?.record.kind === 'node');
+/** Whether one node at a time has the data, so that the snapshots of all nodes form one history. */
+export function hasSingleCopy({ members }: Pick<LocatedData, 'members'>): boolean {
+  return members.every(
+    ({ service, spec }) => spec.replicas !== 'per-node' && service.replicas <= 1,
+  );
+}
+
+/** The only own node that has the data or waits for it, whichever node has had it before. */
+export function findOnlyNode(state: OrchestratorState, data: LocatedData): string | undefined {
+  const isWaiting = data.holders.length === 0 && hasSingleCopy(data);
+  const nodes = (isWaiting ? [...state.children.keys()] : data.holders).filter(
+    (child) => state.children.get(child)?.record.kind === 'node',
+  );
   return nodes.length === 1 ? nodes[0] : undefined;
 }
