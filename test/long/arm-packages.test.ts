@@ -43,7 +43,7 @@ test('a site from the .deb runs Redis, and one upgrade serves both architectures
   expect(await run('dpkg-deb', '--field', deb, 'Architecture')).toBe('arm64');
   await run('dpkg-deb', '--extract', deb, 'deb');
   const up = `deb/usr/lib/tendril/node/bin/node deb/usr/bin/tendril up --name pi --data-dir pi
-    --no-save-context --listen 127.0.0.1:${await freePort()} --isolation optional
+    --no-save-context --log-level error --listen 127.0.0.1:${await freePort()} --isolation optional
     --parent https://127.0.0.1:${edge.root.port} --token ${await edge.token('root', 'cluster', 'pi')}`;
   const site = spawn('unshare', [...ON_ARM, ...up.split(/\s+/)], {
     cwd: edge.directory,

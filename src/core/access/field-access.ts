@@ -180,7 +180,7 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
 
   // An image can set any label itself. Tendril's own are refused (`checkEngineOptions`).
   containerLabels: 'harmless',
-  // Whoever chooses the image can run as root in it anyway.
+  // The user who chooses the image can run as root in it anyway.
   allowPrivilegeEscalation: 'harmless',
   // A container's root can join any group without this field.
   groupAdd: 'harmless',

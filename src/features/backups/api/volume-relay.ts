@@ -164,7 +164,7 @@ export class VolumeRelay {
     const { isOnline, state } = this.#components;
     const child = chooseHolder(state(), data, on);
     this.#requireOnline(child);
-    if (action.type === 'restore' || action.type === 'import' || action.type === 'copy')
+    if (action.type === 'restore' || action.type === 'copy' || action.type === 'import')
       requireUsablePlace(state(), data, child, isOnline);
     const outcome = await user.submit({ type: 'accessVolumes', name, child, action });
     if (!outcome.ok) throw refusalError(outcome.error);

@@ -42,7 +42,7 @@ export class BackupRunner {
   #uploading = 0;
   /** Gives a node that cannot write its index a deadline, too. */
   #scheduleSeenMs: number | undefined;
-  /** What the latest scheduled snapshot lacks. Nobody has watched it, so the status says so. */
+  /** What the latest scheduled snapshot lacks, which only the status can show. */
   #warning: string | undefined;
 
   constructor(application: LocalApplication) {

@@ -63,7 +63,7 @@ export class PinnedKey {
     this.#current = current;
   }
 
-  /** Another `installed` key discards the rotations, so whoever has the machine can start anew. */
+  /** Another `installed` key discards the rotations, so a lost key can be replaced locally. */
   static async open(store: Store, installed: string): Promise<PinnedKey> {
     const text = Buffer.from((await readEvenIfDamaged(store, DOCUMENT)) ?? []).toString();
     const stored = pinSchema.safeParse(parseJson(text)).data;

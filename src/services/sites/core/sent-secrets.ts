@@ -2,7 +2,7 @@
  * Remembers the secrets that each site has been assigned, because a stolen card may have any of
  * them (ADR 0098).
  *
- *  - sites/secrets-are-recorded: The entry that assigns a secret to a cluster also records its name.
+ *  - sites/secrets-are-recorded: The entry that assigns a secret to a cluster records its name.
  */
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
