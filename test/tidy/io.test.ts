@@ -29,8 +29,8 @@ const MOVERS: Readonly<Record<string, string>> = {
   'log-file.ts': 'the rotated log, in one step with the truncation of the current one',
   'open-database.ts': 'damaged files',
   'remove-folder.ts': 'folders',
-  'version-folders.ts': 'names the folder of a Node build once it is complete',
   'restore-backup.ts': 'the entries of a data directory, which may be a mount point',
+  'version-folders.ts': 'names the folder of a Node build once it is complete',
   'volume-mover.ts': 'the entries of a volume',
   'volume-replacements.ts': 'folders',
 };
