@@ -144,7 +144,8 @@ export function hasSingleCopy({ members }: Pick<LocatedData, 'members'>): boolea
 
 /** The only own node that has the data or waits for it, whichever node has had it before. */
 export function findOnlyNode(state: OrchestratorState, data: LocatedData): string | undefined {
-  const isWaiting = data.holders.length === 0 && hasSingleCopy(data);
+  if (!hasSingleCopy(data)) return undefined;
+  const isWaiting = data.holders.length === 0;
   const nodes = (isWaiting ? [...state.children.keys()] : data.holders).filter(
     (child) => state.children.get(child)?.record.kind === 'node',
   );
