@@ -85,6 +85,8 @@ beforeAll(async () => {
     await declare('Secret', `payment-${site}`, { provides: 'payment', site, data: { KEY: site } });
   }
   for (const name of ['former', 'of-task', 'unused']) await declare('Secret', name, { data });
+  for (const spec of [{ data, nodes: { select: 'site=ulm' } }, { data }])
+    await declare('Secret', 'of-nodes', spec);
   const program = { runtime: 'process', secrets: [{ name: 'of-task' }], command: ['true'] };
   await declare('Task', 'job', { ...program, parallel: 'per-site' });
   await tendril('task submit job');
@@ -122,7 +124,7 @@ test('sites/revoked-opens-nothing, and sites/secrets-are-recorded', async () => 
   const processes = edge.instanceProcesses();
 
   expect(await tendril('site revoke ulm')).toMatch(
-    /held:\s+former\s+of-task\s+payment-ulm\s+Revoked/,
+    /held:\s+former\s+of-nodes\s+of-task\s+payment-ulm\s+Revoked/,
   );
   await untilShown('get sites', /graz +healthy.*\nulm +offline .*revoked/);
   expect((await team.cli('describe', 'site', 'ulm')).stdout).not.toContain('payment');
@@ -138,7 +140,9 @@ test('sites/revoked-opens-nothing, and sites/secrets-are-recorded', async () => 
 });
 
 test('a new box takes over the name and the services, which wait for their data', async () => {
+  const [lost = ''] = (await tendril('site replace ulm')).split('\n');
   const output = await tendril('site replace ulm');
+  await expect(startBox('thief-4', 'ulm', lost)).rejects.toThrow(/token/i);
   expect(output).toMatch(/till\/data +\d/);
   await startBox('spare', 'ulm', output.split('\n')[0] ?? '');
   await untilShown('--site ulm get instances -o wide', /books.*volume.*\n.*till.*volume/);

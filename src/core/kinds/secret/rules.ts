@@ -1,8 +1,10 @@
 import { providersOf, secretNamed } from '../../../services/reconcile/core/contents.ts';
+import { noteNodeSecret } from '../../../services/sites/core/sent-secrets.ts';
 import { asInputSource } from '../../../services/values/core/rules.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { refuseRequest } from '../../orchestrator/requests/request-handler.ts';
+import type { RequestResult } from '../../orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import { contentsRules } from '../config/rules.ts';
 import type { Declaration } from '../kind.ts';
@@ -29,9 +31,25 @@ export const secretRules = asInputSource<SealedSecretSpec>('Secret', {
   findProblem,
   apply(state, secret, atMs, changes) {
     const problem = findProblem(state, secret);
-    return problem ? refuseRequest('conflict', problem) : rules.apply(state, secret, atMs, changes);
+    return problem
+      ? refuseRequest('conflict', problem)
+      : noteIfForNodes(state, secret.name, () => rules.apply(state, secret, atMs, changes));
   },
+  delete: (state, name, ...rest) =>
+    noteIfForNodes(state, name, () => rules.delete(state, name, ...rest)),
 });
+
+/** sites/secrets-are-recorded, for a secret that `change` takes away from the nodes. */
+function noteIfForNodes(
+  state: OrchestratorState,
+  name: string,
+  change: () => RequestResult,
+): RequestResult {
+  const wasForNodes = secretNamed(state, name)?.nodes;
+  const result = change();
+  if (wasForNodes && !secretNamed(state, name)?.nodes) noteNodeSecret(state, `Secret/${name}`, 0);
+  return result;
+}
 
 function findProblem(
   state: OrchestratorState,

@@ -9,6 +9,7 @@ import { shareManualRollback } from '../../../services/applications/core/trials.
 import { applyVersionDecision } from '../../../services/applications/core/verdicts.ts';
 import { applyDecision } from '../../../services/reconcile/core/apply-decision.ts';
 import { applyParentDesired } from '../../../services/reconcile/core/parent-desired.ts';
+import { noteNodeSecret } from '../../../services/sites/core/sent-secrets.ts';
 import { abandonMoves } from '../../../services/volume-moves/core/advance.ts';
 import { recordVolumes } from '../../../services/volumes/core/volume-ids.ts';
 import { isClockSet } from '../../base/clock-history.ts';
@@ -103,7 +104,10 @@ function applyCommand(
         recordVolumes(state, reported, changes, { atMs, referenceMs: command.referenceMs });
       return;
     case 'parentContents':
-      for (const id of command.unset) state.parentContents.delete(id);
+      for (const id of command.unset) {
+        if (state.parentContents.get(id)?.sealed) noteNodeSecret(state, id, 1);
+        state.parentContents.delete(id);
+      }
       for (const contents of command.set) state.parentContents.set(contents.id, contents);
       changes.hasNewNodeContents = true;
       return;

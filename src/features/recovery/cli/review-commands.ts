@@ -101,7 +101,7 @@ function describeMember(member: HeldMember, program: string): string[] {
   if (removal !== null)
     return [
       `${title}: stays held, because ${removal}`,
-      `to remove it again: ${program} ${member.kind === 'node' ? 'node' : 'site'} remove ${name}`,
+      `to lock it out again: ${program} ${member.kind === 'node' ? 'node remove' : 'site revoke'} ${name}`,
       `to keep it: ${program} restore diff --on ${name}`,
     ];
   if (differences === null) return [`${title}: has not connected yet, and stays held`];

@@ -133,7 +133,11 @@ function admitMember(
       `an orchestrator can have at most ${limits.children} nodes and sites`,
     );
   addChild(state, { ...member, joinedAtMs: atMs, joinedWith: 'restore', isHeld: true }, changes);
-  must(state.children.get(name), `child ${name}`).awaitsVolumeReport = true;
+  const added = must(state.children.get(name), `child ${name}`);
+  added.awaitsVolumeReport = true;
+  // As after `site replace`, or the services that need a trusted label would leave the site.
+  if (member.kind === 'cluster' && former?.record.kind === 'cluster')
+    [added.labels, added.sentSecrets] = [former.labels, former.sentSecrets];
   return ok({ effect: 'created', name });
 }
 

@@ -47,7 +47,7 @@ export function addRevokeCommands(group: Command, shell: Shell): void {
       atParent(called, written, async (parent, name) => {
         shell.stdout.write(await revoke(parent, name));
         shell.stdout.write(
-          `\nChange these secrets, and any passwords in env, configs and volumes.\nSee ${GUIDE}.\n`,
+          `\nChange these secrets, and any passwords in env, configs and volumes.\nForget the snapshots since the theft before a new box joins.\nSee ${GUIDE}.\n`,
         );
       }),
   );

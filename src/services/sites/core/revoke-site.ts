@@ -22,16 +22,14 @@ export const revokeSite: RequestHandler<'revokeSite'> = (state, { child }, chang
   if (state.queries.some((feature) => feature.createsCluster?.(state, child)))
     return refuseRequest('conflict', `${child} is a micro cloud; remove its nodes instead`);
   const { record } = member;
-  if (record.isRevoked) return ok({ effect: 'unchanged', name: child });
-  const tokens = [...state.tokens.values()].filter(
-    ({ id, name }) => id === record.joinedWith || name === child,
-  );
-  for (const { id, usesLeft } of tokens) {
-    state.tokens.delete(id);
-    if (usesLeft !== 0) addRevocation(state, id);
-  }
-  addRevocation(state, keyIdOf(record));
-  member.revokedTokens = tokens.map(({ id }) => id);
+  // A repetition revokes the token of a replacement, which may have been stolen on its way.
+  const tokens = [...state.tokens.values()]
+    .filter(({ id, name }) => id === record.joinedWith || name === child)
+    .map(({ id }) => id);
+  if (record.isRevoked && tokens.length === 0) return ok({ effect: 'unchanged', name: child });
+  for (const id of tokens) state.tokens.delete(id);
+  member.revokedTokens = tokens;
+  if (!record.isRevoked) addRevocation(state, keyIdOf(record));
   member.record = { ...record, publicKeyFingerprint: NO_KEY, isRevoked: true };
   changes.reassignedChildren.add(child);
   changes.changedResources.add(`Site/${child}`);

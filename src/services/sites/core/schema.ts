@@ -177,7 +177,7 @@ export const siteViewSchema = z.strictObject({
     z.strictObject({
       /** `level`: how far above this orchestrator the secret was declared. */
       secrets: z.array(z.strictObject({ name: z.string(), level: z.int() })),
-      /** False if the user may not read all secrets, or if the list has reached its limit. */
+      /** False after a restore, at the limit of the list, or if the user cannot read it all. */
       isComplete: z.boolean(),
       revokedTokens: z.array(z.string()),
     }),

@@ -14,7 +14,19 @@ import { siteLimits } from './limits.ts';
 /** `level`: how far above this orchestrator the program was declared. */
 export function noteSentSecrets(member: ChildState, spec: ServiceSpec, level: number): void {
   if (member.record.kind !== 'cluster' || !(spec.sealed ?? spec.siteTable)) return;
-  const sent = namesIn(spec, member.record.name).map((name) => ({ name, level }));
+  remember(
+    member,
+    namesIn(spec, member.record.name).map((name) => ({ name, level })),
+  );
+}
+
+/** Call this when nodes no longer get a secret, because any site may have had it. */
+export function noteNodeSecret(state: OrchestratorState, id: string, level: number): void {
+  for (const member of state.children.values())
+    if (member.record.kind === 'cluster') remember(member, [{ name: withoutKind(id), level }]);
+}
+
+function remember(member: ChildState, sent: readonly SentSecret[]): void {
   const all = withoutRepeats([...sent, ...(member.sentSecrets ?? [])]);
   member.sentSecrets = all.slice(0, siteLimits.sentSecrets);
 }

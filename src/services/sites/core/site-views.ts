@@ -45,7 +45,8 @@ function exposureOf(path: string, { state }: ViewContext): Pick<SiteView, 'expos
   const member = state.children.get(path);
   if (!member?.revokedTokens) return {};
   const secrets = listSentSecrets(state, member);
-  const isComplete = secrets.length < siteLimits.sentSecrets;
+  // A restore starts a new epoch, and loses what was assigned after its backup.
+  const isComplete = state.epoch === state.firstEpoch && secrets.length < siteLimits.sentSecrets;
   return { exposure: { secrets, isComplete, revokedTokens: [...member.revokedTokens] } };
 }
 
