@@ -31,7 +31,9 @@ afterAll(async () => {
 /** A container that has neither `sh` nor `tar`. */
 async function startBare(id: string, user?: string) {
   const command = ['sleep', '1000'];
-  const spec = serviceSpecSchema.parse({ runtime: 'container', image: IMAGE, command, user });
+  // With no-new-privileges, `asRoot` would get no capabilities in the container of another user.
+  const fields = { image: IMAGE, command, user, allowPrivilegeEscalation: true };
+  const spec = serviceSpecSchema.parse({ runtime: 'container', ...fields });
   const assignment = { id, service: 'bare', spec };
   await runtime.start({ assignment, hostPorts: {}, address: '127.0.0.1' });
   const asRoot = (...words: string[]) =>

@@ -40,7 +40,7 @@ test.for<[object, object]>([
   [{ oomScoreAdjust: 0 }, { OomScoreAdj: 0 }],
   [
     { securityOptions: ['label:type:a', 'systempaths=unconfined'] },
-    { SecurityOpt: ['label=type:a'], MaskedPaths: [], ReadonlyPaths: [] },
+    { SecurityOpt: ['label=type:a', 'no-new-privileges'], MaskedPaths: [], ReadonlyPaths: [] },
   ],
   [
     { resources: { limits: { pids: 9, cpuset: '0', cpuShares: 90 } } },
@@ -87,7 +87,11 @@ test.for<[object, object, string]>([
   [{}, { PidMode: 'host' }, 'its PidMode is host'],
   [{}, { IpcMode: 'container:db' }, 'its IpcMode is container:db'],
   [{ cgroupns: 'private' }, { CgroupnsMode: 'host' }, 'its CgroupnsMode is host'],
-  [{}, { SecurityOpt: ['seccomp:unconfined'] }, 'it has the security option seccomp=unconfined'],
+  [
+    {},
+    { SecurityOpt: ['no-new-privileges', 'seccomp:unconfined'] },
+    'it has the security option seccomp=unconfined',
+  ],
   [{}, { DeviceCgroupRules: ['a *:* rwm'] }, 'it has the device rule a *:* rwm'],
   [{}, { Sysctls: { 'kernel.sem': '1' } }, 'it has the sysctl kernel.sem'],
   [{ readOnlyRoot: true }, { ReadonlyRootfs: false }, 'its root is writable'],
