@@ -120,6 +120,23 @@ describe.each(LOSSES.slice(0, series(1, LOSSES.length)))(
   ({ lost, lose, regain }) => {
     const others = () => NODES.filter((node) => node !== lost).flatMap(pidsOn);
 
+    // This comes first, because a node that has survived a short drop gets a longer timeout.
+    test('beyond lostAfter is replaced but goes on; when it is back, the extra copy stops', async () => {
+      await work();
+      await deployment.running('root', 'work', 3);
+      const own = pidsOn(lost);
+      lose();
+      await replaced(lost, 10_000);
+      expect(pidsOn(lost)).toEqual(own); // still at work, for users on its side
+      const elsewhere = others();
+      regain();
+      await ready(lost);
+      await deployment.until('the extra copy is gone', () => pidsOn(lost).length === 0, 15_000);
+      const after = await deployment.running('root', 'work', 3);
+      expect(after.every(({ restarts }) => restarts === 0)).toBe(true);
+      expect(others()).toEqual(elsewhere);
+    });
+
     test('within lostAfter keeps its work, and nothing changes when it is back', async () => {
       await work({ disconnect: { lostAfter: '1h' } });
       const before = await deployment.running('root', 'work', 3);
@@ -137,22 +154,6 @@ describe.each(LOSSES.slice(0, series(1, LOSSES.length)))(
         before.map(({ id, node, restarts }) => [id, node, restarts]),
       );
       expect(NODES.map(pidsOn)).toEqual(pids);
-    });
-
-    test('for longer is replaced but goes on; when it is back, the extra copy stops', async () => {
-      await work();
-      await deployment.running('root', 'work', 3);
-      const own = pidsOn(lost);
-      lose();
-      await replaced(lost, 10_000);
-      expect(pidsOn(lost)).toEqual(own); // still at work, for users on its side
-      const elsewhere = others();
-      regain();
-      await ready(lost);
-      await deployment.until('the extra copy is gone', () => pidsOn(lost).length === 0, 15_000);
-      const after = await deployment.running('root', 'work', 3);
-      expect(after.every(({ restarts }) => restarts === 0)).toBe(true);
-      expect(others()).toEqual(elsewhere);
     });
   },
 );
