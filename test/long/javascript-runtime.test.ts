@@ -88,7 +88,7 @@ test('an instance runs a Node that only root can reach, without the flags of ten
     await node.start('show-1', javascript(`console.log(JSON.stringify(${facts}));`));
     const [line = ''] = await node.linesUntil('show-1', () => true);
     expect(JSON.parse(line)).toEqual([
-      '/run/tendril/instances/.node',
+      '/run/tendril/instances/.nodejs/bin/node',
       ['--preserve-symlinks', '--preserve-symlinks-main'],
       null,
     ]);
