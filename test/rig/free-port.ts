@@ -1,6 +1,6 @@
 /**
- * TCP ports on loopback that stay free: above those of test/compose, and below those that the
- * kernel gives to outgoing connections (from 32768 on).
+ * Reserves TCP ports on loopback, between the fixed ports of test/compose and the kernel's
+ * ephemeral port range, which starts at 32768.
  */
 import { once } from 'node:events';
 import { createServer, type ListenOptions, type Server } from 'node:net';
