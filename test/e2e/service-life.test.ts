@@ -169,7 +169,9 @@ describe('update', () => {
     await deployment.apply('root', 'careful', {
       replicas: 2,
       command: ['sh', '-c', 'exit 3'],
-      restart: { backoff: 100, maxBackoff: 100 },
+      restart: { backoff: 100, maxBackoff: '5s' },
+      // An automatic rollback could remove the instance before the root hears of its restarts.
+      update: { maxFailures: 100 },
     });
     const failing = await deployment.until(
       'the new version has crashed several times',
