@@ -260,6 +260,8 @@ function controlGroups(uid: string, known: ReadonlySet<string>): readonly string
 }
 
 function isAtRest({ state, reason, refusals }: InstanceView): boolean {
+  // A random `dependsOn` names services that do not exist, and the node waits for them.
+  if (state === 'SCHEDULED_NODE') return reason.endsWith('which has no instance on this node');
   // MIGRATING: the successor may never run.
   const mayWait = ['FAILED', 'REFUSED', 'REQUESTED', 'STARTING', 'MIGRATING'].includes(state);
   return state === 'RUNNING' || (mayWait && (reason !== '' || refusals.length > 0));
