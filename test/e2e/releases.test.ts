@@ -46,6 +46,7 @@ function answering(version: string, sites: readonly string[]): Promise<boolean> 
 test('a service runs at every site, and its updates pass over a site that is cut off', async () => {
   await deployment.apply('root', 'shop', shop('1'));
   await answering('1', SITES);
+  await deployment.running('root', 'shop', 3);
   expect(await deployment.api('root').service('shop')).toMatchObject({ running: 3, wanted: 3 });
 
   deployment.wire('garching').stall();

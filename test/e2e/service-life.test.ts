@@ -170,18 +170,27 @@ describe('update', () => {
       replicas: 2,
       command: ['sh', '-c', 'exit 3'],
       restart: { backoff: 100, maxBackoff: '5s' },
-      // An automatic rollback could remove the instance before the root hears of its restarts.
+      // An automatic rollback could remove the instance before the test sees its restarts.
       update: { maxFailures: 100 },
     });
-    const failing = await deployment.until(
-      'the new version has crashed several times',
+    // The root shows the restarts of the copy that serves, so only the site has this count.
+    const hasCrashed = async () => {
+      const sites = ['garching', 'potsdam'].map((site) =>
+        deployment.api(site).instances('careful'),
+      );
+      const copies = (await Promise.all(sites)).flat();
+      return copies.some(({ exitCode, restarts }) => restarts >= 2 && exitCode === 3);
+    };
+    await deployment.until('the new version has crashed several times', hasCrashed, 20_000);
+    await deployment.until(
+      'the root shows the failure',
       async () =>
-        (await deployment.api('root').instances('careful')).find(
-          ({ generation, restarts }) => generation === 2 && restarts >= 2,
+        (await deployment.api('root').instances('careful')).some(
+          ({ generation, lastFailure }) =>
+            generation === 2 && lastFailure?.reason.includes('code 3'),
         ),
       20_000,
     );
-    expect(failing.exitCode).toBe(3);
     expect(await pidsOf('careful')).toEqual(expect.arrayContaining(before));
     await deployment.apply('root', 'careful', { replicas: 2 });
     await deployment.until(

@@ -99,9 +99,13 @@ function openConnections(rootIs: 'local' | 'remote'): ReadonlySet<string> {
 /** The open TCP connections of a process to the root, as names of sockets. */
 function linksOf(pid: number): string[] {
   const open = openConnections('remote');
-  const descriptors = readdirSync(`/proc/${pid}/fd`).map((descriptor) =>
-    readlinkSync(`/proc/${pid}/fd/${descriptor}`),
-  );
+  const descriptors = readdirSync(`/proc/${pid}/fd`).flatMap((descriptor) => {
+    try {
+      return readlinkSync(`/proc/${pid}/fd/${descriptor}`);
+    } catch {
+      return []; // closed since it was listed
+    }
+  });
   return descriptors.filter((target) => open.has(target));
 }
 
@@ -185,7 +189,8 @@ describe('unauthenticated clients', () => {
       );
       before = untouched();
     });
-    expect((await site.api('root').child('node', 'root-2')).state).toBe('ready');
+    const isReady = async () => (await site.api('root').child('node', 'root-2')).state === 'ready';
+    await site.until('root-2 is ready', isReady, RESPONSE_MS);
   });
 });
 

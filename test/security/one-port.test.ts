@@ -2,8 +2,10 @@
  * What the one open port of an orchestrator offers without a certificate, with a viewer's token,
  * and to a port scan; real processes, real TLS.
  */
+
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { connect } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Context, loadConfig } from '../../src/cli/context/config-file.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
@@ -136,19 +138,17 @@ test('a viewer token reads all but users and the audit trail, and changes nothin
     if (!reads) refused.push(id);
   }
   expect(refused.length).toBeGreaterThan(8);
-  const before = await site.api('root').status();
-  const denied = await site.cli(
-    '--context',
-    'root',
-    '--token',
-    viewer,
-    'node',
-    'remove',
-    'garching/garching-1',
-  );
-  expect(denied.exitCode).toBe(4);
-  expect(denied.stderr).toContain('error: The request is not allowed');
-  expect((await site.api('root').status()).log).toEqual(before.log);
+  const removal = ['--context', 'root', '--token', viewer, 'node', 'remove', 'garching/garching-1'];
+  // The root also writes by itself, when it stores the status of a site.
+  let isUnchanged = false;
+  for (let attempt = 0; attempt < 3 && !isUnchanged; attempt++) {
+    const before = await site.api('root').status();
+    const denied = await site.cli(...removal);
+    expect(denied.exitCode).toBe(4);
+    expect(denied.stderr).toContain('error: The request is not allowed');
+    isUnchanged = isDeepStrictEqual((await site.api('root').status()).log, before.log);
+  }
+  expect(isUnchanged).toBe(true);
 });
 
 /** TCP and UDP sockets on which this process accepts data. */
