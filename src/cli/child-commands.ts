@@ -3,6 +3,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { limits } from '../core/base/limits/limits.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
+import { addApproveCommand } from '../services/enrolment/cli/approve.ts';
 import { registerNodeLink } from '../services/links/cli/node-link.ts';
 import { addRevokeCommands } from '../services/sites/cli/revoke-commands.ts';
 import { followDrain } from '../services/volume-moves/cli/follow-moves.ts';
@@ -38,6 +39,7 @@ export function registerChildCommands(program: Command, shell: Shell, init: Chil
   const { kind, word, description, example } = init;
   const group = program.command(word).description(description);
   registerList(group, shell, word);
+  if (kind === 'node') addApproveCommand(group, shell);
 
   const verb = (
     name: string,

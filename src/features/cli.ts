@@ -7,6 +7,7 @@ import type { UploadGuard } from '../cli/upload-guard.ts';
 import { must } from '../core/base/assert.ts';
 import type { BlobReference } from '../core/model/spec/artifact.ts';
 import { applicationCli } from '../services/applications/cli/feature.ts';
+import { enrolmentCli } from '../services/enrolment/cli/feature.ts';
 import { siteCli } from '../services/sites/cli/feature.ts';
 import { alertCli } from './alerts/cli/feature.ts';
 import { artifactCli } from './artifacts/cli/feature.ts';
@@ -28,6 +29,7 @@ export const CLI_FEATURES: readonly CliFeature[] = [
   alertCli,
   telemetryCli,
   recoveryCli,
+  enrolmentCli,
 ];
 
 /** Returns the blob that a local file or folder has as an artifact. A folder keeps its modes. */

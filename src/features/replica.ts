@@ -4,6 +4,7 @@
  */
 
 import type { ReplicaFeature } from '../server/orchestrator/replica-feature.ts';
+import { enrolmentOnReplica } from '../services/enrolment/node/replica.ts';
 import { volumeMovesOnReplica } from '../services/volume-moves/node/replica.ts';
 import { alertsOnReplica } from './alerts/node/replica.ts';
 import { artifactsOnReplica } from './artifacts/node/replica.ts';
@@ -23,6 +24,7 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   copiesOnReplica,
   composeOnReplica,
   debugOnReplica,
+  enrolmentOnReplica,
   microCloudsOnReplica,
   tasksOnReplica,
   telemetryOnReplica,

@@ -1,5 +1,6 @@
 /** The requests of features. */
 
+import { ENROLMENT_REQUESTS, type EnrolmentRequest } from '../services/enrolment/core/requests.ts';
 import {
   VOLUME_MOVE_REQUESTS,
   type VolumeMoveRequest,
@@ -15,6 +16,7 @@ import { TASK_REQUESTS } from './tasks/core/orchestrator/requests.ts';
 
 export type FeatureRequest =
   | AccessVolumes
+  | EnrolmentRequest
   | MicroCloudRequest
   | ObjectRequest
   | RecoveryRequest
@@ -23,6 +25,7 @@ export type FeatureRequest =
 
 export const FEATURE_REQUESTS = {
   ...BACKUP_REQUESTS,
+  ...ENROLMENT_REQUESTS,
   ...MICRO_CLOUD_REQUESTS,
   ...OBJECT_REQUESTS,
   ...RECOVERY_REQUESTS,

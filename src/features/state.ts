@@ -3,6 +3,7 @@
 import type { StateQueries } from '../core/orchestrator/state/queries.ts';
 import type { StatePartClass } from '../core/orchestrator/state/state.ts';
 import { applicationQueries } from '../services/applications/core/queries.ts';
+import { EnrolmentTable, enrolmentQueries } from '../services/enrolment/core/state.ts';
 import { InheritedLinks } from '../services/links/core/declared-links.ts';
 import { VolumeMoveTable } from '../services/volume-moves/core/records.ts';
 import { AlertTable } from './alerts/core/alerts.ts';
@@ -20,6 +21,7 @@ import { InheritedExport } from './telemetry/core/exports.ts';
 /** The state class of each feature, keyed by its name in snapshots. */
 export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   alerts: AlertTable,
+  enrolment: EnrolmentTable,
   exports: InheritedExport,
   formations: Formations,
   links: InheritedLinks,
@@ -33,6 +35,7 @@ export const FEATURE_QUERIES: readonly StateQueries[] = [
   alertQueries,
   applicationQueries,
   artifactQueries,
+  enrolmentQueries,
   formationQueries,
   recoveryQueries,
   taskQueries,

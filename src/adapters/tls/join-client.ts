@@ -163,7 +163,7 @@ function isDropped({ cause }: CodedError): boolean {
 /**
  * Returns the authority at `url`. Checks that it is the expected one, and that the clocks agree.
  */
-async function fetchAuthority(
+export async function fetchAuthority(
   url: string,
   pin: Pick<JoinInput, 'caFingerprint' | 'token'>,
   nowMs: number,
@@ -206,7 +206,8 @@ export async function renewAtParent(url: string, identity: ChildIdentity): Promi
   return renewed;
 }
 
-function readResponse<T extends z.core.$ZodType>(schema: T, answer: unknown): z.output<T> {
+/** Throws `unreachable` if the response does not match. */
+export function readResponse<T extends z.core.$ZodType>(schema: T, answer: unknown): z.output<T> {
   const parsed = z.safeParse(schema, answer);
   if (!parsed.success)
     throw new CodedError('unreachable', 'the server is not a tendril orchestrator');

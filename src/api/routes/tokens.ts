@@ -43,7 +43,7 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
         operationId: 'createToken',
         summary: 'Creates a token, which cannot be read again',
         description:
-          'By default, a join token is valid for one machine and 24 hours. A user token is valid for 90 days. Tokens with the roles admin and viewer are valid until they are revoked.',
+          'By default, a join token is valid for one machine and 24 hours. A user token is valid for 90 days. Tokens with the roles admin, viewer and enrol are valid until they are revoked.',
         tags,
         body: createTokenBodySchema,
         response: { 200: createdTokenSchema },
@@ -96,7 +96,9 @@ function termsOf(principal: Principal, body: TokenBody, nowMs: number) {
     throw invalid('uses', 'a token with a name is valid once; create one for each site');
   if (role === 'user') return termsForUser(principal, body, nowMs);
   if (user !== undefined) throw invalid('user', `a token with the role ${role} has no user`);
-  if (role === 'admin' || role === 'viewer')
+  if (role === 'enrol' && uses !== undefined)
+    throw invalid('uses', 'an enrolment token serves any number of machines; remove it');
+  if (role === 'admin' || role === 'viewer' || role === 'enrol')
     return { role, expiresAtMs: ttl === undefined ? null : nowMs + ttl, uses: uses ?? null };
   return { role, name, expiresAtMs: nowMs + (ttl ?? JOIN_TTL_MS), uses: uses ?? 1 };
 }

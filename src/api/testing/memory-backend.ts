@@ -363,6 +363,9 @@ export class MemoryBackend implements Backend {
           spec: { ...spec, replicas: request.replicas },
         });
       }
+      case 'approveMachine':
+      case 'referMachine':
+      case 'claimSerial':
       case 'configureBackup':
       case 'downloadBackup':
       case 'recordBackupRun':

@@ -23,6 +23,7 @@ import {
 import { createUpgradeApi } from '../../features/upgrades/api/index.ts';
 import type { UpgradeRouter } from '../../features/upgrades/api/routes.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { createEnrolmentApi } from '../../services/enrolment/api/routes.ts';
 import { createMoveApi } from '../../services/volume-moves/api/routes.ts';
 import type { ApiFeature } from '../feature.ts';
 import type { MemoryBackend } from './memory-backend.ts';
@@ -43,6 +44,11 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
     createArtifactApi({ blobs, clock, objects: () => backend.objects }),
     createCopyApi({ checkMember: fail, serve: fail, keyOf: () => '', forget: fail }),
     createDebugApi(fail, { name: '', read: fail }),
+    createEnrolmentApi({
+      enrol: fail,
+      list: () => ({ items: [], overflowingTokens: [] }),
+      self: () => ({ url: 'https://root:7443', caFingerprint: '0'.repeat(64) }),
+    }),
     createMicroCloudApi({
       formations: { formationOf: fail, found: fail, reportProblem: fail },
       pool: () => backend.pool(),

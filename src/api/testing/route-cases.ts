@@ -288,6 +288,19 @@ const SYSTEM_ROWS = [
   row('POST /v1/backup/file', ADMIN),
   row('GET /v1/backup/stored', PROVIDERS),
   row('POST /v1/backup/stored/file', ADMIN, { body: {} }),
+  row('GET /v1/enrolments', PROVIDERS),
+  row('PUT /v1/enrolments/:id/approval', ADMIN, {
+    name: 'a'.repeat(64),
+    body: { name: 'new-box', role: 'site' },
+  }),
+  row('PUT /v1/enrolments/:id/referral', ADMIN, {
+    name: 'b'.repeat(64),
+    body: {
+      name: 'new-box',
+      kind: 'node',
+      parent: { url: 'https://ulm:7443', caFingerprint: 'c'.repeat(64) },
+    },
+  }),
   row('GET /v1/restore', ADMIN),
   row('GET /v1/restore/held', BOUND),
   row('POST /v1/restore/accept', ADMIN, { body: { code: 'outdated' } }),
@@ -304,6 +317,7 @@ const MACHINE_ROWS = [
     'GET /v1/health',
     'GET /v1/ca',
     'GET /v1/login',
+    'POST /v1/enrol',
     'POST /v1/join',
     'POST /v1/replicas/join',
   ].map((route) => row(route, 'anyone')),

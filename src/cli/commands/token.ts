@@ -41,6 +41,7 @@ export function register(program: Command, shell: Shell): void {
       'Creates a token and prints it. It cannot be shown again.\n\n' +
         "Without flags, creates another token for you. A user's token has that user's roles.\n\n" +
         'Roles: a machine joins as a worker, as a free node, as a site, or as a replica (voter or learner). ' +
+        'With the role enrol, any number of machines can ask for approval. ' +
         'Tokens with the roles admin and viewer have no user, and are valid only at this orchestrator.',
     )
     .addOption(
@@ -53,7 +54,7 @@ export function register(program: Command, shell: Shell): void {
     .option('--user <name>', 'the user who gets the token (default: you)')
     .option(
       '--ttl <duration>',
-      'time until it expires (default: 24h for machines, 90d for users, otherwise never)',
+      'time until it expires (default: 24h to join, 90d for users, otherwise never)',
       durationOption,
     )
     .option('--uses <n>', 'number of machines that can join with it (default: 1)', wholeNumber);

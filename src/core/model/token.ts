@@ -19,6 +19,7 @@ export const TOKEN_ROLES = [
   'worker',
   'free',
   'cluster',
+  'enrol',
   'voter',
   'learner',
   'admin',

@@ -56,8 +56,8 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
   const stopped = new AbortController();
   stopped.signal.addEventListener('abort', () => forceExitLater(shell), { once: true });
   // The node may be stopped while it starts.
-  shell.interrupted.addEventListener('abort', () => stopped.abort(), { once: true });
-  if (shell.interrupted.aborted) stopped.abort();
+  shell.interrupted.addEventListener('abort', () => stopped.abort(new Exit('ok')), { once: true });
+  if (shell.interrupted.aborted) stopped.abort(new Exit('ok'));
   const launch = takeLaunch();
   const { previous } = launch;
   if (previous !== undefined) stopWithLauncher(() => stopped.abort());
@@ -78,6 +78,7 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
         PROTOCOL_VERSION,
         Number(previous ?? PROTOCOL_VERSION) || FIRST_PROTOCOL_VERSION,
       ),
+      signal: stopped.signal,
       control: { launch, recentLines, restart, untilStarted: () => starting },
       onFailure: (error) => {
         failure ??= error;

@@ -7,6 +7,7 @@ import { OVERLOAD_LIMITS, type OverloadLimits } from '../../core/agent/machine-u
 import { parseDurationMs } from '../../core/base/duration.ts';
 import { parsePosition } from '../../core/base/position.ts';
 import { parseBytes, parseCores } from '../../core/base/quantity.ts';
+import { isServerAddress, parseUrl } from '../../core/base/urls.ts';
 import { UPGRADE_KEY_PATTERN } from '../../core/base/versions.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { isTrustedLabel } from '../../core/model/labels.ts';
@@ -43,6 +44,8 @@ export interface UpFlags extends LogFlags, DnsFlags, OidcFlags {
   readonly role?: string;
   readonly leadership?: string;
   readonly parent?: string;
+  readonly enrol?: string;
+  readonly serialFrom?: string;
   readonly worker: boolean;
   readonly listen?: string;
   readonly advertise?: string[];
@@ -97,8 +100,16 @@ function addJoinFlags(command: Command): void {
       'join this orchestrator as a site or region: https://HOST:7443; needs a token',
     )
     .option(
+      '--enrol <URL>',
+      'wait at this orchestrator for approval; needs a token (see docs/how-to/enrolment.md)',
+    )
+    .option(
+      '--serial-from <FILE>',
+      "with --enrol: file with the serial number (default: the firmware's)",
+    )
+    .option(
       '--token-file <FILE>',
-      'file with the token for --join or --parent; or TENDRIL_TOKEN, or --token (visible in `ps`)',
+      'file with the token for --join, --parent or --enrol; or TENDRIL_TOKEN, or --token (visible in `ps`)',
     )
     .option('--no-worker', 'run no services on this node');
 }
@@ -227,6 +238,8 @@ export function parseFlags(
       oneOf<LeadershipMode>(LEADERSHIP_MODES, text, '--leadership'),
     ),
     parent: ifGiven(flags.parent, (text) => refuseToken(text, '--parent')),
+    enrol: ifGiven(flags.enrol, parseEnrolUrl),
+    serialFrom: flags.serialFrom,
     tokenFile: flags.tokenFile,
     works: flags.worker ? undefined : false,
     listen: flags.listen,
@@ -278,6 +291,13 @@ function refuseToken(address: string, flag: string): string {
     'invalid_request',
     `${flag} takes an address such as https://HOST:7443; pass the token with --token-file`,
   );
+}
+
+/** Checked here, because a waiting machine retries after every error. */
+function parseEnrolUrl(text: string): string {
+  const origin = parseUrl(text)?.origin ?? '';
+  if (isServerAddress(origin)) return origin;
+  throw new CodedError('invalid_request', '--enrol takes an address such as https://HOST:7443');
 }
 
 function replicaRole(text: string): ReplicaRole {

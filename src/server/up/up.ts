@@ -26,6 +26,8 @@ export interface UpContext {
    * (upgrade/trial-writes-compatible).
    */
   readonly protocol: number;
+  /** Ends the wait for an approval. `up` then rejects with the signal's reason. */
+  readonly signal: AbortSignal;
   readonly control: ProcessControl;
   readonly onFailure: (error: Error) => void;
 }
@@ -45,7 +47,14 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
     const clock = systemClock;
     const restored = [...directory.restored, ...(await restoreOwnDocuments(store))];
     const stored = await readProfile(store);
-    const profile = await updateProfile({ store, clock }, options, stored);
+    const profile =
+      stored === null && options.enrol !== undefined
+        ? await (await import('../../services/enrolment/node/enrol.ts')).enrol(
+            { ...context, store, clock },
+            options.enrol,
+            options,
+          )
+        : await updateProfile({ store, clock }, options, stored);
     const logger = context.loggerOf(profile.name);
     for (const document of restored) warnOfRestored(logger, document);
     await updateOwnSpares(store);

@@ -31,6 +31,9 @@ export interface UpOptions extends OidcFlags {
   readonly leadership?: LeadershipMode | undefined;
   /** The URL of the orchestrator to join as a cluster. */
   readonly parent?: string | undefined;
+  /** The URL of the orchestrator at which a new node waits for its name and its role. */
+  readonly enrol?: string | undefined;
+  readonly serialFrom?: string | undefined;
   readonly token?: string | undefined;
   /** The file that contains the token. A node that has joined does not need the file any more. */
   readonly tokenFile?: string | undefined;
@@ -135,8 +138,8 @@ export async function updateProfile(
 }
 
 /** Why the given token has no effect. Null if it has an effect, or if no token was given. */
-export function tokenProblem({ join, parent, token, tokenFile }: UpOptions): string | null {
-  return (token ?? tokenFile) !== undefined && (join ?? parent) === undefined
+export function tokenProblem({ enrol, join, parent, token, tokenFile }: UpOptions): string | null {
+  return (token ?? tokenFile) !== undefined && (join ?? parent ?? enrol) === undefined
     ? 'a token needs an address: --join URL for a worker, or --parent URL for a site'
     : null;
 }
@@ -225,7 +228,7 @@ async function newUid(store: Store, isReplica: boolean): Promise<string> {
   return isReplica ? replicaIdOf(await readReplicaKey(store)) : randomBytes(8).toString('hex');
 }
 
-async function findToken(
+export async function findToken(
   { token, tokenFile, environmentToken }: UpOptions,
   stored: Profile | null,
 ): Promise<string | undefined> {
@@ -251,7 +254,7 @@ async function readToken(file: string, hasJoined: boolean): Promise<string | und
 }
 
 /** Derives a valid node name from the machine's host name. */
-function defaultName(): string {
+export function defaultName(): string {
   const host = hostname().toLowerCase().split('.', 1)[0] ?? '';
   const name = trimHyphens(host.replace(/[^a-z0-9-]/g, '-')).slice(0, 63);
   return isName(name) ? name : 'node';

@@ -22,7 +22,7 @@ export interface TokenRecord {
   readonly isExpired?: true | undefined;
   /** How many more children can join with the token. Null means unlimited, as for user tokens. */
   readonly usesLeft: number | null;
-  /** For a token with the role `cluster`: the only name under which a site can join with it. */
+  /** The only name under which a site, or an approved machine, can join with the token. */
   readonly name?: string | undefined;
   /** If set, only the owner of this key can use the token. */
   readonly publicKeyFingerprint?: string | undefined;

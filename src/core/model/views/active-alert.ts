@@ -14,6 +14,7 @@ export const ALERT_TYPES = [
   'BackupOverdue',
   'BackupVerifyFailed',
   'OrchestratorBackupFailed',
+  'SiteContested',
   'Declared', // the condition of an Alert resource
 ] as const;
 export type AlertType = (typeof ALERT_TYPES)[number];

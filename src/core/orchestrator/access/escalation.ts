@@ -28,6 +28,7 @@ const PERMISSIONS_FOR_TOKEN: Readonly<Record<TokenRole, readonly Permission[]>> 
   worker: ['nodes.write'],
   free: ['nodes.write'],
   cluster: ['nodes.write', 'objects.read'],
+  enrol: ['nodes.write', 'objects.read'],
   voter: PERMISSIONS,
   learner: PERMISSIONS,
   admin: PERMISSIONS,

@@ -44,6 +44,8 @@ export interface StateQueries {
   runningTasks?(state: OrchestratorState): readonly string[];
   /** Why the last scheduled backup of this orchestrator has failed, or null if it has not. */
   backupProblem?(state: OrchestratorState): string | null;
+  /** The sites whose serial number a second machine has presented. */
+  contestedSites?(state: OrchestratorState): readonly { name: string; reason: string }[];
   /** The alerts that fire for what this orchestrator observes itself, oldest first. */
   ownAlerts?(state: OrchestratorState): readonly OwnAlert[];
   /** All alerts that are firing, including those that sites have reported. */

@@ -58,6 +58,12 @@ export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
   NodeTraffic: { ...traffic, kind: 'node' },
   BackupOverdue: { ...backup, predicate: 'has an overdue backup' },
   BackupVerifyFailed: { ...backup, predicate: 'failed a backup verification' },
+  SiteContested: {
+    ...machine,
+    kind: 'site',
+    severity: 'critical',
+    predicate: 'is claimed by a second machine',
+  },
   OrchestratorBackupFailed: {
     ...machine,
     kind: 'orchestrator',

@@ -98,6 +98,7 @@ export class SymptomFinder {
     const symptoms = [
       ...findFailedTasks(views),
       ...findFailedBackup(views),
+      ...findContestedSites(views),
       ...findBackupSymptoms(views.state, this.#context.referenceClock.nowMs),
       ...findDeclared(views),
     ];
@@ -269,6 +270,12 @@ function findFailedBackup({ state }: ViewContext): Symptom[] {
     const reason = feature.backupProblem?.(state) ?? null;
     return reason === null ? [] : { ...subject, source: OWN_SOURCE, reason, delayMs: 0 };
   });
+}
+
+function findContestedSites({ state }: ViewContext): Symptom[] {
+  return state.queries
+    .flatMap((feature) => feature.contestedSites?.(state) ?? [])
+    .map((site) => ({ ...site, type: 'SiteContested', level: 0, source: OWN_SOURCE, delayMs: 0 }));
 }
 
 /** The Alert resources that are firing. One about silence would repeat the alert for the outage. */

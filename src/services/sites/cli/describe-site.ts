@@ -116,6 +116,7 @@ function fieldsOf(site: SiteView, context: CellContext): Field[] {
     ['Declared', site.isDeclared ? '' : 'no; apply a Site to give it labels and values'],
     ['Labels', formatLabels(site.labels)],
     ['Time zone', spec.timeZone ?? ''],
+    ['Serial number', spec.enrol ? `${spec.enrol.serial}, until ${spec.enrol.until}` : ''],
     ['Position', spec.position ? `${spec.position.latitude}, ${spec.position.longitude}` : ''],
   ];
 }

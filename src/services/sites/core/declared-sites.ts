@@ -21,3 +21,11 @@ export function declaredSite(state: OrchestratorState, path: string): DeclaredSi
 export function declaredSites(state: OrchestratorState): readonly DeclaredSite[] {
   return state.resourcesOf(SITE_KIND) as DeclaredSite[];
 }
+
+export function findSiteBySerial(
+  state: OrchestratorState,
+  serial: string | undefined,
+): DeclaredSite | undefined {
+  if (serial === undefined) return undefined;
+  return declaredSites(state).find(({ spec }) => spec.enrol?.serial === serial);
+}

@@ -3,6 +3,7 @@
 import { KindRecords } from '../../../core/kinds/records.ts';
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
 import { asInputSource } from '../../values/core/rules.ts';
+import { findSiteBySerial } from './declared-sites.ts';
 import { siteLimits } from './limits.ts';
 import { SITE_KIND, type SiteSpec } from './schema.ts';
 import { splitSitePath } from './site-path.ts';
@@ -17,6 +18,9 @@ export const siteRules = asInputSource<SiteSpec>(SITE_KIND, {
         'conflict',
         `${child} is a node of this orchestrator, so it cannot be a site or a region`,
       );
+    const other = findSiteBySerial(state, site.spec.enrol?.serial);
+    if (other && other.name !== site.name)
+      return refuseRequest('conflict', `site ${other.name} has the same spec.enrol.serial`);
     return records.check(state, site) ?? records.store(state, site, atMs, changes);
   },
 

@@ -6,6 +6,7 @@ import { labelsSchema } from '../../../core/model/labels.ts';
 import { linkFields, linkViewFields } from '../../../core/model/messages/link-settings.ts';
 import { API_VERSION, positionSchema } from '../../../core/model/spec/service.ts';
 import { siteLimits } from './limits.ts';
+import { serialSchema } from './serial.ts';
 import { isSitePath, regionOfSite, sitePathSchema } from './site-path.ts';
 
 export const SITE_KIND = 'Site';
@@ -58,6 +59,13 @@ const siteSpecSchema = z.strictObject({
   ),
   position: z.optional(positionSchema),
   values: z.optional(siteValuesSchema),
+  /** Approves the first machine that enrols with this serial number, up to and on a day in UTC. */
+  enrol: z.optional(
+    z.strictObject({
+      serial: serialSchema,
+      until: z.iso.date('expected a date such as 2027-01-31'),
+    }),
+  ),
   ...linkFields,
 });
 export type SiteSpec = z.output<typeof siteSpecSchema>;
@@ -84,6 +92,13 @@ export const siteSchema = z
       ({ metadata: { name }, spec: { region } }) =>
         !isSitePath(name) || !isSitePath(region ?? '') || isSitePath(pathOf(name, region)),
       { path: ['spec', 'region'], error: 'is too long together with the name' },
+    ),
+    z.refine(
+      ({ metadata, spec }) => !spec.enrol || !pathOf(metadata.name, spec.region).includes('/'),
+      {
+        path: ['spec', 'enrol'],
+        error: 'does not work through a region; use tendril node approve --site REGION --role site',
+      },
     ),
     z.overwrite((site) => {
       const name = pathOf(site.metadata.name, site.spec.region);
@@ -123,12 +138,13 @@ export const siteViewSchema = z.strictObject({
   isDeclared: z.boolean(),
   createdAtMs: z.number(),
   updatedAtMs: z.number(),
-  /** `values` is omitted unless the user may read the configs of all namespaces. */
+  /** `values` and `enrol` are omitted unless the user may read the configs of all namespaces. */
   spec: z.strictObject({
     region: z.optional(z.string()),
     timeZone: z.optional(z.string()),
     position: z.optional(positionSchema),
     values: z.optional(z.record(z.string(), z.string())),
+    enrol: z.optional(z.strictObject({ serial: z.string(), until: z.string() })),
     ...linkViewFields,
   }),
   state: z.enum(['online', 'offline', 'never-connected']),

@@ -148,7 +148,7 @@ export function visibleSite(site: SiteView, principal: Principal): SiteView {
   if (seesValues && seesServices && seesTasks && isAllowed(principal, 'secrets.read')) return site;
   const mayRead = (permission: Permission) => (one: { readonly name: string }) =>
     isAllowed(principal, permission, scopeOfName(one.name));
-  const { values: _, ...withoutValues } = site.spec;
+  const { values: _, enrol: _enrol, ...withoutValues } = site.spec;
   const services = site.services.filter(
     ({ declaredAt, name }) =>
       seesServices ||

@@ -1,0 +1,134 @@
+/** The requests that let a waiting machine join. `machine` is the hash of its secret. */
+
+import { ok } from '../../../core/base/result.ts';
+import { hasExpired } from '../../../core/model/token.ts';
+import { createToken } from '../../../core/orchestrator/access/token-requests.ts';
+import {
+  needsSystemWrite,
+  type RequestDefinitions,
+  type RequiredPermission,
+} from '../../../core/orchestrator/requests/definition.ts';
+import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
+import { replicaNamed } from '../../../core/orchestrator/state/apply-replicas.ts';
+import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { declaredChildNames } from '../../values/core/reserved-names.ts';
+import { decideEnrolment } from './decide.ts';
+import { enrolmentLimits } from './limits.ts';
+import { type Referral, shortenMachineId } from './schema.ts';
+import { EnrolmentTable, findClaim, storeClaim } from './state.ts';
+
+/** A box may be switched off between its approval and its next poll. */
+const APPROVAL_TTL_MS = 7 * 86_400_000;
+
+interface ApprovedMachine {
+  readonly machine: string;
+  readonly name: string;
+  readonly role: 'cluster' | 'worker' | 'free';
+}
+
+export type EnrolmentRequest =
+  | ({ readonly type: 'approveMachine' } & ApprovedMachine)
+  | { readonly type: 'referMachine'; readonly machine: string; readonly referral: Referral }
+  | { readonly type: 'claimSerial'; readonly machine: string; readonly serial: string };
+
+const common = {
+  since: 1,
+  // The same permissions as for a site's join token.
+  needs: (): RequiredPermission[] => [['nodes.write'], ['objects.read']],
+  quota: null,
+  createsIn: null,
+};
+
+function describeAction(action: string, machine: string, details: object) {
+  return { action, subject: `enrolment/${shortenMachineId(machine)}`, details };
+}
+
+export const ENROLMENT_REQUESTS: RequestDefinitions<EnrolmentRequest> = {
+  approveMachine: {
+    ...common,
+    audit: ({ machine, name, role }) => describeAction('approve', machine, { name, role }),
+    apply: approveMachine,
+  },
+  referMachine: {
+    ...common,
+    audit: ({ machine, referral: { name, parent } }) =>
+      describeAction('approve', machine, { name, url: parent.url }),
+    apply(state, { machine, referral }) {
+      const { referrals } = state.part(EnrolmentTable);
+      const id = shortenMachineId(machine);
+      if (state.tokens.has(id)) return refuseApproved(id);
+      referrals.set(machine, referral);
+      const [oldest = ''] = referrals.keys();
+      if (referrals.size > enrolmentLimits.referrals) referrals.delete(oldest);
+      return ok({ effect: 'created', name: id });
+    },
+  },
+  claimSerial: {
+    ...common,
+    needs: needsSystemWrite,
+    audit: ({ machine, serial }) => describeAction('claim', machine, { serial }),
+    apply(state, { machine, serial }, changes, atMs) {
+      const decision = decideEnrolment(state, { machine, serial }, atMs);
+      if (!('site' in decision)) return ok({ effect: 'unchanged', name: serial });
+      const name = decision.site;
+      if (decision.do === 'claim')
+        return approveMachine(state, { machine, name, role: 'cluster' }, changes, atMs);
+      storeClaim(state, name, { ...findClaim(state, name), rival: { machine, serial } });
+      changes.event(`cluster/${name}`, 'a second machine claims its serial number', 'warning');
+      return ok({ effect: 'changed', name });
+    },
+  },
+};
+
+function approveMachine(
+  state: OrchestratorState,
+  { machine, name, role }: ApprovedMachine,
+  changes: Changes,
+  atMs: number,
+): RequestResult {
+  const id = shortenMachineId(machine);
+  const earlier = state.tokens.get(id);
+  if (
+    earlier?.secretHash === machine &&
+    earlier.name === name &&
+    earlier.role === role &&
+    !hasExpired(earlier, atMs)
+  )
+    return ok({ effect: 'unchanged', name: id });
+  if (earlier) return refuseApproved(id);
+  const member = state.children.get(name)?.record;
+  const isSite = role === 'cluster';
+  if (isSite && member?.kind === 'cluster' && !member.isRevoked)
+    return refuseRequest(
+      'conflict',
+      `${name} has a box; to replace it, run tendril site revoke ${name} first`,
+    );
+  if ((member && !(isSite && member.isRevoked)) || name === state.name || replicaNamed(state, name))
+    return refuseRequest('name_taken', name);
+  if (!isSite && declaredChildNames(state).has(name))
+    return refuseRequest('name_reserved', `${name} is declared as a site`);
+  const terms = {
+    id,
+    secretHash: machine,
+    name,
+    role,
+    uses: 1,
+    expiresAtMs: atMs + APPROVAL_TTL_MS,
+  };
+  const created = createToken(state, { type: 'createToken', ...terms }, changes, atMs);
+  if (!created.ok) return created;
+  // An earlier claimant that has not joined yet must not take the name first.
+  for (const token of state.tokens.values())
+    if (token.name === name && token.id !== id) state.tokens.delete(token.id);
+  state.part(EnrolmentTable).referrals.delete(machine);
+  storeClaim(state, name, { machine });
+  return created;
+}
+
+function refuseApproved(id: string): RequestResult {
+  return refuseRequest(
+    'conflict',
+    `${id} has another approval; run tendril token revoke ${id} first`,
+  );
+}

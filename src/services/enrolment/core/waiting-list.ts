@@ -1,0 +1,58 @@
+/** The machines that have recently polled this replica without being able to join. */
+import { enrolmentLimits } from './limits.ts';
+import { POLL_MS_MAX, type WaitingListView, type WaitingMachine } from './schema.ts';
+
+/** A machine on a bad link may miss a few polls. */
+const LISTED_MS = 4 * POLL_MS_MAX;
+
+/** All `elapsedMs` are monotonic. */
+export class WaitingList {
+  readonly #hasToken: (id: string) => boolean;
+  readonly #entries = new Map<string, { machine: WaitingMachine; seenMs: number }>();
+  /** When each token last had a machine that did not fit. */
+  readonly #overflowMs = new Map<string, number>();
+
+  constructor(hasToken: (id: string) => boolean) {
+    this.#hasToken = hasToken;
+  }
+
+  /**
+   * Newcomers never displace a listed machine, so a flood cannot hide one. A machine that `isLogged`
+   * is listed beyond the limits, which the state has already applied.
+   */
+  add(machine: WaitingMachine, elapsedMs: number, isLogged = false): void {
+    const known = this.#entries.get(machine.id)?.machine;
+    if (!known && !isLogged && this.#isFull(machine.tokenId, elapsedMs)) {
+      this.#overflowMs.set(machine.tokenId, elapsedMs);
+      return;
+    }
+    const { sinceMs } = known ?? machine;
+    this.#entries.set(machine.id, { machine: { ...machine, sinceMs }, seenMs: elapsedMs });
+  }
+
+  remove(id: string): void {
+    this.#entries.delete(id);
+  }
+
+  view(elapsedMs: number): WaitingListView {
+    const isStale = (tokenId: string, seenMs: number) =>
+      elapsedMs - seenMs > LISTED_MS || !this.#hasToken(tokenId);
+    for (const [id, { machine, seenMs }] of this.#entries)
+      if (isStale(machine.tokenId, seenMs)) this.#entries.delete(id);
+    for (const [tokenId, seenMs] of this.#overflowMs)
+      if (isStale(tokenId, seenMs)) this.#overflowMs.delete(tokenId);
+    return {
+      items: [...this.#entries.values()].map(({ machine }) => machine),
+      overflowingTokens: [...this.#overflowMs.keys()],
+    };
+  }
+
+  #isFull(tokenId: string, elapsedMs: number): boolean {
+    const { items } = this.view(elapsedMs);
+    return (
+      items.length >= enrolmentLimits.waitingMachines ||
+      items.filter((one) => one.tokenId === tokenId).length >=
+        enrolmentLimits.waitingMachinesPerToken
+    );
+  }
+}

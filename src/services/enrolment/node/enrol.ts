@@ -1,0 +1,129 @@
+/** The first start with `tendril up --enrol`, which polls until the machine has joined. */
+import { randomBytes } from 'node:crypto';
+import * as z from 'zod/mini';
+import { call } from '../../../adapters/tls/call.ts';
+import { fetchAuthority, readResponse } from '../../../adapters/tls/join-client.ts';
+import { hashSecret } from '../../../adapters/tls/token-secret.ts';
+import { sleep } from '../../../async/sleep.ts';
+import type { TokenId } from '../../../core/base/ids.ts';
+import { parseJson } from '../../../core/base/parse-json.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { formatToken, parseToken } from '../../../core/model/token.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import type { Store } from '../../../ports/store.ts';
+import { readText, writeText } from '../../../server/documents.ts';
+import type { Profile } from '../../../server/up/profile.ts';
+import {
+  defaultName,
+  findToken,
+  type UpOptions,
+  updateProfile,
+} from '../../../server/up/update-profile.ts';
+import { enrolmentLimits } from '../core/limits.ts';
+import {
+  enrolResponseSchema,
+  POLL_MS_MAX,
+  secretSchema,
+  shortenMachineId,
+} from '../core/schema.ts';
+import { readHardware } from './hardware.ts';
+
+const DOCUMENT = 'enrolment.json';
+const documentSchema = z.object({ secret: secretSchema, serial: z.optional(z.string()) });
+/** The interval grows by this much with each poll, so a box that was just plugged in is quick. */
+const POLL_STEP_MS = 500;
+
+interface EnrolComponents {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly loggerOf: (node: string) => Logger;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Resolves with the stored profile. Wrong flags throw a CodedError. Later failures are retried
+ * until `signal` aborts, because the site has no one who could start the box again.
+ */
+export async function enrol(
+  components: EnrolComponents,
+  url: string,
+  options: UpOptions,
+): Promise<Profile> {
+  const { clock, loggerOf, signal, store } = components;
+  const { caFingerprint, token } = await readEnrolmentToken(options);
+  const facts = { hostname: defaultName(), ...(await readHardware(options.serialFrom)) };
+  const secret = await readSecret(store, facts.serial);
+  const id = shortenMachineId(hashSecret(secret)) as TokenId;
+  const logger = loggerOf(facts.hostname);
+  logger.info({ id, serial: facts.serial ?? '', url }, 'waiting for approval');
+  let caPem: string | undefined;
+  let problem: string | undefined;
+  let lastLogged = '';
+
+  async function poll(): Promise<Profile | null> {
+    caPem ??= await fetchAuthority(url, { token }, clock.nowMs());
+    const body = { token, secret, facts, problem };
+    const response = await call({
+      url,
+      method: 'POST',
+      path: '/v1/enrol',
+      trust: { caPem },
+      body,
+      signal,
+    });
+    const { approval } = readResponse(enrolResponseSchema, response);
+    if (approval === null) return null;
+    const { kind, name, parent = { url, caFingerprint } } = approval;
+    const approved = {
+      ...options,
+      ...(kind === 'cluster' ? { parent: parent.url } : { join: parent.url }),
+      name,
+      token: formatToken({ caFingerprint: parent.caFingerprint, id, secret }),
+    };
+    return updateProfile(components, approved, null).catch((error: Error) => {
+      problem = `cannot join as ${name}: ${error.message}`
+        .replace(/[^ -~]/g, ' ')
+        .slice(0, enrolmentLimits.joinProblemLength);
+      throw error;
+    });
+  }
+
+  for (let polls = 1; ; polls++) {
+    const profile = await poll().catch((error: unknown) => {
+      signal.throwIfAborted();
+      if (!(error instanceof CodedError)) throw error;
+      if (error.code !== lastLogged)
+        logger.warn({ problem: error.message }, 'cannot enrol; retrying');
+      lastLogged = error.code;
+    });
+    if (profile) return profile;
+    await sleep(clock, Math.min(polls * POLL_STEP_MS, POLL_MS_MAX), signal);
+    signal.throwIfAborted();
+  }
+}
+
+async function readEnrolmentToken(options: UpOptions) {
+  if ((options.join ?? options.parent ?? options.name ?? options.role) !== undefined)
+    throw new CodedError(
+      'invalid_request',
+      'with --enrol, the approval sets the name and the role; remove --name, --join, --parent and --role',
+    );
+  const token = await findToken(options, null);
+  if (token === undefined)
+    throw new CodedError('invalid_request', '--enrol needs a token', [
+      { field: '--token-file', message: 'create one: tendril token create --role enrol' },
+    ]);
+  const parsed = parseToken(token);
+  if (!parsed.ok) throw new CodedError(parsed.error);
+  return { token, caFingerprint: parsed.value.caFingerprint };
+}
+
+/** The serial number is stored too, so that copies of a waiting box's card get their own ids. */
+async function readSecret(store: Store, serial: string | undefined): Promise<string> {
+  const stored = documentSchema.safeParse(parseJson((await readText(store, DOCUMENT)) ?? '')).data;
+  if (stored && stored.serial === serial) return stored.secret;
+  const secret = randomBytes(32).toString('base64url');
+  await writeText(store, DOCUMENT, JSON.stringify({ secret, serial }));
+  return secret;
+}

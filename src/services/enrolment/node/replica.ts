@@ -1,0 +1,62 @@
+/** Responds to the polls of waiting machines. */
+import { certificateFingerprint } from '../../../adapters/tls/fingerprint.ts';
+import { hashSecret } from '../../../adapters/tls/token-secret.ts';
+import { SerialQueue } from '../../../async/serial-queue.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { checkToken, timeForToken } from '../../../core/orchestrator/children/admission.ts';
+import { readCredentials, unwrap } from '../../../drivers/orchestrator/join-request.ts';
+import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
+import { parseListen, portUrl } from '../../../server/up/listen.ts';
+import { createEnrolmentApi } from '../api/routes.ts';
+import { decideEnrolment } from '../core/decide.ts';
+import type { EnrolRequest } from '../core/schema.ts';
+import { WaitingList } from '../core/waiting-list.ts';
+
+export const enrolmentOnReplica: ReplicaFeature = {
+  create({ clock, core, driver, identity }, { profile }) {
+    const waiting = new WaitingList((id) => core.state.tokens.has(id));
+    // One at a time, or simultaneous rivals would each write (enrolment/waiting-writes-nothing).
+    const claims = new SerialQueue();
+
+    function authenticate(text: string): string {
+      const { secretHash, tokenId } = readCredentials(text, hashSecret);
+      const token = core.state.tokens.get(tokenId);
+      const nowMs = timeForToken(core.state, token, clock.nowMs());
+      if (unwrap(checkToken(token, secretHash, nowMs)).role !== 'enrol')
+        throw new CodedError('wrong_role', '--enrol needs a token with the role enrol');
+      return tokenId;
+    }
+
+    async function enrol({ facts, problem, secret, token }: EnrolRequest, address: string) {
+      const tokenId = authenticate(token);
+      const { serial } = facts;
+      const machine = hashSecret(secret);
+      const decide = () => decideEnrolment(core.state, { machine, serial }, clock.nowMs());
+      let reason = problem ?? '';
+      if (serial !== undefined && 'site' in decide())
+        await claims.run(async () => {
+          if (!('site' in decide())) return;
+          const outcome = await driver.submit({ type: 'claimSerial', machine, serial });
+          if (!outcome.ok) reason = new CodedError(outcome.error.code, outcome.error.what).message;
+        });
+      const decision = decide();
+      if (decision.do === 'wait') reason = decision.reason;
+      const listed = { id: machine, ...facts, address, tokenId, sinceMs: clock.nowMs(), reason };
+      const isLogged = decision.do === 'wait' ? decision.isFirstRival : decision.do === 'join';
+      if (decision.do === 'join' && reason === '') waiting.remove(machine);
+      else waiting.add(listed, clock.elapsedMs(), isLogged);
+      return decision.do === 'join' ? decision.approval : null;
+    }
+
+    return {
+      api: createEnrolmentApi({
+        enrol,
+        list: () => waiting.view(clock.elapsedMs()),
+        self: () => ({
+          url: portUrl(profile, parseListen(profile.listen).port),
+          caFingerprint: certificateFingerprint(identity.caPem),
+        }),
+      }),
+    };
+  },
+};

@@ -1,0 +1,10 @@
+/** The serial numbers by which Sites recognise their boxes (ADR 0099). */
+import * as z from 'zod/mini';
+
+/** Parsed to lower case, because labels and firmware often differ in case. */
+export const serialSchema = z
+  .string('expected a string; put a number in quotes')
+  .check(
+    z.regex(/^[!-~][ -~]{0,63}$/, 'expected 1 to 64 printable ASCII characters'),
+    z.toLowerCase(),
+  );

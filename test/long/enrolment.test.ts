@@ -1,0 +1,131 @@
+/** Follows docs/how-to/enrolment.md, with boxes that differ only in serial number and port. */
+import { randomBytes } from 'node:crypto';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { createAgent, sendRequest } from '../../src/io/http-client.ts';
+import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { addImageBox, declareSerials } from '../rig/image-boxes.ts';
+import type { TendrilProcess } from '../rig/tendril-process.ts';
+import { Team } from '../rig/two-teams.ts';
+
+vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 });
+
+const WAIT_MS = 90_000;
+let edge: Deployment;
+let token: string;
+
+async function tendril(words: string): Promise<string> {
+  const { exitCode, stderr, stdout } = await edge.cli('--context', 'root', ...words.split(' '));
+  if (exitCode !== 0) throw new Error(stderr);
+  return stdout.trim();
+}
+
+const untilShown = (words: string, pattern: RegExp) =>
+  edge.until(`${words} shows ${pattern}`, async () => pattern.test(await tendril(words)), WAIT_MS);
+const readSales = (box: string) =>
+  readFileSync(join(edge.directory, box, 'volumes/till.1/data/sales'), 'utf8');
+
+/** Resolves with the machine's id. A waiting box is not up, so its start may be rejected. */
+async function plugIn(box: TendrilProcess): Promise<string> {
+  box.log.length = 0;
+  box.start().catch(() => undefined);
+  const findLine = () => box.log.find(({ msg }) => msg === 'waiting for approval');
+  return String((await edge.until(`${box.name} waits`, findLine, WAIT_MS)).id);
+}
+
+beforeAll(async () => {
+  edge = await startDeployment();
+  token = await tendril('token create --role enrol');
+  writeFileSync(join(edge.directory, 'image-token'), token);
+  await edge.apply('root', 'till', {
+    replicas: 'per-site',
+    command: ['sh', '-c', 'printf x >>data/sales; exec sleep 1000000'],
+    volumes: [{ name: 'data', path: 'data' }],
+  });
+});
+
+afterAll(() => edge?.abandon());
+
+test('an enrolment token opens nothing', async () => {
+  await expect(tendril(`--token ${token} get sites`)).rejects.toThrow('role');
+  for (const flag of ['--join', '--parent']) {
+    const url = `https://127.0.0.1:${edge.root.port}`;
+    const { stderr } = await edge.cli('up', '--data-dir', 'thief', flag, url, '--token', token);
+    expect(stderr).toContain('role');
+  }
+});
+
+test('a box waits through an outage of the root, and its approval survives power cuts', async () => {
+  await edge.root.stop();
+  const box = await addImageBox(edge, 'first', 'SN-1');
+  const id = await plugIn(box);
+  expect(await box.stop()).toBe(0);
+  expect(await plugIn(box)).toBe(id);
+  await edge.root.start();
+  await untilShown('get enrolments', new RegExp(`${id} +sn-1 +127.0.0.1`));
+  expect(readdirSync(join(box.directory, 'documents'))).toEqual(['enrolment.json']);
+  const team = await Team.create(edge, 'team');
+  expect((await team.cli('node', 'approve', id)).stderr).toContain('nodes.write');
+
+  await box.powerCut();
+  expect(await tendril('node approve SN-1 --name graz')).toContain('site/graz approved');
+  await edge.root.powerCut();
+  await edge.root.start();
+  await box.start();
+  await edge.until('the till runs', () => readSales('first') === 'x', WAIT_MS);
+  expect(await tendril('audit')).toContain(`enrolment/${id}`);
+});
+
+test('a box becomes a worker of a site, and reports why it cannot reach the site', async () => {
+  const box = await addImageBox(edge, 'second', 'SN-2');
+  const id = await plugIn(box);
+  await untilShown('get enrolments', /sn-2/);
+  box.freeze();
+  await tendril('node approve sn-2 --site graz');
+  await edge.node('first').stop();
+  box.thaw();
+  await untilShown('get enrolments', /cannot join as box-/);
+  await edge.node('first').start();
+  await untilShown('--site graz get nodes', new RegExp(`box-${id} +ready`));
+});
+
+test('enrolment/waiting-writes-nothing: 10,000 machines do not keep a declared box out', async () => {
+  await declareSerials(edge, { ulm: 'SN-3' });
+  const rival = await addImageBox(edge, 'rival', 'SN-3');
+  const before = await tendril('audit -o json');
+  const agent = createAgent('https:', { keepAlive: true });
+  const ca = readFileSync(join(edge.directory, 'first/documents/parent-ca.pem'), 'utf8');
+  for (let index = 0; index < 10_000; index++) {
+    const facts = { hostname: 'box', serial: `guess-${index}`, macAddresses: [] };
+    const response = await sendRequest({
+      to: new URL(`https://127.0.0.1:${edge.root.port}`),
+      method: 'POST',
+      path: '/v1/enrol',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ token, facts, secret: randomBytes(32).toString('base64url') }),
+      tls: { ca },
+      agent,
+    });
+    expect(String(await response.toArray())).toBe('{"approval":null}');
+  }
+  agent.destroy();
+  expect(await tendril('audit -o json')).toBe(before);
+  expect(await tendril('status')).toMatch(/listed.*\n.*The list is full/);
+
+  await (await addImageBox(edge, 'third', 'SN-3')).start();
+  await untilShown('get sites', /graz +healthy.*\nulm +healthy +1\/1/);
+  const id = await plugIn(rival);
+  await untilShown('status', /ulm is claimed by a second machine/);
+  expect(await tendril(`describe enrolment ${id}`)).toContain('another machine is already ulm');
+  await expect(tendril(`node approve ${id} --name ulm`)).rejects.toThrow('site revoke');
+});
+
+test('a member restarts with the flags of its image, a revoked token and no uplink', async () => {
+  await tendril(`token revoke ${token.split('.')[2]}`);
+  expect(await tendril('get enrolments -o name')).toBe('');
+  await edge.root.stop();
+  await edge.node('third').powerCut();
+  await edge.node('third').start();
+  await edge.until('the till runs again', () => readSales('third') === 'xx', WAIT_MS);
+});
