@@ -35,6 +35,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./preemption.ts')).preemption,
   },
   {
+    name: 'enrol',
+    summary: '20 boxes from one image: time until each runs its service',
+    load: async () => (await import('./enrol.ts')).enrol,
+  },
+  {
     name: 'fleet',
     summary: '250 real workers: joining, idle cost, 2,000 instances, the loss of a tenth of them',
     load: async () => (await import('./fleet/fleet.ts')).fleet,

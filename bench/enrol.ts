@@ -1,0 +1,40 @@
+/** Boxes that start from one image, on loopback. The boot of the operating system is not included. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { addImageBox, declareSerials } from '../test/rig/image-boxes.ts';
+import { type Bench, figure, timeOf } from './bench.ts';
+import { withDeployment } from './with-deployment.ts';
+
+const WAIT_MS = 120_000;
+
+export const enrol: Bench = {
+  run: ({ isQuick, logProgress }) =>
+    withDeployment({}, async (edge) => {
+      const names = Array.from({ length: isQuick ? 2 : 20 }, (_, index) => `shop-${index + 1}`);
+      const { token } = await edge.api('root').createToken({ role: 'enrol' });
+      writeFileSync(join(edge.directory, 'image-token'), token);
+      await declareSerials(edge, Object.fromEntries(names.map((name) => [name, `sn-${name}`])));
+      await edge.apply('root', 'till', { replicas: 'per-site' });
+      const seconds: number[] = [];
+      for (const name of names) {
+        logProgress(`starting ${name}`);
+        const box = await addImageBox(edge, name, `sn-${name}`);
+        const tookMs = await timeOf(async () => {
+          await box.start();
+          await edge.running('root', 'till', seconds.length + 1, WAIT_MS);
+        });
+        seconds.push(tookMs / 1_000);
+      }
+      const { running } = await edge.api('root').service('till');
+      await edge.remove('root', 'till');
+      return [
+        figure(
+          { name: "first start until the site's service runs", unit: 's', goal: { atMost: 15 } },
+          seconds,
+        ),
+        figure({ name: 'sites after one apply', unit: 'sites', goal: { atLeast: names.length } }, [
+          running,
+        ]),
+      ];
+    }),
+};
