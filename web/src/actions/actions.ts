@@ -6,7 +6,7 @@ export interface Action {
   /** The arguments after `tendril`. */
   readonly command: readonly string[];
   /** Defaults to POST. */
-  readonly method?: 'DELETE';
+  readonly method?: 'DELETE' | 'PUT';
   readonly path: string;
   readonly body?: object;
   /** The path from the orchestrator that the page shows to the one that gets the request. */
@@ -36,6 +36,15 @@ export function operate(
   site?: string,
 ): Action {
   return { ...onService(verb, service), below: site?.split('/') ?? [] };
+}
+
+export function approveSite(machine: string, name: string): Action {
+  return {
+    command: ['node', 'approve', machine.slice(0, 12), '--role', 'site', '--name', name],
+    method: 'PUT',
+    path: `/v1/enrolments/${machine}/approval`,
+    body: { name, role: 'site' },
+  };
 }
 
 export function promote(service: string): Action {

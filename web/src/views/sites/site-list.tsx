@@ -1,4 +1,5 @@
 /** The first page of a fleet: its problems, and every site as the orchestrator last knew it. */
+
 import { useMemo } from 'preact/hooks';
 import type { SiteView } from '../../../../src/services/sites/core/schema.ts';
 import { Badge, HealthIcon } from '../../components/badge.tsx';
@@ -21,6 +22,7 @@ import {
   stateOfSite,
 } from './site-filter.ts';
 import { conditionAtSite, LastContact, SiteLabels } from './site-parts.tsx';
+import { WaitingMachines } from './waiting-machines.tsx';
 
 const SERVICES_SHOWN = 4;
 /** These counts are shown even if they are zero, so that the usual ones keep their places. */
@@ -113,6 +115,7 @@ export function SiteList() {
           />
         </div>
       )}
+      <WaitingMachines />
     </Page>
   );
 }
