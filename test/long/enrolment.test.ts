@@ -1,11 +1,14 @@
 /** Follows docs/how-to/enrolment.md, with boxes that differ only in serial number and port. */
+
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { createAgent, sendRequest } from '../../src/io/http-client.ts';
+import { findAccessibilityProblems, TestBrowser } from '../rig/browser.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { addImageBox, declareSerials } from '../rig/image-boxes.ts';
+import { RunningCli } from '../rig/running-cli.ts';
 import type { TendrilProcess } from '../rig/tendril-process.ts';
 import { Team } from '../rig/two-teams.ts';
 
@@ -74,7 +77,7 @@ test('a box waits through an outage of the root, and its approval survives power
   await edge.root.start();
   await box.start();
   await edge.until('the till runs', () => readSales('first') === 'x', WAIT_MS);
-  expect(await tendril('audit')).toContain(`enrolment/${id}`);
+  expect(await tendril('audit list')).toContain(`enrolment/${id}`);
 });
 
 test('a box becomes a worker of a site, and reports why it cannot reach the site', async () => {
@@ -90,10 +93,27 @@ test('a box becomes a worker of a site, and reports why it cannot reach the site
   await untilShown('--site graz get nodes', new RegExp(`box-${id} +ready`));
 });
 
+test('the dashboard approves a box', async ({ onTestFinished }) => {
+  const browser = await TestBrowser.start();
+  const proxy = RunningCli.start(edge, 'dashboard');
+  onTestFinished(async () => {
+    await browser.close();
+    proxy.child.kill();
+  });
+  await plugIn(await addImageBox(edge, 'fourth', 'SN-4'));
+  const page = await browser.newPage();
+  await page.goto((await proxy.shows(/http:\S+#code=\S+(?=\n)/))[0]);
+  await page.getByRole('row', { name: /sn-4/ }).getByRole('button', { name: 'Approve' }).click();
+  await page.getByLabel('Name of the site').fill('aalen');
+  expect(await findAccessibilityProblems(page)).toEqual([]);
+  await page.keyboard.press('Enter');
+  await untilShown('get sites', /aalen +healthy/);
+});
+
 test('enrolment/waiting-writes-nothing: 10,000 machines do not keep a declared box out', async () => {
   await declareSerials(edge, { ulm: 'SN-3' });
   const rival = await addImageBox(edge, 'rival', 'SN-3');
-  const before = await tendril('audit -o json');
+  const before = await tendril('audit list -o json');
   const agent = createAgent('https:', { keepAlive: true });
   const ca = readFileSync(join(edge.directory, 'first/documents/parent-ca.pem'), 'utf8');
   for (let index = 0; index < 10_000; index++) {
@@ -110,8 +130,9 @@ test('enrolment/waiting-writes-nothing: 10,000 machines do not keep a declared b
     expect(String(await response.toArray())).toBe('{"approval":null}');
   }
   agent.destroy();
-  expect(await tendril('audit -o json')).toBe(before);
+  expect(await tendril('audit list -o json')).toBe(before);
   expect(await tendril('status')).toMatch(/listed.*\n.*The list is full/);
+  await expect(tendril('node approve guess-1 --name bonn')).rejects.toThrow('impostor');
 
   await (await addImageBox(edge, 'third', 'SN-3')).start();
   await untilShown('get sites', /graz +healthy.*\nulm +healthy +1\/1/);

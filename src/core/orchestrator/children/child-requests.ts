@@ -1,5 +1,6 @@
 /** Applies the requests that concern nodes and clusters. */
 
+import { spendSerial } from '../../../services/enrolment/core/state.ts';
 import {
   declaredChildNames,
   reservesAllSiteNames,
@@ -163,6 +164,7 @@ export const removeChild: RequestHandler<'removeChild'> = (state, { child }, cha
   returnToSources(state, child, changes);
   forgetVolumesOf(state, child, changes);
   addRevocation(state, keyIdOf(member.record));
+  spendSerial(state, member.record.name);
   return ok({ effect: 'deleted', name: child });
 };
 

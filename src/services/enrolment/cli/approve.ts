@@ -7,7 +7,7 @@ import { inCluster } from '../../../cli/api/in-cluster.ts';
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
 import { withClient } from '../../../cli/connect.ts';
 import { addExamples } from '../../../cli/options.ts';
-import type { Shell } from '../../../cli/shell.ts';
+import { printable, type Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { referralSchema, shortenMachineId } from '../core/schema.ts';
 import { findMachine } from './listing.ts';
@@ -24,7 +24,7 @@ export function addApproveCommand(group: Command, shell: Shell): void {
       'Lets a machine from `tendril get enrolments` join as a new site, or with --site as a node of that site. See docs/how-to/enrolment.md.',
     )
     .argument('<machine>', 'its ID, serial number or MAC address')
-    .option('--name <name>', 'name of the site or node (default: box-ID)')
+    .option('--name <name>', 'name of the site or node (default for a node: box-ID)')
     .addOption(
       new Option('--role <role>', 'what it becomes (default: site, or worker with --site)').choices(
         ['site', 'worker', 'free'],
@@ -37,9 +37,14 @@ export function addApproveCommand(group: Command, shell: Shell): void {
   ).action((written: string, flags: ApproveFlags, called: Command) =>
     withClient(shell, called, async (client) => {
       const { transport } = client;
-      const { cluster, id } = await locateMachine(client, written);
+      const { address, cluster, id } = await locateMachine(client, written);
       const name = flags.name ?? `box-${shortenMachineId(id)}`;
       const role = flags.role ?? (transport.cluster.length > 0 ? 'worker' : 'site');
+      if (role === 'site' && flags.name === undefined)
+        throw new CodedError(
+          'invalid_request',
+          'a new site needs --name, and a node of a site needs --site',
+        );
       const path = `/v1/enrolments/${id}`;
       const response = await transport.json('PUT', `${path}/approval`, { body: { name, role } });
       if (cluster.length < transport.cluster.length)
@@ -48,7 +53,7 @@ export function addApproveCommand(group: Command, shell: Shell): void {
           body: accept(referralSchema, response),
         });
       const subject = [role === 'site' ? role : 'node', ...transport.cluster, name].join('/');
-      shell.stdout.write(`${subject} approved; it joins within 30s\n`);
+      shell.stdout.write(`${subject} approved: ${shortenMachineId(id)} at ${printable(address)}\n`);
     }),
   );
 }
@@ -60,7 +65,7 @@ async function locateMachine(client: ApiClient, written: string) {
     const cluster = target.slice(0, depth);
     const search = inCluster(client, cluster, (level) => findMachine(level, written));
     const machine = await (depth < target.length ? unlessForbidden(search, undefined) : search);
-    if (machine) return { cluster, id: machine.id };
+    if (machine) return { cluster, ...machine };
   }
   throw new CodedError('not_found', `enrolment ${written}`);
 }

@@ -14,19 +14,24 @@ async function readList({ transport }: ApiClient) {
   return accept(waitingListSchema, await transport.json('GET', '/v1/enrolments'));
 }
 
-/** Finds a machine by id, serial number or MAC address. Throws `conflict` if several match. */
+/** Finds a machine by id, serial number or MAC address. Throws `conflict` if others may match. */
 export async function findMachine(
   client: ApiClient,
   written: string,
 ): Promise<WaitingMachine | undefined> {
   const key = written.toLowerCase();
-  const { items } = await readList(client);
+  const { items, overflowingTokens } = await readList(client);
   // Ids come first, because a machine could report another's id as its serial number.
   const byId = items.filter(({ id }) => id === key || shortenMachineId(id) === key);
   const found =
     byId.length > 0
       ? byId
       : items.filter((one) => one.serial === key || one.macAddresses.includes(key));
+  if (byId.length === 0 && found.length > 0 && overflowingTokens.length > 0)
+    throw new CodedError(
+      'conflict',
+      `the waiting list is full, so ${written} may be an impostor; check its address and use its id`,
+    );
   if (found.length <= 1) return found[0];
   const ids = listNames(found.map(({ id }) => shortenMachineId(id)));
   throw new CodedError('conflict', `several machines report ${written}; choose an id from ${ids}`);
@@ -37,9 +42,10 @@ export const listing: KindListing<WaitingMachine> = {
     { head: 'ID', value: ({ id }) => shortenMachineId(id) },
     { head: 'SERIAL', value: ({ serial }) => serial ?? '' },
     { head: 'ADDRESS', value: ({ address }) => address },
+    { head: 'AGE', value: ({ sinceMs }) => ({ sinceMs }) },
     { head: 'MAC', wide: true, value: ({ macAddresses }) => macAddresses.join(',') },
     { head: 'TOKEN', wide: true, value: ({ tokenId }) => tokenId },
-    { head: 'REASON', value: ({ reason }) => reason },
+    { head: 'REASON', isNeededBy: ({ reason }) => reason !== '', value: ({ reason }) => reason },
   ],
   name: ({ id }) => shortenMachineId(id),
   namespace: () => undefined,

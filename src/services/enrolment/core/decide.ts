@@ -3,8 +3,8 @@
  *
  *  - enrolment/serial-works-once: A serial number approves one machine, for a Site that has not
  *    joined, until the Site's deadline.
- *  - enrolment/waiting-writes-nothing: Machines cause a log entry only for the first claimant of a
- *    declared serial number and for its first rival.
+ *  - enrolment/waiting-writes-nothing: Only the first claimant of a declared serial number and its
+ *    first rival cause log entries.
  */
 import { hasExpired } from '../../../core/model/token.ts';
 import { checkToken, timeForToken } from '../../../core/orchestrator/children/admission.ts';
@@ -29,27 +29,32 @@ export function decideEnrolment(
   if (approval) return { do: 'join', approval };
   const site = findSiteBySerial(state, serial);
   if (!site?.spec.enrol) return { do: 'wait', reason: '' };
-  const claim = findClaim(state, site.name);
-  if (claim?.machine === machine)
-    return { do: 'wait', reason: `its approval as ${site.name} has expired or was revoked` };
-  if (claim?.rival?.serial === serial)
-    return {
-      do: 'wait',
-      reason: `another machine is already ${site.name}`,
-      isFirstRival: claim?.rival?.machine === machine,
-    };
-  if (claim || state.children.has(site.name)) return { do: 'contest', site: site.name };
+  const { name } = site;
+  const claim = findClaim(state, name);
+  const wait = (reason: string) => ({ do: 'wait', reason }) as const;
+  if (claim?.machine === machine) {
+    // The machine may renew a token that has expired, but not one that was revoked.
+    if (state.tokens.get(shortenMachineId(machine))?.name !== name)
+      return wait(`needs a new approval as ${name}`);
+  } else if (claim?.rival && claim.rival.serial === serial) {
+    const isFirstRival = claim.rival.machine === machine;
+    return { ...wait(`another machine is already ${name}`), isFirstRival };
+  } else if (claim || state.children.has(name)) return { do: 'contest', site: name };
+  if ([...state.tokens.values()].some((token) => token.name === name && !hasExpired(token, nowMs)))
+    return wait(`a join token was created for ${name}`);
   const deadline = { expiresAtMs: Date.parse(site.spec.enrol.until) + DAY_MS };
   return hasExpired(deadline, timeForToken(state, deadline, nowMs))
-    ? { do: 'wait', reason: `the deadline of ${site.name} has passed` }
-    : { do: 'claim', site: site.name };
+    ? wait(`the deadline of ${name} has passed`)
+    : { do: 'claim', site: name };
 }
 
 function findApproval(state: OrchestratorState, machine: string, nowMs: number) {
   // A used token still counts, because the machine may have lost power while it joined.
   const token = checkToken(state.tokens.get(shortenMachineId(machine)), machine, nowMs);
-  if (!token.ok || token.value.name === undefined)
-    return state.part(EnrolmentTable).referrals.get(machine);
+  if (!token.ok || token.value.name === undefined) {
+    const referral = state.part(EnrolmentTable).referrals.get(machine);
+    return referral && !hasExpired(referral, nowMs) ? referral : undefined;
+  }
   const { name, role } = token.value;
   return { name, kind: role === 'cluster' ? 'cluster' : 'node' } satisfies Approval;
 }

@@ -65,6 +65,24 @@ describe('enrolment/serial-works-once', () => {
   test('a site that has joined with a token cannot be claimed', () => {
     root.cluster('ulm', ['ulm']);
     expect(decide(BOX)).toBe('contest');
+    for (const type of ['revokeSite', 'removeChild'] as const) root.request({ type, child: 'ulm' });
+    expect(decide(BOX)).toBe('contest');
+  });
+
+  test('a claim expires after minutes, and only its machine renews it', () => {
+    claim(BOX);
+    root.nowMs += 6 * 60_000;
+    expect([join(BOX), decide(RIVAL), decide(BOX)]).toEqual([false, 'contest', 'claim']);
+    claim(BOX);
+    expect(join(BOX)).toBe(true);
+  });
+
+  test('a claim that cannot be approved is not repeated', () => {
+    declare('ulm', {});
+    declare(root.core.state.name);
+    expect(decide(BOX)).toBe('claim');
+    claim(BOX);
+    expect(decide(BOX)).toBe('wait');
   });
 
   test('the deadline includes its day, and a boot in 1970 does not revive it', () => {
@@ -113,5 +131,9 @@ test('the list is bounded, and drops silent machines and those of revoked tokens
   tokens.delete('a');
   expect(list.view(0).items).toHaveLength(3 * enrolmentLimits.waitingMachinesPerToken);
   list.add({ ...facts, id: 'b0', tokenId: 'b' }, 100_000);
-  expect(list.view(121_000)).toMatchObject({ items: [{ id: 'b0' }], overflowingTokens: [] });
+  list.add({ ...facts, id: 'shop', tokenId: 'b', address: '192.0.2.1' }, 100_000);
+  expect(list.view(121_000)).toMatchObject({
+    items: [{ id: 'b0' }, { id: 'shop' }],
+    overflowingTokens: ['b'],
+  });
 });

@@ -1,7 +1,6 @@
 /** The requests that let a waiting machine join. `machine` is the hash of its secret. */
 
 import { ok } from '../../../core/base/result.ts';
-import { hasExpired } from '../../../core/model/token.ts';
 import { createToken } from '../../../core/orchestrator/access/token-requests.ts';
 import {
   needsSystemWrite,
@@ -20,6 +19,8 @@ import { EnrolmentTable, findClaim, storeClaim } from './state.ts';
 
 /** A box may be switched off between its approval and its next poll. */
 const APPROVAL_TTL_MS = 7 * 86_400_000;
+/** Short, so that a claim does not long outlive its enrolment token or its Site's deadline. */
+const CLAIM_TTL_MS = 5 * 60_000;
 
 interface ApprovedMachine {
   readonly machine: string;
@@ -54,11 +55,11 @@ export const ENROLMENT_REQUESTS: RequestDefinitions<EnrolmentRequest> = {
     ...common,
     audit: ({ machine, referral: { name, parent } }) =>
       describeAction('approve', machine, { name, url: parent.url }),
-    apply(state, { machine, referral }) {
+    apply(state, { machine, referral }, _changes, atMs) {
       const { referrals } = state.part(EnrolmentTable);
       const id = shortenMachineId(machine);
       if (state.tokens.has(id)) return refuseApproved(id);
-      referrals.set(machine, referral);
+      referrals.set(machine, { ...referral, expiresAtMs: atMs + APPROVAL_TTL_MS });
       const [oldest = ''] = referrals.keys();
       if (referrals.size > enrolmentLimits.referrals) referrals.delete(oldest);
       return ok({ effect: 'created', name: id });
@@ -72,8 +73,16 @@ export const ENROLMENT_REQUESTS: RequestDefinitions<EnrolmentRequest> = {
       const decision = decideEnrolment(state, { machine, serial }, atMs);
       if (!('site' in decision)) return ok({ effect: 'unchanged', name: serial });
       const name = decision.site;
-      if (decision.do === 'claim')
-        return approveMachine(state, { machine, name, role: 'cluster' }, changes, atMs);
+      if (decision.do === 'claim') {
+        const approved = { machine, name, role: 'cluster' } as const;
+        const outcome = approveMachine(state, approved, changes, atMs, CLAIM_TTL_MS);
+        if (outcome.ok) return outcome;
+        // The claim is spent anyway, or each poll would repeat this entry.
+        storeClaim(state, name, { machine });
+        const { code, what } = outcome.error;
+        changes.event(`cluster/${name}`, `cannot approve its box: ${code}: ${what}`, 'warning');
+        return ok({ effect: 'changed', name });
+      }
       storeClaim(state, name, { ...findClaim(state, name), rival: { machine, serial } });
       changes.event(`cluster/${name}`, 'a second machine claims its serial number', 'warning');
       return ok({ effect: 'changed', name });
@@ -86,16 +95,15 @@ function approveMachine(
   { machine, name, role }: ApprovedMachine,
   changes: Changes,
   atMs: number,
+  ttlMs = APPROVAL_TTL_MS,
 ): RequestResult {
   const id = shortenMachineId(machine);
   const earlier = state.tokens.get(id);
-  if (
-    earlier?.secretHash === machine &&
-    earlier.name === name &&
-    earlier.role === role &&
-    !hasExpired(earlier, atMs)
-  )
-    return ok({ effect: 'unchanged', name: id });
+  const expiresAtMs = atMs + ttlMs;
+  if (earlier?.secretHash === machine && earlier.name === name && earlier.role === role) {
+    state.tokens.set(id, { ...earlier, expiresAtMs, isExpired: undefined });
+    return ok({ effect: 'changed', name: id });
+  }
   if (earlier) return refuseApproved(id);
   const member = state.children.get(name)?.record;
   const isSite = role === 'cluster';
@@ -108,14 +116,7 @@ function approveMachine(
     return refuseRequest('name_taken', name);
   if (!isSite && declaredChildNames(state).has(name))
     return refuseRequest('name_reserved', `${name} is declared as a site`);
-  const terms = {
-    id,
-    secretHash: machine,
-    name,
-    role,
-    uses: 1,
-    expiresAtMs: atMs + APPROVAL_TTL_MS,
-  };
+  const terms = { id, secretHash: machine, name, role, uses: 1, expiresAtMs };
   const created = createToken(state, { type: 'createToken', ...terms }, changes, atMs);
   if (!created.ok) return created;
   // An earlier claimant that has not joined yet must not take the name first.

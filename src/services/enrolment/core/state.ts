@@ -17,7 +17,7 @@ export class EnrolmentTable implements StatePart {
   /** By the name of the Site. */
   claims = new Map<string, SiteClaim>();
   /** By the id of the machine, oldest first. */
-  referrals = new Map<string, Referral>();
+  referrals = new Map<string, Referral & { readonly expiresAtMs: number }>();
 
   toJSON() {
     return { claims: [...this.claims], referrals: [...this.referrals] };
@@ -57,3 +57,8 @@ export const enrolmentQueries: StateQueries = {
         : [],
     ),
 };
+
+/** Call this when a site is removed, since a thief of its box knows the serial number. */
+export function spendSerial(state: OrchestratorState, site: string): void {
+  if (declaredSite(state, site)?.spec.enrol && !findClaim(state, site)) storeClaim(state, site, {});
+}

@@ -16,16 +16,10 @@ export class WaitingList {
     this.#hasToken = hasToken;
   }
 
-  /**
-   * Newcomers never displace a listed machine, so a flood cannot hide one. A machine that `isLogged`
-   * is listed beyond the limits, which the state has already applied.
-   */
+  /** A machine that `isLogged` is listed beyond the limits, because the state has its own. */
   add(machine: WaitingMachine, elapsedMs: number, isLogged = false): void {
     const known = this.#entries.get(machine.id)?.machine;
-    if (!known && !isLogged && this.#isFull(machine.tokenId, elapsedMs)) {
-      this.#overflowMs.set(machine.tokenId, elapsedMs);
-      return;
-    }
+    if (!known && !isLogged && !this.#reservePlace(machine, elapsedMs)) return;
     const { sinceMs } = known ?? machine;
     this.#entries.set(machine.id, { machine: { ...machine, sinceMs }, seenMs: elapsedMs });
   }
@@ -47,12 +41,20 @@ export class WaitingList {
     };
   }
 
-  #isFull(tokenId: string, elapsedMs: number): boolean {
+  /** In a full list, the address with the most machines loses one, so a flood hides no shop. */
+  #reservePlace({ address, tokenId }: WaitingMachine, elapsedMs: number): boolean {
     const { items } = this.view(elapsedMs);
-    return (
-      items.length >= enrolmentLimits.waitingMachines ||
-      items.filter((one) => one.tokenId === tokenId).length >=
-        enrolmentLimits.waitingMachinesPerToken
-    );
+    const ofToken = items.filter((one) => one.tokenId === tokenId);
+    const isTokenFull = ofToken.length >= enrolmentLimits.waitingMachinesPerToken;
+    if (!isTokenFull && items.length < enrolmentLimits.waitingMachines) return true;
+    this.#overflowMs.set(tokenId, elapsedMs);
+    const counts = new Map<string, number>();
+    let busiest = { id: '', count: 0 };
+    for (const one of isTokenFull ? ofToken : items) {
+      const count = (counts.get(one.address) ?? 0) + 1;
+      counts.set(one.address, count);
+      if (count > busiest.count) busiest = { id: one.id, count };
+    }
+    return busiest.count > (counts.get(address) ?? 0) + 1 && this.#entries.delete(busiest.id);
   }
 }

@@ -22,6 +22,7 @@ import {
 } from '../../../server/up/update-profile.ts';
 import { enrolmentLimits } from '../core/limits.ts';
 import {
+  type EnrolmentFacts,
   enrolResponseSchema,
   POLL_MS_MAX,
   secretSchema,
@@ -30,7 +31,7 @@ import {
 import { readHardware } from './hardware.ts';
 
 const DOCUMENT = 'enrolment.json';
-const documentSchema = z.object({ secret: secretSchema, serial: z.optional(z.string()) });
+const documentSchema = z.object({ secret: secretSchema, numbers: z.array(z.string()) });
 /** The interval grows by this much with each poll, so a box that was just plugged in is quick. */
 const POLL_STEP_MS = 500;
 
@@ -52,8 +53,13 @@ export async function enrol(
 ): Promise<Profile> {
   const { clock, loggerOf, signal, store } = components;
   const { caFingerprint, token } = await readEnrolmentToken(options);
-  const facts = { hostname: defaultName(), ...(await readHardware(options.serialFrom)) };
-  const secret = await readSecret(store, facts.serial);
+  // Read for each poll, because a network adapter may appear late.
+  const readFacts = async () => ({
+    hostname: defaultName(),
+    ...(await readHardware(options.serialFrom)),
+  });
+  const facts = await readFacts();
+  const secret = await readSecret(store, facts);
   const id = shortenMachineId(hashSecret(secret)) as TokenId;
   const logger = loggerOf(facts.hostname);
   logger.info({ id, serial: facts.serial ?? '', url }, 'waiting for approval');
@@ -63,7 +69,7 @@ export async function enrol(
 
   async function poll(): Promise<Profile | null> {
     caPem ??= await fetchAuthority(url, { token }, clock.nowMs());
-    const body = { token, secret, facts, problem };
+    const body = { token, secret, facts: await readFacts(), problem };
     const response = await call({
       url,
       method: 'POST',
@@ -119,11 +125,14 @@ async function readEnrolmentToken(options: UpOptions) {
   return { token, caFingerprint: parsed.value.caFingerprint };
 }
 
-/** The serial number is stored too, so that copies of a waiting box's card get their own ids. */
-async function readSecret(store: Store, serial: string | undefined): Promise<string> {
+/** The hardware's numbers are stored too, so that copies of a waiting card get their own ids. */
+async function readSecret(store: Store, { macAddresses, serial }: EnrolmentFacts): Promise<string> {
+  const isMac = serial === undefined || macAddresses.includes(serial);
+  const numbers = isMac ? macAddresses : [serial];
   const stored = documentSchema.safeParse(parseJson((await readText(store, DOCUMENT)) ?? '')).data;
-  if (stored && stored.serial === serial) return stored.secret;
+  if (stored && (numbers.length === 0 || numbers.some((one) => stored.numbers.includes(one))))
+    return stored.secret;
   const secret = randomBytes(32).toString('base64url');
-  await writeText(store, DOCUMENT, JSON.stringify({ secret, serial }));
+  await writeText(store, DOCUMENT, JSON.stringify({ secret, numbers }));
   return secret;
 }
