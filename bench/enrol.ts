@@ -1,4 +1,4 @@
-/** Boxes that start from one image, on loopback. The boot of the operating system is not included. */
+/** Boxes that start from one image, on loopback. The times leave out the system's boot. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { addImageBox, declareSerials } from '../test/rig/image-boxes.ts';

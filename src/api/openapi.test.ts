@@ -88,6 +88,7 @@ test('only public routes and the routes for certificates need no token', () => {
     '/v1/children/instances/{id}/objects/{key}',
     '/v1/children/objects/{key}',
     '/v1/children/telemetry',
+    '/v1/enrol',
     '/v1/formation',
     '/v1/formation/found',
     '/v1/formation/problem',

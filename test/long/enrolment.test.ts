@@ -91,6 +91,7 @@ test('a box becomes a worker of a site, and reports why it cannot reach the site
   await untilShown('get enrolments', /cannot join as box-/);
   await edge.node('first').start();
   await untilShown('--site graz get nodes', new RegExp(`box-${id} +ready`));
+  expect(await tendril('get enrolments -o name')).toBe('');
 });
 
 test('the dashboard approves a box', async ({ onTestFinished }) => {

@@ -64,21 +64,18 @@ export async function enrol(
   const logger = loggerOf(facts.hostname);
   logger.info({ id, serial: facts.serial ?? '', url }, 'waiting for approval');
   let caPem: string | undefined;
-  let problem: string | undefined;
+  let joinProblem: string | undefined;
   let lastLogged = '';
 
-  async function poll(): Promise<Profile | null> {
+  async function report(problem: string | undefined) {
     caPem ??= await fetchAuthority(url, { token }, clock.nowMs());
     const body = { token, secret, facts: await readFacts(), problem };
-    const response = await call({
-      url,
-      method: 'POST',
-      path: '/v1/enrol',
-      trust: { caPem },
-      body,
-      signal,
-    });
-    const { approval } = readResponse(enrolResponseSchema, response);
+    const request = { url, path: '/v1/enrol', trust: { caPem }, body, signal };
+    return readResponse(enrolResponseSchema, await call({ method: 'POST', ...request })).approval;
+  }
+
+  async function poll(): Promise<Profile | null> {
+    const approval = await report(joinProblem);
     if (approval === null) return null;
     const { kind, name, parent = { url, caFingerprint } } = approval;
     const approved = {
@@ -88,7 +85,7 @@ export async function enrol(
       token: formatToken({ caFingerprint: parent.caFingerprint, id, secret }),
     };
     return updateProfile(components, approved, null).catch((error: Error) => {
-      problem = `cannot join as ${name}: ${error.message}`
+      joinProblem = `cannot join as ${name}: ${error.message}`
         .replace(/[^ -~]/g, ' ')
         .slice(0, enrolmentLimits.joinProblemLength);
       throw error;
@@ -103,6 +100,8 @@ export async function enrol(
         logger.warn({ problem: error.message }, 'cannot enrol; retrying');
       lastLogged = error.code;
     });
+    // Takes the machine off the list, which it would otherwise leave only after two minutes.
+    if (profile && joinProblem) await report(undefined).catch(() => undefined);
     if (profile) return profile;
     await sleep(clock, Math.min(polls * POLL_STEP_MS, POLL_MS_MAX), signal);
     signal.throwIfAborted();
