@@ -15,17 +15,22 @@ export const enrol: Bench = {
       writeFileSync(join(edge.directory, 'image-token'), token);
       await declareSerials(edge, Object.fromEntries(names.map((name) => [name, `sn-${name}`])));
       await edge.apply('root', 'till', { replicas: 'per-site' });
+      const countRunning = async () => (await edge.api('root').service('till')).running;
       const seconds: number[] = [];
       for (const name of names) {
         logProgress(`starting ${name}`);
         const box = await addImageBox(edge, name, `sn-${name}`);
         const tookMs = await timeOf(async () => {
           await box.start();
-          await edge.running('root', 'till', seconds.length + 1, WAIT_MS);
+          await edge.until(
+            `${name} runs`,
+            async () => (await countRunning()) > seconds.length,
+            WAIT_MS,
+          );
         });
         seconds.push(tookMs / 1_000);
       }
-      const { running } = await edge.api('root').service('till');
+      const running = await countRunning();
       await edge.remove('root', 'till');
       return [
         figure(

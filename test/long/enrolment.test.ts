@@ -140,7 +140,7 @@ test('enrolment/waiting-writes-nothing: 10,000 machines do not keep a declared b
   const id = await plugIn(rival);
   await untilShown('status', /ulm is claimed by a second machine/);
   expect(await tendril(`describe enrolment ${id}`)).toContain('another machine is already ulm');
-  await expect(tendril(`node approve ${id} --name ulm`)).rejects.toThrow('site revoke');
+  await expect(tendril(`node approve ${id} --name ulm`)).rejects.toThrow('site replace');
 });
 
 test('a member restarts with the flags of its image, a revoked token and no uplink', async () => {

@@ -6,14 +6,14 @@
  *  - enrolment/waiting-writes-nothing: Only the first claimant of a declared serial number and its
  *    first rival cause log entries.
  */
+
 import { hasExpired } from '../../../core/model/token.ts';
 import { checkToken, timeForToken } from '../../../core/orchestrator/children/admission.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { findSiteBySerial } from '../../sites/core/declared-sites.ts';
+import { deadlineMsOf } from '../../sites/core/serial.ts';
 import { type Approval, shortenMachineId } from './schema.ts';
 import { EnrolmentTable, findClaim } from './state.ts';
-
-const DAY_MS = 86_400_000;
 
 type EnrolmentDecision =
   | { readonly do: 'join'; readonly approval: Approval }
@@ -42,7 +42,7 @@ export function decideEnrolment(
   } else if (claim || state.children.has(name)) return { do: 'contest', site: name };
   if ([...state.tokens.values()].some((token) => token.name === name && !hasExpired(token, nowMs)))
     return wait(`a join token was created for ${name}`);
-  const deadline = { expiresAtMs: Date.parse(site.spec.enrol.until) + DAY_MS };
+  const deadline = { expiresAtMs: deadlineMsOf(site.spec.enrol) };
   return hasExpired(deadline, timeForToken(state, deadline, nowMs))
     ? wait(`the deadline of ${name} has passed`)
     : { do: 'claim', site: name };

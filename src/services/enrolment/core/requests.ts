@@ -108,10 +108,7 @@ function approveMachine(
   const member = state.children.get(name)?.record;
   const isSite = role === 'cluster';
   if (isSite && member?.kind === 'cluster' && !member.isRevoked)
-    return refuseRequest(
-      'conflict',
-      `${name} has a box; to replace it, run tendril site revoke ${name} first`,
-    );
+    return refuseRequest('conflict', `${name} has a box; run tendril site replace ${name} first`);
   if ((member && !(isSite && member.isRevoked)) || name === state.name || replicaNamed(state, name))
     return refuseRequest('name_taken', name);
   if (!isSite && declaredChildNames(state).has(name))

@@ -2,6 +2,7 @@ import type { ResourceKind } from '../../../core/kinds/kind.ts';
 import { impactOfSource, warnOfSource } from '../../values/core/value-changes.ts';
 import { siteColumns } from './columns.ts';
 import { SITE_KIND, type SiteSpec, type SiteView, siteSchema, siteViewSchema } from './schema.ts';
+import { deadlineMsOf } from './serial.ts';
 import { sitePathSchema } from './site-path.ts';
 import { siteView, siteViews, visibleSite } from './site-views.ts';
 
@@ -32,6 +33,11 @@ export const siteKind: ResourceKind<SiteSpec, SiteView> = {
   visibleView: visibleSite,
   impact: (record, { state }) =>
     impactOfSource(state, { kind: SITE_KIND, name: record.name, record }),
-  warning: (record, { state }) =>
-    warnOfSource(state, { kind: SITE_KIND, name: record.name, record }),
+  warning(record, { nowMs, state }) {
+    const { name, spec } = record;
+    const isLate = spec.enrol && deadlineMsOf(spec.enrol) <= nowMs && !state.children.has(name);
+    return isLate
+      ? 'spec.enrol.until has passed, so the box will wait for tendril node approve'
+      : warnOfSource(state, { kind: SITE_KIND, name, record });
+  },
 };

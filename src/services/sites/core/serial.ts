@@ -8,3 +8,8 @@ export const serialSchema = z
     z.regex(/^[!-~][ -~]{0,63}$/, 'expected 1 to 64 printable ASCII characters'),
     z.toLowerCase(),
   );
+
+/** The end of the day `until`, in UTC. */
+export function deadlineMsOf({ until }: { readonly until: string }): number {
+  return Date.parse(until) + 86_400_000;
+}
