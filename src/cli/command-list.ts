@@ -28,6 +28,8 @@ export const GROUPS = [
   'Command line:',
 ] as const;
 
+export const SUBCOMMANDS = CLI_FEATURES.flatMap(({ subcommands = [] }) => subcommands);
+
 export const HELP_GROUP: (typeof GROUPS)[number] = 'Command line:';
 
 export const COMMANDS: readonly CommandEntry[] = [

@@ -15,6 +15,8 @@ import type { Shell } from './shell.ts';
 
 export interface CliFeature {
   readonly commands: readonly CommandEntry[];
+  /** Adds commands below the kernel's command of that `name`, which `register` receives. */
+  readonly subcommands?: readonly Pick<CommandEntry, 'load' | 'name'>[];
   readonly listings?: readonly ListingEntry[];
   readonly resources?: readonly ResourceEntry[];
   /**

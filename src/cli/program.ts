@@ -6,7 +6,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from 'commander
 import { nearest } from '../core/base/nearest.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { calledCommand, isCalled } from './called-command.ts';
-import { COMMANDS, type CommandEntry, GROUPS, HELP_GROUP } from './command-list.ts';
+import { COMMANDS, type CommandEntry, GROUPS, HELP_GROUP, SUBCOMMANDS } from './command-list.ts';
 import { EXIT_CODES, Exit, exitCodeOf } from './exit-codes.ts';
 import { translateCommand, translateOption, translateSimilarCommand } from './foreign-commands.ts';
 import { aliasOption, durationOption } from './options.ts';
@@ -32,8 +32,11 @@ export async function buildProgram(
     if (options.whole || isCalled(entry, words)) {
       const { register } = await entry.load();
       register(program, shell);
-      program.commands.at(-1)?.helpGroup(entry.group).summary(entry.summary);
-      if (entry.isLocal) program.commands.at(-1)?.hook('preAction', refuseSite);
+      const command = program.commands.at(-1);
+      for (const { load, name } of SUBCOMMANDS)
+        if (command && name === entry.name) (await load()).register(command, shell);
+      command?.helpGroup(entry.group).summary(entry.summary);
+      if (entry.isLocal) command?.hook('preAction', refuseSite);
     } else {
       program.command(entry.name).summary(entry.summary).helpGroup(entry.group);
     }

@@ -126,7 +126,9 @@ test('a viewer token reads all but users and the audit trail, and changes nothin
     const reads =
       method === 'GET' &&
       !permission.endsWith('.write') &&
-      !['instances.exec', 'users.read', 'audit.read', 'system.logs'].includes(permission);
+      !['instances.exec', 'nodes.shell', 'users.read', 'audit.read', 'system.logs'].includes(
+        permission,
+      );
     const answer = await rawRequest(`${context.server}${path}`, {
       method,
       caPem: context.caPem,

@@ -256,6 +256,7 @@ const SYSTEM_ROWS = [
   row('GET /v1/nodes/:name/usage', BOUND, node),
   row('GET /v1/nodes/:name/connections', BOUND, node),
   row('GET /v1/nodes/:name/logs', ADMIN, node),
+  row('GET /v1/debug/:name/shell', ADMIN, node),
   row('GET /v1/readings', BOUND),
   row('GET /v1/top', BOUND),
   row('GET /v1/pool', BOUND, { query: 'recursive=true' }),

@@ -31,6 +31,7 @@ export const NAMESPACE_PERMISSIONS = [
 export const SYSTEM_PERMISSIONS = [
   'nodes.read',
   'nodes.write',
+  'nodes.shell',
   'system.read',
   'system.write',
   'system.logs',

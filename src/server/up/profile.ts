@@ -101,6 +101,8 @@ const profileSchema = z.object({
   memory: z.optional(z.number()),
   /** Whether a service may run with the rights of tendril. */
   isolation: z.optional(z.enum(ISOLATIONS)),
+  /** Whether `tendril node shell` is allowed. By default, only without an `upgradeKey`. */
+  shell: z.optional(z.boolean()),
   upgradeKey: z.optional(z.string().check(z.regex(UPGRADE_KEY_PATTERN))),
 });
 /** Kept between starts, so that a restart needs no options. */

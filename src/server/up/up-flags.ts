@@ -63,6 +63,7 @@ export interface UpFlags extends LogFlags, DnsFlags, OidcFlags {
   readonly cpu?: string;
   readonly memory?: string;
   readonly isolation?: string;
+  readonly shell?: boolean;
   readonly upgradeKey?: string;
   readonly certificateLifetime?: string;
   readonly saveContext: string | boolean;
@@ -198,6 +199,8 @@ function addMachineFlags(command: Command): void {
 
 function addOutputFlags(command: Command): void {
   command
+    .option('--shell', 'allow `tendril node shell` (default, unless --upgrade-key is set)')
+    .option('--no-shell', 'forbid `tendril node shell` on this node')
     .option(
       '--upgrade-key <KEY>',
       'accept only upgrades signed with this key, from `tendril upgrade-key show`',
@@ -254,6 +257,7 @@ export function parseFlags(
     devices: flags.device?.map(parseDevice),
     cpu: ifGiven(flags.cpu, (text) => amount(parseCores, text, '--cpu')),
     memory: ifGiven(flags.memory, (text) => amount(parseBytes, text, '--memory')),
+    shell: flags.shell,
     upgradeKey: ifGiven(flags.upgradeKey, parseUpgradeKey),
     isolation: ifGiven(flags.isolation, (text) =>
       oneOf<IsolationMode>(ISOLATIONS, text, '--isolation'),

@@ -68,6 +68,7 @@ export interface UpOptions extends OidcFlags {
   readonly cpu?: number | undefined;
   readonly memory?: number | undefined;
   readonly isolation?: IsolationMode | undefined;
+  readonly shell?: boolean | undefined;
   readonly upgradeKey?: string | undefined;
   readonly certificateLifetimeMs?: number | undefined;
   readonly dockerHost?: string | undefined;
@@ -213,6 +214,7 @@ function mergeSettings(
     ...optional('cpu', options.cpu ?? stored?.cpu),
     ...optional('memory', options.memory ?? stored?.memory),
     ...optional('isolation', options.isolation ?? stored?.isolation),
+    ...optional('shell', options.shell ?? stored?.shell),
     ...optional('upgradeKey', options.upgradeKey ?? stored?.upgradeKey),
   };
 }

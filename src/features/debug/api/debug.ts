@@ -1,5 +1,6 @@
 /**
- * `exec`, `cp` and `port-forward`. Each route upgrades to a WebSocket (docs/how-to/debugging.md).
+ * `exec`, `cp`, `port-forward` and `node shell`. Each route upgrades to a WebSocket
+ * (docs/how-to/debugging.md).
  */
 
 import type { IncomingMessage } from 'node:http';
@@ -7,7 +8,7 @@ import type { FastifyReply } from 'fastify';
 import * as z from 'zod/mini';
 import type { Api, RouteContext } from '../../../api/context.ts';
 import { invalid } from '../../../api/errors.ts';
-import { flag, integerText } from '../../../api/schemas.ts';
+import { flag, integerText, nameParamsSchema } from '../../../api/schemas.ts';
 import { senderOf } from '../../../api/sender.ts';
 import { superviseWebSocket } from '../../../api/web-sockets.ts';
 import type { Principal } from '../../../core/access/principal.ts';
@@ -41,6 +42,14 @@ const execQuerySchema = z.strictObject({
   rows: z.optional(integerText(65_535)),
   columns: z.optional(integerText(65_535)),
 });
+const shellQuerySchema = z.extend(execQuerySchema, {
+  command: z.optional(
+    z.pipe(
+      z.transform((words: unknown) => (words === undefined ? words : [words].flat())),
+      z.optional(debugCommandSchema),
+    ),
+  ),
+});
 const downloadQuerySchema = z.strictObject({ path: debugPathSchema });
 const uploadQuerySchema = z.strictObject({ path: debugPathSchema, name: debugPathSchema });
 const forwardQuerySchema = z.strictObject({
@@ -58,6 +67,12 @@ function options<Query>(operationId: string, summary: string, querystring: Query
   return { schema, config };
 }
 
+function streamsOf(query: z.output<typeof shellQuerySchema>) {
+  const { columns, rows, stdin = false, terminal: type } = query;
+  const terminal = type ? { type, rows: rows || 24, columns: columns || 80 } : undefined;
+  return { hasInput: stdin, terminal };
+}
+
 /** Takes over the socket of the request for a debug session. Rejects with a CodedError. */
 export type ServeDebugSession = (
   request: IncomingMessage,
@@ -70,8 +85,12 @@ export function debugRoutes(api: Api, context: RouteContext, serve: ServeDebugSe
   const open = async (reply: FastifyReply, instance: string, action: DebugAction) => {
     const { request } = reply;
     const { principal } = request;
-    const namespace = namespaceOfTarget(instance);
-    request.backend.require('instances.exec', { namespace, level: 0 });
+    if (action.type === 'shell') request.backend.require('nodes.shell');
+    else
+      request.backend.require('instances.exec', {
+        namespace: namespaceOfTarget(instance),
+        level: 0,
+      });
     if (!isUpgrade(request.raw)) throw invalid('Upgrade', 'expected a WebSocket request');
     superviseWebSocket(context, reply);
     const order = { instance, action, actor: principal.name, trace: request.trace?.context };
@@ -82,10 +101,25 @@ export function debugRoutes(api: Api, context: RouteContext, serve: ServeDebugSe
   api.get(
     '/v1/debug/:name/exec',
     options('execInInstance', 'Runs a command in an instance', execQuerySchema),
-    ({ params, query: { columns, command, rows, stdin = false, terminal: type } }, reply) => {
-      const terminal = type ? { type, rows: rows || 24, columns: columns || 80 } : undefined;
-      return open(reply, params.name, { type: 'exec', command, hasInput: stdin, terminal });
+    ({ params, query }, reply) =>
+      open(reply, params.name, { type: 'exec', command: query.command, ...streamsOf(query) }),
+  );
+  api.get(
+    '/v1/debug/:name/shell',
+    {
+      schema: {
+        operationId: 'openNodeShell',
+        summary: 'Runs a command or a login shell on a node',
+        description:
+          'Upgrades to a WebSocket with the same messages as exec. name: a node of this orchestrator.',
+        tags: ['nodes'],
+        params: nameParamsSchema,
+        querystring: shellQuerySchema,
+      },
+      config: { permission: 'nodes.shell', errors },
     },
+    ({ params, query }, reply) =>
+      open(reply, params.name, { type: 'shell', command: query.command, ...streamsOf(query) }),
   );
   api.get(
     '/v1/debug/:name/download',

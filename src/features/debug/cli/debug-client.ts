@@ -12,7 +12,7 @@ import { DebugSocket } from '../../../formats/debug-socket.ts';
 import type { DebugControl } from '../core/schema.ts';
 import { controlFrame, dataFrames, END_OF_INPUT, parseFrame } from '../formats/debug-frames.ts';
 
-type DebugRoute = 'exec' | 'download' | 'upload' | 'forward';
+type DebugRoute = 'exec' | 'download' | 'upload' | 'forward' | 'shell';
 
 export interface DebugListener {
   /** Called when the node has opened the session. For `name`, see `DebugControl`. */
@@ -25,19 +25,21 @@ export class DebugClient {
   instance = '';
   /** The command's exit code, which is valid once `output` has ended. */
   exitCode = 0;
+  readonly #isShell: boolean;
   readonly #socket: DebugSocket;
   readonly #transport: ApiTransport;
   /** The path to the instance's node, from the orchestrator that chose the instance. */
   #path = '';
 
-  private constructor(socket: DebugSocket, transport: ApiTransport) {
+  private constructor(socket: DebugSocket, transport: ApiTransport, isShell: boolean) {
+    this.#isShell = isShell;
     this.#socket = socket;
     this.#transport = transport;
   }
 
   /**
-   * Opens a debug session to `target`, which is an instance or a service. Closing the transport
-   * also ends the session.
+   * Opens a debug session to `target`, which is an instance or a service, or a node for a shell.
+   * Closing the transport also ends the session.
    */
   static async open(
     transport: ApiTransport,
@@ -45,9 +47,11 @@ export class DebugClient {
     route: DebugRoute,
     query: URLSearchParams,
   ): Promise<DebugClient> {
-    const path = `/v1/debug/${encodeURIComponent(inNamespace(await withFullKind(target), transport.namespace))}/${route}?${query}`;
+    const isShell = route === 'shell';
+    const name = isShell ? target : inNamespace(await withFullKind(target), transport.namespace);
+    const path = `/v1/debug/${encodeURIComponent(name)}/${route}?${query}`;
     const socket = await transport.openSocket(path, (webSocket) => new DebugSocket(webSocket));
-    return new DebugClient(socket, transport);
+    return new DebugClient(socket, transport, isShell);
   }
 
   /**
@@ -95,7 +99,8 @@ export class DebugClient {
    */
   announce({ stderr }: Shell): void {
     const node = [...this.#transport.cluster, this.#path].join('/');
-    if (node.includes('/')) stderr.write(`${printable(`Using ${this.instance} on ${node}.`)}\n`);
+    if (node.includes('/') && !this.#isShell)
+      stderr.write(`${printable(`Using ${this.instance} on ${node}.`)}\n`);
   }
 
   send(control: DebugControl): void {
@@ -112,7 +117,10 @@ export class DebugClient {
    */
   #failure({ code, problem }: Extract<DebugControl, { type: 'failed' }>): CodedError {
     const { instance } = this;
-    const describe = `tendril describe instance ${instance}`;
+    const node = [...this.#transport.cluster, instance].join('/');
+    const describe = `tendril describe ${this.#isShell ? `node ${node}` : `instance ${instance}`}`;
+    if (code === 'forbidden' && this.#isShell)
+      return new HintedError(code, problem, [], 'To allow them, start it with: tendril up --shell');
     if (code === 'instance_ended')
       return new HintedError(code, instance, [], `See why: ${describe}`);
     if (code === 'command_not_found')

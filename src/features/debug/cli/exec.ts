@@ -10,7 +10,7 @@ import { terminalTypeSchema } from '../core/schema.ts';
 import { writeBytes } from '../formats/debug-frames.ts';
 import { DebugClient } from './debug-client.ts';
 
-interface ExecFlags {
+export interface ExecFlags {
   readonly stdin?: boolean;
   readonly tty?: boolean;
 }
@@ -50,7 +50,7 @@ export function register(program: Command, shell: Shell): void {
   });
 }
 
-function queryOf({ env, stdout }: Shell, words: readonly string[], flags: ExecFlags) {
+export function queryOf({ env, stdout }: Shell, words: readonly string[], flags: ExecFlags) {
   const query = new URLSearchParams(words.map((word): [string, string] => ['command', word]));
   if (flags.stdin) query.set('stdin', 'true');
   if (flags.tty) query.set('terminal', terminalTypeSchema.safeParse(env.TERM).data ?? 'xterm');
@@ -60,7 +60,11 @@ function queryOf({ env, stdout }: Shell, words: readonly string[], flags: ExecFl
 }
 
 /** Connects the local standard streams to the session, and resolves to the command's exit code. */
-async function attach(shell: Shell, session: DebugClient, flags: ExecFlags): Promise<number> {
+export async function attach(
+  shell: Shell,
+  session: DebugClient,
+  flags: ExecFlags,
+): Promise<number> {
   const { stderr, stdin, stdout } = shell;
   // In raw mode, every key reaches the remote terminal, including Ctrl-C.
   const setRawMode = (isRaw: boolean) => flags.stdin && flags.tty && stdin.setRawMode?.(isRaw);

@@ -1,6 +1,7 @@
 import type { CliFeature } from '../../../cli/feature.ts';
 
 export const debugCli: CliFeature = {
+  subcommands: [{ name: 'node', load: () => import('./node-shell.ts') }],
   commands: [
     {
       name: 'top',

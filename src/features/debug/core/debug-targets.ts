@@ -110,6 +110,15 @@ export function chooseTarget(
   throw new CodedError('conflict', `${what} is not running (${states})`);
 }
 
+/** The target of a shell, which must be one of this orchestrator's own nodes. */
+export function findNodeTarget({ observations, state }: ViewContext, name: string): DebugTarget {
+  if (isCluster(state, name))
+    throw new CodedError('conflict', `${name} is a site; name one of its nodes as ${name}/NODE`);
+  if (!state.children.has(name)) throw new CodedError('not_found', `node ${name}`);
+  if (!observations.hasSession(name)) throw new CodedError('unavailable', `${name} is offline`);
+  return { instance: name, child: name, path: name };
+}
+
 /**
  * Throws unless the candidates are interchangeable, or all at one site (debug/no-arbitrary-site).
  */

@@ -1,7 +1,7 @@
 /**
- * Debug sessions: `exec`, `cp` and `port-forward` (ADR 0033). A client opens a WebSocket at the
- * API, and each level opens a stream to the next one. docs/how-to/debugging.md describes the
- * messages.
+ * Debug sessions: `exec`, `cp`, `port-forward` (ADR 0033) and `node shell` (ADR 0100). A client
+ * opens a WebSocket at the API, and each level opens a stream to the next one.
+ * docs/how-to/debugging.md describes the messages.
  */
 
 import * as z from 'zod/mini';
@@ -30,6 +30,13 @@ const debugActionSchema = z.discriminatedUnion('type', [
     hasInput: z.boolean(),
     terminal: z.optional(terminalSchema),
   }),
+  /** Runs on the node itself. Without a command, it starts a login shell. */
+  z.object({
+    type: z.literal('shell'),
+    command: z.optional(debugCommandSchema),
+    hasInput: z.boolean(),
+    terminal: z.optional(terminalSchema),
+  }),
   z.object({ type: z.literal('download'), path: debugPathSchema }),
   /** `name` is the name that the copy gets if `path` is a folder. */
   z.object({ type: z.literal('upload'), path: debugPathSchema, name: debugPathSchema }),
@@ -39,7 +46,8 @@ const debugActionSchema = z.discriminatedUnion('type', [
 export type DebugAction = z.output<typeof debugActionSchema>;
 
 /**
- * What an orchestrator requests of a child. `instance` is the instance's id at that orchestrator.
+ * What an orchestrator requests of a child. `instance` is the instance's id at that orchestrator,
+ * or the node's name for a shell.
  */
 export const debugOrderSchema = z.object({
   instance: z.string(),
@@ -84,6 +92,8 @@ export function describeAction(action: DebugAction): string {
   switch (action.type) {
     case 'exec':
       return `exec ${shown(programOf(action.command))}`;
+    case 'shell':
+      return action.command ? `shell ${shown(programOf(action.command))}` : 'shell';
     case 'download':
       return `cp from ${shown(action.path)}`;
     case 'upload':
@@ -97,6 +107,11 @@ export function auditedAs(action: DebugAction): Omit<RecordedAction, 'subject'> 
   switch (action.type) {
     case 'exec':
       return { action: 'exec', details: { program: programOf(action.command) } };
+    case 'shell':
+      return {
+        action: 'shell',
+        details: action.command ? { program: programOf(action.command) } : {},
+      };
     case 'download':
       return { action: 'cp', details: { from: action.path } };
     case 'upload':

@@ -3,7 +3,7 @@ import type { NodeFeature } from '../../../server/worker/node-feature.ts';
 import { debugInProcess } from './up.ts';
 
 export const debugOnNode: NodeFeature = {
-  create: ({ clock, logger }, { services }) => ({
+  create: ({ clock, logger }, { profile, services }) => ({
     loadCallHandlers: async (driver) =>
       (await import('./call-handlers.ts')).createDebugHandlers(
         { clock, driver, logger },
@@ -14,7 +14,7 @@ export const debugOnNode: NodeFeature = {
       return (request) => {
         if (!(DEBUG_HEADER in request.headers)) return false;
         void import('./node-debugger.ts').then(({ NodeDebugger }) =>
-          new NodeDebugger({ clock, driver, logger }).serve(request),
+          new NodeDebugger({ clock, driver, logger }).serve(request, profile),
         );
         return true;
       };

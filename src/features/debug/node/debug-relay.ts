@@ -24,6 +24,7 @@ import {
   type DebugTarget,
   findForParent,
   findForUser,
+  findNodeTarget,
 } from '../core/debug-targets.ts';
 import { auditedAs, DEBUG_HEADER, type DebugOrder, describeAction } from '../core/schema.ts';
 import {
@@ -66,11 +67,7 @@ export class DebugRelay {
     sender: Sender | undefined,
     principal: Principal,
   ): void {
-    const context = this.#context();
-    const isReachable = (scope: Scope) => isAllowed(principal, 'instances.exec', scope);
-    const candidates = findForUser(context.state, written.instance, isReachable);
-    const order = { ...written, hostPermissions: listHostPermissions(principal, candidates.scope) };
-    const target = chooseTarget(context, candidates, order);
+    const [target, order] = this.#resolve(written, principal);
     this.#webSockets.handleUpgrade(request, request.socket, Buffer.alloc(0), (webSocket) => {
       let stream: Duplex | undefined;
       const user = new DebugSocket(webSocket, () => stream && sendHeartbeat(stream));
@@ -88,6 +85,16 @@ export class DebugRelay {
     });
   }
 
+  #resolve(written: DebugOrder, principal: Principal): [DebugTarget, DebugOrder] {
+    const context = this.#context();
+    if (written.action.type === 'shell')
+      return [findNodeTarget(context, written.instance), written];
+    const isReachable = (scope: Scope) => isAllowed(principal, 'instances.exec', scope);
+    const candidates = findForUser(context.state, written.instance, isReachable);
+    const order = { ...written, hostPermissions: listHostPermissions(principal, candidates.scope) };
+    return [chooseTarget(context, candidates, order), order];
+  }
+
   /**
    * Relays a debug session that the parent has opened. The stream is accepted before any checks,
    * because only a frame can carry every kind of error.
@@ -96,6 +103,8 @@ export class DebugRelay {
     const parent = request.accept();
     try {
       const order = parseOrder(request.headers[DEBUG_HEADER]);
+      if (order.action.type === 'shell')
+        throw new CodedError('forbidden', "a shell is opened through the site's API");
       const context = this.#context();
       const target = chooseTarget(context, findForParent(context.state, order.instance), order);
       await writeFrame(parent, chosenFrame(target));
@@ -126,7 +135,7 @@ export class DebugRelay {
     { action, trace }: DebugOrder,
   ): TraceContext | undefined {
     if (!trace) return undefined;
-    const subject = `instance/${instance}`;
+    const subject = subjectOf({ action, instance });
     const context = contextBelow(this.#context().state, trace, subject);
     const name = `${auditedAs(action).action} relayed to ${child}`;
     this.#components.driver.recordHop({
@@ -141,7 +150,7 @@ export class DebugRelay {
 
   #record({ action, actor, instance }: DebugOrder, sender: Sender): void {
     const { clock, driver } = this.#components;
-    const subject = `instance/${instance}`;
+    const subject = subjectOf({ action, instance });
     const message = `${describeAction(action)}, by ${actor}`;
     if (action.type === 'forward') {
       const nowMs = clock.elapsedMs();
@@ -160,6 +169,10 @@ export class DebugRelay {
     const { clock, core } = this.#components;
     return core.viewContext(clock.nowMs());
   }
+}
+
+function subjectOf({ action, instance }: Pick<DebugOrder, 'action' | 'instance'>): string {
+  return `${action.type === 'shell' ? 'node' : 'instance'}/${instance}`;
 }
 
 function chosenFrame({ instance, path }: DebugTarget): Buffer {

@@ -4,7 +4,12 @@ import { type Duplex, PassThrough } from 'node:stream';
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { CodedError } from '../../../core/model/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { TerminalSize } from '../../../ports/runtime.ts';
+import type {
+  CommandStreams,
+  RunningCommand,
+  RuntimeExit,
+  TerminalSize,
+} from '../../../ports/runtime.ts';
 import type { DebugControl } from '../core/schema.ts';
 import {
   controlFrame,
@@ -41,9 +46,20 @@ export class DebugSession {
     return this.#ending.signal;
   }
 
-  onResize(resize: (size: TerminalSize) => void): void {
-    this.#resize = resize;
-    if (this.#size) resize(this.#size);
+  /** Starts a command, and connects it to the session until it exits. */
+  async runCommand(
+    { hasInput, terminal }: Pick<CommandStreams, 'terminal'> & { readonly hasInput: boolean },
+    start: (streams: CommandStreams) => Promise<RunningCommand>,
+  ): Promise<RuntimeExit> {
+    // Keep a terminal's input open, because closing it would show up as Ctrl-D.
+    if (!hasInput && !terminal) this.input.end();
+    const writeErrors = (bytes: Uint8Array) => this.write('errors', bytes);
+    const running = await start({ input: this.input, terminal, writeErrors });
+    this.#resize = running.resize;
+    if (this.#size) this.#resize?.(this.#size);
+    await this.send({ type: 'opened' });
+    await this.writeOutput(running.output);
+    return running.exit;
   }
 
   send(control: DebugControl): Promise<void> {

@@ -1,4 +1,4 @@
-/** Serves `exec`, `cp`, `port-forward` and `top` on a node. Loaded at the first use (ADR 0033). */
+/** Serves debug sessions and `top` on a node. Loaded at the first use (ADR 0033). */
 
 import { cpus, totalmem } from 'node:os';
 import { posix } from 'node:path';
@@ -19,6 +19,7 @@ import { type NodeTop, TOP_INTERVAL_MS } from '../core/top.ts';
 import { parseOrder } from '../formats/debug-frames.ts';
 import { DebugSession } from './debug-session.ts';
 import { archivesOf } from './instance-archives.ts';
+import { runShell, type ShellPolicy } from './node-shell.ts';
 
 export interface NodeDebuggerComponents {
   readonly clock: Clock;
@@ -35,11 +36,16 @@ export class NodeDebugger {
     this.#components = components;
   }
 
-  async serve(request: StreamRequest): Promise<void> {
+  async serve(request: StreamRequest, policy: ShellPolicy): Promise<void> {
     const { clock, driver, logger } = this.#components;
     const session = new DebugSession(clock, request.accept());
     try {
-      const { action, instance } = parseOrder(request.headers[DEBUG_HEADER]);
+      const { action, actor, instance } = parseOrder(request.headers[DEBUG_HEADER]);
+      if (action.type === 'shell') {
+        logger.info({ actor }, 'shell requested');
+        await session.end(await runShell(session, action, policy));
+        return;
+      }
       // While an instance is being replaced, its last assignment is the one that runs.
       const assignment = driver.core.assignmentsOf(instance).at(-1);
       if (!assignment) throw instanceEnded();
@@ -77,7 +83,11 @@ export class NodeDebugger {
   }
 
   /** Carries out the debug action, and resolves to its exit code. */
-  #perform(session: DebugSession, assignment: Assignment, action: DebugAction): Promise<number> {
+  #perform(
+    session: DebugSession,
+    assignment: Assignment,
+    action: Exclude<DebugAction, Action<'shell'>>,
+  ): Promise<number> {
     switch (action.type) {
       case 'exec':
         return this.#execute(session, assignment, action);
@@ -94,24 +104,22 @@ export class NodeDebugger {
   async #execute(
     session: DebugSession,
     declared: Assignment,
-    { command, hasInput, terminal }: Action<'exec'>,
+    action: Action<'exec'>,
   ): Promise<number> {
     const { driver } = this.#components;
     const { assignment, secrets } = driver.complete(declared);
     const runtime = driver.runtime(assignment.spec.runtime);
-    const { input, signal } = session;
-    // Keep a terminal's input open, because closing it would show up as Ctrl-D.
-    if (!hasInput && !terminal) input.end();
-    const writeErrors = (bytes: Uint8Array) => session.write('errors', bytes);
-    const streams = { input, terminal, writeErrors };
-    const running = await runtime.execute(assignment, { command, secrets, signal, streams });
-    if (running.resize) session.onResize(running.resize);
-    await session.send({ type: 'opened' });
-    await session.writeOutput(running.output);
-    const { exitCode, reason } = await running.exit;
+    const { exitCode, reason } = await session.runCommand(action, (streams) =>
+      runtime.execute(assignment, {
+        command: action.command,
+        secrets,
+        signal: session.signal,
+        streams,
+      }),
+    );
     // Check whether the instance was stopped. With a terminal, do so even for exit code 0, because
     // a terminated session may report success.
-    if (exitCode !== 0 || terminal) await this.#checkRunning(assignment);
+    if (exitCode !== 0 || action.terminal) await this.#checkRunning(assignment);
     if (exitCode === null) throw new CodedError('runtime_failed', reason);
     return exitCode;
   }

@@ -63,7 +63,7 @@ export type OutputRecord = z.output<typeof outputRecordSchema>;
 /** The beginnings of events whose next clause is Tendril's own wording, and not a reason. */
 const SAFE_CLAUSE = /^(?:alert|alert resolved|changed|stops): /;
 /** The event of a debug session quotes the program or the path from its request. */
-const DEBUG_ARGUMENT = /^(exec|cp from|cp to) .*(?=, by )/s;
+const DEBUG_ARGUMENT = /^(exec|shell|cp from|cp to) .*(?=, by )/s;
 const EXIT_CODE = /: (exited with code \d+)/;
 
 /**
