@@ -168,7 +168,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'node',
     group: 'Nodes and sites:',
-    summary: 'list, label, cordon, drain, promote, demote and remove nodes',
+    summary: 'list, label, drain, reboot and remove nodes, or open a shell',
     load: () => import('./commands/node.ts'),
   },
   {

@@ -13,6 +13,7 @@ import { artifactCli } from './artifacts/cli/feature.ts';
 import { backupCli } from './backups/cli/feature.ts';
 import { debugCli } from './debug/cli/feature.ts';
 import { microCloudCli } from './micro-clouds/cli/feature.ts';
+import { rebootCli } from './reboots/cli/feature.ts';
 import { recoveryCli } from './recovery/cli/feature.ts';
 import { taskCli } from './tasks/cli/feature.ts';
 import { telemetryCli } from './telemetry/cli/feature.ts';
@@ -22,6 +23,7 @@ export const CLI_FEATURES: readonly CliFeature[] = [
   artifactCli,
   backupCli,
   debugCli,
+  rebootCli,
   microCloudCli,
   siteCli,
   applicationCli,

@@ -10,6 +10,7 @@ import { backupsOnNode } from './backups/node/agent.ts';
 import { copiesOnNode } from './backups/node/copies/agent.ts';
 import { debugOnNode } from './debug/node/agent.ts';
 import { microCloudsOnNode } from './micro-clouds/node/agent.ts';
+import { rebootsOnNode } from './reboots/node/agent.ts';
 import { tasksOnNode } from './tasks/node/agent.ts';
 import { upgradesOnNode } from './upgrades/node/agent.ts';
 
@@ -22,4 +23,5 @@ export const NODE_FEATURES: readonly NodeFeature[] = [
   tasksOnNode,
   upgradesOnNode,
   backupsOnNode,
+  rebootsOnNode,
 ];

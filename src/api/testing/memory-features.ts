@@ -14,6 +14,7 @@ import { createCopyApi } from '../../features/backups/api/copies/routes.ts';
 import { createBackupApi } from '../../features/backups/api/index.ts';
 import { createDebugApi } from '../../features/debug/api/index.ts';
 import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
+import { createRebootApi } from '../../features/reboots/api/index.ts';
 import { createRecoveryApi } from '../../features/recovery/api/index.ts';
 import { createTaskApi } from '../../features/tasks/api/index.ts';
 import {
@@ -43,6 +44,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
     createArtifactApi({ blobs, clock, objects: () => backend.objects }),
     createCopyApi({ checkMember: fail, serve: fail, keyOf: () => '', forget: fail }),
     createDebugApi(fail, { name: '', read: fail }),
+    createRebootApi(fail),
     createMicroCloudApi({
       formations: { formationOf: fail, found: fail, reportProblem: fail },
       pool: () => backend.pool(),

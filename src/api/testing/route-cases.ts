@@ -263,6 +263,7 @@ const SYSTEM_ROWS = [
   row('GET /v1/replicas', BOUND),
   row('POST /v1/replicas/:name/role', ADMIN, { body: { role: 'voter' } }),
   row('POST /v1/upgrades/:name', ADMIN, { body: upgrade }),
+  row('POST /v1/reboots/:name', PROVIDERS, { body: { step: 'status' } }),
   row('PUT /v1/restarts/:name', PROVIDERS),
   row('GET /metrics', PROVIDERS),
   row('GET /v1/metrics', PROVIDERS),

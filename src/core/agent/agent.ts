@@ -54,10 +54,11 @@ import type { Tenant } from '../access/tenants.ts';
 import { unreachable } from '../base/assert.ts';
 import { ClockHistory } from '../base/clock-history.ts';
 import type { Random } from '../base/prng.ts';
+import type { ConditionFindings } from '../model/conditions.ts';
 import type { Assignment, DesiredMessage, InstanceReport } from '../model/messages/messages.ts';
 import type { ResourceVector } from '../model/messages/summary.ts';
 import type { RuntimeName } from '../model/spec/service.ts';
-import type { AgentEffect, AgentInput } from './contract.ts';
+import type { AgentEffect, AgentInput, RebootPhase } from './contract.ts';
 import { DesiredState } from './desired-state.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 import { InstanceLifecycle } from './lifecycle.ts';
@@ -93,6 +94,8 @@ export class Agent {
   readonly #parent: NodeUplink;
   #effects: AgentEffect[] = [];
   #nowMs = 0;
+  /** What the node's latest checks have found. */
+  #checked: ConditionFindings = {};
   #address: string | null = null;
 
   constructor(init: AgentInit) {
@@ -128,6 +131,15 @@ export class Agent {
    */
   get tenants(): readonly Tenant[] | null {
     return this.#resources.tenants();
+  }
+
+  get rebootPhase(): RebootPhase {
+    return this.#lifecycle.rebootPhase;
+  }
+
+  /** Whether an instance is running, starting or stopping. */
+  get hasActiveInstances(): boolean {
+    return [...this.#instances.values()].some((one) => one.isBusy || one.isProcessRunning);
   }
 
   get isDiskFull(): boolean {
@@ -247,8 +259,8 @@ export class Agent {
         this.#address = input.address;
         return;
       case 'conditionsChanged':
-        this.#lifecycle.faultsChanged(this.#resources.findings, input.findings, nowMs);
-        this.#resources.findings = input.findings;
+      case 'rebootChanged':
+        this.#conditionsChanged(input, nowMs);
         return;
       case 'diskChecked':
         this.#lifecycle.diskVerdict = input.verdict;
@@ -311,6 +323,20 @@ export class Agent {
       default:
         unreachable(input);
     }
+  }
+
+  #conditionsChanged(
+    input: Extract<AgentInput, { type: 'conditionsChanged' | 'rebootChanged' }>,
+    nowMs: number,
+  ): void {
+    if (input.type === 'rebootChanged') this.#lifecycle.rebootPhase = input.phase;
+    else this.#checked = input.findings;
+    const findings =
+      this.rebootPhase === 'idle'
+        ? this.#checked
+        : { ...this.#checked, Rebooting: 'an operator has requested a reboot' };
+    this.#lifecycle.faultsChanged(this.#resources.findings, findings, nowMs);
+    this.#resources.findings = findings;
   }
 
   #loadMeasured(input: Extract<AgentInput, { type: 'loadMeasured' }>): void {

@@ -146,6 +146,7 @@ export type AgentInput =
     }
   /** All configs and secrets that the node has as files. */
   | { readonly type: 'contentsChanged'; readonly reports: readonly ContentsReport[] }
+  | { readonly type: 'rebootChanged'; readonly phase: RebootPhase }
   | { readonly type: 'holdsChanged'; readonly holds: readonly VolumeHold[] }
   /** All volumes that the node has or is missing. */
   | { readonly type: 'volumesChanged'; readonly reports: readonly VolumeReport[] }
@@ -262,3 +263,6 @@ export type AgentEffect =
 
 /** Adds an effect for the current input. */
 export type EmitEffect = (effect: AgentEffect) => void;
+
+/** `announced`: the node reports the condition `Rebooting`. `stopping`: its instances stop too. */
+export type RebootPhase = 'idle' | 'announced' | 'stopping';

@@ -75,6 +75,14 @@ export class InstanceDependencies {
     return absent ? describeWait(absent, ABSENT) : null;
   }
 
+  hasRunningDependent(instance: InstanceOnNode): boolean {
+    return [...this.#instances.values()].some(
+      (other) =>
+        other.isProcessRunning &&
+        startDependenciesOf(other.assignment.spec).some((one) => refersTo(one, other, instance)),
+    );
+  }
+
   /** Whether the instance can complete, and another one depends on that. */
   isAwaited(instance: InstanceOnNode): boolean {
     if (instance.assignment.spec.restart.policy === 'always') return false;

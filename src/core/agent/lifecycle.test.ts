@@ -302,3 +302,28 @@ describe('health.engine', () => {
     expect([node.stateOf('db-1'), node.effectsOf('checkHealth').length]).toEqual(['RUNNING', 1]);
   });
 });
+
+test('a reboot stops dependents first, and reboot/always-resumes repeats no completed run', () => {
+  const node = LifecycleNode.with(
+    instance('job-1', NEVER),
+    instance('db-1'),
+    instance('web-1', needs('db', 'started')),
+  );
+  const start = (id: string) => node.step({ type: 'instanceStarted', id, endpoints: [] });
+  const stops = () => node.effects.flatMap((one) => (one.type === 'stopInstance' ? one.id : []));
+  for (const id of ['job-1', 'db-1', 'web-1']) start(id);
+  node.exit('job-1', 0);
+  node.step({ type: 'rebootChanged', phase: 'announced' });
+  expect(stops()).toEqual([]);
+  node.step({ type: 'rebootChanged', phase: 'stopping' });
+  expect(stops()).toEqual(['web-1']);
+  node.step({ type: 'instanceStopped', id: 'web-1' });
+  expect(stops()).toEqual(['web-1', 'db-1']);
+  node.step({ type: 'instanceStopped', id: 'db-1' });
+  node.pass(60_000);
+  expect(node.core.hasActiveInstances).toBe(false);
+  node.step({ type: 'rebootChanged', phase: 'idle' });
+  expect(node.starts.slice(3)).toEqual(['db-1']);
+  start('db-1');
+  expect(node.starts.slice(3)).toEqual(['db-1', 'web-1']);
+});

@@ -34,7 +34,7 @@ import {
   possibleVolumesOf,
   volumeOwner,
 } from '../model/spec/volume.ts';
-import type { AgentInput, EmitEffect, RecoveredInstance } from './contract.ts';
+import type { AgentInput, EmitEffect, RebootPhase, RecoveredInstance } from './contract.ts';
 import { CrashedStarts } from './crashed-starts.ts';
 import { InstanceDependencies } from './dependencies.ts';
 import type { DesiredState } from './desired-state.ts';
@@ -75,6 +75,7 @@ export class InstanceLifecycle {
   readonly #strays = new Set<string>();
   diskVerdict: DiskVerdict = { warnings: new Map(), stops: new Map() };
   holds: readonly VolumeHold[] = [];
+  rebootPhase: RebootPhase = 'idle';
 
   constructor(components: LifecycleComponents) {
     this.#components = components;
@@ -99,6 +100,7 @@ export class InstanceLifecycle {
       return;
     }
     if (this.#followStop(instance, nowMs) || this.#staysFinished(instance, nowMs)) return;
+    if (this.#followReboot(instance)) return;
     this.#components.absence.suspendWhenDue(instance, nowMs);
     if (instance.isSuspended) {
       if (instance.dependencyRule === 'none') instance.dependencyRule = 'resume';
@@ -142,6 +144,15 @@ export class InstanceLifecycle {
     this.#components.desired.saveFinalExit(instance, null);
     instance.setState('SCHEDULED_NODE', nowMs);
     return false;
+  }
+
+  /** Stops the instance for a reboot, after its dependents. Returns whether it may not start. */
+  #followReboot(instance: InstanceOnNode): boolean {
+    if (this.rebootPhase !== 'stopping') return false;
+    if (instance.dependencyRule === 'none') instance.dependencyRule = 'resume';
+    if (instance.isProcessRunning && !this.#dependencies.hasRunningDependent(instance))
+      this.#stop(instance);
+    return true;
   }
 
   /** volumes/hold-keeps-writers-out */
@@ -242,6 +253,7 @@ export class InstanceLifecycle {
         wakeMs = Math.min(wakeMs, instance.endsAtMs(nowMs));
         continue;
       }
+      if (this.rebootPhase === 'stopping') continue;
       if (instance.assignment.stop || instance.finalExit || this.#findHold(instance, 'stop'))
         continue;
       if (this.staging.holdsBack(instance)) {

@@ -66,6 +66,13 @@ export const CONDITION_RULES = {
     label: 'QEMU broken',
     advice: 'Reinstall QEMU on the node, or restart tendril if you have removed it on purpose.',
   },
+  Rebooting: {
+    severity: 'fault',
+    prevents: 'all',
+    check: 'reboot',
+    label: 'rebooting',
+    advice: 'Wait until the node is back.',
+  },
   AddressMissing: {
     severity: 'warning',
     isAvoided: true,
@@ -162,6 +169,10 @@ export function isPreventedBy(findings: ConditionFindings, runtime: string): boo
 
 export function preventsRuntime({ prevents }: ConditionRule, runtime: string): boolean {
   return prevents === 'all' || prevents?.some((one) => one === runtime) === true;
+}
+
+export function isRebooting(summary: WithConditions): boolean {
+  return summary?.conditions?.some(({ type }) => type === 'Rebooting') === true;
 }
 
 export function hasFullDisk(summary: WithConditions): boolean {

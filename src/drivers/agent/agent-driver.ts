@@ -16,7 +16,7 @@
 
 import { InputQueue } from '../../async/input-queue.ts';
 import { Agent, type AgentInit } from '../../core/agent/agent.ts';
-import type { AgentEffect, AgentInput } from '../../core/agent/contract.ts';
+import type { AgentEffect, AgentInput, RebootPhase } from '../../core/agent/contract.ts';
 import type { StoredAssignments } from '../../core/agent/stored-assignments.ts';
 import { unreachable } from '../../core/base/assert.ts';
 import type { ConditionFindings } from '../../core/model/conditions.ts';
@@ -117,6 +117,7 @@ export class AgentDriver {
   readonly #findAddress: () => string;
   #address: string | null = null;
   #lacksDockerRules = false;
+  readonly setRebootPhase = (phase: RebootPhase) => this.#handle({ type: 'rebootChanged', phase });
   parentConnected = false;
   parentProblem = '';
 

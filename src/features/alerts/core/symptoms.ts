@@ -199,7 +199,7 @@ function findAtChild(child: ChildState, { nowMs, observations }: ViewContext): S
   if (link.session !== null) {
     // A site raises the alerts for its own nodes.
     const [worst] = kind === 'node' ? problemsIn(link.summary) : [];
-    if (!worst) return [];
+    if (!worst || worst.type === 'Rebooting') return [];
     const type = findFault(link.summary) ? 'NodeFault' : 'NodeWarning';
     return [{ ...subject, type, reason: worst.detail, delayMs: DOWN_MS }];
   }

@@ -1,6 +1,11 @@
 /** Follows the conditions in the summaries of an orchestrator's children. */
 
-import { describeCondition, findFault, ruleOf } from '../../../core/model/conditions.ts';
+import {
+  describeCondition,
+  findFault,
+  isRebooting,
+  ruleOf,
+} from '../../../core/model/conditions.ts';
 import type { NodeCondition, Summary } from '../../../core/model/messages/summary.ts';
 import type { ObservedChild } from '../../../core/orchestrator/children/observed-child.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
@@ -46,7 +51,7 @@ export function followFault(
   for (const instance of state.instancesOn(child)) {
     // A ready member may have to follow its application to another child.
     const isSettled = observations.isReady(instance) && !state.specOf(instance).application;
-    if (isSettled && !hasChanged) continue;
+    if (isSettled && !hasChanged && !isRebooting(link.summary)) continue;
     feed.serviceDue(instance.service);
     if (hasChanged) feed.instanceChanged(instance.id);
   }

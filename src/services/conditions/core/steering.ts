@@ -6,10 +6,15 @@
  *    child, and stays there, because the check may be wrong or the fault may end.
  *  - conditions/move-only-stateless: A condition never moves an instance that has data on its node,
  *    or must not be replaced while its node is unreachable. A ready instance moves only to follow
- *    its application.
+ *    its application, or ahead of a reboot.
  */
 
-import { type ConditionRule, preventsRuntime, ruleOf } from '../../../core/model/conditions.ts';
+import {
+  type ConditionRule,
+  isRebooting,
+  preventsRuntime,
+  ruleOf,
+} from '../../../core/model/conditions.ts';
 import type { NodeCondition, Summary } from '../../../core/model/messages/summary.ts';
 import type { RuntimeName, ServiceSpec } from '../../../core/model/spec/service.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
@@ -97,9 +102,13 @@ export function explainFault(context: FaultContext, instance: InstanceRecord): s
 
 /** Whether the instance should be replaced on another child (conditions/move-only-stateless). */
 export function isBlockedByFault(plan: ServicePlan, instance: InstanceRecord): boolean {
-  const { clock, nowMs, observations } = plan.context;
-  const sinceMs = observations.children.get(instance.child ?? '')?.faultSinceMs ?? nowMs;
-  if (clock.ageOf(sinceMs) < FAULT_DEADLINE_MS || plan.isReady(instance)) return false;
+  const { clock, nowMs, observations, state } = plan.context;
+  const child = instance.child ?? '';
+  const link = observations.children.get(child);
+  const mayStay =
+    clock.ageOf(link?.faultSinceMs ?? nowMs) < FAULT_DEADLINE_MS || plan.isReady(instance);
+  const isPlanned = isRebooting(link?.summary) && state.children.get(child)?.record.kind === 'node';
+  if (mayStay && !isPlanned) return false;
   if (observations.isCompleted(instance) || observations.reportOf(instance)?.isFinal) return false;
   return plan.isReplaceable(instance) && findPreventingFault(plan.context, instance) !== undefined;
 }

@@ -1,0 +1,37 @@
+/** The route of `tendril node reboot`. */
+import type { ApiFeature } from '../../../api/feature.ts';
+import { nameParamsSchema } from '../../../api/schemas.ts';
+import { senderOf } from '../../../api/sender.ts';
+import type { Sender } from '../../../core/model/views/audit.ts';
+import {
+  type RebootOrder,
+  type RebootView,
+  rebootOrderSchema,
+  rebootViewSchema,
+} from '../core/schema.ts';
+
+export function createRebootApi(
+  send: (node: string, order: RebootOrder, sender: Sender | undefined) => Promise<RebootView>,
+): ApiFeature {
+  return {
+    addRoutes(routes, context) {
+      routes.post(
+        '/v1/reboots/:name',
+        {
+          schema: {
+            operationId: 'rebootNode',
+            summary: 'Passes one step of a reboot to a node, and returns its report',
+            description:
+              'Read bootId with status, repeat announce until isSettled stays true, and send reboot.',
+            tags: ['nodes'],
+            params: nameParamsSchema,
+            body: rebootOrderSchema,
+            response: { 200: rebootViewSchema },
+          },
+          config: { permission: 'nodes.write', errors: ['not_found', 'conflict', 'unreachable'] },
+        },
+        (request) => send(request.params.name, request.body, senderOf(context, request)),
+      );
+    },
+  };
+}

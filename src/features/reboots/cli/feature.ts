@@ -1,0 +1,6 @@
+import type { CliFeature } from '../../../cli/feature.ts';
+
+export const rebootCli: CliFeature = {
+  commands: [],
+  subcommands: [{ name: 'node', load: () => import('./reboot.ts') }],
+};

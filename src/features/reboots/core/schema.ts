@@ -1,0 +1,38 @@
+/** The steps of a reboot (ADR 0100). Each can be repeated. */
+import * as z from 'zod/mini';
+import { boundedString } from '../../../core/base/length-checks.ts';
+import type { NodeCall } from '../../../core/model/messages/node-call.ts';
+
+export const rebootOrderSchema = z.strictObject({
+  step: z.enum(['status', 'announce', 'reboot']),
+  /** From `status`. The other steps do nothing unless it is still the current one. */
+  bootId: z.optional(boundedString(64)),
+  /** Proceeds even if other nodes are offline. */
+  isForced: z.optional(z.boolean()),
+});
+export type RebootOrder = z.output<typeof rebootOrderSchema>;
+
+/** It names no service, because `nodes.write` does not allow reading them. */
+const rebootReportSchema = z.strictObject({
+  bootId: z.string(),
+  phase: z.enum(['idle', 'announced', 'stopping']),
+  /** Why the latest attempt has failed. */
+  failure: z.optional(z.string()),
+  /** Opaque keys of the services whose instances on the node should be ready, but are not. */
+  unready: z.array(z.string()),
+});
+export type RebootReport = z.output<typeof rebootReportSchema>;
+
+export const rebootViewSchema = z.extend(rebootReportSchema, {
+  /** Whether the orchestrator has seen the announcement, and no instance is moving away. */
+  isSettled: z.boolean(),
+});
+export type RebootView = z.output<typeof rebootViewSchema>;
+
+export const ORDER_REBOOT: NodeCall<RebootOrder, RebootReport> = {
+  method: 'POST',
+  path: '/v1/reboot',
+  input: rebootOrderSchema,
+  output: rebootReportSchema,
+  timeoutMs: 15_000,
+};

@@ -1,0 +1,113 @@
+/**
+ * Announces a reboot, stops the node's instances and runs the system's reboot command (ADR 0100).
+ *
+ *  - reboot/always-resumes: A reboot's state is only in memory, and each phase has a deadline. The
+ *    instances therefore run again, whether the command, the link, tendril or the reboot fails.
+ *  - reboot/once-per-boot: An order names the boot that it ends, so a repeated one does nothing.
+ */
+import { execFile } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { promisify } from 'node:util';
+import { bootId } from '../../../adapters/native/linux/proc.ts';
+import { sleep } from '../../../async/sleep.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { reportedReason } from '../../../core/model/messages/messages.ts';
+import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
+import { handle } from '../../../io/node-server.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
+import { rebootLimits } from '../core/limits.ts';
+import { ORDER_REBOOT, type RebootOrder, type RebootReport } from '../core/schema.ts';
+
+const COMMANDS = ['/sbin/reboot', '/usr/sbin/reboot'];
+const POLL_MS = 100;
+
+interface RebooterComponents {
+  readonly agent: Pick<AgentDriver, 'core' | 'holds' | 'setRebootPhase'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Aborts when the node shuts down. */
+  readonly stopped: AbortSignal;
+}
+
+export class Rebooter {
+  readonly handler = handle(ORDER_REBOOT, (order) => this.#carryOut(order));
+  readonly #components: RebooterComponents;
+  #cancelLease: (() => void) | undefined;
+  #failure: string | undefined;
+
+  constructor(components: RebooterComponents) {
+    this.#components = components;
+    components.stopped.addEventListener('abort', () => this.#cancelLease?.());
+  }
+
+  #carryOut(order: RebootOrder): RebootReport {
+    const { agent, clock } = this.#components;
+    const phase = agent.core.rebootPhase;
+    if (order.bootId !== bootId()) return this.#report();
+    if (order.step === 'announce' && phase !== 'stopping') {
+      this.#requireCommand();
+      this.#failure = undefined;
+      this.#cancelLease?.();
+      this.#cancelLease = clock.startTimer(rebootLimits.rebootLeaseMs, () =>
+        agent.setRebootPhase('idle'),
+      );
+      agent.setRebootPhase('announced');
+    } else if (order.step === 'reboot' && phase === 'announced')
+      void this.#reboot(this.#requireCommand());
+    return this.#report();
+  }
+
+  /** Returns the reboot command, or throws if the node cannot reboot now. */
+  #requireCommand(): string {
+    if (process.getuid?.() !== 0)
+      throw new CodedError('conflict', 'tendril does not run as root on the node');
+    const command = COMMANDS.find((path) => existsSync(path));
+    if (!command) throw new CodedError('conflict', `the node has no ${COMMANDS[0]}`);
+    if (this.#components.agent.holds.active.length > 0)
+      throw new CodedError('conflict', 'a snapshot, a restore or a move is using its volumes');
+    return command;
+  }
+
+  async #reboot(command: string): Promise<void> {
+    const { agent, clock, logger, stopped } = this.#components;
+    this.#cancelLease?.();
+    try {
+      await this.#stopInstances();
+      stopped.throwIfAborted();
+      logger.info({ command }, 'rebooting');
+      const timeout = rebootLimits.rebootShutdownMs;
+      const endMs = clock.elapsedMs() + timeout;
+      await promisify(execFile)(command, { timeout, killSignal: 'SIGKILL' });
+      await sleep(clock, Math.max(0, endMs - clock.elapsedMs()), stopped);
+      this.#failure = `${command} succeeded, but the machine did not shut down`;
+    } catch (error) {
+      const text = error instanceof Error ? error.message : String(error);
+      this.#failure = reportedReason(text.trim().replaceAll('\n', ': '));
+    }
+    if (stopped.aborted) return;
+    logger.warn({ reason: this.#failure }, 'reboot failed');
+    agent.setRebootPhase('idle');
+  }
+
+  /** Gives up waiting at a deadline, because a hung runtime is a common reason for a reboot. */
+  async #stopInstances(): Promise<void> {
+    const { agent, clock, stopped } = this.#components;
+    const graceMs = agent.core.assignments.reduce((sum, { spec }) => sum + spec.stopGrace, 0);
+    const deadlineMs = clock.elapsedMs() + graceMs + rebootLimits.rebootStopMarginMs;
+    agent.setRebootPhase('stopping');
+    do await sleep(clock, POLL_MS, stopped);
+    while (agent.core.hasActiveInstances && clock.elapsedMs() < deadlineMs && !stopped.aborted);
+  }
+
+  #report(): RebootReport {
+    const { assignments, rebootPhase: phase, reports } = this.#components.agent.core;
+    const unready = assignments.flatMap(({ id, isStaging, service, stop }) => {
+      const { ready = true, state } = reports.get(id) ?? {};
+      if (isStaging || stop || state === 'COMPLETED' || (state === 'RUNNING' && ready)) return [];
+      return createHash('sha256').update(service).digest('hex').slice(0, 8);
+    });
+    return { bootId: bootId(), phase, failure: this.#failure, unready };
+  }
+}

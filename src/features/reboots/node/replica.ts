@@ -1,0 +1,39 @@
+/** Reboots on a replica: checks and audits each step, and passes it to the node. */
+import { isRebooting } from '../../../core/model/conditions.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { callNode } from '../../../io/node-client.ts';
+import { dialChild } from '../../../server/orchestrator/dial-child.ts';
+import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
+import { createRebootApi } from '../api/index.ts';
+import { findRebootObstacle, hasMovingInstances } from '../core/checks.ts';
+import { ORDER_REBOOT } from '../core/schema.ts';
+
+export const rebootsOnReplica: ReplicaFeature = {
+  create: (components) => ({
+    api: createRebootApi(async (node, order, sender) => {
+      const { clock, core, driver } = components;
+      const { isForced, step } = order;
+      const context = core.viewContext(clock.nowMs());
+      const kind = context.state.children.get(node)?.record.kind;
+      if (kind === undefined) throw new CodedError('not_found', `node ${node}`);
+      if (kind !== 'node')
+        throw new CodedError(
+          'conflict',
+          `${node} is a site; name one of its nodes as ${node}/NODE`,
+        );
+      const obstacle = step === 'status' ? null : findRebootObstacle(context, node, isForced);
+      if (obstacle !== null) throw new CodedError('conflict', obstacle);
+      const isAnnounced = isRebooting(context.observations.children.get(node)?.summary);
+      const isSettled = isAnnounced && !hasMovingInstances(context, node);
+      if (step === 'reboot' && !isAnnounced)
+        throw new CodedError('conflict', `${node} has not announced a reboot`);
+      if (step === 'reboot' || (step === 'announce' && !isAnnounced)) {
+        const action = step === 'reboot' ? 'reboot' : 'announce-reboot';
+        const record = { action, subject: `node/${node}`, details: {} };
+        await driver.submit({ type: 'recordAction', ...record }, undefined, sender);
+      }
+      const dial = (child: string) => dialChild(components, child);
+      return { ...(await callNode({ clock, dial }, node, ORDER_REBOOT, order)), isSettled };
+    }),
+  }),
+};
