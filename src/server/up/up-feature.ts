@@ -38,6 +38,8 @@ export interface ProcessContext extends ProcessControl {
   readonly directory: string;
   readonly software: string;
   readonly store: Store;
+  /** The value of `--shell` or `--no-shell`. */
+  readonly shell?: boolean | undefined;
   /** The value of `--upgrade-key`. */
   readonly upgradeKey: string | undefined;
 }

@@ -69,6 +69,7 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
           directory: directory.path,
           software: context.software,
           store,
+          shell: profile.shell,
           upgradeKey: profile.upgradeKey,
         }),
         dockerHost: options.dockerHost,

@@ -16,7 +16,7 @@ export const debugOnReplica: ReplicaFeature = {
     return {
       api: createDebugApi(async (...session) => (await openRelay()).serveUser(...session), {
         name: profile.name,
-        read: services.get(debugInProcess),
+        read: services.get(debugInProcess).readLog,
       }),
       serveParentStream(request) {
         if (!(DEBUG_HEADER in request.headers)) return false;
