@@ -28,6 +28,8 @@ export const GROUPS = [
   'Command line:',
 ] as const;
 
+export const SUBCOMMANDS = CLI_FEATURES.flatMap(({ subcommands = [] }) => subcommands);
+
 export const HELP_GROUP: (typeof GROUPS)[number] = 'Command line:';
 
 export const COMMANDS: readonly CommandEntry[] = [
@@ -166,7 +168,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   {
     name: 'node',
     group: 'Nodes and sites:',
-    summary: 'list, label, cordon, drain, promote, demote and remove nodes',
+    summary: 'list, label, drain, reboot and remove nodes, or open a shell',
     load: () => import('./commands/node.ts'),
   },
   {

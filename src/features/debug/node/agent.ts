@@ -7,14 +7,15 @@ export const debugOnNode: NodeFeature = {
     loadCallHandlers: async (driver) =>
       (await import('./call-handlers.ts')).createDebugHandlers(
         { clock, driver, logger },
-        services.get(debugInProcess),
+        services.get(debugInProcess).readLog,
       ),
     async loadStreamHandler(driver) {
       const { DEBUG_HEADER } = await import('../core/schema.ts');
+      const { shellPolicy } = services.get(debugInProcess);
       return (request) => {
         if (!(DEBUG_HEADER in request.headers)) return false;
         void import('./node-debugger.ts').then(({ NodeDebugger }) =>
-          new NodeDebugger({ clock, driver, logger }).serve(request),
+          new NodeDebugger({ clock, driver, logger }).serve(request, shellPolicy),
         );
         return true;
       };
