@@ -92,6 +92,8 @@ test('only public routes and the routes for certificates need no token', () => {
     '/v1/formation/found',
     '/v1/formation/problem',
     '/v1/health',
+    '/v1/install/packages/{sha256}',
+    '/v1/install/script',
     '/v1/join',
     '/v1/renew',
   ]);

@@ -1,8 +1,10 @@
 /** What features add to the command line. Their code loads only when a command needs it. */
 
+import type { ApiTransport } from '../cli/api/transport.ts';
 import type { CliFeature } from '../cli/feature.ts';
 import type { Manifest } from '../cli/manifest/parse-manifests.ts';
 import type { Preparation } from '../cli/manifest/prepare-applications.ts';
+import type { Shell } from '../cli/shell.ts';
 import type { UploadGuard } from '../cli/upload-guard.ts';
 import { must } from '../core/base/assert.ts';
 import type { BlobReference } from '../core/model/spec/artifact.ts';
@@ -12,6 +14,7 @@ import { alertCli } from './alerts/cli/feature.ts';
 import { artifactCli } from './artifacts/cli/feature.ts';
 import { backupCli } from './backups/cli/feature.ts';
 import { debugCli } from './debug/cli/feature.ts';
+import type { TokenToInstall } from './install/cli/install-command.ts';
 import { microCloudCli } from './micro-clouds/cli/feature.ts';
 import { recoveryCli } from './recovery/cli/feature.ts';
 import { taskCli } from './tasks/cli/feature.ts';
@@ -38,6 +41,16 @@ export async function hashContents(
 ): Promise<BlobReference> {
   const { originsOf } = await import('./artifacts/cli/sources.ts');
   return must((await originsOf(guard, path, isFolder)).at(-1), 'a path has a blob').blob;
+}
+
+/** Tells the user how a machine can use a new token. */
+export async function explainToken(
+  shell: Shell,
+  transport: ApiTransport,
+  token: TokenToInstall,
+): Promise<void> {
+  const { printInstallCommand } = await import('./install/cli/install-command.ts');
+  await printInstallCommand(shell, transport, token);
 }
 
 /** Builds the images and seeds the volumes of a manifest that has `localWork`. */

@@ -11,6 +11,7 @@ import { copiesOnReplica } from './backups/node/copies/replica.ts';
 import { backupsOnReplica } from './backups/node/replica.ts';
 import { composeOnReplica } from './compose/node/replica.ts';
 import { debugOnReplica } from './debug/node/replica.ts';
+import { installOnReplica } from './install/node/replica.ts';
 import { microCloudsOnReplica } from './micro-clouds/node/replica.ts';
 import { recoveryOnReplica } from './recovery/node/replica.ts';
 import { tasksOnReplica } from './tasks/node/replica.ts';
@@ -27,6 +28,7 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   tasksOnReplica,
   telemetryOnReplica,
   upgradesOnReplica,
+  installOnReplica,
   recoveryOnReplica,
   backupsOnReplica,
   volumeMovesOnReplica,

@@ -7,6 +7,7 @@ import {
 import type { ObjectRequest } from './artifacts/core/requests.ts';
 import { OBJECT_REQUESTS } from './artifacts/core/requests.ts';
 import { type AccessVolumes, BACKUP_REQUESTS } from './backups/core/requests.ts';
+import { INSTALL_REQUESTS, type PutInstallPackage } from './install/core/packages.ts';
 import type { MicroCloudRequest } from './micro-clouds/core/orchestrator/requests.ts';
 import { MICRO_CLOUD_REQUESTS } from './micro-clouds/core/orchestrator/requests.ts';
 import { RECOVERY_REQUESTS, type RecoveryRequest } from './recovery/core/requests.ts';
@@ -17,6 +18,7 @@ export type FeatureRequest =
   | AccessVolumes
   | MicroCloudRequest
   | ObjectRequest
+  | PutInstallPackage
   | RecoveryRequest
   | TaskRequest
   | VolumeMoveRequest;
@@ -24,6 +26,7 @@ export type FeatureRequest =
 export const FEATURE_REQUESTS = {
   ...BACKUP_REQUESTS,
   ...MICRO_CLOUD_REQUESTS,
+  ...INSTALL_REQUESTS,
   ...OBJECT_REQUESTS,
   ...RECOVERY_REQUESTS,
   ...TASK_REQUESTS,

@@ -9,6 +9,7 @@ import { AlertTable } from './alerts/core/alerts.ts';
 import { alertQueries } from './alerts/core/queries.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
 import { artifactQueries } from './artifacts/core/queries.ts';
+import { InstallPackages, installQueries } from './install/core/packages.ts';
 import { Formations } from './micro-clouds/core/orchestrator/formations.ts';
 import { formationQueries } from './micro-clouds/core/orchestrator/queries.ts';
 import { recoveryQueries } from './recovery/core/queries.ts';
@@ -22,6 +23,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   alerts: AlertTable,
   exports: InheritedExport,
   formations: Formations,
+  installPackages: InstallPackages,
   links: InheritedLinks,
   objects: ObjectTable,
   recovery: RecoveryState,
@@ -34,6 +36,7 @@ export const FEATURE_QUERIES: readonly StateQueries[] = [
   applicationQueries,
   artifactQueries,
   formationQueries,
+  installQueries,
   recoveryQueries,
   taskQueries,
 ];

@@ -5,12 +5,14 @@
 
 import type { UpFeature } from '../server/up/up-feature.ts';
 import { debugInProcess } from './debug/node/up.ts';
+import { installInProcess } from './install/node/up.ts';
 import { microCloudsInProcess } from './micro-clouds/node/up.ts';
 import { recoveryInProcess } from './recovery/node/up.ts';
 import { upgradesInProcess } from './upgrades/node/up.ts';
 
 export const UP_FEATURES: readonly UpFeature[] = [
   debugInProcess,
+  installInProcess,
   microCloudsInProcess,
   recoveryInProcess,
   upgradesInProcess,

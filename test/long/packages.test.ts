@@ -1,13 +1,13 @@
 /** The files of `npm run package`, installed and upgraded as docs/how-to/installing.md says. */
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { chmod, copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { execFile } from 'node:child_process';
+import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startDockerRig } from '../rig/docker.ts';
 import { buildPackage, changePackage, PACKAGE_SCRIPT } from '../rig/packages.ts';
+import { bootDebian } from '../rig/systemd-container.ts';
 import { until } from '../rig/until.ts';
 
 const run = promisify(execFile);
@@ -23,33 +23,6 @@ beforeAll(async () => {
   upgrade = await changePackage(tarball, { version: '9.0.0' });
 });
 afterAll(() => rm(folder, { recursive: true, force: true }));
-
-/** Boots a Debian that has nothing but systemd, without a network. Returns a shell in it. */
-async function bootDebian(root: string): Promise<(script: string) => Promise<string>> {
-  await run('debootstrap', ['--variant=minbase', '--include=systemd', 'bookworm', root]);
-  await chmod(root, 0o755);
-  const flags = [
-    '--boot',
-    '--private-network',
-    '--register=no',
-    '--keep-unit',
-    '--console=passive',
-  ];
-  const machine = spawn('systemd-nspawn', ['--directory', root, ...flags], { stdio: 'ignore' });
-  const ended = once(machine, 'exit');
-  onTestFinished(async () => {
-    machine.kill();
-    await ended;
-  });
-  const shell = async (script: string) => {
-    const init = await readFile(`/proc/${machine.pid}/task/${machine.pid}/children`, 'utf8');
-    const env = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root' };
-    const words = ['--all', '--target', init.trim(), 'sh', '-ec', script];
-    return (await run('nsenter', words, { env })).stdout.trim();
-  };
-  await until('Debian has booted', () => shell('systemctl is-active basic.target'), LIMIT_MS);
-  return shell;
-}
 
 const SERVICE = `apiVersion: tendril/v1
 kind: Service

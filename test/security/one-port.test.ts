@@ -51,7 +51,7 @@ async function operations(): Promise<Operation[]> {
   );
 }
 
-test('without a certificate or token, the API offers only health, the CA and joining', async () => {
+test('without a certificate or token, the API offers only health and what joining needs', async () => {
   const all = await operations();
   expect(all.length).toBeGreaterThan(20);
   const answered: string[] = [];
@@ -71,6 +71,7 @@ test('without a certificate or token, the API offers only health, the CA and joi
   }
   expect(answered.sort()).toEqual([
     'getCa 200',
+    'getInstallScript 200',
     'health 200',
     'join 400 invalid_request',
     'joinReplica 400 invalid_request',

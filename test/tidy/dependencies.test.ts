@@ -151,6 +151,7 @@ const rules: Readonly<Record<string, Rule>> = {
 const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   // `volume cp` packs and unpacks local files as `cp` does.
   backups: ['debug'],
+  install: ['artifacts', 'upgrades'],
   // Operations on topologies wait in the queues that `kind: Queue` declares.
   'micro-clouds': ['tasks'],
   recovery: ['artifacts', 'backups'],

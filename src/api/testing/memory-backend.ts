@@ -446,6 +446,7 @@ export class MemoryBackend implements Backend {
       case 'advanceVolumeMove':
       case 'forgetMovedCopy':
       case 'accessVolumes':
+      case 'putInstallPackage':
       case 'cancelRun': {
         const command = { type: 'request', request } as const;
         return must(apply(this.#core.state, { atMs: 0, command }).answer, 'an answer');

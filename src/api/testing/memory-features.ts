@@ -13,6 +13,7 @@ import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory
 import { createCopyApi } from '../../features/backups/api/copies/routes.ts';
 import { createBackupApi } from '../../features/backups/api/index.ts';
 import { createDebugApi } from '../../features/debug/api/index.ts';
+import { createInstallApi } from '../../features/install/api/index.ts';
 import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
 import { createRecoveryApi } from '../../features/recovery/api/index.ts';
 import { createTaskApi } from '../../features/tasks/api/index.ts';
@@ -79,6 +80,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
       allowPackage: () => undefined,
       ...options.upgrades,
     }),
+    createInstallApi({ blobs: { read: fail }, packages: () => [], checkJoinToken: fail }),
     createBackupApi({
       state: () => new OrchestratorState(sha256),
       catalog: { list: async () => ({ items: [], problems: [] }), grant: fail },

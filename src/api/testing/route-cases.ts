@@ -262,6 +262,10 @@ const SYSTEM_ROWS = [
   row('GET /v1/replicas', BOUND),
   row('POST /v1/replicas/:name/role', ADMIN, { body: { role: 'voter' } }),
   row('POST /v1/upgrades/:name', ADMIN, { body: upgrade }),
+  row('GET /v1/install', BOUND),
+  row('POST /v1/install/packages', ADMIN, {
+    body: () => ({ platform: 'linux-x64', version: '1.0.0', sha256: '0'.repeat(64), bytes: 1 }),
+  }),
   row('PUT /v1/restarts/:name', PROVIDERS),
   row('GET /metrics', PROVIDERS),
   row('GET /v1/metrics', PROVIDERS),
@@ -303,6 +307,8 @@ const MACHINE_ROWS = [
   ...[
     'GET /v1/health',
     'GET /v1/ca',
+    'GET /v1/install/script',
+    'GET /v1/install/packages/:sha256',
     'GET /v1/login',
     'POST /v1/join',
     'POST /v1/replicas/join',

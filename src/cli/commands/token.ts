@@ -11,6 +11,7 @@ import {
   TOKEN_ROLES,
   type TokenRole,
 } from '../../core/model/token.ts';
+import { explainToken } from '../../features/cli.ts';
 import { credentialFor } from '../api/credential.ts';
 import { withClient, withTransport } from '../connect.ts';
 import { chooseTarget } from '../context/target.ts';
@@ -38,7 +39,8 @@ export function register(program: Command, shell: Shell): void {
   const create = group
     .command('create')
     .description(
-      'Creates a token and prints it. It cannot be shown again.\n\n' +
+      'Creates a token and prints it. It cannot be shown again. ' +
+        'After `tendril package put`, a join token comes with a command that installs and joins a machine, on standard error.\n\n' +
         "Without flags, creates another token for you. A user's token has that user's roles.\n\n" +
         'Roles: a machine joins as a worker, as a free node, as a site, or as a replica (voter or learner). ' +
         'Tokens with the roles admin and viewer have no user, and are valid only at this orchestrator.',
@@ -65,20 +67,21 @@ export function register(program: Command, shell: Shell): void {
     'tendril token create --role site --name ulm',
     'tendril token create --role site --uses 20',
     'tendril token create --user alice --ttl 30d',
-  ).action(async (flags: CreateFlags, called: Command) => {
-    const created = await withClient(shell, called, (client) =>
-      client.createToken({
+  ).action((flags: CreateFlags, called: Command) =>
+    withClient(shell, called, async (client) => {
+      const created = await client.createToken({
         role: flags.role,
         name: flags.name,
         user: flags.user,
         ttl: flags.ttl === undefined ? undefined : formatDuration(flags.ttl),
         uses: flags.uses,
-      }),
-    );
-    shell.stdout.write(
-      flags.output === 'json' ? `${JSON.stringify(created, null, 2)}\n` : `${created.token}\n`,
-    );
-  });
+      });
+      shell.stdout.write(
+        flags.output === 'json' ? `${JSON.stringify(created, null, 2)}\n` : `${created.token}\n`,
+      );
+      await explainToken(shell, client.transport, { ...flags, token: created.token });
+    }),
+  );
 
   registerForSite(group, shell);
   registerListAndRevoke(group, shell);

@@ -103,7 +103,7 @@ async function readRelease({ cwd }: Shell, flags: UpgradeFlags) {
   return { lines, nodeBuilds, programs, version: first, packages, key: key && publicKeyOf(key) };
 }
 
-function describeFile(bytes: Buffer): FileBlob {
+export function describeFile(bytes: Buffer): FileBlob {
   return { sha256: createHash('sha256').update(bytes).digest('hex'), bytes: bytes.length };
 }
 
@@ -113,7 +113,7 @@ function parallelOption(text: string): number {
   throw new InvalidArgumentError(`Expected a number from 1 to ${upgradeLimits.parallelUpgrades}.`);
 }
 
-async function readPackageFile(path: string): Promise<Buffer> {
+export async function readPackageFile(path: string): Promise<Buffer> {
   const found = await stat(path).catch(() => null);
   if (!found?.isFile()) throw new CodedError('invalid_package', `there is no file ${path}`);
   if (found.size > limits.fullPackageBytes)

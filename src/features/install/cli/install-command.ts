@@ -1,0 +1,80 @@
+/** The shell command that installs and joins a machine (install/verify-before-use). */
+import { accept } from '../../../cli/api/accept.ts';
+import type { ApiTransport } from '../../../cli/api/transport.ts';
+import { printable, type Shell } from '../../../cli/shell.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { TokenRole } from '../../../core/model/token.ts';
+import { installerSchema } from '../core/schema.ts';
+
+export interface TokenToInstall {
+  readonly token: string;
+  readonly role: TokenRole;
+  readonly name?: string | undefined;
+}
+
+/** The flags of `tendril up` for each role. The URL follows the first flag. */
+const JOIN_FLAGS: Readonly<Record<TokenRole, readonly string[]>> = {
+  worker: ['--join'],
+  free: ['--join'],
+  cluster: ['--parent'],
+  voter: ['--join', '--role', 'voter'],
+  learner: ['--join', '--role', 'learner'],
+  admin: [],
+  viewer: [],
+  user: [],
+};
+
+const LOOPBACK_URL = /^https:\/\/(?:127\.|localhost(?::|$)|\[::1\])/;
+
+export async function readInstaller(transport: ApiTransport) {
+  return accept(installerSchema, await transport.json('GET', '/v1/install'));
+}
+
+/** Writes to standard error, and only warns about a failure, because the token already exists. */
+export async function printInstallCommand(
+  { stderr }: Shell,
+  transport: ApiTransport,
+  { name, role, token }: TokenToInstall,
+): Promise<void> {
+  const [flag, ...more] = JOIN_FLAGS[role];
+  if (flag === undefined) return;
+  try {
+    const { packages, scriptSha256, urls } = await readInstaller(transport);
+    if (packages.length === 0) {
+      if (stderr.isTTY)
+        stderr.write(
+          `note: to get an install command too, first run ${transport.program} package put\n`,
+        );
+      return;
+    }
+    const known =
+      transport.cluster.length === 0 ? [new URL(transport.server).origin, ...urls] : urls;
+    const url = known.find((one) => !LOOPBACK_URL.test(one)) ?? known[0];
+    if (!url?.startsWith('https://'))
+      throw new CodedError('unavailable', 'the site advertises no address');
+    const words = [flag, url, ...more, ...(name === undefined ? [] : ['--name', name])];
+    const steps = [
+      'f=$(mktemp)',
+      `curl -fgksS ${quote(`${url}/v1/install/script`)} -o "$f"`,
+      `{ echo ${quote(scriptSha256)} " $f" | sha256sum -c --status || ! echo 'error: wrong server or outdated command' >&2; }`,
+      // On standard input, the token appears neither in `ps` nor in the log of sudo.
+      `echo ${quote(token)} | sh "$f" ${words.map(quote).join(' ')}`,
+    ];
+    const offered = packages
+      .map(({ platform, version }) => `${version} for ${platform}`)
+      .join(', ');
+    stderr.write(
+      `\nTo install Tendril (${printable(offered)}) and join, run:\n${steps.join(' && ')}\n`,
+    );
+  } catch (error) {
+    if (!(error instanceof CodedError)) throw error;
+    stderr.write(`warning: no install command: ${printable(error.message)}\n`);
+  }
+}
+
+/** Words come from the server, which may be a compromised site. Brackets enclose IPv6 addresses. */
+function quote(word: string): string {
+  if (!/^[\w.:/[\]-]+$/.test(word))
+    throw new CodedError('invalid_request', 'the response contains shell syntax');
+  return word.includes('[') ? `'${word}'` : word;
+}
