@@ -3,14 +3,16 @@
  *
  *   node scripts/package.mjs [--out FOLDER] [--arch amd64|arm64]... [--node PATH]... [KIND]...
  *
- * The kinds are tarball, deb, image and npm, which is a tarball without Node. By default, it builds
- * the first three, for the architectures of the given builds of Node, or else for both.
+ * The kinds are tarball, deb, image, npm (a tarball without Node) and cli (the command line alone).
+ * By default, it builds the first three, for the architectures of the given builds of Node, or else
+ * for both.
  */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ARCHITECTURES, findArchitecture } from './packages/architectures.mjs';
+import { buildCli } from './packages/cli.mjs';
 import { buildDeb } from './packages/deb.mjs';
 import { buildImage } from './packages/image.mjs';
 import { downloadNode, inspectNode } from './packages/node.mjs';
@@ -38,9 +40,10 @@ async function buildPackages() {
     allowPositionals: true,
   });
   const kinds = positionals.length > 0 ? positionals : ['tarball', 'deb', 'image'];
-  const unknown = kinds.find((kind) => !Object.hasOwn(BUILDERS, kind));
+  const nodeKinds = kinds.filter((kind) => kind !== 'cli');
+  const unknown = nodeKinds.find((kind) => !Object.hasOwn(BUILDERS, kind));
   if (unknown !== undefined)
-    throw new Error(`there is no package ${unknown}; choose from tarball, deb, image and npm`);
+    throw new Error(`there is no package ${unknown}; choose from tarball, deb, image, npm and cli`);
   const given = values.node?.map(inspectNode);
   const architectures =
     values.arch?.map(findArchitecture) ?? given?.map((one) => one.architecture) ?? ARCHITECTURES;
@@ -50,15 +53,20 @@ async function buildPackages() {
   process.umask(0o022); // all users of a machine run the installed program
   const out = resolve(values.out);
   mkdirSync(out, { recursive: true });
+  if (kinds.includes('cli')) runBuilder((work) => buildCli(work, out));
   for (const architecture of architectures)
-    for (const kind of kinds) {
+    for (const kind of nodeKinds) {
       const own = given?.find((one) => one.architecture === architecture);
       const node = kind === 'npm' ? null : (own ?? downloadNode(architecture));
-      const work = mkdtempSync(join(tmpdir(), 'tendril-package-'));
-      try {
-        process.stdout.write(`${BUILDERS[kind]({ architecture, node }, work, out)}\n`);
-      } finally {
-        rmSync(work, { recursive: true, force: true });
-      }
+      runBuilder((work) => BUILDERS[kind]({ architecture, node }, work, out));
     }
+}
+
+function runBuilder(build) {
+  const work = mkdtempSync(join(tmpdir(), 'tendril-package-'));
+  try {
+    process.stdout.write(`${build(work)}\n`);
+  } finally {
+    rmSync(work, { recursive: true, force: true });
+  }
 }

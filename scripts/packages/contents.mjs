@@ -36,36 +36,40 @@ function copyModules({ cpu }, folder) {
     });
 }
 
-/** The program with its native modules, so that no machine needs a registry. */
-export function copyProgram({ architecture, node }, folder) {
-  const copy = (path) => cpSync(join(root, path), join(folder, path), { recursive: true });
+/** Copies the build and the docs, and returns the folders of the bundled npm packages. */
+export function copyBundle(folder, isWanted = () => true) {
+  const copy = (path) => cpSync(join(root, path), join(folder, path));
   // dist/ also has the chunks of other programs, and of earlier builds.
   const builds = [readJson('dist/.tendril.json'), readJson('dist/.web.json')];
   for (const path of [...builds.flatMap(({ outputs }) => outputs), 'third-party-notices.txt'])
-    copy(join('dist', path));
-  for (const path of ['bin', 'CHANGELOG.md', 'LICENSE', 'README.md']) copy(path);
+    if (isWanted(path)) copy(join('dist', path));
+  for (const path of ['CHANGELOG.md', 'LICENSE', 'README.md']) copy(path);
   copyDocs(folder);
+  return builds.flatMap(({ packages }) => packages.map((path) => join(root, path)));
+}
+
+export function writeManifest(folder, fields) {
+  const { name, version, description, license, type, engines, bin } = manifest;
+  const packed = { name, version, description, license, type, engines, bin, ...fields };
+  writeFileSync(join(folder, 'package.json'), `${JSON.stringify(packed, null, 2)}\n`);
+}
+
+/** The program with its native modules, so that no machine needs a registry. */
+export function copyProgram({ architecture, node }, folder) {
+  const bundled = copyBundle(folder);
+  cpSync(join(root, 'bin'), join(folder, 'bin'), { recursive: true });
   for (const [path, source] of node?.files ?? [])
     cpSync(source, join(folder, 'node', path), { dereference: true });
-  const bundled = builds.flatMap(({ packages }) => packages.map((path) => join(root, path)));
   const modules = copyModules(architecture, folder);
   writeFileSync(join(folder, SBOM), formatSbom(manifest, [...bundled, ...modules], node));
-  const { name, version, description, license, type, engines, bin, dependencies } = manifest;
-  const packed = {
-    name,
-    version,
-    description,
-    license,
-    type,
-    engines,
-    bin,
+  const { dependencies } = manifest;
+  writeManifest(folder, {
     dependencies,
     bundleDependencies: Object.keys(dependencies),
     os: ['linux'],
     cpu: [architecture.cpu],
     nodeVersion: node?.version,
-  };
-  writeFileSync(join(folder, 'package.json'), `${JSON.stringify(packed, null, 2)}\n`);
+  });
 }
 
 /** Messages and help texts refer to these pages. `npm pack` uses the same list. */

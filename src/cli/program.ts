@@ -7,6 +7,7 @@ import { nearest } from '../core/base/nearest.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { calledCommand, isCalled } from './called-command.ts';
 import { COMMANDS, type CommandEntry, GROUPS, HELP_GROUP } from './command-list.ts';
+import { requireFullPackage } from './context/cli-only.ts';
 import { EXIT_CODES, Exit, exitCodeOf } from './exit-codes.ts';
 import { translateCommand, translateOption, translateSimilarCommand } from './foreign-commands.ts';
 import { aliasOption, durationOption } from './options.ts';
@@ -33,7 +34,11 @@ export async function buildProgram(
       const { register } = await entry.load();
       register(program, shell);
       program.commands.at(-1)?.helpGroup(entry.group).summary(entry.summary);
-      if (entry.isLocal) program.commands.at(-1)?.hook('preAction', refuseSite);
+      if (entry.isLocal)
+        program.commands.at(-1)?.hook('preAction', (command) => {
+          requireFullPackage(shell, `tendril ${entry.name}`);
+          refuseSite(command);
+        });
     } else {
       program.command(entry.name).summary(entry.summary).helpGroup(entry.group);
     }

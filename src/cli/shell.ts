@@ -117,7 +117,7 @@ export function processShell(
     stderr: process.stderr,
     env: process.env,
     cwd: process.cwd(),
-    home: process.env.HOME ?? '/',
+    home: process.env[process.platform === 'win32' ? 'USERPROFILE' : 'HOME'] ?? '/',
     interrupted: interrupt.signal,
     nowMs: () => Date.now(),
     ...given,

@@ -135,6 +135,7 @@ export function replaceWithSync(
 
 /** Makes the creation, renaming or removal of the folder's entries durable. */
 export async function syncFolder(folder: string): Promise<void> {
+  if (process.platform === 'win32') return; // syncing a folder fails there with EPERM
   const handle = await open(folder, 'r');
   await handle.sync().finally(() => handle.close());
 }

@@ -25,7 +25,7 @@ export const PACKAGE_SCRIPT = join(PROGRAM, '../../scripts/package.mjs');
  * official builds of Node, `TENDRIL_TEST_NODES` names installations, separated by colons.
  */
 export async function buildPackage(
-  kind: 'deb' | 'image' | 'npm' | 'tarball',
+  kind: 'cli' | 'deb' | 'image' | 'npm' | 'tarball',
   folder: string,
   architecture: string = process.arch,
 ): Promise<string> {

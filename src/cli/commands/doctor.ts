@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { checksOfNode } from '../../services/conditions/cli/node-checks.ts';
 import { withClient } from '../connect.ts';
+import { isCliOnly, requireFullPackage } from '../context/cli-only.ts';
 import type { ConnectionFlags } from '../context/target.ts';
 import type { Check } from '../doctor/check.ts';
 import { checkConnection } from '../doctor/connection-checks.ts';
@@ -55,7 +56,9 @@ type CheckGroup = readonly [title: string, checks: readonly Check[]];
 
 async function checkHere(shell: Shell, flags: DoctorFlags): Promise<CheckGroup[]> {
   const groups: CheckGroup[] = [];
-  if (!flags.local) groups.push(['Connection', await checkConnection(shell, flags)]);
+  if (flags.local) requireFullPackage(shell, 'checking this machine');
+  else groups.push(['Connection', await checkConnection(shell, flags)]);
+  if (isCliOnly(shell)) return groups;
   return [...groups, ['This machine', await checkMachine(shell, flags.dataDir)]];
 }
 

@@ -87,6 +87,7 @@ export async function checkConnection(shell: Shell, flags: ConnectionFlags): Pro
 }
 
 async function checkConfigMode(shell: Shell): Promise<Check[]> {
+  if (process.platform === 'win32') return []; // modes do not reflect its access control lists
   const path = configPath(shell);
   const found = await stat(path).catch(() => null);
   if (!found || (found.mode & 0o077) === 0) return [];

@@ -2,6 +2,7 @@
 import { lstatSync, opendirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { dirname, isAbsolute, join, relative } from 'node:path';
 import type { FileTree, PathFacts } from '../../core/model/file-tree.ts';
+import { hasLocalSyntax, toLinuxMode, toSlashes } from '../../io/local-paths.ts';
 
 export class DiskTree implements FileTree {
   readonly #root: string;
@@ -13,10 +14,11 @@ export class DiskTree implements FileTree {
   }
 
   factsOf(path: string): PathFacts | null {
+    if (hasLocalSyntax(path)) return null;
     const absolute = join(this.#root, path);
     const found = attempt(() => lstatSync(absolute, { throwIfNoEntry: false }));
     if (!found) return null;
-    if (found.isFile()) return { type: 'file', mode: found.mode & 0o777, bytes: found.size };
+    if (found.isFile()) return { type: 'file', mode: toLinuxMode(found.mode), bytes: found.size };
     // A folder that this user cannot list, such as that of a database, counts as having files.
     if (found.isDirectory())
       return { type: 'folder', isEmpty: attempt(() => isEmpty(absolute)) ?? false };
@@ -24,7 +26,7 @@ export class DiskTree implements FileTree {
     const target = readlinkSync(absolute);
     return {
       type: 'link',
-      target: isAbsolute(target) ? relative(dirname(absolute), target) : target,
+      target: toSlashes(isAbsolute(target) ? relative(dirname(absolute), target) : target),
     };
   }
 

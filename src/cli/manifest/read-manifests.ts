@@ -10,6 +10,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import { API_VERSION } from '../../core/model/spec/service.ts';
 import { hashContents } from '../../features/cli.ts';
 import { PROJECT_FORMAT } from '../../features/manifest-formats.ts';
+import { toSlashes } from '../../io/local-paths.ts';
 import { hashOf } from '../file-hash.ts';
 import { printable, type Shell } from '../shell.ts';
 import { formatDetail } from '../texts/error-details.ts';
@@ -87,7 +88,7 @@ function filesIn(directory: string, guard: UploadGuard): LocalFiles {
   const tree = new DiskTree(directory);
   return {
     folder: {
-      path: directory,
+      path: toSlashes(directory),
       tree,
       async checkReads() {
         for (const path of tree.readPaths) await guard.refuseConfigFile(path);

@@ -10,6 +10,7 @@ import {
   type FolderFile,
   readFolder,
 } from '../../../core/model/spec/artifact.ts';
+import { hasLocalSyntax } from '../../../io/local-paths.ts';
 import type { BlobClient } from './blob-client.ts';
 
 /**
@@ -26,6 +27,8 @@ export async function fetchContents(
   const draft = `${path}.part`;
   if (blob.folder)
     for (const file of await filesOf(client, blob)) {
+      if (hasLocalSyntax(file.path))
+        throw new CodedError('invalid_request', `${file.path} is not a valid path on this system`);
       const target = join(draft, file.path);
       await mkdir(file.isFolder ? target : dirname(target), { recursive: true });
       if (!file.isFolder) await fetchFile(client, blobOf(file), target);

@@ -16,6 +16,7 @@ import {
 } from '../../../core/model/spec/artifact.ts';
 import type { FileAccess } from '../../../core/model/spec/fields.ts';
 import { findPathProblem } from '../../../core/model/spec/paths.ts';
+import { toLinuxMode } from '../../../io/local-paths.ts';
 
 /** A blob, with its bytes or the file that contains them. */
 export interface BlobOrigin {
@@ -73,7 +74,7 @@ export async function originsOf(
 
 async function accessOf(path: string): Promise<FileAccess> {
   const { gid, mode, uid } = await stat(path);
-  return { mode: mode & 0o777, uid, gid };
+  return { mode: toLinuxMode(mode), uid, gid };
 }
 
 export function folderOrigin(files: readonly FolderFile[]): BlobOrigin {

@@ -1,7 +1,7 @@
 /** `tendril cp INSTANCE:PATH PATH` and `tendril cp PATH INSTANCE:PATH` */
 
 import { realpath } from 'node:fs/promises';
-import { basename, posix } from 'node:path';
+import { basename, isAbsolute, posix } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { withTransport } from '../../../cli/connect.ts';
@@ -59,6 +59,7 @@ export function register(program: Command, shell: Shell): void {
  * starts with `./`.
  */
 function remoteOf(written: string): RemotePath | null {
+  if (isAbsolute(written)) return null; // such as c:\data on Windows
   const [, name, path] = /^((?:[a-z]+\/)?[a-z0-9][a-z0-9._-]*):(.*)$/s.exec(written) ?? [];
   return name === undefined ? null : { name, path: path || '.' };
 }

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type { UploadGuard } from '../../../cli/upload-guard.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { TarEntry } from '../../../formats/tar.ts';
+import { toLinuxMode, toSlashes } from '../../../io/local-paths.ts';
 import { copyFailure } from './copy-failure.ts';
 
 /**
@@ -22,7 +23,7 @@ export async function* pack(
     const found = await lstat(source);
     const entry = {
       path,
-      mode: found.mode & 0o777,
+      mode: toLinuxMode(found.mode),
       uid: 0,
       gid: 0,
       modifiedMs: found.mtimeMs,
@@ -38,7 +39,7 @@ export async function* pack(
         content: contentOf(guard, source, found.size),
       };
     else if (found.isSymbolicLink())
-      yield { ...entry, kind: 'symlink', target: await readlink(source) };
+      yield { ...entry, kind: 'symlink', target: toSlashes(await readlink(source)) };
     else if (found.isDirectory()) {
       // Emit no entry for `.`, so that the destination folder keeps its permissions.
       if (path !== '.') yield { ...entry, kind: 'folder' };

@@ -3,6 +3,7 @@
 import { createReadStream } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import { requireFullPackage } from '../../../cli/context/cli-only.ts';
 import { addExamples } from '../../../cli/options.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -38,6 +39,7 @@ export function register(program: Command, shell: Shell): void {
     command,
     'tendril restore hq.age --key recovery.key --data-dir /var/lib/tendril',
   ).action(async (source: string, flags: RestoreFlags) => {
+    requireFullPackage(shell, 'restoring a backup');
     if (flags.key === undefined)
       throw new CodedError('invalid_request', 'add --key with the file of the recovery key');
     const key = await readRecoveryKey(resolve(shell.cwd, flags.key));

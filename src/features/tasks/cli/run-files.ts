@@ -7,6 +7,7 @@ import { fullNameIn } from '../../../cli/namespaces.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import type { UploadGuard } from '../../../cli/upload-guard.ts';
 import { must } from '../../../core/base/assert.ts';
+import { toSlashes } from '../../../io/local-paths.ts';
 import { BlobClient } from '../../artifacts/cli/blob-client.ts';
 import { sendContents } from '../../artifacts/cli/send.ts';
 import { originsOf } from '../../artifacts/cli/sources.ts';
@@ -25,7 +26,7 @@ export function filesToSend(
   const words = [...(program.includes('/') ? [program] : []), ...args];
   const found = words.filter((word) => word !== '' && existsSync(resolve(cwd, word)));
   const paths = [
-    ...new Set([...named, ...found].map((path) => normalize(path).replace(/\/$/, ''))),
+    ...new Set([...named, ...found].map((path) => toSlashes(normalize(path)).replace(/\/$/, ''))),
   ];
   const inside = paths.filter((path) => !isAbsolute(path) && !/^\.\.?(\/|$)/.test(path));
   return inside.filter((path) => !inside.some((folder) => path.startsWith(`${folder}/`)));
