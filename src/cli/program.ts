@@ -7,6 +7,7 @@ import { nearest } from '../core/base/nearest.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { calledCommand, isCalled } from './called-command.ts';
 import { COMMANDS, type CommandEntry, GROUPS, HELP_GROUP, SUBCOMMANDS } from './command-list.ts';
+import { requireFullPackage } from './context/cli-only.ts';
 import { EXIT_CODES, Exit, exitCodeOf } from './exit-codes.ts';
 import { translateCommand, translateOption, translateSimilarCommand } from './foreign-commands.ts';
 import { aliasOption, durationOption } from './options.ts';
@@ -36,7 +37,11 @@ export async function buildProgram(
       for (const { load, name } of SUBCOMMANDS)
         if (command && name === entry.name) (await load()).register(command, shell);
       command?.helpGroup(entry.group).summary(entry.summary);
-      if (entry.isLocal) command?.hook('preAction', refuseSite);
+      if (entry.isLocal)
+        command?.hook('preAction', (called) => {
+          requireFullPackage(shell, `tendril ${entry.name}`);
+          refuseSite(called);
+        });
     } else {
       program.command(entry.name).summary(entry.summary).helpGroup(entry.group);
     }

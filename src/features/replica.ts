@@ -12,6 +12,7 @@ import { copiesOnReplica } from './backups/node/copies/replica.ts';
 import { backupsOnReplica } from './backups/node/replica.ts';
 import { composeOnReplica } from './compose/node/replica.ts';
 import { debugOnReplica } from './debug/node/replica.ts';
+import { installOnReplica } from './install/node/replica.ts';
 import { microCloudsOnReplica } from './micro-clouds/node/replica.ts';
 import { rebootsOnReplica } from './reboots/node/replica.ts';
 import { recoveryOnReplica } from './recovery/node/replica.ts';
@@ -31,6 +32,7 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   telemetryOnReplica,
   upgradesOnReplica,
   rebootsOnReplica,
+  installOnReplica,
   recoveryOnReplica,
   backupsOnReplica,
   volumeMovesOnReplica,

@@ -10,6 +10,7 @@ import { AlertTable } from './alerts/core/alerts.ts';
 import { alertQueries } from './alerts/core/queries.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
 import { artifactQueries } from './artifacts/core/queries.ts';
+import { InstallPackages, installQueries } from './install/core/packages.ts';
 import { Formations } from './micro-clouds/core/orchestrator/formations.ts';
 import { formationQueries } from './micro-clouds/core/orchestrator/queries.ts';
 import { recoveryQueries } from './recovery/core/queries.ts';
@@ -24,6 +25,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   enrolment: EnrolmentTable,
   exports: InheritedExport,
   formations: Formations,
+  installPackages: InstallPackages,
   links: InheritedLinks,
   objects: ObjectTable,
   recovery: RecoveryState,
@@ -37,6 +39,7 @@ export const FEATURE_QUERIES: readonly StateQueries[] = [
   artifactQueries,
   enrolmentQueries,
   formationQueries,
+  installQueries,
   recoveryQueries,
   taskQueries,
 ];
