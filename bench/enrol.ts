@@ -31,7 +31,8 @@ export const enrol: Bench = {
         seconds.push(tookMs / 1_000);
       }
       const running = await countRunning();
-      await edge.remove('root', 'till');
+      // The boxes have no context, with which a regular shutdown would delete their services.
+      await edge.abandon();
       return [
         figure(
           { name: "first start until the site's service runs", unit: 's', goal: { atMost: 15 } },

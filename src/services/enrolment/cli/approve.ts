@@ -17,7 +17,7 @@ interface ApproveFlags {
   readonly role?: string;
 }
 
-export function addApproveCommand(group: Command, shell: Shell): void {
+export function register(group: Command, shell: Shell): void {
   const command = group
     .command('approve')
     .description(

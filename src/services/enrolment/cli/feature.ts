@@ -2,6 +2,7 @@ import type { CliFeature } from '../../../cli/feature.ts';
 
 export const enrolmentCli: CliFeature = {
   commands: [],
+  subcommands: [{ name: 'node', load: () => import('./approve.ts') }],
   listings: [
     {
       kind: 'enrolment',
