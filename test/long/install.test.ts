@@ -118,6 +118,7 @@ rm -r /usr/lib/tendril /usr/bin/tendril /etc/default/tendril /etc/systemd/system
   expect(await failureOf(worker.line)).toContain('already installed (/var/lib/tendril/');
   await shell('mv /var/lib/tendril /srv/old');
   expect(await failureOf(`${worker.line} --name ulm`)).toMatch(/ulm.*has not joined yet/s);
+  expect(await shell('cat /etc/default/tendril')).not.toContain(worker.token);
   await shell('sed -i s/--name.ulm/--name=till/ /etc/default/tendril');
   await until('the worker joins', () => shell(`${TENDRIL} get node till`), 60_000);
 }, 1_200_000);

@@ -57,14 +57,14 @@ trap 'rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT TERM
 cd "$work"
 echo "$ca" >ca.pem
-echo "Authorization: Bearer $token" >header
 echo "Downloading Tendril for $platform ($((bytes / 1000000)) MB)"
 received=0 failures=0
 while [ "$received" -lt "$bytes" ]; do
   : >part
   code=0
   # -q ignores .curlrc, and --capath replaces the public CAs, which --cacert alone may keep.
-  status=$(curl -q -gsS --cacert ca.pem --capath "$work" -H @header -o part -w '%{http_code}' \
+  status=$(echo "Authorization: Bearer $token" |
+    curl -q -gsS --cacert ca.pem --capath "$work" -H @- -o part -w '%{http_code}' \
     --connect-timeout 30 --speed-time 60 "$url/v1/install/packages/$sha256?from=$received") || code=$?
   [ $code != 60 ] || fail "cannot verify $url, so the token was not sent; check the address and this machine's clock ($(date))"
   [ $code != 23 ] || fail "cannot write to $work; check the free disk space"
@@ -86,18 +86,15 @@ package/tendril --version >/dev/null || fail "the package for $platform does not
 `;
 
 const INSTALL = String.raw`
-write_settings() {
-  (umask 077; printf '%s\n' "$@" >/etc/default/tendril.new)
-  sync /etc/default/tendril.new
-  mv /etc/default/tendril.new /etc/default/tendril
-}
 mkdir -p /etc/default
 sync -f .
 mv -T package /usr/lib/tendril
 ln -s /usr/lib/tendril/tendril /usr/bin/tendril
 cp /usr/lib/tendril/tendril.service /etc/systemd/system/
-flags="TENDRIL_FLAGS=\"$*\""
-write_settings "$flags" "TENDRIL_TOKEN=$token"
+# The token may have uses left, so it stays in memory, where a thief of the card cannot get it.
+(umask 077; echo "$token" >/run/tendril-token)
+echo "TENDRIL_FLAGS=\"$* --token-file /run/tendril-token\"" >/etc/default/tendril
+sync /etc/default/tendril
 started=$(date +%s)
 systemctl daemon-reload
 systemctl enable --quiet --now tendril
@@ -113,7 +110,6 @@ until read_log | grep -q '"msg":"up"'; do
   fi
   sleep 1
 done
-# The token may have uses left, which a thief must not get.
-write_settings "$flags"
+rm /run/tendril-token
 echo "Tendril is installed and has joined $url. Check the machine with: sudo tendril doctor --local"
 `;
