@@ -167,6 +167,7 @@ export class AgentDriver {
       networks: this.#networks,
       volumes: this.volumes,
       holds: () => this.holds.active,
+      isRebooting: () => this.core.rebootPhase === 'stopping',
       free: () => this.core.freeForTasks,
       instanceTenants: () => this.core.tenants,
       changed: (change) => this.#handle({ type: 'featureStatusChanged', ...change }),
@@ -428,7 +429,8 @@ export class AgentDriver {
     if (!this.#inputs.take(input)) return;
     this.#sleep();
     if (input.type === 'instanceRemoved') this.workloads?.capacityChanged();
-    if (input.type === 'holdsChanged') this.workloads?.holdsChanged();
+    if (input.type === 'holdsChanged' || input.type === 'rebootChanged')
+      this.workloads?.holdsChanged();
   }
 
   /** Failures after `close` are ignored, because the next start finishes what is left. */
@@ -579,10 +581,7 @@ export class AgentDriver {
     this.#contents.refresh();
   }
 
-  /**
-   * Saves the desired state. Saves run one at a time and in order, so that the newest state ends up
-   * on disk.
-   */
+  /** Saves run one at a time and in order, so that the newest desired state ends up on disk. */
   #save(stored: StoredAssignments): void {
     const { epoch, version } = stored;
     this.#saving = this.#saving

@@ -28,6 +28,7 @@ export interface WorkloadHost {
   >;
   readonly volumes: Pick<NodeVolumes, 'lend'>;
   readonly holds: () => readonly VolumeHold[];
+  readonly isRebooting: () => boolean;
   /** The capacity that instances leave free. */
   readonly free: () => ResourceVector;
   readonly instanceTenants: () => Agent['tenants'];
@@ -60,6 +61,7 @@ export interface WorkloadDriver {
   received(message: DesiredMessage): void;
   /** Called when instances may have freed capacity. */
   capacityChanged(): void;
+  /** Called when `holds` or `isRebooting` has changed. */
   holdsChanged(): void;
   /** Adds to `running` the workloads of runtimes that did not respond at the start. */
   discover(): Promise<void>;

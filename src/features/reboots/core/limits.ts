@@ -6,6 +6,11 @@ export const rebootLimits = {
    */
   rebootLeaseMs: 30_000,
   /**
+   * The total `stopGrace` that a reboot waits for. Protects the stopped services from one that
+   * ignores its stop signal.
+   */
+  rebootGraceMs: 300_000,
+  /**
    * Time that a node waits for its instances to stop before a reboot, beyond their `stopGrace`.
    * Protects the reboot from a hung runtime.
    */

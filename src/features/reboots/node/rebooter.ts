@@ -76,6 +76,7 @@ export class Rebooter {
     try {
       await this.#stopInstances();
       stopped.throwIfAborted();
+      this.#requireCommand(); // a restore or a move may have begun in the meantime
       logger.info({ command }, 'rebooting');
       const timeout = rebootLimits.rebootShutdownMs;
       const endMs = clock.elapsedMs() + timeout;
@@ -95,7 +96,10 @@ export class Rebooter {
   async #stopInstances(): Promise<void> {
     const { agent, clock, stopped } = this.#components;
     const graceMs = agent.core.assignments.reduce((sum, { spec }) => sum + spec.stopGrace, 0);
-    const deadlineMs = clock.elapsedMs() + graceMs + rebootLimits.rebootStopMarginMs;
+    const deadlineMs =
+      clock.elapsedMs() +
+      Math.min(graceMs, rebootLimits.rebootGraceMs) +
+      rebootLimits.rebootStopMarginMs;
     agent.setRebootPhase('stopping');
     do await sleep(clock, POLL_MS, stopped);
     while (agent.core.hasActiveInstances && clock.elapsedMs() < deadlineMs && !stopped.aborted);

@@ -15,10 +15,12 @@ class Node {
   freeCpu = 1_000;
   instances: Tenant[] | null = null;
   holds: VolumeHold[] = [];
+  isRebooting = false;
   readonly core = new NodeTasks({
     free: () => ({ cpuMilli: this.freeCpu, memoryBytes: MEMORY, diskBytes: 0 }),
     instanceTenants: () => this.instances,
     holds: () => this.holds,
+    isRebooting: () => this.isRebooting,
     outputsKept: 2,
   });
 
@@ -75,6 +77,17 @@ describe('the tasks of a node', () => {
     expect(node.core.reports.get('a.0.1')).toMatchObject({ exitCode: 0, output: 'done\n' });
     node.order({ recorded: ['a.0.1'] });
     expect(node.core.reports.size).toBe(0);
+  });
+
+  it('interrupts its tasks for a reboot, even if they exit with 0, and starts no others', () => {
+    const node = new Node();
+    node.lease('a.0.1');
+    node.take({ type: 'started', id: 'a.0.1' });
+    node.isRebooting = true;
+    node.lease('b.0.1');
+    node.take({ type: 'ended', id: 'a.0.1', exit: DONE });
+    expect(node.did).toEqual(['startTask a.0.1', 'stopTask a.0.1']);
+    expect(node.outcomes()).toEqual({ 'a.0.1': 'interrupted' });
   });
 
   it('returns what does not start soon', () => {

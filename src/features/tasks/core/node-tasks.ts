@@ -117,10 +117,15 @@ interface ActiveTask {
   readonly note: TaskNote;
   isStarting: boolean;
   hasExited?: true;
-  stopping: 'cancelled' | 'timedOut' | 'diskLow' | 'held' | null;
+  stopping: 'cancelled' | 'timedOut' | 'diskLow' | 'held' | 'reboot' | null;
   /** Why the task is being stopped for its disk usage, or a warning about that usage. */
   diskNotice?: string | undefined;
 }
+
+const INTERRUPTIONS = {
+  held: 'its data was being replaced or moved',
+  reboot: 'its node was rebooting',
+};
 
 export interface NodeTasksInit {
   /** The resources that services leave free. */
@@ -128,6 +133,7 @@ export interface NodeTasksInit {
   /** The node's instances, or null if the node isolates processes. */
   readonly instanceTenants: () => readonly Tenant[] | null;
   readonly holds: () => readonly VolumeHold[];
+  readonly isRebooting: () => boolean;
   /** The number of finished tasks whose output the node keeps. */
   readonly outputsKept: number;
 }
@@ -325,6 +331,10 @@ export class NodeTasks {
   }
 
   #stopHeldTasks(): void {
+    // Otherwise, a task that exits with 0 on the shutdown's SIGTERM would count as succeeded.
+    if (this.#init.isRebooting())
+      for (const [id, { hasExited, stopping }] of this.#active)
+        if (stopping === null && !hasExited) this.#stop(id, 'reboot');
     for (const hold of this.#init.holds()) {
       if (hold.mode !== 'stop') continue;
       for (const [id, { hasExited, note, stopping }] of this.#active)
@@ -334,7 +344,7 @@ export class NodeTasks {
   }
 
   #startWaiting(nowMs: number): void {
-    if (this.#waiting.size === 0) return;
+    if (this.#waiting.size === 0 || this.#init.isRebooting()) return;
     let free = subtract(this.#init.free(), this.#used);
     for (const [id, { access, assignment, need, rules }] of this.#waiting) {
       if (access && this.#init.holds().some((hold) => isAccessHeldBy(hold, access))) continue;
@@ -382,7 +392,8 @@ export class NodeTasks {
     if (task?.stopping === 'timedOut') {
       const seconds = (task.note.timeoutMs ?? 0) / 1_000;
       this.#report(id, { outcome: 'timedOut', reason: `it did not start within ${seconds} s` });
-    } else if (task?.stopping === 'held') this.#report(id, { outcome: 'returned' });
+    } else if (task?.stopping === 'held' || task?.stopping === 'reboot')
+      this.#report(id, { outcome: 'returned' });
     else this.#report(id, { outcome: isNodeUnable ? 'refused' : 'failed', reason });
   }
 
@@ -392,8 +403,8 @@ export class NodeTasks {
     if (!task) return;
     this.#keepOutput(id, task.runtime);
     if (task.stopping === 'cancelled') return;
-    if (task.stopping === 'held') {
-      this.#report(id, { outcome: 'interrupted', reason: 'its data was being replaced or moved' });
+    if (task.stopping === 'held' || task.stopping === 'reboot') {
+      this.#report(id, { outcome: 'interrupted', reason: INTERRUPTIONS[task.stopping] });
       return;
     }
     const isComplete = isSuccessfulExit(task.note, exitCode) && (outputs || !task.note.outputs);

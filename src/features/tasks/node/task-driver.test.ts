@@ -52,6 +52,7 @@ function driverOf(
       },
       volumes: { lend: async () => [] },
       holds: () => [],
+      isRebooting: () => false,
       instanceTenants: () => null,
       changed: ({ status }) => {
         const report = status.tasks?.get(ID);
