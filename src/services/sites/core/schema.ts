@@ -63,7 +63,7 @@ const siteSpecSchema = z.strictObject({
   enrol: z.optional(
     z.strictObject({
       serial: serialSchema,
-      until: z.iso.date('expected a date such as 2027-01-31'),
+      until: z.string().check(z.regex(z.regexes.date, 'expected a date such as 2027-01-31')),
     }),
   ),
   ...linkFields,
