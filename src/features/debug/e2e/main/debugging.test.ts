@@ -97,7 +97,8 @@ test('a terminal follows the size of the local one, and gets Ctrl-C', async () =
   const terminal = new RunningCli(site, 'script', ['-qec', line, '/dev/null']);
   const { child, exitCode } = terminal;
   const [, device = ''] = await terminal.shows(/(\/dev\/pts\/\d+)[\s\S]*\$ /);
-  child.stdin.write('while :; do stty size; sleep 0.05; done\n');
+  // One job, because Ctrl-C is lost if it hits a short job that is just exiting.
+  child.stdin.write('sh -c "while :; do stty size; sleep 0.05; done"\n');
   await terminal.shows(/31 97/);
   execFileSync('stty', ['-F', device, 'rows', '40', 'cols', '120']);
   await terminal.shows(/40 120/);
