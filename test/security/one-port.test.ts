@@ -70,6 +70,7 @@ test('without a certificate or token, the API offers only health and what joinin
     answered.push(`${id} ${plain.status} ${codeOf(plain)}`.trim());
   }
   expect(answered.sort()).toEqual([
+    'enrol 400 invalid_request',
     'getCa 200',
     'getInstallScript 200',
     'health 200',
