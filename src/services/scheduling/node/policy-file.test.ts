@@ -83,7 +83,9 @@ test.each(['new Array(1e5).fill(0.5)', 'Buffer.alloc(2 ** 24, 1)'])(
         return {}`),
     );
     const answer = await module.ask(question);
-    expect(answer.ok || answer.error.problem).toMatch(/out of memory|allocation failed|killed/);
+    expect(answer.ok || answer.error.problem).toMatch(
+      /out of memory|allocation failed|Failed to allocate|killed/,
+    );
   },
 );
 

@@ -2,7 +2,9 @@
  * One process that runs a policy module (ADR 0040). It reads lines of JSON from its standard input,
  * and responds to each with one line. The module can write anything, so responses are not trusted.
  */
+
 import type { ChildProcess } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { withoutFiles } from '../../../adapters/native/linux/exec-chain.ts';
 import { idRange } from '../../../adapters/native/linux/service-user.ts';
 import { execute } from '../../../adapters/native/run.ts';
@@ -26,7 +28,7 @@ const HEAP_MIB = MEMORY_KIB / 1024 / 4;
  * data segment limit also covers buffers, which are outside the V8 heap.
  */
 const SHELL_SCRIPT = [
-  `ulimit -c 0; ulimit -t ${CPU_SECONDS}; ulimit -d ${MEMORY_KIB};`,
+  `ulimit -c 0; ulimit -t ${CPU_SECONDS}; ulimit -d "$1"; shift;`,
   '{ echo 1000 > /proc/self/oom_score_adj; } 2> /dev/null; exec "$@" 3>&1 1>&2',
 ].join(' ');
 
@@ -172,12 +174,26 @@ function commandWords(): readonly [string, ...string[]] {
   // Newer versions of Node also deny network access by default. Allow it, because a module may
   // query an HTTP service.
   const network = process.allowedNodeEnvironmentFlags.has('--allow-net') ? ['--allow-net'] : [];
+  const dataLimitKib = String(MEMORY_KIB + measureCodeRangeKib());
   const [shell, ...closing] = withoutFiles();
   return [
     must(shell, 'a shell'),
-    ...[...closing, '/bin/sh', '-c', SHELL_SCRIPT, 'sh', process.execPath],
+    ...[...closing, '/bin/sh', '-c', SHELL_SCRIPT, 'sh', dataLimitKib, process.execPath],
     ...[isStable ? '--permission' : '--experimental-permission', ...network, '--no-warnings'],
     `--max-old-space-size=${HEAP_MIB}`,
     ...['--input-type=module', '-e', HOST_PROGRAM, String(idRange()?.first ?? OVERFLOW_ID)],
   ];
+}
+
+/**
+ * Node 24 maps its whole range for compiled code as writable, which is 512 MiB on x64. That range
+ * counts against the data limit even while it is unused, and has the same size in this process.
+ */
+function measureCodeRangeKib(): number {
+  let bytes = 0;
+  for (const line of readFileSync('/proc/self/maps', 'utf8').split('\n')) {
+    const [start = '', end = '', access] = line.split(/[- ]/, 3);
+    if (access === 'rwxp') bytes += Number.parseInt(end, 16) - Number.parseInt(start, 16);
+  }
+  return bytes / 1024;
 }
