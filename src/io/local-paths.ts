@@ -1,4 +1,4 @@
-/** Converts between this machine's files, which may be on Windows, and those of Linux nodes. */
+/** Converts paths and file modes between this machine, which may run Windows, and Linux nodes. */
 import { sep } from 'node:path';
 
 export function toSlashes(path: string, separator = sep): string {

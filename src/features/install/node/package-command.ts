@@ -25,7 +25,7 @@ export function register(program: Command, shell: Shell): void {
   const put = group
     .command('put')
     .description(
-      'Uploads packages, replacing those of the same architecture. Install commands that were printed before the change stop working.',
+      'Uploads packages, replacing any package of the same architecture. Install commands that were printed before the change stop working.',
     )
     .argument('<files...>', 'the .tgz files of `npm run package`, one for each architecture');
   addExamples(put, 'tendril package put tendril-0.1.0-linux-arm64.tgz').action(

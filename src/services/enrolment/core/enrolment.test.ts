@@ -120,7 +120,7 @@ test('the oldest referral gives way at the limit', () => {
   expect([decide('0'), decide('1')]).toEqual(['claim', 'join']);
 });
 
-test('the list is bounded, and drops silent machines and those of revoked tokens', () => {
+test('the list is bounded, and drops a machine that is silent or whose token is revoked', () => {
   const tokens = new Set(['a', 'b', 'c', 'd', 'e']);
   const list = new WaitingList((id) => tokens.has(id));
   const facts = { hostname: 'box', macAddresses: [], address: '', sinceMs: 0, reason: '' };

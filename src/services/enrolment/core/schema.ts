@@ -1,4 +1,4 @@
-/** The messages of enrolment. Those of machines allow unknown fields, because images grow old. */
+/** The enrolment messages. Polls allow unknown fields, because a box may run another version. */
 import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { isServerAddress } from '../../../core/base/urls.ts';
