@@ -49,6 +49,11 @@ export const siteValuesSchema = z
     ),
   );
 
+/** `Date` turns 30 February into a day in March, so the comparison fails for it. */
+function isDate(text: string): boolean {
+  return new Date(`${text}T00:00:00Z`).toJSON() === `${text}T00:00:00.000Z`;
+}
+
 const siteSpecSchema = z.strictObject({
   /** The clusters between this orchestrator and the site, such as `south` or `south/east`. */
   region: z.optional(sitePathSchema),
@@ -63,7 +68,7 @@ const siteSpecSchema = z.strictObject({
   enrol: z.optional(
     z.strictObject({
       serial: serialSchema,
-      until: z.string().check(z.regex(z.regexes.date, 'expected a date such as 2027-01-31')),
+      until: z.string().check(z.refine(isDate, 'expected a date such as 2027-01-31')),
     }),
   ),
   ...linkFields,
