@@ -40,6 +40,14 @@ export interface Uplink {
   close(): Promise<void>;
 }
 
+/** A child's connection to the embedded broker. */
+export interface ChildConnection {
+  isOpen(): boolean;
+  /** Whether the child responds now. A half-open connection takes a few seconds to fail. */
+  probe(): Promise<boolean>;
+  close(): void;
+}
+
 export interface DownlinkListener {
   received(child: string, message: UpMessage): void;
   /** Called when the link of a child that has sent a hello closes or times out. */

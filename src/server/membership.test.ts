@@ -126,6 +126,16 @@ it('a replica that never had the link learns the URLs from the log', async () =>
   await expect(connection.request('GET', '/v1/ca')).resolves.toHaveProperty('caPem');
 });
 
+it('makes no requests while it is refused as a copy', async () => {
+  first.server.onUpgrade('/mqtt', (_, socket) => refuseUpgrade(socket, 'identity_in_use'));
+  const { uplink } = membership.openLink();
+  await new Promise((closed) => uplink.open({ opened() {}, received() {}, closed }));
+  await expect(membership.request('GET', '/v1/ca')).rejects.toThrow('another machine');
+  expect(membership.endpoint).toThrow('another machine');
+  await uplink.close();
+  await expect(membership.request('GET', '/v1/ca')).resolves.toHaveProperty('caPem');
+});
+
 it('forgets the replicas of a former parent', async () => {
   membership.openLink().onOrchestrators?.([second.url, first.url]);
   await until('they are written', async () => (await readParentUrls(store)).length === 2, 5_000);

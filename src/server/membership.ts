@@ -23,6 +23,7 @@ import { Renewal } from '../drivers/renewal.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { Store } from '../ports/store.ts';
+import { CopyGuard, readMachineHeaders } from '../services/enrolment/node/own-machine.ts';
 import { KeepaliveSearch } from '../services/links/core/keepalive.ts';
 import { readParentUrls, readText, writeParentUrls, writeText } from './documents.ts';
 import { systemRandom } from './random.ts';
@@ -222,7 +223,9 @@ export async function openMembership(
   });
   const stored = await readIdentity(store);
   const search = createParentSearch(components, replicas, { ...init, caPem: stored.caPem });
-  const atParent = searchOnFailure(replicas, search);
+  const headers = await readMachineHeaders(store);
+  const guard = new CopyGuard();
+  const atParent = searchOnFailure(replicas, search, guard);
   const identity = new RenewedIdentity(components, atParent, stored);
   const learnParentUrls = createUrlLearner(components, replicas);
   const { broker } = parent;
@@ -238,13 +241,14 @@ export async function openMembership(
         name,
         tls: () => dialOptions(identity.present),
         search: keepalive,
+        headers,
       },
     );
   return {
     openLink: () => {
       const uplink = createUplink();
       return {
-        uplink: broker === undefined ? search.watch(uplink) : uplink,
+        uplink: broker === undefined ? guard.watch(search.watch(uplink)) : uplink,
         newSessionId: () => randomBytes(9).toString('base64url'),
         roundTripMs: () => uplink.roundTripMs,
         onOrchestrators: learnParentUrls,
@@ -260,7 +264,10 @@ export async function openMembership(
       return atParent((url) => dialBack(url, id, options));
     },
     request: requestAt(atParent, () => identity.present),
-    endpoint: () => ({ urls: [replicas.current, ...replicas.all], identity: identity.present }),
+    endpoint: () => {
+      guard.check();
+      return { urls: [replicas.current, ...replicas.all], identity: identity.present };
+    },
     openTunnel: async () => {
       const { dialTunnel } = await import('../services/connections/node/dial-tunnel.ts');
       const { intervalMs } = keepalive.current;
@@ -292,13 +299,17 @@ function createUrlLearner({ store, logger }: MembershipComponents, replicas: Add
   };
 }
 
-function searchOnFailure(replicas: Addresses, search: ParentSearch): AtParent {
-  return (attempt) =>
-    tryEach([...new Set([...replicas.all, ...replicas.candidates])], attempt).catch((error) => {
-      if (error instanceof CodedError && ADDRESS_ERRORS.includes(error.code))
-        search.requestFailed();
-      throw error;
-    });
+function searchOnFailure(replicas: Addresses, search: ParentSearch, guard: CopyGuard): AtParent {
+  return async (attempt) => {
+    guard.check();
+    return tryEach([...new Set([...replicas.all, ...replicas.candidates])], attempt).catch(
+      (error) => {
+        if (error instanceof CodedError && ADDRESS_ERRORS.includes(error.code))
+          search.requestFailed();
+        throw error;
+      },
+    );
+  };
 }
 
 function createParentSearch(

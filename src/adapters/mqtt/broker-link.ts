@@ -56,6 +56,8 @@ export interface BrokerLinkOptions {
   readonly will: { readonly topic: string; readonly payload: string; readonly retain: boolean };
   /** Called for every connection, so that the next one uses a renewed certificate. */
   readonly tls: () => TlsOptions;
+  /** Sent with the WebSocket upgrade, so an external broker does not get them. */
+  readonly headers?: Record<string, string> | undefined;
   /**
    * The MQTT keep-alive interval. The client sends a ping after this many seconds of silence, and
    * closes the link if no response arrives within another half interval.
@@ -179,7 +181,8 @@ export class BrokerLink {
         client.sendPing();
       },
     });
-    webSocket?.on('ping', () => session.keepalive?.echoReceived());
+    // A ping with a payload is a probe (child-connection.ts), not the requested echo.
+    webSocket?.on('ping', ({ length }) => length === 0 && session.keepalive?.echoReceived());
     client.on('packetreceive', ({ cmd }) => {
       if (cmd !== 'pingresp') return;
       session.unacknowledged -= pings;
@@ -248,7 +251,7 @@ export class BrokerLink {
   #dial(): void {
     const { addresses, clientId, will, tls, keepaliveS, search } = this.#options;
     const url = parseAddress(addresses.current);
-    const transport = openTransport(url, tls());
+    const transport = openTransport(url, tls(), this.#options.headers);
     const client = new MqttClient(() => transport.stream, {
       clientId,
       protocolVersion: 4,

@@ -5,7 +5,7 @@
  *  - broker/only-node-publishes: A client whose id is the name in its certificate is the node
  *    itself. Only this client may publish, and only on the node's own topics. Its connection is the
  *    link. A second such client replaces the first one, whose link is reported as closed
- *    (uplink/reopen-on-loss).
+ *    (uplink/reopen-on-loss). Copies of a machine are refused before they get here (ADR 0103).
  *  - broker/read-only-watchers: Clients with other ids and the same certificate are watchers, which
  *    may subscribe to the node's topics but not publish. Ids are scoped to their certificate, so no
  *    node can replace another node's client.
@@ -36,7 +36,8 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { isFrugal } from '../../core/model/messages/heartbeat.ts';
 import type { ChildPeer } from '../../core/model/messages/membership.ts';
 import { type DownMessage, upMessageSchema } from '../../core/model/messages/messages.ts';
-import type { Downlink, DownlinkListener } from '../../ports/uplink.ts';
+import type { ChildConnection, Downlink, DownlinkListener } from '../../ports/uplink.ts';
+import { connectionOf } from './child-connection.ts';
 import { ChildOrder } from './child-order.ts';
 import { serveEchoes } from './echo.ts';
 import { FanOut } from './fan-out.ts';
@@ -133,19 +134,28 @@ export class EmbeddedBroker implements Downlink {
     this.#aedes = aedes;
   }
 
-  /** Accepts an upgrade request. `peer` is the child in the client's certificate. */
-  accept(request: IncomingMessage, socket: Duplex, head: Buffer, peer: ChildPeer): void {
+  /** Accepts an upgrade request of the child in the client's certificate. Null if that fails. */
+  accept(
+    request: IncomingMessage,
+    socket: Duplex,
+    head: Buffer,
+    peer: ChildPeer,
+  ): ChildConnection | null {
     const aedes = this.#aedes;
     const open = this.#connections.get(peer.name) ?? 0;
     if (aedes === null || open > limits.uplinkWatchers) {
       this.#warn('An MQTT connection was refused', { child: peer.name, open });
       const status = aedes === null ? '503 Service Unavailable' : '429 Too Many Requests';
       socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`, () => socket.destroy());
-      return;
+      return null;
     }
-    this.#sockets.handleUpgrade(request, socket, head, (webSocket) =>
-      this.#attach(aedes, webSocket, request, peer),
-    );
+    let connection: ChildConnection | null = null;
+    // Without `verifyClient`, ws calls back synchronously or not at all.
+    this.#sockets.handleUpgrade(request, socket, head, (webSocket) => {
+      this.#attach(aedes, webSocket, request, peer);
+      connection = connectionOf(webSocket);
+    });
+    return connection;
   }
 
   send(child: string, message: DownMessage): void {

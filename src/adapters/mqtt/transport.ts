@@ -47,14 +47,18 @@ export function parseAddress(text: string): URL {
   return url.protocol === 'https:' ? new URL(`wss://${url.host}/mqtt`) : url;
 }
 
-export function openTransport(url: URL, tls: TlsOptions): BrokerTransport {
+export function openTransport(
+  url: URL,
+  tls: TlsOptions,
+  headers: Record<string, string> = {},
+): BrokerTransport {
   const isWebSocket = url.protocol === 'wss:';
   const socket = dial(addressOf(url, isWebSocket ? 443 : 8883), { ...tls, minVersion: 'TLSv1.3' });
   // Send small messages immediately. With Nagle's algorithm, a message waits up to 40 ms for the
   // previous one to be acknowledged.
   socket.setNoDelay();
   const faults = new ConnectionDiagnosis(url.host, socket);
-  const webSocket = isWebSocket ? openWebSocket(url, socket, faults) : null;
+  const webSocket = isWebSocket ? openWebSocket(url, socket, faults, headers) : null;
   const stream = webSocket ? streamOf(webSocket) : socket;
   // Without this the stream stays half open after the other side has closed it.
   webSocket?.once('close', () => stream.destroy());
@@ -69,8 +73,14 @@ export function openTransport(url: URL, tls: TlsOptions): BrokerTransport {
   };
 }
 
-function openWebSocket(url: URL, socket: TLSSocket, faults: ConnectionDiagnosis): WebSocket {
+function openWebSocket(
+  url: URL,
+  socket: TLSSocket,
+  faults: ConnectionDiagnosis,
+  headers: Record<string, string>,
+): WebSocket {
   const webSocket = new WebSocket(url, ['mqtt'], {
+    headers,
     createConnection: () => socket,
     perMessageDeflate: false,
     maxPayload: limits.uplinkMessageBytes + 1024,

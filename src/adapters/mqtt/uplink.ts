@@ -37,6 +37,8 @@ export interface MqttUplinkOptions {
    * effect.
    */
   readonly tls: () => TlsOptions;
+  /** Sent with the WebSocket upgrade, so an external broker does not get them. */
+  readonly headers?: Record<string, string> | undefined;
   readonly keepaliveS?: number | undefined;
   /** Lets the caller use the result for its other connections to the parent. */
   readonly search?: KeepaliveSearch | undefined;
@@ -75,6 +77,7 @@ export class MqttUplink implements Uplink {
         keepaliveS,
         search,
         clientId: name,
+        headers: options.headers,
         subscriptions: this.#external ? [...topics, PARENT_TOPIC] : topics,
         will: { topic: topicOf(name, 'gone'), payload: '{}', retain: false },
       },

@@ -366,6 +366,7 @@ export class MemoryBackend implements Backend {
       case 'approveMachine':
       case 'referMachine':
       case 'claimSerial':
+      case 'recordMachine':
       case 'configureBackup':
       case 'downloadBackup':
       case 'recordBackupRun':

@@ -158,6 +158,11 @@ const table = {
     message: 'This node is not a member of the orchestrator',
     hint: 'The node was removed, or the orchestrator was restored from a backup made before the node joined. To rejoin, use a new token: tendril up --join URL --token-file FILE.',
   },
+  identity_in_use: {
+    status: 409,
+    message: 'Another machine has the same identity',
+    hint: 'The data directory was copied. See tendril get enrolments.',
+  },
   certificate_refused: {
     status: 401,
     message: 'The certificate is not valid',

@@ -3,12 +3,14 @@
  * streams that children dial back, and tunnels for service connections. With on-demand leadership,
  * it also accepts streams from other replicas to children that are linked to this one.
  */
+
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { createWebSocketStream, WebSocketServer } from 'ws';
 import type { EmbeddedBroker } from '../../adapters/mqtt/embedded-broker.ts';
 import { REPLICA_STREAMS_PATH, STREAMS_PATH } from '../../adapters/streams/dial-back.ts';
 import { join } from '../../adapters/streams/join.ts';
+import { clientAddressOf } from '../../adapters/tls/client-address.ts';
 import {
   peerOf,
   refuseUpgrade,
@@ -19,12 +21,18 @@ import { limits } from '../../core/base/limits/limits.ts';
 import type { ErrorCode } from '../../core/model/errors.ts';
 import { TUNNEL_PATH } from '../../core/model/messages/connections.ts';
 import { LEADER_HEADER } from '../../core/model/messages/leadership.ts';
-import { type ChildPeer, isMember, matchesRecord } from '../../core/model/messages/membership.ts';
+import {
+  type ChildPeer,
+  isMember,
+  MACHINE_HEADER,
+  matchesRecord,
+} from '../../core/model/messages/membership.ts';
 import type { LeadershipMode, ReplicaRecord } from '../../core/model/views/replicas.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Relay } from '../../services/connections/node/relay.ts';
+import type { MachineGate } from '../../services/enrolment/node/machine-gate.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 import type { LocalNode } from '../worker/local-node.ts';
 import type { RejectionLog } from './rejection-log.ts';
@@ -39,6 +47,7 @@ export interface UpgradeComponents {
   readonly localNode: LocalNode | null;
   readonly rejections: RejectionLog;
   readonly relay: Relay;
+  readonly machines: MachineGate;
 }
 
 export function serveUpgrades(
@@ -57,10 +66,19 @@ export function serveUpgrades(
   group.serve(server, (reason, subject) => rejections.add(reason, subject));
 
   server.onUpgrade('/mqtt', (request, socket, head) => {
-    const child = admitChild(components, isOnDemand, request, socket, matchesRecord);
+    const admit = () => admitChild(components, isOnDemand, request, socket, matchesRecord);
+    const child = admit();
     if (child === null) return;
-    if (broker) broker.accept(request, socket, head, child);
-    else refuseUpgrade(socket, 'not_found');
+    if (!broker) return refuseUpgrade(socket, 'not_found');
+    void components.machines.admit({
+      child: child.name,
+      header: request.headers[MACHINE_HEADER],
+      address: clientAddressOf(request),
+      // Checked again, because the child may have been revoked during a probe.
+      accept: () =>
+        socket.destroyed || !admit() ? null : broker.accept(request, socket, head, child),
+      refuse: () => refuseUpgrade(socket, 'identity_in_use'),
+    });
   });
 
   server.onUpgrade(STREAMS_PATH, (request, socket, head) => {

@@ -13,6 +13,7 @@ import { REPLICA_FEATURES } from '../../features/replica.ts';
 import type { Store } from '../../ports/store.ts';
 import { PublishedServices } from '../../services/connections/node/published-services.ts';
 import { Relay } from '../../services/connections/node/relay.ts';
+import { MachineGate } from '../../services/enrolment/node/machine-gate.ts';
 import type { PolicyFile } from '../../services/scheduling/node/policy-file.ts';
 import { createDiscoveryResponder } from '../discovery/responder.ts';
 import { quietLogger } from '../quiet-logger.ts';
@@ -25,6 +26,7 @@ import { orchestratorName, type Profile } from '../up/profile.ts';
 import type { NodeComponents, NodeSettings } from '../up/run-node.ts';
 import type { RunningAgent } from '../worker/agent.ts';
 import { LocalNode } from '../worker/local-node.ts';
+import { claimLead } from './claim-lead.ts';
 import { AdminToken } from './first-start.ts';
 import { OrchestratorApi } from './orchestrator-api.ts';
 import { OrchestratorListener } from './orchestrator-listener.ts';
@@ -98,7 +100,12 @@ export async function startOrchestrator(
     { ...shared, features, parent, localNode, published, relay },
     init,
   );
-  const port = new OrchestratorListener({ ...shared, api, localNode, relay }, profile);
+  const machines = new MachineGate({
+    ...shared,
+    claimLead: () => claimLead(replica, profile.leadership),
+    submit: (request) => driver.submit(request),
+  });
+  const port = new OrchestratorListener({ ...shared, api, localNode, machines, relay }, profile);
   const maintenance = new ReplicaMaintenance({ ...shared, parent, port }, uid, settings);
   const adminToken = new AdminToken(shared, profile);
   // Loaded only when needed, because most orchestrators serve no DNS queries.
@@ -121,6 +128,7 @@ export async function startOrchestrator(
     createDiscoveryResponder({ ...shared, ownPort }, profile.listen),
     createCertificateRenewal({ ...shared, maintenance, port }),
     maintenance,
+    machines,
     ...features.all,
     relay,
     published,

@@ -86,6 +86,8 @@ const profileSchema = z.object({
   position: z.optional(positionSchema),
   /** A file with the position of a machine that moves. */
   positionFrom: z.optional(z.string()),
+  /** A file with the machine's serial number, which replaces the firmware's. */
+  serialFrom: z.optional(z.string()),
   address: z.optional(z.string()),
   /** The port for service connections from other nodes. If 0 or missing, the node accepts none. */
   peerPort: z.optional(z.int()),

@@ -106,7 +106,7 @@ function addJoinFlags(command: Command): void {
     )
     .option(
       '--serial-from <FILE>',
-      "with --enrol: file with the serial number (default: the firmware's)",
+      "file with the machine's serial number (default: the firmware's)",
     )
     .option(
       '--token-file <FILE>',
@@ -242,7 +242,7 @@ export function parseFlags(
     ),
     parent: ifGiven(flags.parent, (text) => refuseToken(text, '--parent')),
     enrol: ifGiven(flags.enrol, parseEnrolUrl),
-    serialFrom: flags.serialFrom,
+    serialFrom: ifGiven(flags.serialFrom, (file) => resolve(file)),
     tokenFile: flags.tokenFile,
     works: flags.worker ? undefined : false,
     listen: flags.listen,

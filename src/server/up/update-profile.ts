@@ -208,6 +208,7 @@ function mergeSettings(
       'positionFrom',
       options.positionFrom ?? (options.position ? undefined : stored?.positionFrom),
     ),
+    ...optional('serialFrom', options.serialFrom ?? stored?.serialFrom),
     ...optional('address', options.address ?? stored?.address),
     ...optional('peerPort', options.peerPort ?? stored?.peerPort),
     ...optional('load', options.load ?? stored?.load),

@@ -4,6 +4,9 @@ import type { TokenRole } from '../token.ts';
 export const CHILD_KINDS = ['node', 'cluster'] as const;
 export type ChildKind = (typeof CHILD_KINDS)[number];
 
+/** The header of an uplink in which a child describes its machine (ADR 0103). */
+export const MACHINE_HEADER = 'tendril-machine';
+
 export interface TokenRecord {
   readonly id: string;
   /** The SHA-256 hash of the token's secret, in hex. */

@@ -15,6 +15,10 @@ export const ALERT_TYPES = [
   'BackupVerifyFailed',
   'OrchestratorBackupFailed',
   'SiteContested',
+  'SiteCloned',
+  'NodeCloned',
+  'SiteMoved',
+  'NodeMoved',
   'Declared', // the condition of an Alert resource
 ] as const;
 export type AlertType = (typeof ALERT_TYPES)[number];

@@ -161,7 +161,11 @@ export function applyRecovery(
   const skipped = NUMBERS_LEFT_OUT + Math.max(0, Math.floor((atMs - state.createdAtMs) / 1000));
   state.nextNumber += skipped;
   for (const part of state.parts) part.skipNumbers?.(skipped);
-  for (const child of state.children.values()) child.awaitsVolumeReport = true;
+  for (const child of state.children.values()) {
+    child.awaitsVolumeReport = true;
+    // A machine that was refused at the time of the backup may have been approved since.
+    if (child.machines) child.machines = { ...child.machines, unapproved: [] };
+  }
   for (const service of state.services.values()) {
     const placed = state.instancesOf(service.key).filter(({ child }) => child !== null);
     const generations = placed.map(({ generation }) => generation);

@@ -3,6 +3,7 @@
  * renamed.
  */
 
+import type { MemberMachines } from '../../../services/enrolment/core/member-machines.ts';
 import type { SiteStatus } from '../../../services/sites/core/overview.ts';
 import type { ClockHistory } from '../../base/clock-history.ts';
 import type { CountChange } from '../../model/autoscale.ts';
@@ -437,6 +438,8 @@ export interface ChildState {
   sentSecrets?: readonly SentSecret[] | undefined;
   /** The ids of the join tokens that the cluster's last revocation has deleted. */
   revokedTokens?: readonly string[] | undefined;
+  /** The hardware that the child runs on, and its copies (ADR 0103). */
+  machines?: MemberMachines | undefined;
   /** Set by a restore: the child may have volumes that this log has not recorded. */
   awaitsVolumeReport?: true | undefined;
   /** The volumes that an operator has restored to the child, which may then attract services. */

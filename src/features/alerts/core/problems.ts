@@ -43,6 +43,8 @@ const traffic = {
   severity: 'warning',
   predicate: 'is using up its traffic budget',
 } as const;
+const cloned = { ...machine, severity: 'critical', predicate: 'runs on two machines' } as const;
+const moved = { ...machine, severity: 'warning', predicate: 'runs on other hardware' } as const;
 const service = { kind: 'service', permission: 'services.read' } as const;
 const backup = { ...service, kind: 'application', severity: 'warning' } as const;
 
@@ -64,6 +66,10 @@ export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
     severity: 'critical',
     predicate: 'is claimed by a second machine',
   },
+  SiteCloned: { ...cloned, kind: 'site' },
+  NodeCloned: { ...cloned, kind: 'node' },
+  SiteMoved: { ...moved, kind: 'site' },
+  NodeMoved: { ...moved, kind: 'node' },
   OrchestratorBackupFailed: {
     ...machine,
     kind: 'orchestrator',

@@ -14,6 +14,7 @@ import type { OrchestratorContext } from '../../../core/orchestrator/context.ts'
 import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { isRemoved } from '../../../services/applications/core/members.ts';
+import { warnOfMachines } from '../../../services/enrolment/core/member-machines.ts';
 import { linkSettingsOf } from '../../../services/links/core/declared-links.ts';
 import {
   assessHealth,
@@ -111,7 +112,12 @@ export class SymptomFinder {
     for (const name of this.#children) {
       const child = children.get(name);
       const found = child
-        ? [...findAtChild(child, views), ...findAtLink(child, views), ...findReported(name, views)]
+        ? [
+            ...findAtChild(child, views),
+            ...findAtLink(child, views),
+            ...findAtMachines(child),
+            ...findReported(name, views),
+          ]
         : [];
       if (found.length === 0) this.#children.delete(name);
       for (const symptom of found) symptoms.push(symptom);
@@ -219,6 +225,15 @@ function findAtLink({ record, traffic }: ChildState, { nowMs, state }: ViewConte
   if (reason === null) return [];
   const type = kind === 'node' ? 'NodeTraffic' : 'SiteTraffic';
   return [{ type, name, level: 0, source: OWN_SOURCE, reason, delayMs: 0 }];
+}
+
+function findAtMachines({ machines, record: { kind, name } }: ChildState): Symptom[] {
+  if (!machines?.unapproved.length) return [];
+  return (['Cloned', 'Moved'] as const).flatMap((problem) => {
+    const reason = warnOfMachines(machines, problem);
+    const type = `${kind === 'node' ? 'Node' : 'Site'}${problem}` as const;
+    return reason === null ? [] : { type, name, level: 0, source: OWN_SOURCE, reason, delayMs: 0 };
+  });
 }
 
 /** The alerts that the child, and the clusters below it, report while they are online. */

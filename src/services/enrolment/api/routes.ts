@@ -75,7 +75,7 @@ function operatorRoutes(api: Api, service: EnrolmentService): void {
         operationId: 'approveMachine',
         summary: 'Lets a machine join this orchestrator with a name and a role',
         description:
-          'If the machine waits at another orchestrator, send the response there as a referral.',
+          'If the machine waits at another orchestrator, send the response there as a referral. A machine that is listed with a `member` needs that name, and keeps its role.',
         tags,
         params: machineParamsSchema,
         body: approveBodySchema,

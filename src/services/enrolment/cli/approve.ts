@@ -21,7 +21,7 @@ export function register(group: Command, shell: Shell): void {
   const command = group
     .command('approve')
     .description(
-      'Lets a machine from `tendril get enrolments` join as a new site, or with --site as a node of that site. See docs/how-to/enrolment.md.',
+      'Lets a machine from `tendril get enrolments` join as a new site, or with --site as a node of that site. A moved or copied card keeps its name and role. See docs/how-to/enrolment.md.',
     )
     .argument('<machine>', 'its ID, serial number or MAC address')
     .option('--name <name>', 'name of the site or node (default for a node: box-ID)')
@@ -37,7 +37,23 @@ export function register(group: Command, shell: Shell): void {
   ).action((written: string, flags: ApproveFlags, called: Command) =>
     withClient(shell, called, async (client) => {
       const { transport } = client;
-      const { address, cluster, id } = await locateMachine(client, written);
+      const { address, cluster, id, member } = await locateMachine(client, written);
+      const path = `/v1/enrolments/${id}`;
+      const report = (subject: string) => {
+        shell.stdout.write(
+          printable(`${subject} approved: ${shortenMachineId(id)} at ${address}\n`),
+        );
+      };
+      if (member !== undefined) {
+        if (cluster.length < transport.cluster.length)
+          throw new CodedError(
+            'conflict',
+            `this machine has the data of ${member}; approve it at the parent of ${member}`,
+          );
+        const body = { name: flags.name ?? member, role: 'worker' }; // the role is ignored
+        await transport.json('PUT', `${path}/approval`, { body });
+        return report([...cluster, member].join('/'));
+      }
       const name = flags.name ?? `box-${shortenMachineId(id)}`;
       const role = flags.role ?? (transport.cluster.length > 0 ? 'worker' : 'site');
       if (role === 'site' && flags.name === undefined)
@@ -45,15 +61,13 @@ export function register(group: Command, shell: Shell): void {
           'invalid_request',
           'a new site needs --name, and a node of a site needs --site',
         );
-      const path = `/v1/enrolments/${id}`;
       const response = await transport.json('PUT', `${path}/approval`, { body: { name, role } });
       if (cluster.length < transport.cluster.length)
         await transport.json('PUT', `${path}/referral`, {
           cluster,
           body: accept(referralSchema, response),
         });
-      const subject = [role === 'site' ? role : 'node', ...transport.cluster, name].join('/');
-      shell.stdout.write(`${subject} approved: ${shortenMachineId(id)} at ${printable(address)}\n`);
+      report([role === 'site' ? role : 'node', ...transport.cluster, name].join('/'));
     }),
   );
 }

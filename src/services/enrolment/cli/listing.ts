@@ -60,7 +60,7 @@ export const listing: KindListing<WaitingMachine> = {
       ['ID', shortenMachineId(machine.id)],
       ['Serial number', machine.serial ?? ''],
       ['MAC addresses', machine.macAddresses.join(', ')],
-      ['Host name', machine.hostname],
+      [machine.member === undefined ? 'Host name' : 'Identity', machine.hostname],
       ['Address', machine.address],
       ['Token', machine.tokenId],
       ['Waiting for', formatAge(nowMs - machine.sinceMs)],

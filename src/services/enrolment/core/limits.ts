@@ -9,4 +9,8 @@ export const enrolmentLimits = {
   macAddresses: 8,
   /** The characters of a waiting machine's last error. Protects the leader's memory. */
   joinProblemLength: 300,
+  /** The approved machines of a member, and also its unapproved ones. Protects the state's size. */
+  machinesPerMember: 32,
+  /** The log entries about one member's machines within 30 seconds. Protects the disk. */
+  machineWrites: 8,
 } as const;

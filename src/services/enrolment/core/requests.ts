@@ -2,8 +2,10 @@
 
 import { ok } from '../../../core/base/result.ts';
 import { createToken } from '../../../core/orchestrator/access/token-requests.ts';
+import { subjectOf } from '../../../core/orchestrator/children/children.ts';
 import {
   needsSystemWrite,
+  notAudited,
   type RequestDefinitions,
   type RequiredPermission,
 } from '../../../core/orchestrator/requests/definition.ts';
@@ -14,6 +16,12 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { declaredChildNames } from '../../values/core/reserved-names.ts';
 import { decideEnrolment } from './decide.ts';
 import { enrolmentLimits } from './limits.ts';
+import {
+  changeMachines,
+  explainUnapproved,
+  type MachineChange,
+  NO_MACHINES,
+} from './member-machines.ts';
 import { type Referral, shortenMachineId } from './schema.ts';
 import { EnrolmentTable, findClaim, storeClaim } from './state.ts';
 
@@ -31,6 +39,7 @@ interface ApprovedMachine {
 export type EnrolmentRequest =
   | ({ readonly type: 'approveMachine' } & ApprovedMachine)
   | { readonly type: 'referMachine'; readonly machine: string; readonly referral: Referral }
+  | { readonly type: 'recordMachine'; readonly child: string; readonly change: MachineChange }
   | { readonly type: 'claimSerial'; readonly machine: string; readonly serial: string };
 
 const common = {
@@ -49,8 +58,26 @@ export const ENROLMENT_REQUESTS: RequestDefinitions<EnrolmentRequest> = {
   approveMachine: {
     ...common,
     audit: ({ machine, name, role }) => describeAction('approve', machine, { name, role }),
-    apply: approveMachine,
+    apply(state, request, changes, atMs) {
+      for (const [child, { machines }] of state.children) {
+        const machine = machines?.unapproved.find(({ id }) => id === request.machine);
+        if (!machine) continue;
+        if (child !== request.name)
+          return refuseRequest(
+            'conflict',
+            `this machine has the data of ${child}; another name needs an empty data directory`,
+          );
+        return recordMachine(
+          state,
+          { child, change: { type: 'approved', machine } },
+          changes,
+          atMs,
+        );
+      }
+      return approveMachine(state, request, changes, atMs);
+    },
   },
+  recordMachine: { ...common, needs: needsSystemWrite, audit: notAudited, apply: recordMachine },
   referMachine: {
     ...common,
     audit: ({ machine, referral: { name, parent } }) =>
@@ -122,6 +149,26 @@ function approveMachine(
   state.part(EnrolmentTable).referrals.delete(machine);
   storeClaim(state, name, { machine });
   return created;
+}
+
+function recordMachine(
+  state: OrchestratorState,
+  { change, child }: { readonly child: string; readonly change: MachineChange },
+  changes: Changes,
+  atMs: number,
+): RequestResult {
+  const member = state.children.get(child);
+  const before = member?.machines ?? NO_MACHINES;
+  const after = changeMachines(before, change, atMs);
+  if (!member || member.record.isRevoked || !after) return ok({ effect: 'unchanged', name: child });
+  member.machines = after;
+  changes.changedChildren.add(child);
+  for (const machine of after.unapproved)
+    if (!before.unapproved.includes(machine))
+      changes.event(subjectOf(member), explainUnapproved(after, machine), 'warning');
+  if (change.type === 'approved')
+    changes.event(subjectOf(member), `approved the machine at ${change.machine.address}`);
+  return ok({ effect: 'changed', name: child });
 }
 
 function refuseApproved(id: string): RequestResult {

@@ -4,12 +4,11 @@ import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { isServerAddress } from '../../../core/base/urls.ts';
 import { siteAsClusterSchema } from '../../../core/model/spec/fields.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
-import { serialSchema } from '../../sites/core/serial.ts';
+import { MAC_PATTERN, serialSchema } from '../../sites/core/serial.ts';
 import { enrolmentLimits } from './limits.ts';
 
 /** The longest time between two polls of a waiting machine. */
 export const POLL_MS_MAX = 30_000;
-export const MAC_PATTERN = /^[0-9a-f:]{17}$/;
 
 const hashSchema = z.string().check(z.regex(/^[0-9a-f]{64}$/, 'expected 64 hex digits'));
 export const secretSchema = z.string().check(z.regex(/^[\w-]{43}$/));
@@ -23,6 +22,17 @@ const factsSchema = z.object({
     .check(maxItems(enrolmentLimits.macAddresses)),
 });
 export type EnrolmentFacts = z.output<typeof factsSchema>;
+export type Hardware = Omit<EnrolmentFacts, 'hostname'>;
+
+/** What a member says about itself when it opens its uplink (ADR 0103). */
+export const machineHeaderSchema = z.object({
+  /** The id of the data directory. */
+  uid: boundedString(64),
+  /** A random id of the process. */
+  run: boundedString(64),
+  serial: factsSchema.shape.serial,
+  macAddresses: factsSchema.shape.macAddresses,
+});
 
 export const enrolRequestSchema = z.object({
   token: boundedString(256),
@@ -63,6 +73,8 @@ const waitingMachineSchema = z.strictObject({
   /** The IP address from which the machine has connected. */
   address: z.string(),
   tokenId: z.string(),
+  /** For a moved or copied data directory: the node or site whose identity the machine has. */
+  member: z.optional(z.string()),
   sinceMs: z.number(),
   /** Why the machine waits in spite of a declaration or an approval. Otherwise empty. */
   reason: z.string(),

@@ -1,8 +1,10 @@
 /** The replicated state of enrolment. Approvals are not here, because they are join tokens. */
+
 import type { StateQueries } from '../../../core/orchestrator/state/queries.ts';
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
 import { declaredSite } from '../../sites/core/declared-sites.ts';
-import { type Referral, shortenMachineId } from './schema.ts';
+import { explainUnapproved, NO_MACHINES } from './member-machines.ts';
+import { type Referral, shortenMachineId, type WaitingMachine } from './schema.ts';
 
 interface SiteClaim {
   /** Distinguishes the Site from a later one with the same name. */
@@ -61,4 +63,15 @@ export const enrolmentQueries: StateQueries = {
 /** Call this when a site is removed, since a thief of its box knows the serial number. */
 export function spendSerial(state: OrchestratorState, site: string): void {
   if (declaredSite(state, site)?.spec.enrol && !findClaim(state, site)) storeClaim(state, site, {});
+}
+
+/** The moved and refused machines of all members, as entries of the waiting list. */
+export function listUnapproved(state: OrchestratorState): WaitingMachine[] {
+  return [...state.children].flatMap(([member, { machines = NO_MACHINES }]) =>
+    machines.unapproved.map((machine) => {
+      const { refusedFor: _, uid: __, ...listed } = machine;
+      const reason = `${member}: ${explainUnapproved(machines, machine)}`;
+      return { ...listed, hostname: member, tokenId: '', member, reason };
+    }),
+  );
 }

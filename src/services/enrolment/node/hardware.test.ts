@@ -1,8 +1,8 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { readHardware } from './hardware.ts';
+import { readBuiltInHardware, readHardware } from './hardware.ts';
 
 const MAC = 'dc:a6:32:00:00:01';
 const NETWORK = {
@@ -27,4 +27,23 @@ test.each([
     writeFileSync(join(sysfs, path), text);
   }
   expect(await readHardware(undefined, sysfs)).toEqual({ serial, macAddresses: [MAC] });
+});
+
+test('sticks, generated addresses and a missing file do not identify a box', async () => {
+  const sysfs = mkdtempSync(join(tmpdir(), 'sysfs-'));
+  onTestFinished(() => rmSync(sysfs, { recursive: true }));
+  mkdirSync(join(sysfs, 'class/net'), { recursive: true });
+  for (const [bus, name, address] of [
+    ['platform', 'eth0', MAC],
+    ['platform', 'wlan0', '12:00:00:00:00:01'],
+    ['platform/usb1/1-1', 'eth1', '0c:5b:8f:27:9a:64'],
+    ['virtual', 'veth0', '00:16:3e:00:00:01'],
+  ] as const) {
+    const device = join(sysfs, 'devices', bus, 'net', name);
+    mkdirSync(device, { recursive: true });
+    writeFileSync(join(device, 'address'), address);
+    writeFileSync(join(device, 'addr_assign_type'), '0');
+    symlinkSync(device, join(sysfs, 'class/net', name));
+  }
+  expect(await readBuiltInHardware(join(sysfs, 'none'), sysfs)).toEqual({ macAddresses: [MAC] });
 });

@@ -1,4 +1,5 @@
 /** Responds to the polls of waiting machines. */
+
 import { certificateFingerprint } from '../../../adapters/tls/fingerprint.ts';
 import { hashSecret } from '../../../adapters/tls/token-secret.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
@@ -10,6 +11,7 @@ import { parseListen, portUrl } from '../../../server/up/listen.ts';
 import { createEnrolmentApi } from '../api/routes.ts';
 import { decideEnrolment } from '../core/decide.ts';
 import type { EnrolRequest } from '../core/schema.ts';
+import { listUnapproved } from '../core/state.ts';
 import { WaitingList } from '../core/waiting-list.ts';
 
 export const enrolmentOnReplica: ReplicaFeature = {
@@ -51,7 +53,10 @@ export const enrolmentOnReplica: ReplicaFeature = {
     return {
       api: createEnrolmentApi({
         enrol,
-        list: () => waiting.view(clock.elapsedMs()),
+        list() {
+          const { items, overflowingTokens } = waiting.view(clock.elapsedMs());
+          return { items: [...listUnapproved(core.state), ...items], overflowingTokens };
+        },
         self: () => ({
           url: portUrl(profile, parseListen(profile.listen).port),
           caFingerprint: certificateFingerprint(identity.caPem),

@@ -29,6 +29,7 @@ export const revokeSite: RequestHandler<'revokeSite'> = (state, { child }, chang
   if (record.isRevoked && tokens.length === 0) return ok({ effect: 'unchanged', name: child });
   for (const id of tokens) state.tokens.delete(id);
   member.revokedTokens = tokens;
+  member.machines = undefined;
   if (!record.isRevoked) addRevocation(state, keyIdOf(record));
   member.record = { ...record, publicKeyFingerprint: NO_KEY, isRevoked: true };
   changes.reassignedChildren.add(child);

@@ -1,6 +1,8 @@
 /** The serial numbers by which Sites recognise their boxes (ADR 0099). */
 import * as z from 'zod/mini';
 
+export const MAC_PATTERN = /^[0-9a-f:]{17}$/;
+
 /** Parsed to lower case, because labels and firmware often differ in case. */
 export const serialSchema = z
   .string('expected a string; put a number in quotes')

@@ -42,7 +42,7 @@ export function WaitingMachines() {
 }
 
 function ApproveDialog({ machine, onClose }: Closable & { readonly machine: WaitingMachine }) {
-  const [name, setName] = useState('');
+  const [name, setName] = useState(machine.member ?? '');
   const action = name === '' ? null : approveSite(machine.id, name);
   return (
     <ActionDialog
