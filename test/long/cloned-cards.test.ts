@@ -175,3 +175,22 @@ test('a restored root does not refuse a machine that was approved after its back
   await edge.root.start();
   await untilShown('get enrolments', /has moved from sn-a/);
 });
+
+test.each(['worker', 'cluster', 'voter'] as const)(
+  'a %s whose host name is taken joins with a suffix',
+  async (role) => {
+    const [a, b] = [await addBox('a'), await addBox('b')];
+    await a.start(await joinFlags('worker'));
+    const flags = await joinFlags(role);
+    await expect(b.start([...flags, '--name', 'raspberrypi'])).rejects.toThrow('before it was up');
+    await b.start(flags);
+    const readName = () => b.log.findLast(({ msg }) => msg === 'up')?.name;
+    const name = readName();
+    expect(name).toMatch(/^raspberrypi-[0-9a-f]{6}$/);
+    await b.kill();
+    // Without its settings, the box is where a lost response would have left it.
+    execFileSync('find', [b.directory, '-name', '*node.json*', '-delete']);
+    await b.start(flags);
+    expect(readName()).toBe(name);
+  },
+);

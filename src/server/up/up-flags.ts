@@ -94,7 +94,10 @@ function addJoinFlags(command: Command): void {
       '--data-dir <DIR>',
       'directory for all data (TENDRIL_DATA_DIR; default: /var/lib/tendril, or ~/.local/share/tendril)',
     )
-    .option('--name <NAME>', 'name of the node (default: the host name)')
+    .option(
+      '--name <NAME>',
+      'name of the node (default: the host name, with a suffix if that is taken)',
+    )
     .option('--join <URL>', 'join this orchestrator as a worker: https://HOST:7443; needs a token')
     .option(
       '--parent <URL>',

@@ -10,6 +10,7 @@ import type { LeadershipMode, ReplicaRole } from '../../core/model/views/replica
 import type { Clock } from '../../ports/clock.ts';
 import type { Store } from '../../ports/store.ts';
 import { type DnsSettings, settleDns } from '../../services/self-organising/node/dns-settings.ts';
+import { readMemberKey } from '../membership.ts';
 import { checkLog } from '../replica/log.ts';
 import { readReplicaKey, replicaIdOf } from '../replica/replica-identity.ts';
 import { joinAsReplica, joinParent } from './join.ts';
@@ -122,15 +123,18 @@ export async function updateProfile(
     orchestrates,
     uid: stored?.uid ?? (await newUid(store, isReplica)),
   });
-  const profile = isReplica
-    ? await joinAsReplica(components, base, {
-        url: options.join ?? '',
-        role: options.role ?? 'voter',
-        token,
-      })
-    : url === undefined
-      ? base
-      : { ...base, parent: await joinParent(components, base, { url, token }) };
+  const joinAs = async (name: string): Promise<Profile> => {
+    const named = { ...base, name };
+    if (url === undefined) return named;
+    return isReplica
+      ? joinAsReplica(components, named, { url, role: options.role ?? 'voter', token })
+      : { ...named, parent: await joinParent(components, named, { url, token }) };
+  };
+  const profile = await joinAs(base.name).catch(async (error: unknown) => {
+    const isDefault = stored === null && options.name === undefined;
+    if (!isDefault || !mayNeedSuffix(error)) throw error;
+    return joinAs(addSuffix(base.name, await (isReplica ? readReplicaKey : readMemberKey)(store)));
+  });
   // Stored now, because a node must not forget that it has joined. Other changes are only stored
   // once the node runs with them, since a new port may be in use.
   if (stored === null || profile.parent !== parent || profile.group !== stored.group)
@@ -254,6 +258,16 @@ async function readToken(file: string, hasJoined: boolean): Promise<string | und
       error,
     );
   }
+}
+
+/** The node itself may have used up the token, in a join with a suffix whose response was lost. */
+function mayNeedSuffix(error: unknown): boolean {
+  return error instanceof CodedError && ['name_taken', 'token_used_up'].includes(error.code);
+}
+
+/** The suffix comes from the stored key, so that a retry joins under the same name (ADR 0103). */
+function addSuffix(name: string, keyPem: string): string {
+  return `${trimHyphens(name.slice(0, 56))}-${replicaIdOf(keyPem).slice(0, 6)}`;
 }
 
 /** Derives a valid node name from the machine's host name. */
