@@ -40,7 +40,8 @@ let clock: VirtualClock;
 let parent: ParentInfo;
 let membership: ParentMembership;
 
-const open = () => openMembership({ store, clock, logger: silentLogger }, { name: 'n1', parent });
+const open = () =>
+  openMembership({ store, clock, logger: silentLogger }, { name: 'n1', parent, machine: PROFILE });
 const certificate = () => Buffer.from(disk.content.documents.get('member.pem') ?? []).toString();
 
 beforeEach(async () => {
@@ -101,7 +102,7 @@ it('a replica that never had the link learns the URLs from the log', async () =>
       events,
       hooks: () => [],
     },
-    'n1',
+    { name: 'n1', machine: PROFILE },
   );
   await connection.start();
   onTestFinished(() => connection.stop());

@@ -23,7 +23,11 @@ import { Renewal } from '../drivers/renewal.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { Store } from '../ports/store.ts';
-import { CopyGuard, readMachineHeaders } from '../services/enrolment/node/own-machine.ts';
+import {
+  CopyGuard,
+  type OwnMachine,
+  readMachineHeaders,
+} from '../services/enrolment/node/own-machine.ts';
 import { KeepaliveSearch } from '../services/links/core/keepalive.ts';
 import { readParentUrls, readText, writeParentUrls, writeText } from './documents.ts';
 import { systemRandom } from './random.ts';
@@ -206,6 +210,7 @@ export interface MembershipComponents {
 export interface MembershipInit {
   readonly name: string;
   readonly parent: ParentInfo;
+  readonly machine: OwnMachine;
   /** An address that the operator has given, which is tried if the known ones do not work. */
   readonly givenUrl?: string | undefined;
 }
@@ -223,7 +228,7 @@ export async function openMembership(
   });
   const stored = await readIdentity(store);
   const search = createParentSearch(components, replicas, { ...init, caPem: stored.caPem });
-  const headers = await readMachineHeaders(store);
+  const headers = await readMachineHeaders(init.machine);
   const guard = new CopyGuard();
   const atParent = searchOnFailure(replicas, search, guard);
   const identity = new RenewedIdentity(components, atParent, stored);

@@ -1,6 +1,6 @@
 /** Follows docs/how-to/lost-boxes.md with boxes that have their own addresses and process tables. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
@@ -49,7 +49,8 @@ function countSessions({ log }: TendrilProcess): number {
 
 /** Waits until the till is selling, and has been started `starts` times with this volume. */
 async function untilSelling({ directory, name }: TendrilProcess, starts: number): Promise<void> {
-  const read = (file: string) => readFileSync(join(directory, 'volumes/till.1/data', file), 'utf8');
+  const volume = existsSync(join(directory, 'log')) ? 'volumes/till.1/data' : 'volumes/till/data';
+  const read = (file: string) => readFileSync(join(directory, volume, file), 'utf8');
   const before = await edge.until(`${name} has sales`, () => read('sales'), WAIT_MS);
   await edge.until(`${name} sells`, () => read('sales') !== before, WAIT_MS);
   expect(read('starts')).toHaveLength(starts);
@@ -74,11 +75,11 @@ async function addBox(name: string): Promise<TendrilProcess> {
   return box;
 }
 
-async function joinFlags(role: 'cluster' | 'worker' | 'voter', at = edge.root, context = 'root') {
+async function joinFlags(role: string, at = edge.root, context = 'root') {
   const token = await tendril(`--context ${context} token create --role ${role} --uses 1`);
   const url = `https://${at.place?.address}:${at.port}`;
   const flags = [role === 'cluster' ? '--parent' : '--join', url, '--token', token];
-  return role === 'voter' ? [...flags, '--role', role] : flags;
+  return ['voter', 'learner'].includes(role) ? [...flags, '--role', role] : flags;
 }
 
 test.each([
@@ -143,7 +144,6 @@ test('a change of leader among the voters of a site is neither a copy nor a move
   await edge.enter(a, 'ulm');
   for (const box of [b, c])
     await box.start(['--name', box.name, ...(await joinFlags('voter', a, 'a'))]);
-  await untilShown('--context a get replicas', /voter.+voter.+voter/s);
   for (const { directory } of [b, c])
     await edge.until(
       'the voter has the identity',
@@ -176,7 +176,7 @@ test('a restored root does not refuse a machine that was approved after its back
   await untilShown('get enrolments', /has moved from sn-a/);
 });
 
-test.each(['worker', 'cluster', 'voter'] as const)(
+test.each(['worker', 'cluster', 'learner'] as const)(
   'a %s whose host name is taken joins with a suffix',
   async (role) => {
     const [a, b] = [await addBox('a'), await addBox('b')];

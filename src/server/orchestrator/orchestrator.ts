@@ -81,8 +81,7 @@ export async function startOrchestrator(
   replica.events.on('childConnected', (child) => shared.streams.repeat(child));
   const parent = new ParentConnection(
     { ...shared, hooks },
-    orchestratorName(profile),
-    settings.givenUrls.parent,
+    { name: orchestratorName(profile), givenUrl: settings.givenUrls.parent, machine: profile },
   );
   const { uid } = profile;
   const wakeService = (name: string) => api.wakeService(name, null);

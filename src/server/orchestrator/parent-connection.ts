@@ -19,6 +19,7 @@ import type { Logger } from '../../ports/logger.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Uplink } from '../../ports/uplink.ts';
 import {
+  type MembershipInit,
   openMembership,
   type ParentEndpoint,
   type ParentMembership,
@@ -44,17 +45,15 @@ export interface ParentConnectionComponents {
 
 export class ParentConnection implements Subsystem {
   readonly #components: ParentConnectionComponents;
-  readonly #name: string;
-  readonly #givenUrl: string | undefined;
+  readonly #init: Omit<MembershipInit, 'parent'>;
   #membership: ParentMembership | null = null;
   #endorsements: ClusterEndorsements | null = null;
   #learnedUrls: readonly string[] = [];
 
-  /** `name` is the orchestrator's name. For `givenUrl`, see `MembershipInit`. */
-  constructor(components: ParentConnectionComponents, name: string, givenUrl?: string) {
+  /** `init.name` is the orchestrator's name. */
+  constructor(components: ParentConnectionComponents, init: Omit<MembershipInit, 'parent'>) {
     this.#components = components;
-    this.#name = name;
-    this.#givenUrl = givenUrl;
+    this.#init = init;
     components.events.on('stateChanged', () => this.#learnUrlsFromLog());
   }
 
@@ -84,7 +83,7 @@ export class ParentConnection implements Subsystem {
     const { driver, hooks, store } = this.#components;
     const parent = (await readProfile(store))?.parent ?? null;
     if (this.#membership !== null || parent === null) return;
-    const init = { name: this.#name, parent, givenUrl: this.#givenUrl };
+    const init = { ...this.#init, parent };
     this.#membership = await openMembership(this.#components, init);
     this.#learnUrlsFromLog();
     const { keyPem } = this.#membership;

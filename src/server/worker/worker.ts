@@ -24,7 +24,12 @@ export async function startWorker(
       'this worker has no record of the orchestrator that it joined',
     );
   const givenUrl = settings.givenUrls.parent;
-  const membership = await openMembership(components, { name, parent, givenUrl });
+  const membership = await openMembership(components, {
+    name,
+    parent,
+    givenUrl,
+    machine: settings.profile,
+  });
   const worker = await runWorker({ ...components, membership }, settings);
   return { ...worker, stop: () => closeAll([worker.stop, () => membership.close()]) };
 }

@@ -38,7 +38,12 @@ export async function startPoolNode(
     warnOfRestored(logger, FORMATION);
   const updateFormationSpare = () => updateSpare(store, FORMATION);
   const givenUrl = settings.givenUrls.parent;
-  const home = await openMembership(components, { name, parent, givenUrl });
+  const home = await openMembership(components, {
+    name,
+    parent,
+    givenUrl,
+    machine: settings.profile,
+  });
   const files = new ClusterDirectory({ clock, home, logger }, settings.directory, settings.profile);
   const current = settings.services.get(microCloudsInProcess);
   const node = new PoolNodeDriver<Profile, Omit<NodeParts, 'api'>>(

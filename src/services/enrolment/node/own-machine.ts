@@ -2,19 +2,21 @@
 import { randomBytes } from 'node:crypto';
 import { CodedError } from '../../../core/model/errors.ts';
 import { MACHINE_HEADER } from '../../../core/model/messages/membership.ts';
-import type { Store } from '../../../ports/store.ts';
 import type { Uplink } from '../../../ports/uplink.ts';
-import { readProfile } from '../../../server/up/profile.ts';
+import type { Profile } from '../../../server/up/profile.ts';
 import { readBuiltInHardware } from './hardware.ts';
 
 /** The same for all memberships of this process, which a change of role opens again. */
 const run = randomBytes(8).toString('hex');
 
-export async function readMachineHeaders(store: Store): Promise<Record<string, string>> {
-  const profile = await readProfile(store);
-  if (!profile) return {};
-  const hardware = await readBuiltInHardware(profile.serialFrom);
-  return { [MACHINE_HEADER]: JSON.stringify({ uid: profile.uid, run, ...hardware }) };
+export type OwnMachine = Pick<Profile, 'uid' | 'serialFrom'>;
+
+export async function readMachineHeaders({
+  serialFrom,
+  uid,
+}: OwnMachine): Promise<Record<string, string>> {
+  const hardware = await readBuiltInHardware(serialFrom);
+  return { [MACHINE_HEADER]: JSON.stringify({ uid, run, ...hardware }) };
 }
 
 /**
