@@ -239,10 +239,7 @@ export async function openMembership(
     new MqttUplink(
       { clock, warn: (message, details) => logger.warn(details, message) },
       {
-        addresses:
-          broker === undefined
-            ? replicas
-            : new Addresses({ configured: broker, random: systemRandom }),
+        addresses: broker ? new Addresses({ configured: broker, random: systemRandom }) : replicas,
         name,
         tls: () => dialOptions(identity.present),
         search: keepalive,

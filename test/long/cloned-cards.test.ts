@@ -1,4 +1,4 @@
-/** Follows docs/how-to/lost-boxes.md with boxes that have their own addresses and process tables. */
+/** Follows docs/how-to/lost-boxes.md. Each box has its own address and process table. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
