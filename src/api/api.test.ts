@@ -27,7 +27,7 @@ beforeAll(async () => {
           caPem: '-----BEGIN B',
           orchestratorName: 'root',
         }),
-      renew: () => Promise.resolve({ certificatePem: '-----BEGIN A' }),
+      renew: () => Promise.resolve({ certificatePem: '-----BEGIN A', caPem: '-----BEGIN B' }),
     },
   });
 });

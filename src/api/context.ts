@@ -16,6 +16,7 @@ import type { FairQueue } from '../core/base/collections/fair-queue.ts';
 import type { limits } from '../core/base/limits/limits.ts';
 import type { ErrorCode } from '../core/model/errors.ts';
 import type {
+  CaHistory,
   Endorsement,
   IssuedCertificates,
   JoinResponse,
@@ -70,8 +71,7 @@ declare module 'fastify' {
 /**
  * Accepts new children and renews their certificates (src/drivers/orchestrator/join-handler.ts).
  */
-export interface JoinService {
-  readonly caPem: string;
+export interface JoinService extends CaHistory {
   /** The owner of the client's certificate, or null if the client presented none. */
   peerOf(socket: unknown): ChildPeer | { readonly refused: string } | null;
   /** Renews a child's certificate. Rejects with a CodedError. */

@@ -97,6 +97,7 @@ test('only public routes and the routes for certificates need no token', () => {
     '/v1/install/script',
     '/v1/join',
     '/v1/renew',
+    '/v1/renew/confirm',
   ]);
 });
 

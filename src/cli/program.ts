@@ -7,7 +7,7 @@ import { nearest } from '../core/base/nearest.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { calledCommand, isCalled } from './called-command.ts';
 import { COMMANDS, type CommandEntry, GROUPS, HELP_GROUP, SUBCOMMANDS } from './command-list.ts';
-import { requireFullPackage } from './context/cli-only.ts';
+import { requireLocal } from './context/cli-only.ts';
 import { EXIT_CODES, Exit, exitCodeOf } from './exit-codes.ts';
 import { translateCommand, translateOption, translateSimilarCommand } from './foreign-commands.ts';
 import { aliasOption, durationOption } from './options.ts';
@@ -38,21 +38,15 @@ export async function buildProgram(
         if (command && name === entry.name) (await load()).register(command, shell);
       command?.helpGroup(entry.group).summary(entry.summary);
       if (entry.isLocal)
-        command?.hook('preAction', (called) => {
-          requireFullPackage(shell, `tendril ${entry.name}`);
-          refuseSite(called);
-        });
+        command?.hook('preAction', (called) =>
+          requireLocal(shell, called, `tendril ${entry.name}`),
+        );
     } else {
       program.command(entry.name).summary(entry.summary).helpGroup(entry.group);
     }
   }
   addHints(program);
   return program;
-}
-
-function refuseSite(command: Command): void {
-  if (command.optsWithGlobals().site !== undefined)
-    throw new InvalidArgumentError(`${command.name()} acts only on this machine; omit --site`);
 }
 
 function programWithFlags(shell: Shell): Command {

@@ -9,6 +9,7 @@ import type { UploadGuard } from '../cli/upload-guard.ts';
 import { must } from '../core/base/assert.ts';
 import type { BlobReference } from '../core/model/spec/artifact.ts';
 import { applicationCli } from '../services/applications/cli/feature.ts';
+import { authorityCli } from '../services/authority/cli/feature.ts';
 import { enrolmentCli } from '../services/enrolment/cli/feature.ts';
 import { siteCli } from '../services/sites/cli/feature.ts';
 import { alertCli } from './alerts/cli/feature.ts';
@@ -34,6 +35,7 @@ export const CLI_FEATURES: readonly CliFeature[] = [
   alertCli,
   telemetryCli,
   recoveryCli,
+  authorityCli,
   enrolmentCli,
 ];
 

@@ -1,6 +1,7 @@
 /** What features add to the messages between a child and its parent, and between replicas. */
 
 import type { MessageFeature } from '../core/model/messages/feature-fields.ts';
+import { authorityFields } from '../services/authority/core/message-fields.ts';
 import {
   linkMessageFields,
   linkMessages,
@@ -56,6 +57,7 @@ export const FEATURE_FIELDS = {
   desired: {
     ...microCloudFields.desired,
     ...taskFields.desired,
+    ...authorityFields.desired,
     ...telemetryFields.desired,
     ...linkMessageFields.desired,
     ...recoveryFields.desired,

@@ -1,5 +1,6 @@
 /** The features in the core of an orchestrator. Their controllers decide in this order. */
 
+import { authority } from '../services/authority/core/feature.ts';
 import { type LinkTypes, links } from '../services/links/core/feature.ts';
 import { sites } from '../services/sites/core/feature.ts';
 import type { StoreSites } from '../services/sites/core/site-store.ts';
@@ -19,6 +20,7 @@ export const ORCHESTRATOR_FEATURES = [
   artifacts,
   telemetry,
   links,
+  authority,
   recovery,
   backupStores,
 ] as const;

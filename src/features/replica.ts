@@ -4,6 +4,7 @@
  */
 
 import type { ReplicaFeature } from '../server/orchestrator/replica-feature.ts';
+import { authorityOnReplica } from '../services/authority/node/replica.ts';
 import { enrolmentOnReplica } from '../services/enrolment/node/replica.ts';
 import { volumeMovesOnReplica } from '../services/volume-moves/node/replica.ts';
 import { alertsOnReplica } from './alerts/node/replica.ts';
@@ -23,6 +24,7 @@ import { upgradesOnReplica } from './upgrades/node/replica.ts';
 export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   alertsOnReplica,
   artifactsOnReplica,
+  authorityOnReplica,
   copiesOnReplica,
   composeOnReplica,
   debugOnReplica,

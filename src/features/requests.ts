@@ -1,5 +1,6 @@
 /** The requests of features. */
 
+import { AUTHORITY_REQUESTS, type AuthorityRequest } from '../services/authority/core/requests.ts';
 import { ENROLMENT_REQUESTS, type EnrolmentRequest } from '../services/enrolment/core/requests.ts';
 import {
   VOLUME_MOVE_REQUESTS,
@@ -17,6 +18,7 @@ import { TASK_REQUESTS } from './tasks/core/orchestrator/requests.ts';
 
 export type FeatureRequest =
   | AccessVolumes
+  | AuthorityRequest
   | EnrolmentRequest
   | MicroCloudRequest
   | ObjectRequest
@@ -26,6 +28,7 @@ export type FeatureRequest =
   | VolumeMoveRequest;
 
 export const FEATURE_REQUESTS = {
+  ...AUTHORITY_REQUESTS,
   ...BACKUP_REQUESTS,
   ...ENROLMENT_REQUESTS,
   ...MICRO_CLOUD_REQUESTS,

@@ -3,6 +3,7 @@
 import type { StateQueries } from '../core/orchestrator/state/queries.ts';
 import type { StatePartClass } from '../core/orchestrator/state/state.ts';
 import { applicationQueries } from '../services/applications/core/queries.ts';
+import { AuthorityState } from '../services/authority/core/state.ts';
 import { EnrolmentTable, enrolmentQueries } from '../services/enrolment/core/state.ts';
 import { InheritedLinks } from '../services/links/core/declared-links.ts';
 import { VolumeMoveTable } from '../services/volume-moves/core/records.ts';
@@ -22,6 +23,7 @@ import { InheritedExport } from './telemetry/core/exports.ts';
 /** The state class of each feature, keyed by its name in snapshots. */
 export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   alerts: AlertTable,
+  authority: AuthorityState,
   enrolment: EnrolmentTable,
   exports: InheritedExport,
   formations: Formations,

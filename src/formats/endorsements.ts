@@ -6,7 +6,7 @@
  */
 import { sign, verify, X509Certificate } from 'node:crypto';
 import type { Endorsement } from '../core/model/messages/join.ts';
-import { isPinnedCa } from './pinned-ca.ts';
+import { isPinnedCa, lineageOf } from './pinned-ca.ts';
 
 /**
  * Signs a cluster's CA certificate with the key of `member`, the identity that the cluster's parent
@@ -37,7 +37,9 @@ export function leadsToCa(
   if (name === undefined) return isPinnedCa(caPem, fingerprint);
   const [first, ...above] = endorsements;
   if (first === undefined || !isValid(first, name, caPem, nowMs)) return false;
-  return leadsToCa({ fingerprint, path: path.slice(0, -1) }, first.parentCaPem, above, nowMs);
+  const parent = { caPem: first.parentCaPem, formerCas: first.formerParentCas };
+  if (path.length === 1) return lineageOf(parent).includes(fingerprint);
+  return leadsToCa({ fingerprint, path: path.slice(0, -1) }, parent.caPem, above, nowMs);
 }
 
 function isValid(endorsement: Endorsement, name: string, caPem: string, nowMs: number): boolean {

@@ -1,5 +1,8 @@
 /** Compares the CA that an unknown server presents with the hash in a token. */
+
 import { createHash, X509Certificate } from 'node:crypto';
+import type { CaHistory } from '../core/model/messages/join.ts';
+import { formatToken, parseToken } from '../core/model/token.ts';
 
 /** Whether `caPem` is the certificate with this fingerprint, and nothing else. */
 export function isPinnedCa(caPem: string, fingerprint: string): boolean {
@@ -15,4 +18,38 @@ export function fingerprintOfCa(caPem: string): string | null {
   } catch {
     return null; // it is no certificate
   }
+}
+
+/**
+ * Returns the fingerprints of a CA and of the CAs that it has replaced, oldest first. A client
+ * that trusts one of them can trust `caPem`. Empty if the history is invalid.
+ */
+export function lineageOf({ caPem, formerCas = [] }: CaHistory): string[] {
+  const pems = [...formerCas.map((former) => former.caPem), caPem];
+  const fingerprints = pems.flatMap((pem) => fingerprintOfCa(pem) ?? []);
+  const isValid =
+    fingerprints.length === pems.length &&
+    formerCas.every((former, at) => hasSigned(former, pems[at + 1] ?? ''));
+  return isValid ? fingerprints : [];
+}
+
+function hasSigned(former: { caPem: string; crossPem: string }, nextPem: string): boolean {
+  try {
+    const [cross, next] = [new X509Certificate(former.crossPem), new X509Certificate(nextPem)];
+    return (
+      cross.ca && // every member has a certificate that the former CA has signed
+      cross.verify(new X509Certificate(former.caPem).publicKey) &&
+      cross.publicKey.equals(next.publicKey) &&
+      next.verify(next.publicKey)
+    );
+  } catch {
+    return false;
+  }
+}
+
+/** Makes a token name the current CA if it names a former one. The secret stays the same. */
+export function followRotations(token: string, history: CaHistory): string {
+  const [parsed, lineage] = [parseToken(token), lineageOf(history)];
+  if (!parsed.ok || !lineage.slice(0, -1).includes(parsed.value.caFingerprint)) return token;
+  return formatToken({ ...parsed.value, caFingerprint: lineage.at(-1) ?? '' });
 }

@@ -21,8 +21,7 @@ export const NODE_COMMANDS: readonly CommandEntry[] = [
   {
     name: 'authority',
     group: 'Recovery and certificates:',
-    summary: "print the private key of the orchestrator's CA",
-    isLocal: true,
+    summary: 'rotate the CA and the keys of all members',
     load: () => import('./orchestrator/authority-command.ts'),
   },
 ];

@@ -11,15 +11,12 @@ import type { Tunnel } from '../adapters/streams/tunnel.ts';
 import type { HttpsCall } from '../adapters/tls/call.ts';
 import { makeKey } from '../adapters/tls/certificate-request.ts';
 import { type ChildIdentity, dialOptions } from '../adapters/tls/dial.ts';
-import { checkNotExpired, validityOf } from '../adapters/tls/fingerprint.ts';
 import { Addresses } from '../core/base/addresses.ts';
 import { isServerAddress } from '../core/base/urls.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
-import type { Validity } from '../core/model/messages/renewal.ts';
 import { ParentSearch } from '../drivers/address-search.ts';
 import type { ParentLinkComponents } from '../drivers/parent-link.ts';
-import { Renewal } from '../drivers/renewal.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Logger } from '../ports/logger.ts';
 import type { Store } from '../ports/store.ts';
@@ -29,7 +26,20 @@ import {
   readMachineHeaders,
 } from '../services/enrolment/node/own-machine.ts';
 import { KeepaliveSearch } from '../services/links/core/keepalive.ts';
-import { readParentUrls, readText, writeParentUrls, writeText } from './documents.ts';
+import {
+  completeWrites,
+  readParentUrls,
+  readText,
+  readTogether,
+  writeParentUrls,
+  writeText,
+} from './documents.ts';
+import {
+  type AtParent,
+  MemberIdentity,
+  type ShareIdentity,
+  writeIdentity,
+} from './member-identity.ts';
 import { systemRandom } from './random.ts';
 import { isLoopbackUrl } from './up/listen.ts';
 import { CERTIFICATE, KEY, PARENT_CA, updateOwnSpares } from './up/own-documents.ts';
@@ -85,9 +95,7 @@ export async function readParentIdentity(store: Store): Promise<ParentIdentity |
 export async function writeParentIdentity(store: Store, parent: ParentIdentity): Promise<void> {
   const { url, name, broker } = parent;
   await writeParentUrls(store, []); // they may belong to another parent
-  await writeText(store, KEY, parent.keyPem);
-  await writeText(store, PARENT_CA, parent.caPem);
-  await writeText(store, CERTIFICATE, parent.certificatePem);
+  await writeIdentity(store, parent);
   const profile = await readProfile(store);
   if (profile)
     await writeProfile(store, {
@@ -99,6 +107,7 @@ export async function writeParentIdentity(store: Store, parent: ParentIdentity):
 
 /** Deletes the stored parent identity. Called when a replica is no longer a voter. */
 export async function removeParentIdentity(store: Store): Promise<void> {
+  await completeWrites(store);
   const profile = await readProfile(store);
   if (profile?.parent) await writeProfile(store, { ...profile, parent: null });
   for (const name of [CERTIFICATE, KEY, PARENT_CA]) {
@@ -128,8 +137,7 @@ export async function join(
   const keyPem = await readMemberKey(store);
   const answer = await joinParent({ ...request, keyPem });
   if ((await readParentUrls(store)).length > 0) await writeParentUrls(store, []); // they belong to another parent
-  await writeText(store, PARENT_CA, answer.caPem);
-  await writeText(store, CERTIFICATE, answer.certificatePem);
+  await writeIdentity(store, { ...answer, keyPem });
   return {
     url: request.url,
     name: answer.orchestratorName,
@@ -148,8 +156,8 @@ export interface ParentEndpoint {
 export interface ParentMembership {
   /** Opens a new link to the parent. Only one may be open at a time. */
   openLink(): ParentLinkComponents;
-  /** The private key of this child. It stays the same when the certificate is renewed. */
-  readonly keyPem: string;
+  /** Stores and uses the identity that another voter of this cluster has obtained. */
+  adopt(identity: ChildIdentity): Promise<void>;
   /** The URL of the parent's replica that this node is linked with, or will dial next. */
   parentUrl(): string;
   /** Replaces the known URLs of the parent's replicas, and stores them if they have changed. */
@@ -160,7 +168,7 @@ export interface ParentMembership {
   readonly endpoint: () => ParentEndpoint;
   /** Opens a tunnel to the parent, which carries connections between services. */
   openTunnel(): Promise<Tunnel>;
-  /** The current certificate of this child. */
+  /** The current key and certificate of this child. */
   readonly identity: ChildIdentity;
   /** Streams a large response from any replica. */
   download(path: string): Promise<AsyncIterable<Uint8Array>>;
@@ -190,9 +198,6 @@ export function requestTo(
   return requestAt((attempt) => tryEach(urls(), attempt), identity);
 }
 
-/** Makes an attempt at each address of the parent, until one succeeds. */
-type AtParent = <T>(attempt: (url: string) => Promise<T>) => Promise<T>;
-
 function requestAt(atParent: AtParent, identity: () => ChildIdentity): RequestParent {
   return async (method, path, body, timeoutMs, signal) => {
     const { call } = await import('../adapters/tls/call.ts');
@@ -213,6 +218,7 @@ export interface MembershipInit {
   readonly machine: OwnMachine;
   /** An address that the operator has given, which is tried if the known ones do not work. */
   readonly givenUrl?: string | undefined;
+  readonly share?: ShareIdentity;
 }
 
 export async function openMembership(
@@ -227,11 +233,11 @@ export async function openMembership(
     random: systemRandom,
   });
   const stored = await readIdentity(store);
-  const search = createParentSearch(components, replicas, { ...init, caPem: stored.caPem });
+  const search = createParentSearch(components, replicas, init, () => identity.present.caPem);
   const headers = await readMachineHeaders(init.machine);
   const guard = new CopyGuard();
   const atParent = searchOnFailure(replicas, search, guard);
-  const identity = new RenewedIdentity(components, atParent, stored);
+  const identity: MemberIdentity = new MemberIdentity({ ...components, atParent }, stored, init);
   const learnParentUrls = createUrlLearner(components, replicas);
   const { broker } = parent;
   const keepalive = new KeepaliveSearch();
@@ -250,13 +256,13 @@ export async function openMembership(
     openLink: () => {
       const uplink = createUplink();
       return {
-        uplink: broker === undefined ? guard.watch(search.watch(uplink)) : uplink,
+        uplink: broker === undefined ? identity.watch(guard.watch(search.watch(uplink))) : uplink,
         newSessionId: () => randomBytes(9).toString('base64url'),
         roundTripMs: () => uplink.roundTripMs,
         onOrchestrators: learnParentUrls,
       };
     },
-    keyPem: identity.present.keyPem,
+    adopt: (next) => identity.adopt(next),
     parentUrl: () => replicas.current,
     learnParentUrls,
     dialBack: async (id) => {
@@ -317,7 +323,8 @@ function searchOnFailure(replicas: Addresses, search: ParentSearch, guard: CopyG
 function createParentSearch(
   { clock, logger }: MembershipComponents,
   replicas: Addresses,
-  { caPem, givenUrl, parent }: MembershipInit & { readonly caPem: string },
+  { givenUrl, parent }: MembershipInit,
+  caPem: () => string,
 ): ParentSearch {
   const given = givenUrl === undefined ? [] : [givenUrl];
   replicas.suggest(given);
@@ -326,7 +333,7 @@ function createParentSearch(
     search: async () => {
       if (isLoopbackUrl(parent.url)) return false;
       const { findReplicas } = await import('./discovery/find-replicas.ts');
-      const urls = (await findReplicas(clock, caPem)).map(({ url }) => url);
+      const urls = (await findReplicas(clock, caPem())).map(({ url }) => url);
       const isNew = replicas.suggest([...urls, ...given]);
       if (isNew)
         logger.info({ urls: urls.join(', ') }, 'found the orchestrator at another address');
@@ -342,55 +349,6 @@ export async function checkParentAt(store: Store, url: string, timeoutMs: number
   const { call } = await import('../adapters/tls/call.ts');
   const { caPem } = await readIdentity(store);
   await call({ url, method: 'GET', path: '/v1/ca', trust: { caPem }, timeoutMs });
-}
-
-/** The certificate for the parent, which is renewed before it expires. */
-class RenewedIdentity {
-  readonly #components: MembershipComponents;
-  readonly #atParent: AtParent;
-  readonly #renewal: Renewal;
-  #present: ChildIdentity;
-
-  constructor(components: MembershipComponents, atParent: AtParent, identity: ChildIdentity) {
-    const { clock, logger } = components;
-    this.#components = components;
-    this.#atParent = atParent;
-    this.#present = identity;
-    this.#renewal = new Renewal(
-      {
-        clock,
-        random: systemRandom,
-        renew: () => this.#renew(),
-        onFailure: (error) =>
-          logger.warn({ problem: problemOf(error) }, 'cannot renew the certificate; retrying'),
-      },
-      validityOf(identity.certificatePem),
-    );
-    this.#renewal.start();
-  }
-
-  get present(): ChildIdentity {
-    return this.#present;
-  }
-
-  close(): void {
-    this.#renewal.stop();
-  }
-
-  async #renew(): Promise<Validity> {
-    const { clock, store, logger } = this.#components;
-    const { renewAtParent } = await import('../adapters/tls/join-client.ts');
-    const renewed = await this.#atParent((url) => renewAtParent(url, this.#present));
-    const current = validityOf(this.#present.certificatePem);
-    checkNotExpired(renewed.certificatePem, clock.nowMs(), current);
-    this.#present = renewed;
-    await writeText(store, CERTIFICATE, renewed.certificatePem);
-    await updateOwnSpares(store);
-    const validity = validityOf(renewed.certificatePem);
-    const validUntil = new Date(validity.notAfterMs).toISOString();
-    logger.info({ validUntil }, 'certificate renewed');
-    return validity;
-  }
 }
 
 /**
@@ -414,8 +372,9 @@ async function tryEach<T>(
 }
 
 async function readIdentity(store: Store): Promise<ChildIdentity> {
-  const read = async (name: string, parse: (pem: string) => unknown) => {
-    const pem = (await readText(store, name)) ?? '';
+  const documents = await readTogether(store, [KEY, CERTIFICATE, PARENT_CA]);
+  const read = (name: string, parse: (pem: string) => unknown) => {
+    const pem = documents[name] ?? '';
     try {
       parse(pem);
       return pem;
@@ -424,12 +383,11 @@ async function readIdentity(store: Store): Promise<ChildIdentity> {
       throw new CodedError('data_dir_corrupt', problem, [], cause);
     }
   };
-  const [keyPem, certificatePem, caPem] = await Promise.all([
-    read(KEY, createPrivateKey),
-    read(CERTIFICATE, (pem) => new X509Certificate(pem)),
-    read(PARENT_CA, (pem) => new X509Certificate(pem)),
-  ]);
-  return { keyPem, certificatePem, caPem };
+  return {
+    keyPem: read(KEY, createPrivateKey),
+    certificatePem: read(CERTIFICATE, (pem) => new X509Certificate(pem)),
+    caPem: read(PARENT_CA, (pem) => new X509Certificate(pem)),
+  };
 }
 
 function problemOf(error: unknown): string {

@@ -4,11 +4,12 @@
  * certificates.
  *
  * The clock may be wrong at signing time (ADR 0054), so every certificate is valid from 1970, and
- * the authority's own certificate, which cannot be replaced, does not expire.
+ * the authority's own certificate does not expire.
  *
  * The X.509 library is loaded on first use, because an orchestrator that restarts with valid
  * certificates signs nothing for weeks, and a worker never signs anything.
  */
+
 import {
   createHash,
   createPrivateKey,
@@ -21,9 +22,10 @@ import { assert } from '../../core/base/assert.ts';
 import { isName } from '../../core/base/ids.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { ChildKind } from '../../core/model/messages/membership.ts';
+import type { ChildKind, PresentedKey } from '../../core/model/messages/membership.ts';
 import { isReplicaId } from '../../core/raft/membership.ts';
 import { makeKey } from './certificate-request.ts';
+import type { ChildIdentity } from './dial.ts';
 import {
   certificateFingerprint,
   makeSerialNumber,
@@ -31,6 +33,7 @@ import {
   validityOf,
 } from './fingerprint.ts';
 import { childUri, ORCHESTRATOR_URI, type ReplicaName, replicaUri } from './identity-name.ts';
+import { describeKey } from './key-ring.ts';
 import { isServerName } from './server-names.ts';
 
 const DAY_MS = 86_400_000;
@@ -38,6 +41,8 @@ const DAY_MS = 86_400_000;
 const CA_NOT_AFTER = '9999-12-31T23:59:59Z';
 export const CERTIFICATE_LIFETIME_MS = 90 * DAY_MS;
 
+/** The attribute `description` (RFC 4519, section 2.5). */
+const DESCRIPTION = '2.5.4.13';
 const P256 = { name: 'ECDSA', namedCurve: 'P-256' };
 const SIGNING = { name: 'ECDSA', hash: 'SHA-256' };
 
@@ -48,15 +53,11 @@ export interface AuthorityDocuments {
 }
 
 /** The certificate and key of a TLS server. */
-export interface ServerIdentity {
-  readonly certificatePem: string;
-  readonly keyPem: string;
-  /** Sent with the certificate, so that a child that joins can check the authority. */
-  readonly caPem: string;
-}
+export type ServerIdentity = ChildIdentity;
 
 export interface ChildCertificateInput {
   readonly csrPem: string;
+  readonly succession?: string | undefined;
   readonly name: string;
   readonly kind: ChildKind;
   readonly nowMs: number;
@@ -66,6 +67,7 @@ export interface ChildCertificateInput {
 
 export interface ReplicaCertificateInput extends ReplicaName {
   readonly csrPem: string;
+  readonly succession?: string | undefined;
   /** The host names and addresses of the replica. */
   readonly serverNames: readonly string[];
   readonly nowMs: number;
@@ -97,31 +99,43 @@ function publicKeyOf(x509: X509, keyPem: string) {
 }
 
 export async function makeAuthority(nowMs: number): Promise<AuthorityDocuments> {
-  const x509 = await loadX509();
   const caKeyPem = await makeKey();
-  const publicKey = publicKeyOf(x509, caKeyPem);
+  return { caPem: await signAuthority(caKeyPem, caKeyPem, nowMs), caKeyPem };
+}
+
+/** Returns a CA certificate: self-signed if the keys are the same, else a cross-certificate. */
+export async function signAuthority(
+  caKeyPem: string,
+  issuerKeyPem: string,
+  nowMs: number,
+): Promise<string> {
+  const x509 = await loadX509();
+  const [publicKey, issuerKey] = [publicKeyOf(x509, caKeyPem), publicKeyOf(x509, issuerKeyPem)];
   // Each authority has a unique name. A verifier that knows two authorities of one name could try
   // the wrong key.
-  const name = `CN=tendril-ca-${createHash('sha256').update(new Uint8Array(publicKey.rawData)).digest('hex').slice(0, 16)}`;
+  const nameOf = ({ rawData }: typeof publicKey) =>
+    `CN=tendril-ca-${createHash('sha256').update(new Uint8Array(rawData)).digest('hex').slice(0, 16)}`;
   const certificate = await x509.X509CertificateGenerator.create({
-    subject: name,
-    issuer: name,
+    subject: nameOf(publicKey),
+    issuer: nameOf(issuerKey),
     serialNumber: makeSerialNumber(nowMs),
     notBefore: new Date(VALID_FROM_MS),
     notAfter: new Date(CA_NOT_AFTER),
     signingAlgorithm: SIGNING,
     publicKey,
-    signingKey: await importSigningKey(caKeyPem),
+    signingKey: await importSigningKey(issuerKeyPem),
     extensions: [
-      new x509.BasicConstraintsExtension(true, 0, true),
+      // The path length is unlimited, because each rotation adds a CA below this one.
+      new x509.BasicConstraintsExtension(true, undefined, true),
       new x509.KeyUsagesExtension(
         x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign,
         true,
       ),
+      await x509.AuthorityKeyIdentifierExtension.create(issuerKey),
       await x509.SubjectKeyIdentifierExtension.create(publicKey),
     ],
   });
-  return { caPem: pemOf(certificate.toString('pem')), caKeyPem };
+  return pemOf(certificate.toString('pem'));
 }
 
 export class Authority {
@@ -154,13 +168,9 @@ export class Authority {
    * Returns the fingerprint of the key in a certificate request. First checks the signature of the
    * request, which proves that the sender has the key. Throws `invalid_request`.
    */
-  async readRequest(csrPem: string): Promise<{ readonly publicKeyFingerprint: string }> {
-    const request = await parseRequest(await loadX509(), csrPem);
-    return {
-      publicKeyFingerprint: createHash('sha256')
-        .update(new Uint8Array(request.publicKey.rawData))
-        .digest('hex'),
-    };
+  async readRequest(csrPem: string, succession?: string): Promise<PresentedKey> {
+    const key = Buffer.from((await parseRequest(await loadX509(), csrPem)).publicKey.rawData);
+    return describeKey(createPublicKey({ key, type: 'spki', format: 'der' }), succession);
   }
 
   /**
@@ -173,6 +183,7 @@ export class Authority {
     const request = await parseRequest(x509, input.csrPem);
     return this.#sign(x509, {
       subject: input.name,
+      succession: input.succession,
       publicKey: request.publicKey,
       nowMs: input.nowMs,
       lifetimeMs: input.lifetimeMs ?? CERTIFICATE_LIFETIME_MS,
@@ -197,6 +208,7 @@ export class Authority {
     const request = await parseRequest(x509, input.csrPem);
     return this.#sign(x509, {
       subject: ORCHESTRATOR_SUBJECT,
+      succession: input.succession,
       publicKey: request.publicKey,
       nowMs: input.nowMs,
       lifetimeMs: input.lifetimeMs ?? CERTIFICATE_LIFETIME_MS,
@@ -235,6 +247,7 @@ export class Authority {
     x509: X509,
     leaf: {
       readonly subject: string;
+      readonly succession?: string | undefined;
       readonly publicKey: InstanceType<X509['PublicKey']>;
       readonly nowMs: number;
       readonly lifetimeMs: number;
@@ -244,7 +257,10 @@ export class Authority {
   ): Promise<string> {
     const ca = new x509.X509Certificate(this.caPem);
     const certificate = await x509.X509CertificateGenerator.create({
-      subject: `CN=${leaf.subject}`,
+      subject: [
+        { CN: [leaf.subject] },
+        ...(leaf.succession ? [{ [DESCRIPTION]: [leaf.succession] }] : []),
+      ],
       issuer: ca.subject,
       serialNumber: makeSerialNumber(leaf.nowMs),
       notBefore: new Date(VALID_FROM_MS),

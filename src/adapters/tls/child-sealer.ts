@@ -17,11 +17,11 @@ export class ChildSealer {
   /**
    * Returns a function that seals strings for the child, each as one line. `publicKey` is the key
    * that the child announces. Throws if it does not match `fingerprint`, because an external broker
-   * could have replaced it.
+   * could have replaced it. Pass null if the child's own TLS connection has carried the key.
    */
-  createSeal(publicKey: string, fingerprint: string | undefined): (text: string) => string {
+  createSeal(publicKey: string, fingerprint: string | undefined | null): (text: string) => string {
     const bytes = Buffer.from(publicKey, 'base64');
-    if (createHash('sha256').update(bytes).digest('hex') !== fingerprint)
+    if (fingerprint !== null && createHash('sha256').update(bytes).digest('hex') !== fingerprint)
       throw new CodedError('conflict', 'the child did not present the key that it joined with');
     const point = bytes.subarray(HEADER.length);
     const key = deriveKey(this.#keys.computeSecret(point), this.#from);

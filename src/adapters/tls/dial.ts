@@ -8,12 +8,15 @@
  *    wrong. It then accepts an expired server certificate that was valid when its own was issued.
  *    While its clock is not set, it also refuses one that had expired by then.
  */
+
 import { X509Certificate } from 'node:crypto';
 import { checkServerIdentity, type PeerCertificate, type TLSSocket } from 'node:tls';
 import { CERTIFICATE_OUT_OF_DATE } from '../../core/base/certificate-verdicts.ts';
 import { isClockSet } from '../../core/base/clock-history.ts';
+import type { CaHistory } from '../../core/model/messages/join.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
 import type { ClientTlsOptions } from '../../io/dial.ts';
+import { chainOf, isFromFormerCa } from './ca-history.ts';
 import { validityOf } from './fingerprint.ts';
 import { isOrchestrator, replicaOf } from './identity-name.ts';
 
@@ -25,9 +28,13 @@ export interface Trust {
 }
 
 /** The key and certificates of a child or a replica that has joined. */
-export interface ChildIdentity extends Trust {
+export interface ChildIdentity extends CaHistory {
   readonly certificatePem: string;
   readonly keyPem: string;
+  /** Set on a replica: whether the log has this certificate's key for the replica that it names. */
+  readonly isKnownReplica?: (certificate: X509Certificate) => boolean;
+  /** Set on a replica: whether the named replica has confirmed another key under the same CA. */
+  readonly isImpostor?: (certificate: X509Certificate) => boolean;
 }
 
 export type DialOptions = Pick<
@@ -52,7 +59,8 @@ export function dialOptions(trust: Trust | ChildIdentity): DialOptions {
   };
 }
 
-function ownOptions({ caPem, certificatePem, keyPem }: ChildIdentity) {
+function ownOptions(identity: ChildIdentity) {
+  const { caPem, certificatePem, keyPem } = identity;
   const reviewRefusal: DialOptions['reviewRefusal'] = (host) => {
     const { issuedAtMs, notAfterMs } = validityOf(certificatePem);
     const nowMs = Date.now(); // the clock that OpenSSL reads
@@ -67,7 +75,7 @@ function ownOptions({ caPem, certificatePem, keyPem }: ChildIdentity) {
     !isClockSet(Date.now()) && Date.parse(server.valid_to) < validityOf(certificatePem).issuedAtMs
       ? refusalOf('CERT_HAS_EXPIRED')
       : checkOrchestrator(host, server);
-  return { cert: certificatePem, key: keyPem, reviewRefusal, checkServerIdentity: checkServer };
+  return { cert: chainOf(identity), key: keyPem, reviewRefusal, checkServerIdentity: checkServer };
 }
 
 /**
@@ -108,9 +116,19 @@ export function dialReplicaOptions(identity: ChildIdentity, id: ReplicaId): Dial
     checkServerIdentity: (_host, certificate) => checkReplica(certificate),
     // Dates add nothing, because only members of the group are dialled (tls/ignore-validity-dates).
     reviewRefusal: () => (socket) =>
-      checkWithoutClock(socket, identity.caPem, -Infinity) ??
+      (isLagging(socket, identity)
+        ? undefined
+        : checkWithoutClock(socket, identity.caPem, -Infinity)) ??
       checkReplica(socket.getPeerCertificate()),
   };
+}
+
+/** Whether the server is a replica that has missed a rotation, and needs the log to learn of it. */
+function isLagging(socket: TLSSocket, identity: ChildIdentity): boolean {
+  const { raw } = socket.getPeerCertificate();
+  if (!raw) return false;
+  const certificate = new X509Certificate(raw);
+  return isFromFormerCa(certificate, identity) && identity.isKnownReplica?.(certificate) === true;
 }
 
 /**

@@ -5,12 +5,15 @@
  *  - discovery/signed-addresses: A response counts only if a voter of the member's authority has
  *    signed its address for this query. Another host can neither name itself nor replay a response.
  */
+
 import { createHmac, randomBytes, sign, verify, X509Certificate } from 'node:crypto';
 import * as z from 'zod/mini';
 import { boundedString } from '../../core/base/length-checks.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { isServerAddress } from '../../core/base/urls.ts';
+import { formerCasSchema } from '../../core/model/messages/join.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
+import { fingerprintOfCa, lineageOf } from '../../formats/pinned-ca.ts';
 import type { ChildIdentity } from './dial.ts';
 import { publicKeyFingerprint } from './fingerprint.ts';
 import { replicaOf } from './identity-name.ts';
@@ -23,6 +26,8 @@ const responseSchema = z.object({
   url: boundedString(limits.addressLength),
   certificate: z.string(),
   signature: z.string(),
+  /** Sent to a member that has missed a rotation. */
+  history: z.optional(z.object({ caPem: z.string(), formerCas: formerCasSchema })),
 });
 
 export interface FoundReplica {
@@ -31,10 +36,12 @@ export interface FoundReplica {
 }
 
 export class DiscoveryMessages {
+  readonly #caPem: string;
   readonly #ca: X509Certificate;
   readonly #caKeyFingerprint: string;
 
   constructor(caPem: string) {
+    this.#caPem = caPem;
     this.#ca = new X509Certificate(caPem);
     this.#caKeyFingerprint = publicKeyFingerprint(this.#ca);
   }
@@ -46,13 +53,16 @@ export class DiscoveryMessages {
   }
 
   /** Returns null if the datagram is not a query for this authority. */
-  respond(query: Buffer, url: string, { certificatePem, keyPem }: ChildIdentity): Buffer | null {
+  respond(query: Buffer, url: string, identity: ChildIdentity): Buffer | null {
+    const { caPem, certificatePem, formerCas = [], keyPem } = identity;
     const nonce = query.subarray(CONTEXT.length, CONTEXT.length + NONCE_BYTES);
     if (!query.equals(this.createQuery(nonce))) return null;
+    const known = formerCas.findIndex((former) => former.caPem === this.#caPem);
     const response: z.input<typeof responseSchema> = {
       url,
       certificate: new X509Certificate(certificatePem).raw.toString('base64'),
       signature: sign('sha256', signedBytes(query, url), keyPem).toString('base64'),
+      history: known < 0 ? undefined : { caPem, formerCas: formerCas.slice(known) },
     };
     return Buffer.from(JSON.stringify(response));
   }
@@ -63,14 +73,16 @@ export class DiscoveryMessages {
    */
   readResponse(query: Buffer, datagram: Buffer): FoundReplica | null {
     try {
-      const { url, ...proof } = responseSchema.parse(JSON.parse(datagram.toString()));
+      const { history, url, ...proof } = responseSchema.parse(JSON.parse(datagram.toString()));
       const certificate = new X509Certificate(Buffer.from(proof.certificate, 'base64'));
       const signature = Buffer.from(proof.signature, 'base64');
       const replica = replicaOf(certificate.subjectAltName);
       if (replica === null || !isServerAddress(url)) return null;
+      if (history && lineageOf(history)[0] !== fingerprintOfCa(this.#caPem)) return null;
+      const ca = history ? new X509Certificate(history.caPem) : this.#ca;
       const isAuthentic =
-        certificate.validTo === this.#ca.validTo &&
-        certificate.verify(this.#ca.publicKey) &&
+        certificate.validTo === ca.validTo &&
+        certificate.verify(ca.publicKey) &&
         verify('sha256', signedBytes(query, url), certificate.publicKey, signature);
       return isAuthentic ? { id: replica.id, url } : null;
     } catch {

@@ -17,7 +17,7 @@ export function certificateFingerprint(certificate: X509Certificate | string): s
 /**
  * The fingerprint of the public key (SubjectPublicKeyInfo, DER). A renewed certificate keeps it.
  */
-export function publicKeyFingerprint(certificate: X509Certificate): string {
+export function publicKeyFingerprint(certificate: Pick<X509Certificate, 'publicKey'>): string {
   return sha256(certificate.publicKey.export({ type: 'spki', format: 'der' }));
 }
 

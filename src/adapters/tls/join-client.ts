@@ -11,6 +11,7 @@ import * as z from 'zod/mini';
 import { CLOCK_SKEW_MAX_MS } from '../../core/base/clock-history.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import {
+  type CaHistory,
   caResponseSchema,
   type JoinRequest,
   type JoinResponse,
@@ -22,11 +23,13 @@ import {
 } from '../../core/model/messages/join.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
 import { parseToken } from '../../core/model/token.ts';
-import { isPinnedCa } from '../../formats/pinned-ca.ts';
+import { lineageOf } from '../../formats/pinned-ca.ts';
 import { call, type HttpsCall } from './call.ts';
 import { makeCertificateRequest } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';
+import { certificateFingerprint } from './fingerprint.ts';
 import { childOf, replicaOf } from './identity-name.ts';
+import { successionOf } from './key-ring.ts';
 
 const LEADERLESS: readonly ErrorCode[] = ['unavailable', 'not_leading', 'no_quorum'];
 const JOIN_TRIES = 20;
@@ -71,7 +74,7 @@ export interface ReplicaJoinInput extends Omit<ReplicaJoinRequest, 'csrPem'> {
  */
 export async function joinParent(input: JoinInput): Promise<JoinResponse> {
   const { url, name, kind, keyPem, nowMs } = input;
-  const caPem = await fetchAuthority(url, input, nowMs);
+  const { caPem } = await fetchAuthority(url, input, nowMs);
   const body: JoinRequest = {
     token: input.token.trim(),
     name,
@@ -100,9 +103,9 @@ export async function joinGroup({
   caFingerprint,
   keyPem,
   ...request
-}: ReplicaJoinInput): Promise<ReplicaJoinResponse> {
+}: ReplicaJoinInput): Promise<ReplicaJoinResponse & CaHistory> {
   const { nowMs, token } = request;
-  const caPem = await fetchAuthority(at, { caFingerprint, token }, nowMs);
+  const { caPem, formerCas } = await fetchAuthority(at, { caFingerprint, token }, nowMs);
   const body: ReplicaJoinRequest = {
     ...request,
     token: request.token.trim(),
@@ -125,7 +128,7 @@ export async function joinGroup({
       'internal',
       'the orchestrator returned a certificate for a different node',
     );
-  return { ...response, caPem };
+  return { ...response, caPem, formerCas };
 }
 
 /**
@@ -161,25 +164,26 @@ function isDropped({ cause }: CodedError): boolean {
 }
 
 /**
- * Returns the authority at `url`. Checks that it is the expected one, and that the clocks agree.
+ * Returns the authority at `url`. Checks that it is the expected one or has replaced it, and that
+ * the clocks agree.
  */
 export async function fetchAuthority(
   url: string,
   pin: Pick<JoinInput, 'caFingerprint' | 'token'>,
   nowMs: number,
-): Promise<string> {
+): Promise<CaHistory> {
   const expected = pin.caFingerprint ?? fingerprintIn(pin.token);
   const server = readResponse(
     caResponseSchema,
     await callPatiently({ url, method: 'GET', path: '/v1/ca', trust: null }, pin.token),
   );
-  if (!isPinnedCa(server.caPem, expected)) throw new CodedError('wrong_ca', url);
+  if (!lineageOf(server).includes(expected)) throw new CodedError('wrong_ca', url);
   if (Math.abs(server.nowMs - nowMs) > CLOCK_SKEW_MAX_MS)
     throw new CodedError(
       'clock_skew',
       `this machine's time is ${timeText(nowMs)}, the orchestrator's is ${timeText(server.nowMs)}`,
     );
-  return server.caPem;
+  return server;
 }
 
 function fingerprintIn(tokenText: string): string {
@@ -188,20 +192,31 @@ function fingerprintIn(tokenText: string): string {
   return token.value.caFingerprint;
 }
 
-/** Returns a new certificate for the same key. Throws `not_a_member` if the child was removed. */
-export async function renewAtParent(url: string, identity: ChildIdentity): Promise<ChildIdentity> {
+/**
+ * Returns a new certificate for `keyPem`, with the parent's current CA. Throws `not_a_member` if
+ * the child was removed.
+ */
+export async function renewAtParent(
+  url: string,
+  identity: ChildIdentity,
+  keyPem = identity.keyPem,
+): Promise<ChildIdentity> {
   const child = childOf(new X509Certificate(identity.certificatePem));
   if (child === null)
     throw new CodedError(
       'data_dir_corrupt',
       'the certificate does not identify a node or a cluster',
     );
-  const body = { csrPem: makeCertificateRequest(identity.keyPem, child.name) };
-  const answer = await call({ url, method: 'POST', path: '/v1/renew', trust: identity, body });
-  const renewed = {
-    ...identity,
-    certificatePem: readResponse(renewResponseSchema, answer).certificatePem,
+  const body = {
+    csrPem: makeCertificateRequest(keyPem, child.name),
+    succession: successionOf(keyPem),
   };
+  const answer = await call({ url, method: 'POST', path: '/v1/renew', trust: identity, body });
+  const { certificatePem, ...history } = readResponse(renewResponseSchema, answer);
+  // A learner has an orchestrator's certificate too, but must not introduce a CA of its own.
+  if (!lineageOf(history).includes(certificateFingerprint(identity.caPem)))
+    throw new CodedError('wrong_ca', url);
+  const renewed = { caPem: history.caPem, certificatePem, keyPem };
   checkIssued(renewed, child.name, child.kind);
   return renewed;
 }

@@ -8,9 +8,10 @@ import type { Duplex } from 'node:stream';
 import { createServer, type TLSSocket } from 'node:tls';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { isKeyOf } from '../../core/model/messages/membership.ts';
 import { startTls } from '../../io/dial.ts';
 import type { ChildIdentity } from './dial.ts';
-import { publicKeyFingerprint } from './fingerprint.ts';
+import { presentedKeyOf } from './key-ring.ts';
 
 const options = ({ certificatePem, keyPem }: ChildIdentity) => ({
   cert: certificatePem,
@@ -73,7 +74,8 @@ export function secureAsServer(
 function problemOf(socket: TLSSocket, key: string | null): string | null {
   if (key === null) return null;
   const { raw } = socket.getPeerCertificate();
-  const isExpected = raw && publicKeyFingerprint(new X509Certificate(raw)) === key;
+  const isExpected =
+    raw && isKeyOf({ publicKeyFingerprint: key }, presentedKeyOf(new X509Certificate(raw)));
   return isExpected
     ? null
     : "the other node's key does not match the one that its orchestrator reported";

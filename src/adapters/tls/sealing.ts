@@ -3,6 +3,7 @@
  * SHA-256 (RFC 5869) and AES-256-GCM. The secrets of an orchestrator are sent and stored in this
  * form.
  */
+
 import {
   createPrivateKey,
   createPublicKey,
@@ -13,6 +14,7 @@ import {
 import { CodedError } from '../../core/model/errors.ts';
 import type { SealedSecrets } from '../../core/model/messages/join.ts';
 import { decryptText, encryptText, KEY_BYTES } from './aes-gcm.ts';
+import { keysOf, openWithAny } from './key-ring.ts';
 
 const PURPOSE = 'tendril sealed secret 1';
 
@@ -43,13 +45,15 @@ export function openSealed(keyPem: string, sealed: SealedSecrets): string {
   try {
     const from = Buffer.from(sealed.from, 'base64');
     const publicKey = createPublicKey({ key: from, type: 'spki', format: 'der' });
-    const secret = diffieHellman({ privateKey: createPrivateKey(keyPem), publicKey });
     const encrypted = {
       nonce: Buffer.from(sealed.nonce, 'base64'),
       tag: Buffer.from(sealed.tag, 'base64'),
       content: Buffer.from(sealed.content, 'base64'),
     };
-    return decryptText(encrypted, deriveKey(secret, from));
+    return openWithAny(keysOf(keyPem), (key) => {
+      const secret = diffieHellman({ privateKey: createPrivateKey(key), publicKey });
+      return decryptText(encrypted, deriveKey(secret, from));
+    });
   } catch (cause) {
     throw new CodedError(
       'data_dir_corrupt',

@@ -7,6 +7,7 @@
  *  - tls/no-resumption: Only TLS 1.3, without session resumption, so that every connection has its
  *    certificate checked.
  *  - tls/chain-includes-ca: The chain contains the CA, so that joining clients can check its hash.
+ *    After a rotation, it has the cross-certificates instead.
  *  - tls/reload-keeps-connections: A new certificate applies to new connections. Open ones
  *    continue.
  *  - tls/limit-unauthenticated: Unauthenticated clients get a limited number of connections, each
@@ -19,6 +20,7 @@
  *    its validity dates, because either clock may be wrong (ADR 0054). The log decides whether the
  *    owner is still a member.
  */
+
 import { constants, X509Certificate } from 'node:crypto';
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { createServer, type Server } from 'node:https';
@@ -34,8 +36,10 @@ import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 import type { ChildPeer } from '../../core/model/messages/membership.ts';
 import type { ServerIdentity } from './authority.ts';
-import { certificateFingerprint, publicKeyFingerprint } from './fingerprint.ts';
+import { chainOf, isFromFormerCa } from './ca-history.ts';
+import { certificateFingerprint } from './fingerprint.ts';
 import { childOf, type ReplicaName, replicaOf } from './identity-name.ts';
+import { presentedKeyOf } from './key-ring.ts';
 import { PipelineLimit } from './pipeline-limit.ts';
 
 export interface SecureServerOptions {
@@ -50,6 +54,8 @@ export interface SecureServerOptions {
   readonly onRefused: (reason: string, address: string) => void;
   /** Called for the first request on a connection with a child's certificate. */
   readonly onChildConnection?: (peer: ChildPeer, path: string, tcp: Socket) => void;
+  /** Whether the log has this child with this key. */
+  readonly isKnownChild?: (peer: ChildPeer) => boolean;
   /** The limits for unauthenticated clients. The defaults are in `limits`. */
   readonly patience?: ServerLimits;
 }
@@ -81,7 +87,7 @@ export function peerOf(socket: unknown): ChildPeerOutcome {
   if (child === null) return { refused: 'it does not identify a node or a cluster' };
   const peer = {
     ...child,
-    publicKeyFingerprint: publicKeyFingerprint(certificate),
+    ...presentedKeyOf(certificate),
     certificateFingerprint: certificateFingerprint(certificate),
   };
   childPeers.set(socket, peer);
@@ -107,7 +113,8 @@ export function replicaPeerOf(socket: unknown): ReplicaName | { readonly refused
 export function isCertified(socket: unknown): boolean {
   // Membership is not checked here, so a former member counts as certified until its certificate
   // expires.
-  if (!(socket instanceof TLSSocket && socket.authorized)) return false;
+  if (!(socket instanceof TLSSocket && (socket.authorized || ofFormerCa.get(socket) === 'known')))
+    return false;
   return [peerOf(socket), replicaPeerOf(socket)].some(
     (peer) => peer !== null && !('refused' in peer),
   );
@@ -119,8 +126,16 @@ export function isCertified(socket: unknown): boolean {
  */
 const outOfDate = new WeakSet<TLSSocket>();
 
+/** Connections with a certificate from a former CA, and whether the log has the key. */
+const ofFormerCa = new WeakMap<object, 'known' | 'unknown'>();
+
+/** Whether nothing but a former CA, which may be stolen, vouches for the client's name. */
+export function mayBeForged(socket: object): boolean {
+  return ofFormerCa.get(socket) === 'unknown';
+}
+
 function isAuthentic(socket: TLSSocket): boolean {
-  return socket.authorized || outOfDate.has(socket);
+  return socket.authorized || outOfDate.has(socket) || ofFormerCa.has(socket);
 }
 
 function noteOutOfDate(socket: TLSSocket, caPem: string): void {
@@ -140,11 +155,16 @@ function refusalOf(socket: TLSSocket): string {
 export class SecureServer {
   readonly server: Server;
   readonly #options: SecureServerOptions;
+  #identity: ServerIdentity;
+  /** The connections whose client has presented a certificate. */
+  readonly #certified = new Set<TLSSocket>();
   readonly #upgrades = new Map<string, UpgradeHandler>();
   /** All connections, including upgraded ones, so that `close` can close them. */
   readonly #sockets = new Set<Socket>();
   /** The TCP sockets of the connections that have not sent a request yet, by `remoteOf`. */
   readonly #unused = new Map<string, Socket>();
+  /** The part of `#unused` whose handshake has not ended. */
+  readonly #handshaking = new Map<string, Socket>();
   readonly #unauthenticatedConnections: FairLimit;
   readonly #admit = shareConnections(limits.connections);
   readonly #newConnections = new FairQueue(setImmediate);
@@ -152,6 +172,7 @@ export class SecureServer {
   constructor(options: SecureServerOptions) {
     const patience = options.patience ?? limits;
     this.#options = options;
+    this.#identity = options.identity;
     this.#unauthenticatedConnections = new FairLimit(
       patience.unauthenticatedConnections,
       patience.unauthenticatedPerAddress,
@@ -264,6 +285,34 @@ export class SecureServer {
    */
   replaceIdentity(identity: ServerIdentity): void {
     this.server.setSecureContext(contextOf(identity));
+    // An unfinished handshake would still trust the former CA, however long its client delays it.
+    if (identity.caPem !== this.#identity.caPem)
+      for (const socket of this.#handshaking.values()) socket.destroy();
+    this.#identity = identity;
+  }
+
+  /** Closes the connections of clients whose key the log does not have, or no longer has. */
+  closeUnknown(): void {
+    for (const socket of this.#certified) if (!this.#isKnown(socket)) socket.destroy();
+  }
+
+  #isKnown(socket: TLSSocket): boolean {
+    const peer = peerOf(socket);
+    if (peer !== null && !('refused' in peer)) return this.#options.isKnownChild?.(peer) === true;
+    const certificate = socket.getPeerX509Certificate();
+    return !!certificate && this.#identity.isKnownReplica?.(certificate) === true;
+  }
+
+  /**
+   * A former CA may be stolen, so only the key counts (rotation/old-keys-open-nothing). Routes
+   * check a child's key themselves, and can then tell a removed child why it is refused.
+   */
+  #noteFormerCa(socket: TLSSocket): void {
+    const certificate = socket.getPeerX509Certificate();
+    if (!certificate || !isFromFormerCa(certificate, this.#identity)) return;
+    if (childOf(certificate) || this.#identity.isKnownReplica?.(certificate))
+      ofFormerCa.set(socket, 'unknown');
+    if (this.#isKnown(socket)) ofFormerCa.set(socket, 'known');
   }
 
   /** Closes every connection, including upgraded ones. */
@@ -290,11 +339,12 @@ export class SecureServer {
     }
     this.#sockets.add(socket);
     const remote = remoteOf(socket);
-    this.#unused.set(remote, socket);
+    for (const map of [this.#unused, this.#handshaking]) map.set(remote, socket);
     socket.on('error', () => socket.destroy());
     socket.once('close', () => {
       this.#sockets.delete(socket);
-      if (this.#unused.get(remote) === socket) this.#unused.delete(remote);
+      for (const map of [this.#unused, this.#handshaking])
+        if (map.get(remote) === socket) map.delete(remote);
       this.#unauthenticatedConnections.release(address, port);
     });
     return true;
@@ -303,7 +353,18 @@ export class SecureServer {
   #handshakeDone(socket: TLSSocket): void {
     // Without this listener, an error on an upgraded or broken connection would crash the process.
     socket.on('error', () => socket.destroy());
-    noteOutOfDate(socket, this.#options.identity.caPem);
+    this.#handshaking.delete(remoteOf(socket));
+    const certificate = this.#identity.formerCas && socket.getPeerX509Certificate();
+    if (certificate && this.#identity.isImpostor?.(certificate)) {
+      socket.destroy();
+      return;
+    }
+    noteOutOfDate(socket, this.#identity.caPem);
+    if (!socket.authorized) this.#noteFormerCa(socket);
+    if (isAuthentic(socket)) {
+      this.#certified.add(socket);
+      socket.once('close', () => this.#certified.delete(socket));
+    }
     if (isCertified(socket)) this.noteKnown(socket);
   }
 
@@ -335,7 +396,7 @@ function remoteOf({ remoteAddress, remotePort }: Socket): string {
 function contextOf(identity: ServerIdentity) {
   return {
     key: identity.keyPem,
-    cert: identity.certificatePem + identity.caPem,
+    cert: chainOf(identity) + (identity.formerCas?.length ? '' : identity.caPem),
     ca: identity.caPem,
     minVersion: 'TLSv1.3',
     secureOptions: constants.SSL_OP_NO_TICKET,

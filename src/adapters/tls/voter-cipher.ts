@@ -2,10 +2,12 @@
  * Encrypts the secrets of services for the log, with a key that the voters of an orchestrator
  * share. The key is derived by HKDF (RFC 5869) from the authority's key, which only voters hold.
  */
+
 import { createHmac, createPrivateKey, hkdfSync } from 'node:crypto';
 import { CodedError } from '../../core/model/errors.ts';
 import type { GossipKeySource, SecretCipher } from '../../core/model/spec/secrets.ts';
 import { decryptText, encryptText, KEY_BYTES, NONCE_BYTES, TAG_BYTES } from './aes-gcm.ts';
+import { keysOf, openWithAny } from './key-ring.ts';
 
 /**
  * Half the length of a SHA-256 hash is enough, because the digest only has to tell different values
@@ -15,14 +17,20 @@ const DIGEST_BYTES = 16;
 
 export class VoterCipher implements SecretCipher, GossipKeySource {
   readonly #sealingKey: Buffer;
+  /** The current sealing key and the former ones. */
+  readonly #openingKeys: readonly Buffer[];
   readonly #digestKey: Buffer;
   readonly #gossipKey: Buffer;
   readonly #backupKey: Buffer;
 
   constructor(caKeyPem: string) {
-    const { d: secret = '' } = createPrivateKey(caKeyPem).export({ format: 'jwk' });
-    const derive = (purpose: string) => deriveKey(Buffer.from(secret, 'base64url'), purpose);
-    this.#sealingKey = derive('tendril service secrets 1');
+    const ring = keysOf(caKeyPem);
+    const sealingKeyOf = (pem: string) => deriveKey(secretOf(pem), 'tendril service secrets 1');
+    this.#sealingKey = sealingKeyOf(caKeyPem);
+    this.#openingKeys = ring.map(sealingKeyOf);
+    // The other keys outlast rotations (ADR 0102).
+    const first = secretOf(ring.at(-1) ?? caKeyPem);
+    const derive = (purpose: string) => deriveKey(first, purpose);
     this.#digestKey = derive('tendril secret digests 1');
     this.#gossipKey = derive('tendril gossip 1');
     this.#backupKey = derive('tendril backup keys 1');
@@ -42,7 +50,7 @@ export class VoterCipher implements SecretCipher, GossipKeySource {
         tag: bytes.subarray(NONCE_BYTES, start),
         content: bytes.subarray(start),
       };
-      return decryptText(encrypted, this.#sealingKey);
+      return openWithAny(this.#openingKeys, (key) => decryptText(encrypted, key));
     } catch (cause) {
       throw new CodedError(
         'conflict',
@@ -70,4 +78,8 @@ export class VoterCipher implements SecretCipher, GossipKeySource {
 
 function deriveKey(secret: Buffer, purpose: string): Buffer {
   return Buffer.from(hkdfSync('sha256', secret, '', purpose, KEY_BYTES));
+}
+
+function secretOf(keyPem: string): Buffer {
+  return Buffer.from(createPrivateKey(keyPem).export({ format: 'jwk' }).d ?? '', 'base64url');
 }

@@ -26,6 +26,7 @@ export function joiningRoutes(api: Api, context: RouteContext, admission: JoinSe
     },
     () => ({
       caPem: admission.caPem,
+      formerCas: admission.formerCas,
       nowMs: context.clock.nowMs(),
       endorsements: context.endorsements?.(),
     }),

@@ -450,6 +450,10 @@ export class MemoryBackend implements Backend {
       case 'advanceVolumeMove':
       case 'forgetMovedCopy':
       case 'accessVolumes':
+      case 'rotateAuthority':
+      case 'approveMembers':
+      case 'confirmKey':
+      case 'shareParentIdentity':
       case 'putInstallPackage':
       case 'cancelRun': {
         const command = { type: 'request', request } as const;

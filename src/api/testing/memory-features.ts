@@ -25,6 +25,7 @@ import {
 import { createUpgradeApi } from '../../features/upgrades/api/index.ts';
 import type { UpgradeRouter } from '../../features/upgrades/api/routes.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { createAuthorityApi } from '../../services/authority/api/routes.ts';
 import { createEnrolmentApi } from '../../services/enrolment/api/routes.ts';
 import { createMoveApi } from '../../services/volume-moves/api/routes.ts';
 import type { ApiFeature } from '../feature.ts';
@@ -44,6 +45,10 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
   return [
     createAlertApi(() => options.problems ?? []),
     createArtifactApi({ blobs, clock, objects: () => backend.objects }),
+    createAuthorityApi({
+      view: () => ({ generation: 1, fingerprint: '', rotatedAtMs: null, pending: [] }),
+      confirm: fail,
+    }),
     createCopyApi({ checkMember: fail, serve: fail, keyOf: () => '', forget: fail }),
     createDebugApi(fail, { name: '', read: fail }),
     createEnrolmentApi({

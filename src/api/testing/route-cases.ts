@@ -264,6 +264,9 @@ const SYSTEM_ROWS = [
   row('POST /v1/replicas/:name/role', ADMIN, { body: { role: 'voter' } }),
   row('POST /v1/upgrades/:name', ADMIN, { body: upgrade }),
   row('POST /v1/reboots/:name', PROVIDERS, { body: { step: 'status' } }),
+  row('GET /v1/authority', BOUND),
+  row('POST /v1/authority/rotate', ADMIN, { body: () => ({ generation: 9 }) }),
+  row('POST /v1/authority/approve', ADMIN, { body: () => ({ names: ['n1'] }) }),
   row('GET /v1/install', BOUND),
   row('POST /v1/install/packages', ADMIN, {
     body: () => ({ platform: 'linux-x64', version: '1.0.0', sha256: '0'.repeat(64), bytes: 1 }),
@@ -331,6 +334,7 @@ const MACHINE_ROWS = [
   ].map((route) => row(route, 'anyone')),
   ...[
     'POST /v1/renew',
+    'POST /v1/renew/confirm',
     'GET /v1/formation',
     'POST /v1/formation/found',
     'POST /v1/formation/problem',

@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { parseToken } from '../../core/model/token.ts';
+import { isSiteToken, parseToken } from '../../core/model/token.ts';
 import { BodyTooLarge, createAgent, readBody, sendRequest } from '../../io/http-client.ts';
 import type { ClusterPath } from '../context/cluster-path.ts';
 import { Exit } from '../exit-codes.ts';
@@ -159,9 +159,7 @@ export class Exchange {
   }
 
   async #makeConnector(server: string, timeouts: RequestTimeouts): Promise<Connector> {
-    const { caPem, token } = this.#trust;
-    const ca = caPem ?? (await this.#fetchPinnedCa(server, timeouts));
-    const credential = ca === null ? { token, caPem: null } : credentialFor(token, ca);
+    const credential = await this.#chooseCredential(server, timeouts);
     if (credential === null)
       throw new Failure('unsent', new CodedError('wrong_ca', this.describe(server)));
     const agent = createAgent('https:', {
@@ -183,13 +181,28 @@ export class Exchange {
   }
 
   /**
-   * Fetches the CA, which an orchestrator gives to every client, and compares it with the hash in
-   * the token. The token itself is sent only after that check.
+   * Unless the token names a known CA, fetches the server's CA and compares it with the hash in the
+   * token. The token itself is sent only after that check.
    */
-  async #fetchPinnedCa(server: string, timeouts: RequestTimeouts): Promise<string | null> {
-    const token = parseToken(this.#trust.token);
-    const expected = token.ok ? token.value.caFingerprint : this.#trust.caFingerprint;
-    if (expected === undefined) return null;
+  async #chooseCredential(server: string, timeouts: RequestTimeouts) {
+    const { caFingerprint, caPem, site, token } = this.#trust;
+    const known = caPem === null ? null : credentialFor(token, caPem);
+    if (known?.token === token) return known;
+    const parsed = parseToken(token);
+    const expected = parsed.ok ? parsed.value.caFingerprint : caFingerprint;
+    if (expected === undefined) return { token, caPem: null };
+    const answer = await this.#fetchCa(server, timeouts);
+    const { caOfToken, credentialAfterRotation } = await import('./ca-of-token.ts');
+    const rotated =
+      site && !isSiteToken(token)
+        ? null
+        : credentialAfterRotation(token, caPem ?? expected, answer);
+    if (rotated || caPem !== null) return rotated ?? known;
+    const fetched = caOfToken(this.#trust, expected, answer);
+    return fetched === null ? null : credentialFor(token, fetched);
+  }
+
+  async #fetchCa(server: string, timeouts: RequestTimeouts): Promise<unknown> {
     const agent = createAgent('https:', { minVersion: 'TLSv1.3', rejectUnauthorized: false });
     try {
       const request = { method: 'GET', path: '/v1/ca', headers: {} };
@@ -197,12 +210,7 @@ export class Exchange {
         server,
         await this.#send(agent, server, request, timeouts),
       );
-      const answer = await this.#readJson(server, response);
-      const { caOfToken } = await import('./ca-of-token.ts');
-      const caPem = caOfToken(this.#trust, expected, answer);
-      if (caPem === null)
-        throw new Failure('unsent', new CodedError('wrong_ca', this.describe(server)));
-      return caPem;
+      return await this.#readJson(server, response);
     } finally {
       agent.destroy();
     }

@@ -7,9 +7,9 @@
  */
 import { type Command, InvalidArgumentError } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
-import { caResponseSchema } from '../../core/model/messages/join.ts';
+import { type CaHistory, caResponseSchema } from '../../core/model/messages/join.ts';
 import { defaultClientId, oidcClientSchema } from '../../core/model/oidc.ts';
-import { fingerprintOfCa } from '../../formats/pinned-ca.ts';
+import { fingerprintOfCa, lineageOf } from '../../formats/pinned-ca.ts';
 import { accept } from '../api/accept.ts';
 import { ApiTransport } from '../api/transport.ts';
 import {
@@ -49,8 +49,8 @@ export function register(program: Command, shell: Shell): void {
       flags,
     );
     const name = await chooseName(shell, given, target);
-    const { caPem, client } = await askOrchestrator(shell, target);
-    const ca = trustedCa(target, caPem);
+    const { client, history } = await askOrchestrator(shell, target);
+    const ca = trustedCa(target, history);
     await checkAudience(shell, { name, ca, named: client.clientId, given: flags.clientId });
     const { cluster = [], namespace } = target;
     const place = {
@@ -107,18 +107,21 @@ async function chooseName(
 
 interface TrustedCa {
   readonly pem: string;
+  /** The one that the user trusts. A stolen former CA can sign any server into its lineage. */
   readonly fingerprint: string;
+  readonly lineage: readonly string[];
 }
 
 /**
  * Checks that the CA that the server reports is the one the user trusts, and returns it. A server
  * could otherwise report the root's CA, or a bundle that includes it.
  */
-function trustedCa(target: OrchestratorTarget, reported: string): TrustedCa {
-  const fingerprint = fingerprintOfCa(reported);
+function trustedCa(target: OrchestratorTarget, reported: CaHistory): TrustedCa {
+  const lineage = lineageOf(reported);
   const pinned =
     target.caPem === null ? target.caFingerprint : fingerprintOfCa(target.caPem.trim());
-  if (fingerprint !== null && fingerprint === pinned) return { pem: reported, fingerprint };
+  if (pinned && lineage.includes(pinned))
+    return { pem: reported.caPem, fingerprint: pinned, lineage };
   const what = `${target.server} reports a different CA from the one that you trust for it`;
   const hint = "Check the address. The --ca file must contain only this orchestrator's CA.";
   throw new HintedError('certificate_refused', what, [], hint);
@@ -145,7 +148,7 @@ async function checkAudience(
 ): Promise<void> {
   if (given === undefined && named === defaultClientId(ca.fingerprint)) return;
   const users = (await loadConfig(shell)).contexts.filter(({ login }) => login?.clientId === named);
-  const isSameCa = ({ caPem }: Context) => fingerprintOfCa(caPem) === ca.fingerprint;
+  const isSameCa = ({ caPem }: Context) => ca.lineage.includes(fingerprintOfCa(caPem) ?? '');
   if (given === undefined ? !users.some(isSameCa) : given !== named) {
     const what = `the server requests a login with a client id that may belong to another orchestrator`;
     const hint = "Ask the orchestrator's operator for the client id, and pass it with --client-id.";
@@ -161,8 +164,8 @@ async function checkAudience(
 async function askOrchestrator(shell: Shell, target: OrchestratorTarget) {
   const transport = new ApiTransport({ ...target, cluster: [] }, shell.interrupted);
   try {
-    const { caPem } = accept(caResponseSchema, await transport.json('GET', '/v1/ca'));
-    return { caPem, client: accept(oidcClientSchema, await transport.json('GET', '/v1/login')) };
+    const history = accept(caResponseSchema, await transport.json('GET', '/v1/ca'));
+    return { history, client: accept(oidcClientSchema, await transport.json('GET', '/v1/login')) };
   } catch (error) {
     if (error instanceof CodedError && error.code === 'wrong_ca') {
       const what = `${target.server} has a CA with a different fingerprint`;

@@ -1,7 +1,9 @@
 /** Creates the context for `tendril context add`. */
+
 import { CodedError } from '../../core/model/errors.ts';
-import { caResponseSchema } from '../../core/model/messages/join.ts';
+import { type CaHistory, caResponseSchema } from '../../core/model/messages/join.ts';
 import { isTokenOfUser } from '../../core/model/token.ts';
+import { fingerprintOfCa, followRotations, lineageOf } from '../../formats/pinned-ca.ts';
 import { accept } from '../api/accept.ts';
 import { ApiClient } from '../api/api-client.ts';
 import { credentialFor } from '../api/credential.ts';
@@ -42,8 +44,9 @@ export async function newContext(
   }
   const status = await client.status();
   const name = request.name ?? status.name;
-  const [ownCa, serverCa] = await Promise.all([caOf(client), inCluster(client, [], caOf)]);
-  await checkName(shell, name, ownCa, { cluster: cluster.join('/'), caPem: serverCa });
+  const [own, ofServer] = await Promise.all([caOf(client), inCluster(client, [], caOf)]);
+  const ownCa = own.caPem;
+  await checkName(shell, name, own, { ...ofServer, cluster: cluster.join('/') });
 
   const group = cluster.length === 0 ? null : status.group;
   const servers = group?.replicas.map(({ url }) => url) ?? [];
@@ -65,13 +68,13 @@ export async function newContext(
     server: target.server,
     ...(target.servers && { servers: [...target.servers] }),
     ...(cluster.length > 0 && { cluster: cluster.join('/') }),
-    token,
-    caPem: serverCa,
+    token: followRotations(token, ofServer),
+    caPem: ofServer.caPem,
   };
 }
 
-async function caOf({ transport }: ApiClient): Promise<string> {
-  return accept(caResponseSchema, await transport.json('GET', '/v1/ca')).caPem;
+async function caOf({ transport }: ApiClient): Promise<CaHistory> {
+  return accept(caResponseSchema, await transport.json('GET', '/v1/ca'));
 }
 
 /**
@@ -81,8 +84,8 @@ async function caOf({ transport }: ApiClient): Promise<string> {
 async function checkName(
   shell: Shell,
   name: string,
-  ownCa: string,
-  indirect: { readonly cluster: string; readonly caPem: string },
+  own: CaHistory,
+  indirect: CaHistory & { readonly cluster: string },
 ): Promise<void> {
   if (name.length === 0 || name.length > CONTEXT_NAME_LENGTH)
     throw new CodedError(
@@ -91,10 +94,12 @@ async function checkName(
     );
   const before = (await loadConfig(shell)).contexts.find((context) => context.name === name);
   if (before === undefined) return;
+  const trusts = (ca: CaHistory) =>
+    before.caPem === ca.caPem || lineageOf(ca).includes(fingerprintOfCa(before.caPem) ?? '');
   const isSame =
     before.cluster === undefined
-      ? before.caPem === ownCa
-      : before.cluster === indirect.cluster && before.caPem === indirect.caPem;
+      ? trusts(own)
+      : before.cluster === indirect.cluster && trusts(indirect);
   if (isSame) return;
   const hint = `Choose another name, or delete it first: tendril context delete ${name}`;
   throw new HintedError('conflict', `context ${name} belongs to another orchestrator`, [], hint);

@@ -163,6 +163,11 @@ const table = {
     message: 'Another machine has the same identity',
     hint: 'The data directory was copied. See tendril get enrolments.',
   },
+  needs_approval: {
+    status: 403,
+    message: 'This machine was offline when its orchestrator distrusted the old CA',
+    hint: 'Its services keep running. At the orchestrator, run: tendril authority approve NAME.',
+  },
   certificate_refused: {
     status: 401,
     message: 'The certificate is not valid',

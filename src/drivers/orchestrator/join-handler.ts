@@ -21,6 +21,7 @@ import {
   type ChildPeer,
   type ChildRecord,
   isMember,
+  type PresentedKey,
   type TokenRecord,
 } from '../../core/model/messages/membership.ts';
 import type { RequestRefusal } from '../../core/model/requests.ts';
@@ -30,7 +31,13 @@ import {
   checkToken,
 } from '../../core/orchestrator/children/admission.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { checkClocks, parseBody, readCredentials, unwrap } from './join-request.ts';
+import {
+  checkClocks,
+  checkRenewedKey,
+  parseBody,
+  readCredentials,
+  unwrap,
+} from './join-request.ts';
 
 /** Looks up and registers children in the orchestrator's state. */
 export interface ChildRegistry {
@@ -43,9 +50,10 @@ export interface ChildRegistry {
 export interface CertificateSigner {
   readonly caPem: string;
   /** Parses a certificate signing request. Throws `invalid_request` if it is invalid. */
-  readRequest(csrPem: string): Promise<{ readonly publicKeyFingerprint: string }>;
+  readRequest(csrPem: string, succession?: string): Promise<PresentedKey>;
   signChild(input: {
     readonly csrPem: string;
+    readonly succession?: string | undefined;
     readonly name: string;
     readonly kind: ChildKind;
     readonly nowMs: number;
@@ -117,23 +125,20 @@ export class JoinHandler {
     };
   }
 
-  /** Signs a new certificate for the same key. Throws `not_a_member`, `invalid_request`. */
+  /** Signs a new certificate for a member. Throws `not_a_member`, `invalid_request`. */
   async renew(peer: ChildPeer, body: unknown): Promise<RenewResponse> {
     const { registry, signer, clock } = this.#components;
-    const { csrPem } = parseBody(renewRequestSchema, body);
+    const { csrPem, succession } = parseBody(renewRequestSchema, body);
     if (!isMember(registry.child(peer.name), peer)) throw new CodedError('not_a_member', peer.name);
-    const { publicKeyFingerprint } = await signer.readRequest(csrPem);
-    if (publicKeyFingerprint !== peer.publicKeyFingerprint)
-      throw new CodedError(
-        'invalid_request',
-        "the key in the certificate request does not match the member's key",
-      );
+    checkRenewedKey(registry.child(peer.name), await signer.readRequest(csrPem, succession));
+    const { caPem } = signer;
     const certificatePem = await signer.signChild({
       csrPem,
+      succession,
       name: peer.name,
       kind: peer.kind,
       nowMs: clock.nowMs(),
     });
-    return { certificatePem };
+    return { certificatePem, caPem };
   }
 }

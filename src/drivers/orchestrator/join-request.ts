@@ -1,8 +1,14 @@
 /** Checks that are the same for joining children and joining replicas. */
+
 import * as z from 'zod/mini';
 import { CLOCK_SKEW_MAX_MS } from '../../core/base/clock-history.ts';
 import type { Result } from '../../core/base/result.ts';
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
+import {
+  isKeyOf,
+  type MemberKey,
+  type PresentedKey,
+} from '../../core/model/messages/membership.ts';
 import { parseToken } from '../../core/model/token.ts';
 import { NO_TOKEN } from '../../core/orchestrator/children/admission.ts';
 
@@ -47,4 +53,16 @@ export function readCredentials(
 
 function timeText(timeMs: number): string {
   return new Date(timeMs).toISOString();
+}
+
+/**
+ * Throws unless a renewal is for a key that the log will accept: the recorded one, or its
+ * successor (rotation/never-locked-out).
+ */
+export function checkRenewedKey(record: MemberKey | undefined, key: PresentedKey): void {
+  if (!isKeyOf(record, key))
+    throw new CodedError(
+      'invalid_request',
+      "the key in the certificate request does not match the member's key",
+    );
 }

@@ -16,7 +16,12 @@ import {
   replicaMoveRequestSchema,
   replicaRenewRequestSchema,
 } from '../../core/model/messages/join.ts';
-import type { ChildRecord, TokenRecord } from '../../core/model/messages/membership.ts';
+import {
+  type ChildRecord,
+  isKeyOf,
+  type PresentedKey,
+  type TokenRecord,
+} from '../../core/model/messages/membership.ts';
 import type { ClientRequest, RequestRefusal } from '../../core/model/requests.ts';
 import type { ReplicaPeer, ReplicaRecord } from '../../core/model/views/replicas.ts';
 import {
@@ -26,7 +31,13 @@ import {
 } from '../../core/orchestrator/children/admission.ts';
 import type { Membership } from '../../core/raft/membership.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { checkClocks, parseBody, readCredentials, unwrap } from '../orchestrator/join-request.ts';
+import {
+  checkClocks,
+  checkRenewedKey,
+  parseBody,
+  readCredentials,
+  unwrap,
+} from '../orchestrator/join-request.ts';
 
 export interface ReplicaJoinHandlerComponents<Sealed> {
   readonly clock: Clock;
@@ -36,6 +47,10 @@ export interface ReplicaJoinHandlerComponents<Sealed> {
     token(request: Pick<AdmissionRequest, 'tokenId' | 'name'>): TokenRecord | undefined;
     child(name: string): ChildRecord | undefined;
     replicas(): Iterable<ReplicaRecord>;
+    /** Whether the replica has yet to confirm its key after a rotation. */
+    isPending(replica: ReplicaRecord): boolean;
+    /** Whether the log has the new CA key for this replica. */
+    hasKeyInLog(replica: ReplicaRecord): boolean;
     submit(request: ClientRequest): Promise<Result<unknown, RequestRefusal>>;
   };
   readonly group: () => Membership;
@@ -44,9 +59,10 @@ export interface ReplicaJoinHandlerComponents<Sealed> {
    * it.
    */
   readonly signer: {
-    readRequest(csrPem: string): Promise<{ readonly publicKeyFingerprint: string }>;
+    readRequest(csrPem: string, succession?: string): Promise<PresentedKey>;
     issue(request: {
       readonly csrPem: string;
+      readonly succession?: string | undefined;
       readonly id: string;
       readonly name: string;
       readonly serverNames: readonly string[];
@@ -57,7 +73,6 @@ export interface ReplicaJoinHandlerComponents<Sealed> {
 }
 
 export interface ReplicaJoinHandlerInit {
-  readonly caPem: string;
   readonly orchestratorName: string;
   readonly leadership: 'standing' | 'on-demand';
   readonly broker?: string;
@@ -118,16 +133,16 @@ export class ReplicaJoinHandler<Sealed> {
    */
   async renew(peer: ReplicaPeer, body: unknown): Promise<IssuedCertificates> {
     const { signer, clock } = this.#components;
-    const { csrPem, serverNames } = parseBody(replicaRenewRequestSchema, body);
-    this.#member(peer);
-    const { publicKeyFingerprint } = await signer.readRequest(csrPem);
-    if (publicKeyFingerprint !== peer.publicKeyFingerprint)
-      throw new CodedError(
-        'invalid_request',
-        "the key in the certificate request does not match the replica's key",
-      );
+    const { csrPem, serverNames, succession } = parseBody(replicaRenewRequestSchema, body);
+    const key = await signer.readRequest(csrPem, succession);
+    const { record } = this.#member(peer);
+    checkRenewedKey(record, key);
+    // Such a voter signs its own certificates, so the sender only has a copy of its old key.
+    if (record.role === 'voter' && this.#components.records.hasKeyInLog(record))
+      throw new CodedError('forbidden', `${peer.name} has the CA key`);
     return signer.issue({
       csrPem,
+      succession,
       id: peer.id,
       name: peer.name,
       serverNames,
@@ -143,9 +158,12 @@ export class ReplicaJoinHandler<Sealed> {
     // former voter must delete its copy only when it is refused by a voter that does hold them
     // (ReplicaMaintenance).
     const sealed = await this.#components.signer.sealSecretsFor(peer.publicKeyPem);
-    const { role } = this.#member(peer);
+    const { record, role } = this.#member(peer);
     if (role !== 'voter')
       throw new CodedError('forbidden', `${peer.name} is a ${role}; only voters have the CA key`);
+    // A backup has a voter's old key, which must not open the new CA key.
+    if (this.#components.records.isPending(record))
+      throw new CodedError('unavailable', `${peer.name} has not confirmed its new key yet`);
     return sealed;
   }
 
@@ -168,8 +186,8 @@ export class ReplicaJoinHandler<Sealed> {
   #member(peer: ReplicaPeer) {
     const member = this.#components.group().find(({ id }) => id === peer.id);
     const record = [...this.#components.records.replicas()].find(({ id }) => id === peer.id);
-    if (!member || record?.publicKeyFingerprint !== peer.publicKeyFingerprint)
+    if (!member || !record || !isKeyOf(record, peer))
       throw new CodedError('not_a_member', peer.name);
-    return member;
+    return { ...member, record };
   }
 }

@@ -178,7 +178,7 @@ test('a cluster announces its key, and its log gets the secrets sealed to its vo
       close: async () => undefined,
     },
     {
-      publicKey: publicKeyOf(nodeKey),
+      publicKey: () => publicKeyOf(nodeKey),
       reseal: (message) =>
         holdsKey
           ? resealMessage(

@@ -7,7 +7,7 @@ import type { Uplink, UplinkListener } from '../../ports/uplink.ts';
 import { hasSecrets } from './sealed-texts.ts';
 
 export interface SealingUplinkInit {
-  readonly publicKey: string;
+  readonly publicKey: () => string;
   /**
    * Set only in a cluster. Returns null if this replica cannot reseal now, in which case the parent
    * sends the message again in the next session.
@@ -34,7 +34,7 @@ export class SealingUplink implements Uplink {
 
   send(message: UpMessage): void {
     const { publicKey } = this.#init;
-    this.#uplink.send(message.type === 'hello' ? { ...message, publicKey } : message);
+    this.#uplink.send(message.type === 'hello' ? { ...message, publicKey: publicKey() } : message);
   }
 
   reopen(reason: string): void {

@@ -22,12 +22,20 @@ export function createDiscoveryResponder(
   listen: string,
 ): Subsystem {
   const { host } = parseListen(listen);
-  const messages = new DiscoveryMessages(identity.replica.caPem);
+  /** For each generation of the CA, because a member may have missed rotations. */
+  const messages: DiscoveryMessages[] = [];
   const components = {
     clock,
     lans: () => lanAddresses().filter(({ address }) => isAnyAddress(host) || address === host),
-    respond: (query: Buffer, ownAddress: string) =>
-      messages.respond(query, urlOf(ownAddress, ownPort()), identity.replica),
+    respond: (query: Buffer, ownAddress: string) => {
+      const { replica } = identity;
+      for (const [at, { caPem }] of [...(replica.formerCas ?? []), replica].entries()) {
+        messages[at] ??= new DiscoveryMessages(caPem);
+        const response = messages[at].respond(query, urlOf(ownAddress, ownPort()), replica);
+        if (response) return response;
+      }
+      return null;
+    },
   };
   const closers: (() => void)[] = [];
   return {

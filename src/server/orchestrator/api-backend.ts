@@ -2,7 +2,6 @@
 
 import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
 import type { UplinkCounters } from '../../adapters/mqtt/payload.ts';
-import { certificateFingerprint } from '../../adapters/tls/fingerprint.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
 import { OrchestratorBackend } from '../../drivers/orchestrator/orchestrator-backend.ts';
@@ -26,7 +25,7 @@ import type { ReplicaFeatures } from './replica-feature.ts';
 export interface ApiBackendComponents {
   readonly clock: Clock;
   readonly reserve: Pick<DiskReserve, 'isLow'>;
-  readonly identity: Pick<ReplicaIdentity, 'cipher' | 'replica'>;
+  readonly identity: Pick<ReplicaIdentity, 'cipher' | 'replica' | 'trustedFingerprints'>;
   readonly core: Pick<Orchestrator, 'viaOf' | 'viewContext'>;
   readonly driver: OrchestratorDriver;
   readonly group: ReplicatedGroup;
@@ -75,7 +74,7 @@ export function createBackend(
           : callNode({ clock, dial: (at) => backend.dialChild(at) }, child, call, input, options),
       oidcUserOf: (token) => components.logins.userOf(token),
       verifySiteToken: (token, siteKey) =>
-        verifySiteToken(token, siteKey, certificateFingerprint(identity.replica.caPem)),
+        identity.trustedFingerprints.some((one) => verifySiteToken(token, siteKey, one)),
       cipher: () => identity.cipher,
       metrics: async (withServices) => {
         const { createMetrics } = await import('./metrics.ts'); // few orchestrators are scraped

@@ -3,6 +3,9 @@
  * The endorsements of the levels above are on disk, because the cluster may restart while it is cut
  * off. They expire with their certificates, so the cluster fetches them each day.
  */
+
+import * as z from 'zod/mini';
+import { isEqual } from '../../core/base/equal.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { caResponseSchema, type Endorsement } from '../../core/model/messages/join.ts';
 import { endorse } from '../../formats/endorsements.ts';
@@ -12,6 +15,7 @@ import { readText, writeText } from '../documents.ts';
 import type { ParentMembership } from '../membership.ts';
 
 const FILE = 'parent-endorsements.json';
+const storedSchema = z.pick(caResponseSchema, { endorsements: true, formerCas: true });
 const REFRESH_MS = 86_400_000;
 const RETRY_MS = 60_000;
 
@@ -23,14 +27,16 @@ export interface ClusterEndorsementsComponents {
 
 export class ClusterEndorsements {
   readonly #components: ClusterEndorsementsComponents;
-  readonly #caPem: string;
+  readonly #caPem: () => string;
+  /** The CA that `#own` endorses. */
+  #endorsed = '';
   #own: Endorsement | null = null;
-  #above: readonly Endorsement[] = [];
+  #parent: z.output<typeof storedSchema> = {};
   #cancelTimer = (): void => undefined;
   #isStopped = false;
 
   /** `caPem` is this cluster's CA. */
-  constructor(components: ClusterEndorsementsComponents, caPem: string) {
+  constructor(components: ClusterEndorsementsComponents, caPem: () => string) {
     this.#components = components;
     this.#caPem = caPem;
   }
@@ -41,15 +47,21 @@ export class ClusterEndorsements {
    */
   list(): Endorsement[] {
     const { identity } = this.#components.membership;
-    if (this.#own?.certificatePem !== identity.certificatePem)
-      this.#own = endorse(this.#caPem, identity);
-    return [this.#own, ...this.#above];
+    if (this.#own?.certificatePem !== identity.certificatePem || this.#endorsed !== this.#caPem()) {
+      this.#endorsed = this.#caPem();
+      this.#own = endorse(this.#endorsed, identity);
+    }
+    const { endorsements = [], formerCas } = this.#parent;
+    // This cluster may not have caught up with its parent's last rotation.
+    const own = formerCas?.findIndex(({ caPem }) => caPem === identity.caPem) ?? -1;
+    const formerParentCas = own < 0 ? formerCas : formerCas?.slice(0, own);
+    return [{ ...this.#own, formerParentCas }, ...endorsements];
   }
 
   async start(): Promise<void> {
     const text = await readText(this.#components.store, FILE);
-    this.#above = caResponseSchema.shape.endorsements.safeParse(parseJson(text ?? '')).data ?? [];
-    void this.#refresh();
+    this.#parent = storedSchema.safeParse(parseJson(text ?? '')).data ?? {};
+    void this.refresh();
   }
 
   stop(): void {
@@ -57,22 +69,22 @@ export class ClusterEndorsements {
     this.#cancelTimer();
   }
 
-  async #refresh(): Promise<void> {
+  async refresh(): Promise<void> {
     // Failures are retried without logging, because the parent link already logs them.
     const delayMs = await this.#fetch().then(
       () => REFRESH_MS,
       () => RETRY_MS,
     );
+    this.#cancelTimer();
     if (this.#isStopped) return;
-    this.#cancelTimer = this.#components.clock.startTimer(delayMs, () => void this.#refresh());
+    this.#cancelTimer = this.#components.clock.startTimer(delayMs, () => void this.refresh());
   }
 
   async #fetch(): Promise<void> {
     const { membership, store } = this.#components;
-    const answer = caResponseSchema.parse(await membership.request('GET', '/v1/ca'));
-    const { endorsements = [] } = answer;
-    if (this.#isStopped || endorsements.length + this.#above.length === 0) return;
-    this.#above = endorsements;
-    await writeText(store, FILE, JSON.stringify(endorsements));
+    const parent = storedSchema.parse(await membership.request('GET', '/v1/ca'));
+    if (this.#isStopped || isEqual(parent, this.#parent)) return;
+    this.#parent = parent;
+    await writeText(store, FILE, JSON.stringify(parent));
   }
 }

@@ -2,6 +2,7 @@
  * Sets up what a new orchestrator needs when it first gains a leader: the operator's token, and the
  * membership of the node in the same process.
  */
+
 import { certificateFingerprint } from '../../adapters/tls/fingerprint.ts';
 import { makeToken } from '../../adapters/tls/token-secret.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -9,6 +10,7 @@ import { parseToken } from '../../core/model/token.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { admitLocalNode } from '../../drivers/orchestrator/admit-local-node.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import { followRotations } from '../../formats/pinned-ca.ts';
 import type { Store } from '../../ports/store.ts';
 import { readText, writeText } from '../documents.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
@@ -19,7 +21,7 @@ export const ADMIN_TOKEN = 'admin-token';
 
 export interface FirstStartComponents {
   readonly store: Store;
-  readonly identity: Pick<ReplicaIdentity, 'caPem' | 'publicKeyFingerprint'>;
+  readonly identity: Pick<ReplicaIdentity, 'caPem' | 'publicKeyFingerprint' | 'replica'>;
   readonly core: Pick<Orchestrator, 'state' | 'leads'>;
   readonly driver: Pick<OrchestratorDriver, 'submit'>;
 }
@@ -37,9 +39,15 @@ export class AdminToken implements Subsystem {
     this.#profile = profile;
   }
 
-  /** The token, or null on a replica that joined an existing group. */
+  /**
+   * The token, or null on a replica that joined an existing group. A revoked token is null too, so
+   * that it does not replace its successor in the operator's context.
+   */
   get text(): string | null {
-    return this.#text;
+    const { core, identity } = this.#components;
+    const token = parseToken(this.#text ?? '');
+    if (this.#text === null || !token.ok || !core.state.tokens.has(token.value.id)) return null;
+    return followRotations(this.#text, identity.replica);
   }
 
   async start(): Promise<void> {

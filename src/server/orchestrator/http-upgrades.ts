@@ -12,6 +12,7 @@ import { REPLICA_STREAMS_PATH, STREAMS_PATH } from '../../adapters/streams/dial-
 import { join } from '../../adapters/streams/join.ts';
 import { clientAddressOf } from '../../adapters/tls/client-address.ts';
 import {
+  mayBeForged,
   peerOf,
   refuseUpgrade,
   replicaPeerOf,
@@ -23,6 +24,7 @@ import { TUNNEL_PATH } from '../../core/model/messages/connections.ts';
 import { LEADER_HEADER } from '../../core/model/messages/leadership.ts';
 import {
   type ChildPeer,
+  firstKeyOf,
   isMember,
   MACHINE_HEADER,
   matchesRecord,
@@ -96,7 +98,7 @@ export function serveUpgrades(
     const replica = replicaOf(components, request);
     if (replica !== null) {
       webSockets.handleUpgrade(request, socket, head, (webSocket) =>
-        components.relay.serveReplica(replica.publicKeyFingerprint, streamOver(webSocket)),
+        components.relay.serveReplica(firstKeyOf(replica), streamOver(webSocket)),
       );
       return;
     }
@@ -144,13 +146,18 @@ function admitChild(
     return null;
   }
   const record = core.state.children.get(peer.name)?.record;
+  if (record?.needsApproval && matchesRecord(record, peer)) {
+    driver.childRefused(peer);
+    refuseUpgrade(socket, 'needs_approval');
+    return null;
+  }
   if (mayConnect(record, peer)) return peer;
   if (matchesRecord(record, peer)) {
     refuseUpgrade(socket, 'unavailable'); // restore/hold-until-accepted
     return null;
   }
   rejections.add('not a member', peer.name);
-  driver.childRefused(peer);
+  if (!mayBeForged(request.socket)) driver.childRefused(peer);
   refuseUpgrade(socket, 'not_a_member');
   return null;
 }

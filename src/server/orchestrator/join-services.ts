@@ -1,9 +1,12 @@
 /** The services behind the API routes with which children and replicas join. */
+
 import { peerOf } from '../../adapters/tls/secure-server.ts';
 import { hashSecret } from '../../adapters/tls/token-secret.ts';
 import type { JoinService, ReplicaGroup } from '../../api/context.ts';
+import { CodedError } from '../../core/model/errors.ts';
 import { findToken } from '../../core/orchestrator/children/admission.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import { replicaNamed } from '../../core/orchestrator/state/apply-replicas.ts';
 import {
   type CertificateSigner,
   JoinHandler,
@@ -12,6 +15,7 @@ import {
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { ReplicaJoinHandler } from '../../drivers/replica/replica-join-handler.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { authorityOf, isPending } from '../../services/authority/core/state.ts';
 import { sharedLog } from '../replica/log.ts';
 import { issueCertificates, type ReplicaIdentity } from '../replica/replica-identity.ts';
 import { replicaPeerWithKey } from '../replica/replica-maintenance.ts';
@@ -52,10 +56,21 @@ export function createChildJoinService(
     joinHandlerInit(profile),
   );
   return {
-    caPem: identity.caPem,
+    get caPem() {
+      return identity.caPem;
+    },
+    get formerCas() {
+      return identity.replica.formerCas;
+    },
     peerOf,
     join: (body) => rejections.watch(handler.join(body), nameIn(body)),
-    renew: (peer, body) => rejections.watch(handler.renew(peer, body), peer.name),
+    async renew(peer, body) {
+      // With this certificate, a copy of a replica's old key could confirm a key of its own.
+      if (replicaNamed(core.state, peer.name))
+        throw new CodedError('forbidden', 'a replica renews at /v1/replicas/renew');
+      const renewed = await rejections.watch(handler.renew(peer, body), peer.name);
+      return { ...renewed, formerCas: identity.replica.formerCas };
+    },
   };
 }
 
@@ -70,8 +85,10 @@ export function createSigner(
 ): CertificateSigner {
   const lifetime = lifetimeMs === undefined ? {} : { lifetimeMs };
   return {
-    caPem: identity.caPem,
-    readRequest: async (csrPem) => identity.signer.readRequest(csrPem),
+    get caPem() {
+      return identity.caPem;
+    },
+    readRequest: async (...request) => identity.signer.readRequest(...request),
     signChild: async (request) => identity.signer.signChild({ ...request, ...lifetime }),
   };
 }
@@ -87,18 +104,19 @@ export function createReplicaJoinService(
       records: {
         token: (request) => findToken(core.state, request),
         child: (child) => core.state.children.get(child)?.record,
+        isPending: (replica) => isPending(core.state, replica),
+        hasKeyInLog: ({ id }) => authorityOf(core.state).sealedKeys?.[id] !== undefined,
         replicas: () => core.state.replicas.values(),
         submit: (request) => driver.submit(request),
       },
       group: () => group.membership,
       signer: {
-        readRequest: async (csrPem) => identity.signer.readRequest(csrPem),
+        readRequest: async (...request) => identity.signer.readRequest(...request),
         issue: async (request) => issueCertificates(identity.signer, { ...request, lifetimeMs }),
         sealSecretsFor: (publicKeyPem) => identity.sealSecretsFor(publicKeyPem),
       },
     },
     {
-      caPem: identity.caPem,
       orchestratorName: orchestratorName(profile),
       leadership: profile.leadership ?? 'standing',
       ...brokerOf(profile),

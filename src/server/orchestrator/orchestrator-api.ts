@@ -67,7 +67,7 @@ export class OrchestratorApi implements Subsystem {
     this.#components = components;
     this.#init = init;
     const { oidc } = init.profile;
-    this.#oidc = oidc && completeOidc(oidc, certificateFingerprint(identity.caPem));
+    this.#oidc = oidc && completeOidc(oidc, identity.firstFingerprint);
     this.logins = new Logins(components, this.#oidc);
     this.#backend = createBackend({ ...components, logins: this.logins }, init);
     this.#forwarding = new LeaderForwarding(init.profile.name, () => identity.replica);

@@ -7,7 +7,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { refuse } from '../../adapters/tls/leader-forwarding.ts';
 import { SecureServer } from '../../adapters/tls/secure-server.ts';
 import { bearerToken } from '../../api/access/authentication.ts';
-import { isMember } from '../../core/model/messages/membership.ts';
+import { isMember, matchesRecord } from '../../core/model/messages/membership.ts';
 import { PAGE_PATH } from '../../core/model/views/page.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { asRequest } from '../../io/web-socket-proxy.ts';
@@ -53,6 +53,10 @@ export class OrchestratorListener implements Subsystem {
       request: (request, response) => this.#handle(request, response),
       findUserUpgrade: (path) => (api.acceptsUpgrade(path) ? upgrade : undefined),
       onRefused: (reason, address) => rejections.add(reason, address),
+      isKnownChild: (peer) => {
+        const record = core.state.children.get(peer.name)?.record;
+        return matchesRecord(record, peer) && !record?.needsApproval;
+      },
       onChildConnection: (peer, path, tcp) => {
         const member = core.state.children.get(peer.name);
         if (isMember(member?.record, peer)) this.#meter.add(peer.name, path, tcp);

@@ -88,6 +88,7 @@ export async function createReplica(
   const events = new ReplicaEvents();
   const eventFile = new EventFile(init.directory, () => core.eventsAfter(0));
   const core: Orchestrator = createCore(components, init, await eventFile.read());
+  components.identity.follow(core.state);
   const prepareVoter = (replica: Replica) => prepareVoterInFeatures(hooks(), replica);
   const group = await createGroup({ ...components, core, events, prepareVoter }, init);
   const broker = profile.broker === undefined ? createBroker(core, logger) : null;
@@ -110,7 +111,8 @@ export async function createReplica(
         cipher: () => components.identity.cipher,
         createSeal: (child, publicKey) => {
           const record = core.state.children.get(child)?.record;
-          return sealer.createSeal(publicKey, record?.publicKeyFingerprint);
+          // During a rotation, the record may have the key before or after the announced one.
+          return sealer.createSeal(publicKey, broker ? null : record?.publicKeyFingerprint);
         },
       }),
       effectHandlers: () => hooks().flatMap(({ effects }) => effects ?? []),

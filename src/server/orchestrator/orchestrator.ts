@@ -43,6 +43,7 @@ export interface RunningOrchestrator {
    */
   readonly adminToken: string | null;
   readonly caPem: string;
+  readonly firstFingerprint: string;
   readonly runtimes: RunningAgent['runtimes'];
   stop(): Promise<void>;
 }
@@ -141,6 +142,7 @@ export async function startOrchestrator(
     port: port.server.port,
     adminToken: adminToken.text,
     caPem: identity.caPem,
+    firstFingerprint: identity.firstFingerprint,
     runtimes: localNode?.runtimes ?? [],
     stop,
   };

@@ -10,14 +10,15 @@ import { openText, publicKeyOf } from '../../adapters/tls/child-sealer.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Endorsement } from '../../core/model/messages/join.ts';
 import type { DesiredMessage } from '../../core/model/messages/messages.ts';
-import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { resealMessage } from '../../drivers/secrets/sealed-texts.ts';
 import { SealingUplink } from '../../drivers/secrets/sealing-uplink.ts';
-import type { Clock } from '../../ports/clock.ts';
-import type { Logger } from '../../ports/logger.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Uplink } from '../../ports/uplink.ts';
+import {
+  SharedIdentity,
+  type SharedIdentityComponents,
+} from '../../services/authority/node/shared-identity.ts';
 import {
   type MembershipInit,
   openMembership,
@@ -32,13 +33,10 @@ import type { ClusterEndorsements } from './cluster-endorsements.ts';
 import type { ReplicaEvents } from './replica-events.ts';
 import type { ReplicaHooks } from './replica-feature.ts';
 
-export interface ParentConnectionComponents {
-  readonly clock: Clock;
-  readonly logger: Logger;
+export interface ParentConnectionComponents extends SharedIdentityComponents {
   readonly store: Store;
   readonly identity: Pick<ReplicaIdentity, 'caPem' | 'cipher'>;
-  readonly core: Pick<Orchestrator, 'state'>;
-  readonly driver: Pick<OrchestratorDriver, 'setParent'>;
+  readonly driver: Pick<OrchestratorDriver, 'setParent' | 'submit'>;
   readonly events: ReplicaEvents;
   readonly hooks: () => readonly Pick<ReplicaHooks, 'wrapUplink'>[];
 }
@@ -80,17 +78,24 @@ export class ParentConnection implements Subsystem {
    * once the identity has been stored.
    */
   async start(): Promise<void> {
-    const { driver, hooks, store } = this.#components;
+    const { driver, events, hooks, store } = this.#components;
     const parent = (await readProfile(store))?.parent ?? null;
     if (this.#membership !== null || parent === null) return;
-    const init = { ...this.#init, parent };
-    this.#membership = await openMembership(this.#components, init);
+    const shared = new SharedIdentity(this.#components, () => this.#endorsements?.refresh());
+    const membership = await openMembership(this.#components, {
+      ...this.#init,
+      parent,
+      share: (identity) => shared.commit(identity),
+    });
+    this.#membership = membership;
+    for (const event of ['stateChanged', 'keyRotated'] as const)
+      events.on(event, () => shared.passTo(membership));
+    shared.passTo(membership);
     this.#learnUrlsFromLog();
-    const { keyPem } = this.#membership;
-    const link = this.#membership.openLink();
+    const link = membership.openLink();
     let uplink: Uplink = new SealingUplink(link.uplink, {
-      publicKey: publicKeyOf(keyPem),
-      reseal: (message) => this.#reseal(message, keyPem),
+      publicKey: () => publicKeyOf(membership.identity.keyPem),
+      reseal: (message) => this.#reseal(message, membership.identity.keyPem),
     });
     for (const feature of hooks()) uplink = feature.wrapUplink?.(uplink) ?? uplink;
     driver.setParent({ ...link, uplink });
@@ -112,7 +117,10 @@ export class ParentConnection implements Subsystem {
   async #startEndorsements(membership: ParentMembership): Promise<void> {
     const { clock, identity, store } = this.#components;
     const { ClusterEndorsements } = await import('./cluster-endorsements.ts');
-    this.#endorsements = new ClusterEndorsements({ clock, membership, store }, identity.caPem);
+    this.#endorsements = new ClusterEndorsements(
+      { clock, membership, store },
+      () => identity.caPem,
+    );
     await this.#endorsements.start();
   }
 

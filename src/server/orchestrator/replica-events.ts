@@ -16,6 +16,8 @@ export class ReplicaEvents extends EventEmitter<{
   stateChanged: [];
   /** This replica has declared, through gossip, whether another member is alive. */
   vouched: [member: string, isAlive: boolean];
+  /** This replica has switched to a new CA and a new key. */
+  keyRotated: [];
   /** A child has begun a session with this replica. */
   childConnected: [child: string];
   /** The parent asks this replica to dial a stream with this id. */

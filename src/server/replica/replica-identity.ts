@@ -7,27 +7,37 @@
 
 import { createHash, createPrivateKey, createPublicKey, X509Certificate } from 'node:crypto';
 import * as z from 'zod/mini';
-import { Authority, makeAuthority } from '../../adapters/tls/authority.ts';
+import { Authority, makeAuthority, signAuthority } from '../../adapters/tls/authority.ts';
+import { issuerGenerationOf } from '../../adapters/tls/ca-history.ts';
 import { makeCertificateRequest, makeKey } from '../../adapters/tls/certificate-request.ts';
 import type { ChildIdentity } from '../../adapters/tls/dial.ts';
 import {
+  certificateFingerprint,
   checkNotExpired,
   publicKeyFingerprint,
   validityOf,
 } from '../../adapters/tls/fingerprint.ts';
+import { replicaOf } from '../../adapters/tls/identity-name.ts';
+import { addKey, keysOf, presentedKeyOf, successionOf } from '../../adapters/tls/key-ring.ts';
 import { openSealed, sealFor } from '../../adapters/tls/sealing.ts';
 import { coversNames } from '../../adapters/tls/server-names.ts';
 import { VoterCipher } from '../../adapters/tls/voter-cipher.ts';
+import { SerialQueue } from '../../async/serial-queue.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import {
+  type CaHistory,
+  formerCasSchema,
   type IssuedCertificates,
   type SealedSecrets,
   sealedSchema,
 } from '../../core/model/messages/join.ts';
+import { isKeyOf } from '../../core/model/messages/membership.ts';
 import { renewAtMs } from '../../core/model/messages/renewal.ts';
+import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import type { Store } from '../../ports/store.ts';
-import { readText, writeText } from '../documents.ts';
+import { authorityOf, generationOf } from '../../services/authority/core/state.ts';
+import { readTogether, writeText, writeTogether } from '../documents.ts';
 import {
   parentIdentitySchema,
   readParentIdentity,
@@ -36,6 +46,7 @@ import {
 } from '../membership.ts';
 
 export const CA = 'ca.pem';
+const FORMER_CAS = 'former-cas.json';
 const KEY = 'replica-key.pem';
 const CERTIFICATE = 'replica.pem';
 const NODE_CERTIFICATE = 'node.pem';
@@ -56,22 +67,34 @@ export interface ReplicaIdentityInit {
   readonly lifetimeMs: number | undefined;
 }
 
+/** Requests certificates from a voter, for a replica that does not have the CA key. */
+type AskVoter = (request: CertificateRequest) => Promise<IssuedCertificates>;
+
+export interface CertificateRequest {
+  readonly csrPem: string;
+  readonly serverNames: readonly string[];
+  readonly succession: string | undefined;
+}
+
 export class ReplicaIdentity {
   readonly #store: Store;
   readonly #init: ReplicaIdentityInit;
-  readonly #keyPem: string;
-  readonly #caPem: string;
+  readonly #changes = new SerialQueue();
+  #keyPem: string;
+  #history: CaHistory;
   #issued: IssuedCertificates | null;
-  #authority: Authority | null;
-  #caKeyPem: string | null = null;
+  #authority: Authority | null = null;
+  /** The CA key of each generation, newest first. It may be ahead of `#history`. */
+  #caKeys: readonly string[] = [];
   #cipher: VoterCipher | null = null;
+  #state: OrchestratorState | null = null;
 
   private constructor(
     store: Store,
     init: ReplicaIdentityInit,
     parts: {
       keyPem: string;
-      caPem: string;
+      history: CaHistory;
       issued: IssuedCertificates | null;
       caKeyPem: string | null;
     },
@@ -79,11 +102,9 @@ export class ReplicaIdentity {
     this.#store = store;
     this.#init = init;
     this.#keyPem = parts.keyPem;
-    this.#caPem = parts.caPem;
+    this.#history = parts.history;
     this.#issued = parts.issued;
-    this.#caKeyPem = parts.caKeyPem;
-    const { caPem, caKeyPem } = parts;
-    this.#authority = caKeyPem === null ? null : new Authority({ caPem, caKeyPem });
+    this.#useCaKeys(parts.caKeyPem);
   }
 
   /** Reads the identity from disk. Creates a CA at the first start of an orchestrator. */
@@ -93,17 +114,17 @@ export class ReplicaIdentity {
     nowMs: number,
   ): Promise<ReplicaIdentity> {
     const keyPem = await readReplicaKey(store);
-    const [caPem, certificatePem, nodeCertificatePem] = await Promise.all(
-      [CA, CERTIFICATE, NODE_CERTIFICATE].map((name) => readText(store, name)),
-    );
+    const history = await readCaHistory(store);
+    const { [CERTIFICATE]: certificatePem, [NODE_CERTIFICATE]: nodeCertificatePem } =
+      await readTogether(store, [CERTIFICATE, NODE_CERTIFICATE]);
     const issued =
       certificatePem && nodeCertificatePem ? { certificatePem, nodeCertificatePem } : null;
     const identity =
-      caPem == null
+      history === null
         ? await ReplicaIdentity.#create(store, init, keyPem, nowMs)
         : new ReplicaIdentity(store, init, {
             keyPem,
-            caPem,
+            history,
             issued,
             caKeyPem: await readCaKey(store, keyPem),
           });
@@ -125,13 +146,40 @@ export class ReplicaIdentity {
     const { caPem, caKeyPem } = await makeAuthority(nowMs);
     // Write the certificate last. If it is missing after a crash, the other files are known to be
     // unused.
-    await writeSecrets(store, keyPem, caKeyPem);
+    await writeText(store, SECRETS, sealCaKey(keyPem, caKeyPem));
     await writeText(store, CA, caPem);
-    return new ReplicaIdentity(store, init, { keyPem, caPem, issued: null, caKeyPem });
+    return new ReplicaIdentity(store, init, { keyPem, history: { caPem }, issued: null, caKeyPem });
+  }
+
+  /** Gives access to the rotations and the keys of other replicas in the replicated state. */
+  follow(state: OrchestratorState): void {
+    this.#state = state;
   }
 
   get caPem(): string {
-    return this.#caPem;
+    return this.#history.caPem;
+  }
+
+  /** The fingerprint of the first CA, which identifies the orchestrator across rotations. */
+  get firstFingerprint(): string {
+    return certificateFingerprint((this.#history.formerCas?.[0] ?? this.#history).caPem);
+  }
+
+  /** The fingerprints of the current CA, and of the former ones that were not distrusted. */
+  get trustedFingerprints(): string[] {
+    const all = [...(this.#history.formerCas ?? []), this.#history];
+    const distrusted = this.#state ? authorityOf(this.#state).distrusted : 0;
+    return all.slice(distrusted).map(({ caPem }) => certificateFingerprint(caPem));
+  }
+
+  /** Whether the log has a rotation that this replica has yet to carry out with `rotate`. */
+  get isBehind(): boolean {
+    return this.#latest !== this.#history;
+  }
+
+  get #latest(): CaHistory {
+    const history = this.#state && authorityOf(this.#state).history;
+    return history && generationOf(history) > generationOf(this.#history) ? history : this.#history;
   }
 
   /**
@@ -148,26 +196,58 @@ export class ReplicaIdentity {
     throw new CodedError('unavailable', 'this replica does not have the CA key; only voters do');
   }
 
-  /** Seals the secrets of services. Null if this replica does not have the CA key. */
+  /** Seals the secrets of services. Null if this replica does not have the latest CA key. */
   get cipher(): VoterCipher | null {
-    if (this.#caKeyPem === null) return null;
-    this.#cipher ??= new VoterCipher(this.#caKeyPem);
+    if (!this.#obtainLatestCaKey()) return null;
+    this.#cipher ??= new VoterCipher(this.#caKeys.join(''));
     return this.#cipher;
+  }
+
+  /** Takes the key from the log on demand, because the very next entry may be sealed with it. */
+  #obtainLatestCaKey(): boolean {
+    if (this.#caKeys.length >= generationOf(this.#latest)) return true;
+    const { id } = this.#init;
+    if (this.#state?.replicas.get(id)?.role !== 'voter') return false;
+    const sealed = authorityOf(this.#state).sealedKeys?.[id];
+    if (sealed) this.#useCaKeys(openSealed(this.#keyPem, sealed));
+    return this.#caKeys.length >= generationOf(this.#latest);
+  }
+
+  #useCaKeys(ringPem: string | null): void {
+    this.#caKeys = ringPem === null ? [] : keysOf(ringPem);
+    this.#cipher = null;
+    this.#authority = this.#authorityFor(this.#history);
+  }
+
+  #authorityFor(history: CaHistory): Authority | null {
+    const caKeyPem = this.#caKeys.at(-generationOf(history));
+    return caKeyPem === undefined ? null : new Authority({ caPem: history.caPem, caKeyPem });
   }
 
   /** The identity used for the TLS port and for connections to other replicas. */
   get replica(): ChildIdentity {
     return {
-      caPem: this.#caPem,
+      ...this.#history,
       keyPem: this.#keyPem,
       certificatePem: this.#certificates.certificatePem,
+      isKnownReplica: (certificate) =>
+        isKeyOf(this.#recordOf(certificate), presentedKeyOf(certificate)),
+      isImpostor: (certificate) => {
+        const record = this.#recordOf(certificate);
+        if (!record?.rotation || isKeyOf(record, presentedKeyOf(certificate))) return false;
+        return issuerGenerationOf(certificate, this.#history) === record.rotation.generation;
+      },
     };
+  }
+
+  #recordOf({ subjectAltName }: X509Certificate) {
+    return this.#state?.replicas.get(replicaOf(subjectAltName)?.id ?? '');
   }
 
   /** The identity of the node that runs in this process. */
   get node(): ChildIdentity {
     return {
-      caPem: this.#caPem,
+      caPem: this.caPem,
       keyPem: this.#keyPem,
       certificatePem: this.#certificates.nodeCertificatePem,
     };
@@ -185,43 +265,61 @@ export class ReplicaIdentity {
     return validityOf(this.#certificates.nodeCertificatePem);
   }
 
-  get request(): { readonly csrPem: string; readonly serverNames: readonly string[] } {
-    return {
-      csrPem: makeCertificateRequest(this.#keyPem, this.#init.name),
-      serverNames: this.#init.serverNames,
-    };
+  /** Renews both certificates. */
+  renew(nowMs: number, askVoter?: AskVoter): Promise<void> {
+    return this.#changes.run(() => this.#certify(this.#keyPem, this.#history, nowMs, askVoter));
   }
 
-  /**
-   * Renews both certificates. If this replica does not have the CA key, it requests them from a
-   * voter through `askVoter`.
-   */
-  async renew(
-    nowMs: number,
-    askVoter?: (request: ReplicaIdentity['request']) => Promise<IssuedCertificates>,
-  ): Promise<void> {
-    const { id, name, lifetimeMs } = this.#init;
-    const { request } = this;
+  /** Switches to the latest CA in the log, with a new key. The log must know the present key. */
+  rotate(nowMs: number, askVoter: AskVoter): Promise<void> {
+    return this.#changes.run(async () => {
+      const keyPem = await addKey(this.#keyPem);
+      this.#obtainLatestCaKey();
+      await this.#certify(keyPem, this.#latest, nowMs, askVoter);
+    });
+  }
+
+  async #certify(keyPem: string, history: CaHistory, nowMs: number, askVoter?: AskVoter) {
+    const { id, name, lifetimeMs, serverNames } = this.#init;
+    const csrPem = makeCertificateRequest(keyPem, name);
+    const request = { csrPem, serverNames, succession: successionOf(keyPem) };
     // Never sign earlier than the previous certificate. Otherwise, a machine that boots with its
     // clock at 1970 and a new address would issue itself an expired one.
     const signedAtMs = Math.max(nowMs, this.#issued ? this.validity.issuedAtMs : 0);
     const own = { ...request, id, name, nowMs: signedAtMs, lifetimeMs, holdsAuthority: true };
-    const issued = this.#authority
-      ? await issueCertificates(this.#authority, own)
-      : await (
-          askVoter ?? (() => Promise.reject(new CodedError('unavailable', 'no voter is reachable')))
-        )(request);
+    const authority = this.#authorityFor(history);
+    const issued = await (authority ? issueCertificates(authority, own) : askVoter?.(request));
+    const issuer =
+      issued && issuerGenerationOf(new X509Certificate(issued.certificatePem), history);
+    if (!issued || issuer !== generationOf(history))
+      throw new CodedError('unavailable', 'no voter with the same CA is reachable');
     checkNotExpired(issued.nodeCertificatePem, nowMs, this.#issued ? this.validity : undefined);
-    await storeCertificates(this.#store, issued);
-    this.#issued = issued;
+    await writeTogether(this.#store, {
+      [KEY]: keyPem,
+      ...(authority && { [SECRETS]: sealCaKey(keyPem, this.#caKeys.join('')) }),
+      ...documentsOf({ ...issued, ...history }),
+    });
+    [this.#keyPem, this.#history, this.#issued] = [keyPem, history, issued];
+    this.#authority = authority;
+  }
+
+  /** Creates the next CA for a log entry. `caKeyPem` also has the former keys. */
+  async createNextAuthority(nowMs: number): Promise<{ history: CaHistory; caKeyPem: string }> {
+    if (this.isBehind || this.#caKeys.length !== generationOf(this.#history))
+      throw new CodedError('unavailable', 'the leader has not caught up with the last rotation');
+    const [ringPem, { caPem, formerCas = [] }] = [this.#caKeys.join(''), this.#history];
+    const next = await makeAuthority(nowMs);
+    const crossPem = await signAuthority(next.caKeyPem, ringPem, nowMs);
+    const history = { caPem: next.caPem, formerCas: [...formerCas, { caPem, crossPem }] };
+    return { history, caKeyPem: next.caKeyPem + ringPem };
   }
 
   /** Seals the CA key and the orchestrator's identity at its parent for a new voter. */
   async sealSecretsFor(publicKeyPem: string): Promise<SealedSecrets> {
-    if (this.#caKeyPem === null)
+    if (!this.#obtainLatestCaKey())
       throw new CodedError('unavailable', 'this replica does not have the CA key; only voters do');
     const secrets: Secrets = {
-      caKeyPem: this.#caKeyPem,
+      caKeyPem: this.#caKeys.join(''),
       parent: await readParentIdentity(this.#store),
     };
     return sealFor(publicKeyPem, JSON.stringify(secrets));
@@ -231,23 +329,27 @@ export class ReplicaIdentity {
    * Stores the secrets from another voter, which let this replica sign certificates and connect to
    * the parent.
    */
-  async takeSecrets(sealed: SealedSecrets): Promise<void> {
-    const { caKeyPem, parent } = readSecrets(openSealed(this.#keyPem, sealed));
-    if (parent) await writeParentIdentity(this.#store, parent);
-    this.#authority = new Authority({ caPem: this.#caPem, caKeyPem });
-    this.#caKeyPem = caKeyPem;
-    await writeSecrets(this.#store, this.#keyPem, caKeyPem);
+  takeSecrets(sealed: SealedSecrets): Promise<void> {
+    return this.#changes.run(async () => {
+      const { caKeyPem, parent } = readSecrets(openSealed(this.#keyPem, sealed));
+      if (keysOf(caKeyPem).length < generationOf(this.#latest))
+        throw new CodedError('unavailable', 'the other voter has missed a rotation');
+      if (parent) await writeParentIdentity(this.#store, parent);
+      this.#useCaKeys(caKeyPem);
+      await writeTogether(this.#store, { [SECRETS]: sealCaKey(this.#keyPem, caKeyPem) });
+    });
   }
 
   /**
    * Deletes the orchestrator's secrets from a replica that is no longer a voter. Copies may still
    * exist: see docs/explanations/security.md.
    */
-  async dropSecrets(): Promise<void> {
-    this.#authority = null;
-    this.#caKeyPem = null;
-    await removeParentIdentity(this.#store);
-    await this.#store.remove(SECRETS);
+  dropSecrets(): Promise<void> {
+    return this.#changes.run(async () => {
+      this.#useCaKeys(null);
+      await removeParentIdentity(this.#store);
+      await this.#store.remove(SECRETS);
+    });
   }
 
   get #certificates(): IssuedCertificates {
@@ -262,7 +364,7 @@ export class ReplicaIdentity {
       createPrivateKey(this.#keyPem),
     );
     const isDue = renewAtMs(this.validity, 0) <= nowMs;
-    const expires = validityOf(certificatePem).notAfterMs < validityOf(this.#caPem).notAfterMs;
+    const expires = validityOf(certificatePem).notAfterMs < validityOf(this.caPem).notAfterMs;
     return isPaired && !isDue && !expires && coversNames(certificatePem, this.#init.serverNames);
   }
 }
@@ -272,6 +374,7 @@ export async function issueCertificates(
   authority: Authority,
   input: {
     readonly csrPem: string;
+    readonly succession?: string | undefined;
     readonly id: string;
     readonly name: string;
     readonly serverNames: readonly string[];
@@ -285,11 +388,12 @@ export async function issueCertificates(
     readonly holdsAuthority?: boolean;
   },
 ): Promise<IssuedCertificates> {
-  const { csrPem, id, name, serverNames, nowMs } = input;
+  const { csrPem, id, name, serverNames, succession, nowMs } = input;
   const lifetime = input.lifetimeMs === undefined ? {} : { lifetimeMs: input.lifetimeMs };
   return {
     certificatePem: await authority.signReplica({
       csrPem,
+      succession,
       id,
       name,
       serverNames,
@@ -298,6 +402,7 @@ export async function issueCertificates(
     }),
     nodeCertificatePem: await authority.signChild({
       csrPem,
+      succession,
       name,
       kind: 'node',
       nowMs,
@@ -317,8 +422,8 @@ export function replicaIdOf(keyPem: string): string {
 
 /** Reads the replica's private key, generating it on the first start. */
 export async function readReplicaKey(store: Store): Promise<string> {
-  const stored = await readText(store, KEY);
-  if (stored !== null) return stored;
+  const { [KEY]: stored } = await readTogether(store, [KEY]);
+  if (stored !== undefined) return stored;
   const keyPem = await makeKey();
   await writeText(store, KEY, keyPem);
   return keyPem;
@@ -329,28 +434,34 @@ export function writeReplicaKey(store: Store, keyPem: string): Promise<void> {
   return writeText(store, KEY, keyPem);
 }
 
-async function storeCertificates(store: Store, issued: IssuedCertificates): Promise<void> {
-  await writeText(store, NODE_CERTIFICATE, issued.nodeCertificatePem);
-  await writeText(store, CERTIFICATE, issued.certificatePem);
+function documentsOf(own: IssuedCertificates & CaHistory): Record<string, string> {
+  return {
+    [NODE_CERTIFICATE]: own.nodeCertificatePem,
+    [CERTIFICATE]: own.certificatePem,
+    ...(own.formerCas && { [FORMER_CAS]: JSON.stringify(own.formerCas) }),
+    [CA]: own.caPem,
+  };
 }
 
-/**
- * Stores the response to this replica's join request. The CA certificate is written last, because
- * it marks the replica as joined.
- */
-export async function storeJoined(
-  store: Store,
-  issued: IssuedCertificates,
-  caPem: string,
-): Promise<void> {
-  await storeCertificates(store, issued);
-  await writeText(store, CA, caPem);
+/** Stores the response to this replica's join request. */
+export function storeJoined(store: Store, joined: IssuedCertificates & CaHistory): Promise<void> {
+  return writeTogether(store, documentsOf(joined));
 }
 
-/** Returns null if this data directory does not contain the CA key. */
+/** Returns null if this data directory does not belong to an orchestrator yet. */
+export async function readCaHistory(store: Store): Promise<CaHistory | null> {
+  const { [CA]: caPem, [FORMER_CAS]: former } = await readTogether(store, [CA, FORMER_CAS]);
+  if (caPem === undefined) return null;
+  if (former === undefined) return { caPem };
+  const formerCas = formerCasSchema.safeParse(parseJson(former)).data;
+  if (!formerCas) throw new CodedError('data_dir_corrupt', FORMER_CAS);
+  return { caPem, formerCas };
+}
+
+/** Returns the CA key followed by the former ones, or null if this data directory has none. */
 export async function readCaKey(store: Store, keyPem: string): Promise<string | null> {
-  const text = await readText(store, SECRETS);
-  if (text === null) return null;
+  const { [SECRETS]: text } = await readTogether(store, [SECRETS]);
+  if (text === undefined) return null;
   const sealed = sealedSchema.safeParse(parseJson(text));
   if (!sealed.success) throw new CodedError('data_dir_corrupt', SECRETS);
   return readSecrets(openSealed(keyPem, sealed.data)).caKeyPem;
@@ -362,7 +473,7 @@ function readSecrets(text: string): Secrets {
   throw new CodedError('data_dir_corrupt', SECRETS);
 }
 
-function writeSecrets(store: Store, keyPem: string, caKeyPem: string): Promise<void> {
+function sealCaKey(keyPem: string, caKeyPem: string): string {
   const secrets: Secrets = { caKeyPem, parent: null };
-  return writeText(store, SECRETS, JSON.stringify(sealFor(keyPem, JSON.stringify(secrets))));
+  return JSON.stringify(sealFor(keyPem, JSON.stringify(secrets)));
 }

@@ -1,12 +1,12 @@
 /**
  * Performs a replica's duties to its group other than the log: a voter fetches the orchestrator's
- * secrets from another voter, a learner deletes them, and every replica reports its address. The
- * duties are checked after each change and retried until they are done.
+ * secrets from another voter, a learner deletes them, and every replica reports its address and
+ * follows rotations. The duties are checked after each change and retried until they are done.
  */
-import type { X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import * as z from 'zod/mini';
 import { call } from '../../adapters/tls/call.ts';
-import { publicKeyFingerprint } from '../../adapters/tls/fingerprint.ts';
+import { presentedKeyOf } from '../../adapters/tls/key-ring.ts';
 import { replicaPeerOf } from '../../adapters/tls/secure-server.ts';
 import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -15,6 +15,7 @@ import {
   issuedCertificatesSchema,
   sealedSchema,
 } from '../../core/model/messages/join.ts';
+import type { ClientRequest } from '../../core/model/requests.ts';
 import type { ReplicaPeer } from '../../core/model/views/replicas.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { managedClusterOf } from '../../core/orchestrator/state/queries.ts';
@@ -22,12 +23,14 @@ import type { LeaderAddress } from '../../core/raft/membership.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
+import { CONFIRM_KEY_PATH } from '../../services/authority/core/message-fields.ts';
+import { authorityOf, generationOf } from '../../services/authority/core/state.ts';
 import type { OrchestratorListener } from '../orchestrator/orchestrator-listener.ts';
 import type { ParentConnection } from '../orchestrator/parent-connection.ts';
 import type { ReplicaEvents } from '../orchestrator/replica-events.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { isLoopbackUrl } from '../up/listen.ts';
-import type { ReplicaIdentity } from './replica-identity.ts';
+import type { CertificateRequest, ReplicaIdentity } from './replica-identity.ts';
 import type { ReplicatedGroup } from './replicated-group.ts';
 
 const RETRY_MS = 1_000;
@@ -59,6 +62,7 @@ export class ReplicaMaintenance implements Subsystem {
   #cancelTimer: () => void = () => undefined;
   #cancelAddressCheck: () => void = () => undefined;
   #loggedProblem = '';
+  #cutOffs: number | undefined;
 
   /** `id` is this replica's id. */
   constructor(
@@ -74,7 +78,10 @@ export class ReplicaMaintenance implements Subsystem {
   start(): void {
     const { events } = this.#components;
     events.on('groupChanged', () => this.#check());
-    events.on('stateChanged', () => this.#check());
+    events.on('stateChanged', () => {
+      this.#closeDistrusted();
+      this.#check();
+    });
     this.#check();
     if (this.#components.port.followsOwnAddress) this.#checkAddressLater();
   }
@@ -93,7 +100,7 @@ export class ReplicaMaintenance implements Subsystem {
   }
 
   /** Requests new certificates from a voter. A learner cannot sign its own. */
-  requestCertificates(request: ReplicaIdentity['request']): Promise<IssuedCertificates> {
+  requestCertificates(request: CertificateRequest): Promise<IssuedCertificates> {
     return this.#askVoters('/v1/replicas/renew', request, issuedCertificatesSchema);
   }
 
@@ -122,12 +129,32 @@ export class ReplicaMaintenance implements Subsystem {
   }
 
   #isDue(): boolean {
-    return this.#lacksSecrets() || this.#hasNeedlessSecrets() || this.#isAnnouncementDue();
+    return (
+      this.#lacksSecrets() ||
+      this.#hasNeedlessSecrets() ||
+      this.#isAnnouncementDue() ||
+      this.#isKeyUnconfirmed() ||
+      this.#components.identity.isBehind
+    );
+  }
+
+  #isKeyUnconfirmed(): boolean {
+    const { core, identity } = this.#components;
+    const record = core.state.replicas.get(this.#id);
+    return !!record && (record.rotation?.generation ?? 1) < generationOf(identity.replica);
+  }
+
+  /** After a compromise, a replaced key also loses the connections that it has already opened. */
+  #closeDistrusted(): void {
+    const { core, port } = this.#components;
+    const { cutOffs } = authorityOf(core.state);
+    if (cutOffs !== this.#cutOffs) port.server.closeUnknown();
+    this.#cutOffs = cutOffs;
   }
 
   #lacksSecrets(): boolean {
     const { identity, group, parent } = this.#components;
-    return group.isVoter && (identity.authority === null || parent.lacksIdentity);
+    return group.isVoter && (identity.cipher === null || parent.lacksIdentity);
   }
 
   #hasNeedlessSecrets(): boolean {
@@ -165,6 +192,8 @@ export class ReplicaMaintenance implements Subsystem {
 
   async #fulfil(): Promise<void> {
     const { clock, identity, parent, port, logger } = this.#components;
+    if (identity.isBehind && !this.#isKeyUnconfirmed()) await this.#rotate();
+    if (this.#isKeyUnconfirmed()) await this.#confirmKey();
     if (this.#lacksSecrets()) {
       const secrets = await this.#askVoters('/v1/replicas/secrets', undefined, sealedSchema);
       await identity.takeSecrets(secrets);
@@ -180,16 +209,44 @@ export class ReplicaMaintenance implements Subsystem {
     if (this.#isAnnouncementDue()) await this.#announce();
   }
 
-  async #announce(): Promise<void> {
-    const { group, driver } = this.#components;
+  async #rotate(): Promise<void> {
+    const { clock, events, identity, logger, port } = this.#components;
+    await identity.rotate(clock.nowMs(), (request) => this.requestCertificates(request));
+    port.server.replaceIdentity(identity.replica);
+    logger.info({ generation: generationOf(identity.replica) }, 'switched to the new CA');
+    events.emit('keyRotated');
+  }
+
+  #confirmKey(): Promise<void> {
+    const { core, group, identity } = this.#components;
+    const { name } = must(core.state.replicas.get(this.#id), 'the own record');
+    const key = presentedKeyOf(new X509Certificate(identity.node.certificatePem));
+    const generation = generationOf(identity.replica);
+    return this.#tellLeader({ type: 'confirmKey', name, key, generation }, (leader) =>
+      call({
+        url: group.dialUrl(leader),
+        method: 'POST',
+        path: CONFIRM_KEY_PATH,
+        trust: identity.node,
+      }),
+    );
+  }
+
+  #announce(): Promise<void> {
     const announcement = {
       url: must(this.#urlToAnnounce(), 'an open port'),
       ...this.#version,
       holdsAuthority: this.#holdsAuthority(),
     };
-    if (group.log.status?.role === 'leader')
-      await driver.submit({ type: 'moveReplica', id: this.#id, ...announcement });
-    else if (group.leader) await this.#ask(group.leader, '/v1/replicas/move', announcement);
+    return this.#tellLeader({ type: 'moveReplica', id: this.#id, ...announcement }, (leader) =>
+      this.#ask(leader, '/v1/replicas/move', announcement),
+    );
+  }
+
+  async #tellLeader(request: ClientRequest, send: (leader: LeaderAddress) => Promise<unknown>) {
+    const { group, driver } = this.#components;
+    if (group.log.status?.role === 'leader') await driver.submit(request);
+    else if (group.leader) await send(group.leader);
     else {
       group.log.wantLeadership(); // on demand: then the next attempt finds a leader
       throw new CodedError('no_quorum');
@@ -255,6 +312,6 @@ export function replicaPeerWithKey(
   return {
     ...peer,
     publicKeyPem: certificate.publicKey.export({ type: 'spki', format: 'pem' }).toString(),
-    publicKeyFingerprint: publicKeyFingerprint(certificate),
+    ...presentedKeyOf(certificate),
   };
 }

@@ -100,7 +100,7 @@ export async function joinAsReplica(
     nowMs: clock.nowMs(),
   });
   checkShared(answer.log, profile.log);
-  await storeJoined(store, answer, answer.caPem);
+  await storeJoined(store, answer);
   return {
     ...profile,
     ...optional('broker', answer.broker ?? profile.broker),

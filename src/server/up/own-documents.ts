@@ -5,7 +5,7 @@
 import { createPrivateKey, createPublicKey, sign, verify, X509Certificate } from 'node:crypto';
 import { type DocumentCheck, restoreFromSpare, updateSpare } from '../../ports/spare-copies.ts';
 import type { Store } from '../../ports/store.ts';
-import { readText } from '../documents.ts';
+import { completeWrites, readText } from '../documents.ts';
 import { PROFILE_CHECKS } from './profile.ts';
 
 export const KEY = 'member-key.pem';
@@ -14,6 +14,8 @@ export const PARENT_CA = 'parent-ca.pem';
 
 /** Restores the damaged documents from their spares, and returns their names. */
 export async function restoreOwnDocuments(store: Store): Promise<string[]> {
+  // A full disk must not stop the node, which can read its identity from the journal.
+  await completeWrites(store).catch(() => undefined);
   const restored: string[] = [];
   for await (const [name, check] of listChecks(store))
     if (await restoreFromSpare(store, name, check)) restored.push(name);

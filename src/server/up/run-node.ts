@@ -45,6 +45,7 @@ export interface NodeParts {
      */
     readonly token: string | null;
     readonly caPem: string;
+    readonly firstFingerprint: string;
   } | null;
   /** Whether the orchestrator refuses this worker. */
   readonly isRefused: boolean;
@@ -62,9 +63,17 @@ export async function runNode(
   if (!settings.profile.orchestrates)
     return { ...(await startWorker(components, settings)), api: null };
   const { startOrchestrator } = await import('../orchestrator/orchestrator.ts'); // a worker must stay small
-  const { port, adminToken, caPem, runtimes, stop } = await startOrchestrator(components, settings);
+  const { port, adminToken, caPem, firstFingerprint, runtimes, stop } = await startOrchestrator(
+    components,
+    settings,
+  );
   const url = `https://${apiHost(settings.profile)}:${port}`;
-  return { runtimes, api: { url, token: adminToken, caPem }, isRefused: false, stop };
+  return {
+    runtimes,
+    api: { url, token: adminToken, caPem, firstFingerprint },
+    isRefused: false,
+    stop,
+  };
 }
 
 /** The host by which the command line on this machine reaches the API. */

@@ -38,12 +38,12 @@ export function describeNode({
   lines.push(`  data        ${directory}`);
   if (api && profile.policyModule) lines.push(`  scheduler   ${profile.policyModule}`);
   if (api && profile.oidc) {
-    const { clientId } = profile.oidc;
+    const { clientId = defaultClientId(api.firstFingerprint) } = profile.oidc;
     const fingerprint = certificateFingerprint(api.caPem);
     lines.push(
-      `  client id   ${clientId ?? defaultClientId(fingerprint)}`,
+      `  client id   ${clientId}`,
       `  users       tendril login --server ${api.url} --fingerprint \\`,
-      `                ${fingerprint}${clientId ? ` --client-id ${clientId}` : ''}`,
+      `                ${fingerprint}${clientId === defaultClientId(fingerprint) ? '' : ` --client-id ${clientId}`}`,
     );
   }
   const available = runtimes.filter((runtime) => runtime.available);

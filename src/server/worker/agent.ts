@@ -96,7 +96,7 @@ export interface AgentSettings {
   readonly software: string;
   readonly protocol: number;
   /** The private key of this node. */
-  readonly keyPem: string;
+  readonly keyPem: () => string;
   /** Called whenever the node's address is checked, because the parent may move. */
   readonly parentHost: () => string;
   readonly dockerHost: string | undefined;
@@ -120,7 +120,7 @@ export async function startAgent(
   const connections = new AgentConnections(components, {
     agent: () => driver.core,
     workloads: () => driver.workloads?.running ?? [],
-    certificates: new HostCertificates((sealed) => openText(settings.keyPem, sealed)),
+    certificates: new HostCertificates((sealed) => openText(settings.keyPem(), sealed)),
     peerPort: settings.profile.peerPort ?? 0,
     address: () => addressOf(settings),
   });
@@ -248,7 +248,7 @@ async function createDriver(
       startNotes: new FileStartNotes(join(directory, 'starts.json'), software),
       hostPorts: new OsHostPorts(),
       secrets: {
-        open: (sealed) => openText(keyPem, sealed),
+        open: (sealed) => openText(keyPem(), sealed),
         files: new TmpfsSecretFiles(machine.uid),
       },
       httpProbe,

@@ -75,7 +75,7 @@ export class LocalNode implements Subsystem {
   async start(): Promise<void> {
     const { clock, core, driver, events } = this.#components;
     const { group, identity, logger, store } = this.#components;
-    const { keyPem } = identity.node;
+    const keyPem = () => identity.node.keyPem;
     const urls = () => [this.#parentUrl, ...group.otherVoters.map((voter) => group.dialUrl(voter))];
     const request = requestTo(urls, () => identity.node);
     const endpoint = () => ({ urls: urls(), identity: identity.node });
@@ -88,6 +88,7 @@ export class LocalNode implements Subsystem {
     this.#features = features;
     if (core.leads) await ensureLocalMember(this.#components, this.name);
     events.on('groupChanged', () => this.#followGroup());
+    events.on('keyRotated', () => this.#uplink.reopen('the key has been rotated'));
     this.#followGroup();
     this.#agent = await startAgent(
       {
@@ -108,7 +109,7 @@ export class LocalNode implements Subsystem {
         },
         link: {
           uplink: features.wrapUplink(
-            new SealingUplink(this.#uplink, { publicKey: publicKeyOf(keyPem) }),
+            new SealingUplink(this.#uplink, { publicKey: () => publicKeyOf(keyPem()) }),
           ),
           newSessionId: () => randomBytes(9).toString('base64url'),
           roundTripMs: () => (this.#remote ? this.#remote.uplink.roundTripMs : 0),

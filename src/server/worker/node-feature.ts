@@ -30,7 +30,7 @@ export interface NodeFeatureComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   /** The private key of this node. */
-  readonly keyPem: string;
+  readonly keyPem: () => string;
   /** Sends an HTTP request to the node's orchestrator. */
   readonly request: RequestParent;
   readonly endpoint: () => ParentEndpoint;

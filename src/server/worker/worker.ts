@@ -40,14 +40,15 @@ export async function runWorker(
   settings: NodeSettings,
 ): Promise<Omit<NodeParts, 'api'>> {
   const { clock, logger, membership } = components;
-  const { endpoint, keyPem, request } = membership;
+  const { endpoint, request } = membership;
+  const keyPem = () => membership.identity.keyPem;
   const link = membership.openLink();
   const features = new NodeFeatures(
     { clock, logger, keyPem, request, endpoint, role: { type: 'worker', membership } },
     NODE_FEATURES,
     settings,
   );
-  const sealing = new SealingUplink(link.uplink, { publicKey: publicKeyOf(keyPem) });
+  const sealing = new SealingUplink(link.uplink, { publicKey: () => publicKeyOf(keyPem()) });
   const uplink = observeRefusals(components, features.wrapUplink(sealing));
   const agent = new WorkerAgent({ ...components, features, link, uplink }, settings);
   const stop = await startSubsystems([features, agent]);
@@ -97,7 +98,7 @@ class WorkerAgent implements Subsystem {
         },
       },
       {
-        keyPem: membership.keyPem,
+        keyPem: () => membership.identity.keyPem,
         ...this.#settings,
         parentHost: () => new URL(membership.parentUrl()).hostname,
         onStreamRequest: (id) => void this.#dialBack(id),

@@ -409,6 +409,8 @@ export const limits = {
    * receiver. The limit is ten times the usual size, which leaves room for many host names.
    */
   pemBytes: 16 * 1024,
+  /** Rotations of one CA. Each adds a certificate to the chain, and OpenSSL verifies up to 100. */
+  rotations: 64,
   /**
    * Names and addresses in the certificate of an orchestrator. Protects the size of TLS handshakes.
    * On a machine with more addresses, only some are in the certificate.

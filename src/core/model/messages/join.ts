@@ -4,7 +4,7 @@
  *   GET  /v1/ca     the certificate authority. It needs no authentication: the child compares the
  *                   response with the fingerprint in its token.
  *   POST /v1/join   a certificate, for a token and a certificate request
- *   POST /v1/renew  a new certificate for the same key, over mutual TLS
+ *   POST /v1/renew  a new certificate for the same key or its successor, over mutual TLS
  *
  * A replica of the orchestrator uses /v1/replicas/join and /v1/replicas/renew, and gets two
  * certificates. Both sides ignore unknown fields, because the other side may be newer.
@@ -25,12 +25,27 @@ const pem = boundedString(limits.pemBytes).check(
 /** The maximum is the latest time that a `Date` can represent. */
 const timeMs = z.number().check(z.minimum(0), z.maximum(8.64e15));
 
+/** The CAs that rotations have replaced, oldest first. Each has signed the next in `crossPem`. */
+export const formerCasSchema = z
+  .array(z.object({ caPem: pem, crossPem: pem }))
+  .check(maxItems(limits.rotations));
+
+/** An orchestrator's current CA and its predecessors (ADR 0102). */
+export interface CaHistory {
+  readonly caPem: string;
+  readonly formerCas?: z.output<typeof formerCasSchema> | undefined;
+}
+
+/** The signature of a member's former key over its new one (adapters/tls/key-ring.ts). */
+const succession = z.optional(boundedString(256).check(z.regex(/^[\w.-]+$/)));
+
 /**
  * One link in the chain of signatures from a cluster's CA to the CA that a user's token names (see
  * formats/endorsements.ts).
  */
 const endorsementSchema = z.object({
   parentCaPem: pem,
+  formerParentCas: z.optional(formerCasSchema),
   certificatePem: pem,
   signature: boundedString(limits.pemBytes),
 });
@@ -38,6 +53,7 @@ export type Endorsement = z.output<typeof endorsementSchema>;
 
 export const caResponseSchema = z.object({
   caPem: pem,
+  formerCas: z.optional(formerCasSchema),
   nowMs: timeMs,
   /** Sent by a cluster: one endorsement for each level above it. */
   endorsements: z.optional(z.array(endorsementSchema).check(maxItems(limits.endorsements))),
@@ -93,7 +109,6 @@ export type IssuedCertificates = z.output<typeof issuedCertificatesSchema>;
 
 export const replicaJoinResponseSchema = z.object({
   ...issuedCertificatesSchema.shape,
-  caPem: pem,
   orchestratorName: boundedString(63),
   broker: z.optional(boundedString(512)),
   leadership: z.enum(LEADERSHIP_MODES),
@@ -124,7 +139,7 @@ export const sealedSchema = z.object({
 });
 export type SealedSecrets = z.output<typeof sealedSchema>;
 
-export const replicaRenewRequestSchema = z.object({ csrPem: pem, serverNames });
+export const replicaRenewRequestSchema = z.object({ csrPem: pem, serverNames, succession });
 export const replicaMoveRequestSchema = z.object({
   url: replicaUrl,
   software: boundedString(limits.softwareLength),
@@ -133,6 +148,10 @@ export const replicaMoveRequestSchema = z.object({
   holdsAuthority: z.optional(z.boolean()),
 });
 
-export const renewRequestSchema = z.object({ csrPem: pem });
-export const renewResponseSchema = z.object({ certificatePem: pem });
+export const renewRequestSchema = z.object({ csrPem: pem, succession });
+export const renewResponseSchema = z.object({
+  certificatePem: pem,
+  caPem: pem,
+  formerCas: z.optional(formerCasSchema),
+});
 export type RenewResponse = z.output<typeof renewResponseSchema>;

@@ -31,15 +31,42 @@ export interface TokenRecord {
   readonly publicKeyFingerprint?: string | undefined;
 }
 
+/** The key of a child or a replica, as the log records it. */
+export interface MemberKey {
+  /** The SHA-256 hash of the public key's DER-encoded SubjectPublicKeyInfo, in hex. */
+  readonly publicKeyFingerprint: string;
+  /** The CA that the member has confirmed. Undefined if it joined under the current one. */
+  readonly rotation?:
+    | { readonly generation: number; readonly firstKey: string; readonly formerKey: string }
+    | undefined;
+}
+
+/** The key in a certificate. */
+export interface PresentedKey {
+  readonly publicKeyFingerprint: string;
+  /** The fingerprint of the key that has signed this one as its successor. */
+  readonly formerKey?: string | undefined;
+}
+
+/** Whether the key is the recorded one, or a successor that the log does not know yet. */
+export function isKeyOf(member: MemberKey | undefined, key: PresentedKey): boolean {
+  return (
+    !!member && [key.publicKeyFingerprint, key.formerKey].includes(member.publicKeyFingerprint)
+  );
+}
+
+/** Identifies a member across rotations. */
+export function firstKeyOf({ publicKeyFingerprint, rotation }: MemberKey): string {
+  return rotation?.firstKey ?? publicKeyFingerprint;
+}
+
 /**
  * A child that has joined. It is identified by its key, so it remains the same member after its
  * certificate is renewed.
  */
-export interface ChildRecord {
+export interface ChildRecord extends MemberKey {
   readonly name: string;
   readonly kind: ChildKind;
-  /** The SHA-256 hash of the public key's DER-encoded SubjectPublicKeyInfo, in hex. */
-  readonly publicKeyFingerprint: string;
   readonly joinedAtMs: number;
   /**
    * The token with which the child last joined. A retry with the same token does not count as
@@ -52,13 +79,14 @@ export interface ChildRecord {
   readonly isHeld?: true | undefined;
   /** The site has no key until a machine joins in its place (sites/revoked-opens-nothing). */
   readonly isRevoked?: true | undefined;
+  /** The child was offline when the CA was distrusted, and is refused until it is approved. */
+  readonly needsApproval?: true | undefined;
 }
 
 /** The other side of a connection, according to its verified certificate. */
-export interface ChildPeer {
+export interface ChildPeer extends PresentedKey {
   readonly name: string;
   readonly kind: ChildKind;
-  readonly publicKeyFingerprint: string;
   /** The SHA-256 hash of the DER-encoded certificate, in hex. */
   readonly certificateFingerprint: string;
 }
@@ -68,16 +96,12 @@ export interface ChildPeer {
  * not enough, because it stays valid after its child has been removed.
  */
 export function isMember(child: ChildRecord | undefined, peer: ChildPeer): child is ChildRecord {
-  return matchesRecord(child, peer) && !child?.isHeld;
+  return matchesRecord(child, peer) && !child?.isHeld && !child?.needsApproval;
 }
 
-/** Like `isMember`, but also true for a held child, which may open an uplink and nothing else. */
+/** Like `isMember`, but also true for a child that is held or needs approval. */
 export function matchesRecord(child: ChildRecord | undefined, peer: ChildPeer): boolean {
-  return (
-    child?.name === peer.name &&
-    child.kind === peer.kind &&
-    child.publicKeyFingerprint === peer.publicKeyFingerprint
-  );
+  return child?.name === peer.name && child.kind === peer.kind && isKeyOf(child, peer);
 }
 
 /** The short form of a member's key, as operators see it. */

@@ -1,5 +1,7 @@
 /** The replicas of an orchestrator: their desired roles, and the observed state for users. */
+
 import * as z from 'zod/mini';
+import type { MemberKey, PresentedKey } from '../messages/membership.ts';
 
 /**
  * The roles of a replica. RODS (chapter 3) calls a voter a "candidate", and a learner a "replica".
@@ -35,25 +37,22 @@ export interface ReplicaAnnouncement {
 /**
  * A desired replica. drivers/replica/membership-reconciler.ts changes the Raft group accordingly.
  */
-export interface ReplicaRecord extends ReplicaAnnouncement {
+export interface ReplicaRecord extends ReplicaAnnouncement, MemberKey {
   /** Identifies the replica's data directory. A new directory counts as a new replica. */
   readonly id: string;
   /** The name of the replica's node. */
   readonly name: string;
   readonly role: ReplicaRole;
-  /** The SHA-256 hash of the public key's DER-encoded SubjectPublicKeyInfo, in hex. */
-  readonly publicKeyFingerprint: string;
   readonly joinedAtMs: number;
   /** The token with which the replica joined. Empty for the first replica. */
   readonly joinedWith: string;
 }
 
 /** A replica of the same orchestrator, according to its verified certificate. */
-export interface ReplicaPeer {
+export interface ReplicaPeer extends PresentedKey {
   readonly id: string;
   readonly name: string;
   readonly publicKeyPem: string;
-  readonly publicKeyFingerprint: string;
 }
 
 export const replicaViewSchema = z.strictObject({

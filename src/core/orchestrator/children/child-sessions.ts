@@ -79,7 +79,12 @@ export class ChildSessions {
     const member = state.children.get(child);
     // Refuse messages from non-members, and those that were still in flight when this replica
     // stopped serving (orchestrator/sessions-need-serving).
-    if (!this.#role.isServing || !member || member.record.isRevoked) {
+    if (
+      !this.#role.isServing ||
+      !member ||
+      member.record.isRevoked ||
+      member.record.needsApproval
+    ) {
       this.#disconnect(child);
       return;
     }

@@ -32,7 +32,7 @@ export interface ClusterDirectoryComponents {
   /**
    * The node's membership at its home. The cluster recognises the node by this membership's key.
    */
-  readonly home: Pick<ParentMembership, 'keyPem' | 'parentUrl' | 'request'>;
+  readonly home: Pick<ParentMembership, 'identity' | 'parentUrl' | 'request'>;
 }
 
 export class ClusterDirectory implements ClusterFiles<Profile> {
@@ -70,7 +70,7 @@ export class ClusterDirectory implements ClusterFiles<Profile> {
     const { clock, home, logger } = this.#components;
     const { caFingerprint, url } = part.meetingPoint;
     logMessage(logger, { type: 'join', node: part.member.node, formation: part.formation });
-    await writeMemberKey(this.store, home.keyPem);
+    await writeMemberKey(this.store, home.identity.keyPem);
     const request = { url, token: '', caFingerprint, name: profile.name, nowMs: clock.nowMs() };
     return { ...profile, parent: await joinCluster(this.store, { ...request, kind: 'node' }) };
   }
@@ -79,7 +79,7 @@ export class ClusterDirectory implements ClusterFiles<Profile> {
     const { clock, home, logger } = this.#components;
     const { caFingerprint, url } = part.meetingPoint;
     logMessage(logger, { type: 'join', node: part.member.node, formation: part.formation });
-    await writeReplicaKey(this.store, home.keyPem);
+    await writeReplicaKey(this.store, home.identity.keyPem);
     const components = { store: this.store, clock };
     return joinAsReplica(components, profile, { url, token: '', caFingerprint, role: 'voter' });
   }
@@ -90,7 +90,7 @@ export class ClusterDirectory implements ClusterFiles<Profile> {
    */
   async found(profile: Profile, { formation, member }: ClusterPart): Promise<Profile> {
     const { clock, home, logger } = this.#components;
-    await writeReplicaKey(this.store, home.keyPem);
+    await writeReplicaKey(this.store, home.identity.keyPem);
     const keyPem = await readMemberKey(this.store);
     const { caPem } = await ReplicaIdentity.open(
       this.store,

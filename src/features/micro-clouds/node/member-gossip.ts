@@ -21,7 +21,7 @@ export interface MemberGossipComponents {
   readonly clock: Clock;
   readonly logger: Logger;
   /** The private key of this node. */
-  readonly keyPem: string;
+  readonly keyPem: () => string;
   /**
    * Receives the gossip verdicts. Set only on orchestrator replicas, which use them in their
    * decisions.
@@ -94,7 +94,7 @@ export class MemberGossip {
       await this.#end();
       return;
     }
-    const secret = Buffer.from(openText(this.#components.keyPem, sealedKey), 'base64');
+    const secret = Buffer.from(openText(this.#components.keyPem(), sealedKey), 'base64');
     const key = { number: keyNumber, secret };
     if (this.#driver) {
       this.#driver.updateMembers(list);

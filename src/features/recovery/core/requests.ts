@@ -18,6 +18,7 @@ import { refuseRequest } from '../../../core/orchestrator/requests/request-handl
 import { replicaNamed } from '../../../core/orchestrator/state/apply-replicas.ts';
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { authorityOf } from '../../../services/authority/core/state.ts';
 import { versionOf } from '../../../services/rollouts/core/versions.ts';
 import { adoptInstances, discardReplaced, type KeptInstance } from './adoption.ts';
 import type { OrchestratorBackupSettings, UnknownMember } from './schema.ts';
@@ -93,6 +94,7 @@ export const RECOVERY_REQUESTS: RequestDefinitions<RecoveryRequest> = {
       else if (problem !== recovery.lastRun?.problem)
         changes.event('orchestrator', `the scheduled backup failed: ${problem}`, 'warning');
       recovery.lastRun = { atMs, problem };
+      recovery.keyRevision = authorityOf(state).revision;
       return ok({ effect: 'changed', name: state.name });
     },
   },

@@ -8,6 +8,8 @@ interface StoredRecovery {
   settings?: OrchestratorBackupSettings;
   lastRun?: OrchestratorBackupStatus['lastRun'];
   lastStoredAtMs?: number;
+  /** The authority's `revision` at the last run. A backup with replaced keys is of no use. */
+  keyRevision?: number | undefined;
   /** The parent's `revocations`, kept in case the parent is restored. */
   parentRevocations?: readonly string[];
   restore?: {

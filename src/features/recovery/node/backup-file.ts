@@ -16,6 +16,7 @@ export const STATE_FILE = 'state.json.gz';
 export const IDENTITY_DOCUMENTS = [
   'node.json',
   'ca.pem',
+  'former-cas.json',
   'authority.sealed',
   'replica-key.pem',
   'member-key.pem',

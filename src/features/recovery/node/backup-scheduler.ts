@@ -5,6 +5,7 @@ import { reportedReason } from '../../../core/model/messages/messages.ts';
 import { areAllHeld } from '../../../core/orchestrator/children/children.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { authorityOf } from '../../../services/authority/core/state.ts';
 import { recoveryOf } from '../core/state.ts';
 
 /** The timer runs on the monotonic clock, so it has to look for steps of the wall clock. */
@@ -30,6 +31,7 @@ export class BackupScheduler {
   /** Keeps a backup whose outcome could not be recorded from being repeated at once. */
   #pausedUntilMs = 0;
   #checkedSettings: unknown;
+  #checkedRevision: number | undefined;
   /** Cached, because evaluating a schedule in a time zone is slow. */
   #next: { readonly lastRun: object; readonly atMs: number } | null = null;
   #isStopped = false;
@@ -40,8 +42,10 @@ export class BackupScheduler {
 
   stateChanged(): void {
     const { settings } = recoveryOf(this.#components.state);
-    if (settings !== this.#checkedSettings) this.#checkAfter(0);
-    this.#checkedSettings = settings;
+    const { revision } = authorityOf(this.#components.state);
+    if (settings !== this.#checkedSettings || revision !== this.#checkedRevision)
+      this.#checkAfter(0);
+    [this.#checkedSettings, this.#checkedRevision] = [settings, revision];
   }
 
   async stop(): Promise<void> {
@@ -70,11 +74,11 @@ export class BackupScheduler {
 
   #isDue(): boolean {
     const { clock, state } = this.#components;
-    const { lastRun, settings } = recoveryOf(state);
+    const { keyRevision, lastRun, settings } = recoveryOf(state);
     // An unaccepted restore may be only a test, and must not become the latest backup.
     if (!settings?.schedule || areAllHeld(state) || clock.elapsedMs() < this.#pausedUntilMs)
       return false;
-    if (!lastRun) return true;
+    if (!lastRun || keyRevision !== authorityOf(state).revision) return true;
     const ageMs = clock.nowMs() - lastRun.atMs;
     // The last run lies far in the future if the clock was wrong at the time.
     if (ageMs < -RETRY_MS || (lastRun.problem !== null && ageMs >= RETRY_MS)) return true;
@@ -86,6 +90,7 @@ export class BackupScheduler {
   async #run(keep: number, abort: AbortController): Promise<void> {
     const { clock, record, state, store } = this.#components;
     const { settings } = recoveryOf(state);
+    const { revision } = authorityOf(state);
     const cancelTimeout = clock.startTimer(TIMEOUT_MS, () => abort.abort());
     const problem = await store(keep, abort.signal).then(
       () => null,
@@ -93,7 +98,10 @@ export class BackupScheduler {
     );
     cancelTimeout();
     // New settings may have another key, so they still need their first backup.
-    const counts = !this.#isStopped && settings === recoveryOf(state).settings;
+    const counts =
+      !this.#isStopped &&
+      settings === recoveryOf(state).settings &&
+      revision === authorityOf(state).revision;
     if (counts && !(await record(problem)).ok) this.#pausedUntilMs = clock.elapsedMs() + RETRY_MS;
     this.#running = null;
   }

@@ -9,7 +9,7 @@ import { must } from '../../../core/base/assert.ts';
 import { jsonTexts } from '../../../core/base/json-texts.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { readText } from '../../../server/documents.ts';
+import { readTogether } from '../../../server/documents.ts';
 import type { NodeSettings } from '../../../server/up/run-node.ts';
 import { namedBlobs, usedBlobs } from '../../artifacts/core/used-blobs.ts';
 import type { ArtifactService } from '../../artifacts/node/artifact-service.ts';
@@ -86,11 +86,7 @@ async function listBlobs({ blobs, state }: BackupSources): Promise<Map<string, n
 
 async function readIdentity(directory: string): Promise<Record<string, string>> {
   const store = new FileStore(join(directory, 'documents'));
-  const documents: Record<string, string> = {};
-  for (const name of IDENTITY_DOCUMENTS) {
-    const text = await readText(store, name);
-    if (text !== null) documents[name] = text;
-  }
+  const documents = await readTogether(store, IDENTITY_DOCUMENTS);
   if (!documents['authority.sealed'])
     throw new CodedError('unavailable', 'this replica does not have the CA key yet');
   return documents;

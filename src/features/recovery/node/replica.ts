@@ -1,7 +1,6 @@
 /** Backups and restores on a replica. The encryption library loads with the first backup. */
 
 import { scheduleProblem } from '../../../adapters/cron/schedule-problem.ts';
-import { certificateFingerprint } from '../../../adapters/tls/fingerprint.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { claimLead } from '../../../server/orchestrator/claim-lead.ts';
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
@@ -46,7 +45,7 @@ export const recoveryOnReplica: ReplicaFeature = {
           const { lastRun = null, lastStoredAtMs = null, settings: own } = recoveryOf(state);
           return {
             name: state.name,
-            authority: certificateFingerprint(identity.caPem),
+            authority: identity.firstFingerprint,
             settings: own ? { recipient: own.recipient, schedule: own.schedule } : null,
             lastRun,
             lastStoredAtMs,

@@ -6,6 +6,7 @@
  *  - restore/all-or-nothing: The directory gets its format file last, so `tendril up` refuses an
  *    interrupted restore. A failed restore removes what it has written.
  */
+
 import { createPrivateKey, randomBytes, sign, verify, X509Certificate } from 'node:crypto';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,6 +16,7 @@ import { codedFileError } from '../../../adapters/file-store/files.ts';
 import { FileStore } from '../../../adapters/file-store/store.ts';
 import { LevelRaftStorage } from '../../../adapters/level/raft-storage.ts';
 import { certificateFingerprint } from '../../../adapters/tls/fingerprint.ts';
+import { keysOf } from '../../../adapters/tls/key-ring.ts';
 import { makeToken } from '../../../adapters/tls/token-secret.ts';
 import { must } from '../../../core/base/assert.ts';
 import { jsonTexts } from '../../../core/base/json-texts.ts';
@@ -29,7 +31,12 @@ import type { Store } from '../../../ports/store.ts';
 import { writeText } from '../../../server/documents.ts';
 import { ADMIN_TOKEN } from '../../../server/orchestrator/first-start.ts';
 import { withoutOthers } from '../../../server/replica/recover.ts';
-import { CA, readCaKey, readReplicaKey } from '../../../server/replica/replica-identity.ts';
+import {
+  CA,
+  readCaHistory,
+  readCaKey,
+  readReplicaKey,
+} from '../../../server/replica/replica-identity.ts';
 import { groupOf } from '../../../server/up/listen.ts';
 import { type Profile, readProfile, writeProfile } from '../../../server/up/profile.ts';
 import { FileBlobStore } from '../../artifacts/node/blob-store/blob-store.ts';
@@ -142,11 +149,14 @@ function parseManifest(content: Buffer): BackupManifest {
 
 async function isAuthentic(
   store: Store,
-  { documents, endorsement, name }: BackupManifest,
+  { endorsement, name }: BackupManifest,
   key: RecoveryKey,
 ): Promise<boolean> {
-  const ca = new X509Certificate(documents[CA] ?? '');
-  const caKey = createPrivateKey((await readCaKey(store, await readReplicaKey(store))) ?? '');
+  // The endorsement names the first CA, so that it outlasts rotations.
+  const history = await readCaHistory(store);
+  const ca = new X509Certificate((history?.formerCas?.[0] ?? history)?.caPem ?? '');
+  const caKeys = keysOf((await readCaKey(store, await readReplicaKey(store))) ?? '');
+  const caKey = createPrivateKey(caKeys.at(-1) ?? '');
   // A key file states its own public half, so only a signature proves that it has the private one.
   const challenge = randomBytes(32);
   return (

@@ -26,7 +26,7 @@ export const tasksOnNode: NodeFeature = {
         host,
         runtimes: createRuntimes(home, (...parts) => new WasmTasks(...parts)),
         secrets: {
-          open: (sealed) => openText(keyPem, sealed),
+          open: (sealed) => openText(keyPem(), sealed),
           files: new TmpfsSecretFiles(home.uid),
         },
         featureHooks: features.createInstanceHooks({ home, assignments: () => driver.assignments }),

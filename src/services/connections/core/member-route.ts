@@ -5,6 +5,7 @@
  *
  *  - connections/revoke-on-removal: A session ends after a member on its route has been removed.
  */
+import { firstKeyOf } from '../../../core/model/messages/membership.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 
 export const PARENT_STEP = '..';
@@ -13,7 +14,8 @@ const MAX_ROUTE_LENGTH = 4_096;
 
 /** Includes the key, so that the step does not match a replacement with the same name. */
 export function stepToChild({ children }: OrchestratorState, child: string): string {
-  return `${child}:${children.get(child)?.record.publicKeyFingerprint ?? ''}`;
+  const record = children.get(child)?.record;
+  return `${child}:${record ? firstKeyOf(record) : ''}`;
 }
 
 export function stepToReplica(key: string): string {
@@ -27,9 +29,14 @@ export function childOfStep(step: string): string {
 
 export function leadsToMember(state: OrchestratorState, step: string): boolean {
   const child = childOfStep(step);
-  if (child !== '') return state.children.has(child) && stepToChild(state, child) === step;
-  return [...state.replicas.values()].some(
-    ({ publicKeyFingerprint }) => stepToReplica(publicKeyFingerprint) === step,
+  if (child === '') return replicaOfStep(state, step) !== undefined;
+  const record = state.children.get(child)?.record;
+  return !!record && !record.needsApproval && stepToChild(state, child) === step;
+}
+
+export function replicaOfStep({ replicas }: OrchestratorState, step: string) {
+  return [...replicas.values()].find((replica) =>
+    [replica.publicKeyFingerprint, firstKeyOf(replica)].map(stepToReplica).includes(step),
   );
 }
 

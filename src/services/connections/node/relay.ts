@@ -47,6 +47,7 @@ import {
   leadsToMember,
   PARENT_STEP,
   prependStep,
+  replicaOfStep,
   splitRoute,
   stepToChild,
   stepToReplica,
@@ -163,11 +164,14 @@ export class Relay implements Subsystem {
    */
   serveReplica(key: string, connection: Duplex): void {
     const step = stepToReplica(key);
+    // The tunnel outlasts a rotation of the key.
+    const currentKey = () =>
+      replicaOfStep(this.#components.core.state, step)?.publicKeyFingerprint ?? key;
     this.#memberTunnels.add(step, connection);
     serveTunnel(connection, (request) => {
       if (CHECK_ROUTE in request.headers) this.#serveRouteCheck(request, 'member');
       else
-        this.#serveUser(request, null, { [KEY]: key, [ROUTE]: step }, () =>
+        this.#serveUser(request, null, { [KEY]: currentKey(), [ROUTE]: step }, () =>
           this.#context().published.findHere(textOf(request.headers[SERVICE]) ?? ''),
         );
     });

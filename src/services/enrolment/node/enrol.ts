@@ -68,7 +68,7 @@ export async function enrol(
   let lastLogged = '';
 
   async function report(problem: string | undefined) {
-    caPem ??= await fetchAuthority(url, { token }, clock.nowMs());
+    caPem ??= (await fetchAuthority(url, { token }, clock.nowMs())).caPem;
     const body = { token, secret, facts: await readFacts(), problem };
     const request = { url, path: '/v1/enrol', trust: { caPem }, body, signal };
     return readResponse(enrolResponseSchema, await call({ method: 'POST', ...request })).approval;

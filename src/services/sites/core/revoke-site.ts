@@ -5,8 +5,7 @@
  *    which it joined is accepted. Only a new token for its name admits a machine in its place.
  */
 import { ok } from '../../../core/base/result.ts';
-import { keyIdOf } from '../../../core/model/messages/membership.ts';
-import { addRevocation } from '../../../core/orchestrator/access/revocations.ts';
+import { revokeMemberKey } from '../../../core/orchestrator/access/revocations.ts';
 import { subjectOf } from '../../../core/orchestrator/children/children.ts';
 import {
   type RequestHandler,
@@ -30,8 +29,8 @@ export const revokeSite: RequestHandler<'revokeSite'> = (state, { child }, chang
   for (const id of tokens) state.tokens.delete(id);
   member.revokedTokens = tokens;
   member.machines = undefined;
-  if (!record.isRevoked) addRevocation(state, keyIdOf(record));
-  member.record = { ...record, publicKeyFingerprint: NO_KEY, isRevoked: true };
+  if (!record.isRevoked) revokeMemberKey(state, record);
+  member.record = { ...record, publicKeyFingerprint: NO_KEY, rotation: undefined, isRevoked: true };
   changes.reassignedChildren.add(child);
   changes.changedResources.add(`Site/${child}`);
   changes.event(subjectOf(member), 'revoked', 'warning');
