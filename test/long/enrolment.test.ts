@@ -68,6 +68,7 @@ test('a box waits through an outage of the root, and its approval survives power
   await edge.root.start();
   await untilShown('get enrolments', new RegExp(`${id} +sn-1 +127.0.0.1`));
   expect(readdirSync(join(box.directory, 'documents'))).toEqual(['enrolment.json']);
+  expect(await tendril('token list')).toMatch(/enrol .* ago +127.0.0.1/);
   const team = await Team.create(edge, 'team');
   expect((await team.cli('node', 'approve', id)).stderr).toContain('nodes.write');
 

@@ -89,8 +89,9 @@ test('one command installs and joins a site (install/verify-before-use)', async 
   expect(await failureOf(`${line} --name 'a b'`)).toContain('needs quoting');
   expect(await failureOf(via('dying'))).toMatch(/download stopped after \d{7,} of \d+ bytes/);
   const expired = await create('--role worker --ttl 1s');
-  for (const wrong of [`${token.slice(0, -5)}AAAAA`, (await create('--role viewer')).token])
-    expect(await failureOf(line.replace(token, wrong))).toContain('does not recognise this token');
+  const withToken = (wrong: string) => failureOf(line.replace(token, wrong));
+  expect(await withToken(`${token.slice(0, -5)}AAAAA`)).toContain('does not recognise this token');
+  expect(await withToken((await create('--role viewer')).token)).toContain('login token');
   const download = (bearer: string) =>
     shell(
       `curl -k -H 'Authorization: Bearer ${bearer}' ${routes}/packages/${'0'.repeat(64)}?from=0`,

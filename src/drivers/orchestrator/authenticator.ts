@@ -1,16 +1,12 @@
-/**
- * Turns tokens into principals, and remembers where each token was last used. The uses are kept in
- * memory only, so a read writes nothing to the log (ADR 0041).
- */
+/** Turns tokens into principals, and records where each token was last used. */
 import type { UserToken } from '../../core/access/access-index.ts';
 import { type Identity, type Principal, principalOfRole } from '../../core/access/principal.ts';
-import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import type { TokenRecord } from '../../core/model/messages/membership.ts';
 import { isIdToken, type OidcUser } from '../../core/model/oidc.ts';
 import type { ClientRequest, RequestRefusal } from '../../core/model/requests.ts';
 import { hasExpired, parseToken, type Token } from '../../core/model/token.ts';
-import type { TokenUse, TokenView } from '../../core/model/views/views.ts';
+import type { TokenView } from '../../core/model/views/views.ts';
 import { accessIndexOf } from '../../core/orchestrator/access/access-state.ts';
 import { refuseEscalation } from '../../core/orchestrator/access/escalation.ts';
 import { refuseHostAccess } from '../../core/orchestrator/access/host-requests.ts';
@@ -23,6 +19,7 @@ import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { refuseRequest } from '../../core/orchestrator/requests/request-handler.ts';
 import { tokenViews } from '../../core/orchestrator/views/views.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { TokenUses } from './token-uses.ts';
 
 export interface AuthenticatorComponents {
   readonly clock: Clock;
@@ -36,13 +33,11 @@ export interface AuthenticatorComponents {
    * levels are not accepted.
    */
   readonly verifySiteToken?: (token: Token, siteKey: string) => boolean;
-  readonly driver: { readonly core: Pick<Orchestrator, 'isInformed' | 'state'> };
+  readonly driver: { readonly core: Pick<Orchestrator, 'isInformed' | 'local' | 'state'> };
 }
 
 export class Authenticator {
   readonly #components: AuthenticatorComponents;
-  /** The uses by token id, newest first. */
-  readonly #uses = new Map<string, readonly TokenUse[]>();
 
   constructor(components: AuthenticatorComponents) {
     this.#components = components;
@@ -53,7 +48,7 @@ export class Authenticator {
    * a use of the token.
    */
   authenticate(tokenText: string, address?: string): Result<Principal, RequestRefusal> {
-    const { driver, oidcUserOf } = this.#components;
+    const { clock, driver, oidcUserOf } = this.#components;
     if (oidcUserOf && isIdToken(tokenText)) {
       const user = oidcUserOf(tokenText);
       if (!user.ok) return user;
@@ -69,7 +64,7 @@ export class Authenticator {
         : refuseRequest(checked.error, '');
     const found = checked.value;
     const token = { id, expiresAtMs: found.expiresAtMs };
-    if (address !== undefined) this.#noteUse(id, address);
+    if (address !== undefined) this.#uses.add(id, { address, atMs: clock.nowMs() });
     if ('owner' in found) return ok({ ...this.principalOf(found.owner), token });
     if (found.role === 'admin' || found.role === 'viewer')
       return ok({ ...principalOfRole(`token ${id}`, found.role), token });
@@ -94,7 +89,7 @@ export class Authenticator {
   tokens(): readonly TokenView[] {
     const lastUseMs = ({ lastUses }: TokenView) => lastUses?.[0]?.atMs ?? 0;
     return tokenViews(this.#state)
-      .map((view) => ({ ...view, lastUses: this.#uses.get(view.id)?.slice() }))
+      .map((view) => ({ ...view, lastUses: this.#uses.list(view.id) }))
       .sort((a, b) => lastUseMs(b) - lastUseMs(a));
   }
 
@@ -121,13 +116,8 @@ export class Authenticator {
     return ofUser ?? this.#state.tokens.get(id);
   }
 
-  #noteUse(id: string, address: string): void {
-    const before = this.#uses.get(id);
-    if (before === undefined)
-      for (const other of this.#uses.keys()) if (!this.#find(other)) this.#uses.delete(other);
-    const others = before?.filter((use) => use.address !== address) ?? [];
-    const use = { address, atMs: this.#components.clock.nowMs() };
-    this.#uses.set(id, [use, ...others].slice(0, limits.tokenAddresses));
+  get #uses() {
+    return this.#components.driver.core.local(TokenUses);
   }
 
   get #state() {

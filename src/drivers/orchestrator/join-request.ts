@@ -8,9 +8,14 @@ import {
   isKeyOf,
   type MemberKey,
   type PresentedKey,
+  type TokenRecord,
 } from '../../core/model/messages/membership.ts';
 import { parseToken } from '../../core/model/token.ts';
-import { NO_TOKEN } from '../../core/orchestrator/children/admission.ts';
+import type { TokenUse } from '../../core/model/views/views.ts';
+import { isLoginToken } from '../../core/orchestrator/access/token-requests.ts';
+import { checkToken, NO_TOKEN, timeForToken } from '../../core/orchestrator/children/admission.ts';
+import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import { TokenUses } from './token-uses.ts';
 
 /** Parses a request body with `schema`. Throws `invalid_request` if it does not match. */
 export function parseBody<T extends z.core.$ZodType>(schema: T, body: unknown): z.output<T> {
@@ -49,6 +54,22 @@ export function readCredentials(
   if (tokenText === '') return { tokenId: NO_TOKEN, secretHash: '' };
   const { id, secret } = unwrap(parseToken(tokenText));
   return { tokenId: id, secretHash: hashSecret(secret) };
+}
+
+/** Verifies the token of a machine before it joins, and records the use. Throws if invalid. */
+export function authenticateMachine(
+  core: Pick<Orchestrator, 'local' | 'state'>,
+  tokenText: string,
+  use: TokenUse,
+): TokenRecord {
+  const { state } = core;
+  const { secretHash, tokenId } = readCredentials(tokenText, (secret) => state.hash(secret));
+  const stored = state.tokens.get(tokenId);
+  const token = unwrap(checkToken(stored, secretHash, timeForToken(state, stored, use.atMs)));
+  if (isLoginToken(token)) throw new CodedError('wrong_role', 'it is a login token');
+  if (token.usesLeft === 0) throw new CodedError('token_used_up');
+  core.local(TokenUses).add(tokenId, use);
+  return token;
 }
 
 function timeText(timeMs: number): string {

@@ -21,7 +21,7 @@ interface InstallComponents {
   readonly blobs: Pick<BlobService, 'read'>;
   readonly packages: () => readonly InstallPackage[];
   /** Throws a CodedError unless a machine could join with the token. */
-  readonly checkJoinToken: (text: string) => void;
+  readonly checkJoinToken: (text: string, address: string) => void;
 }
 
 export function createInstallApi(components: InstallComponents): ApiFeature {
@@ -79,7 +79,7 @@ function userRoutes(
 
 function machineRoutes(
   api: Api,
-  { clock }: RouteContext,
+  { addressOf, clock }: RouteContext,
   { blobs, checkJoinToken, packages }: InstallComponents,
   script: () => string,
 ): void {
@@ -100,7 +100,9 @@ function machineRoutes(
   api.get(
     '/v1/install/packages/:sha256',
     {
-      onRequest: async ({ headers }) => checkJoinToken(bearerToken(headers.authorization) ?? ''),
+      onRequest: async ({ headers, raw }) => {
+        checkJoinToken(bearerToken(headers.authorization) ?? '', addressOf?.(raw) ?? '');
+      },
       schema: {
         operationId: 'getInstallPackage',
         summary: 'Returns a package, starting at an offset; needs a join token as the bearer token',
@@ -111,7 +113,14 @@ function machineRoutes(
       },
       config: {
         access: 'unauthenticated',
-        errors: ['token_unknown', 'token_expired', 'token_used_up', 'not_found'],
+        errors: [
+          'token_malformed',
+          'token_unknown',
+          'token_expired',
+          'token_used_up',
+          'wrong_role',
+          'not_found',
+        ],
       },
     },
     async ({ params, query }, reply) => {

@@ -1,12 +1,7 @@
 /** Serves packages from the blob store of a replica. */
-import { hashSecret } from '../../../adapters/tls/token-secret.ts';
 import { ok, refused } from '../../../core/base/result.ts';
-import { CodedError } from '../../../core/model/errors.ts';
 import { blobOf } from '../../../core/model/spec/artifact.ts';
-import { parseToken } from '../../../core/model/token.ts';
-import { isLoginToken } from '../../../core/orchestrator/access/token-requests.ts';
-import { checkToken, timeForToken } from '../../../core/orchestrator/children/admission.ts';
-import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { authenticateMachine } from '../../../drivers/orchestrator/join-request.ts';
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
 import { artifactsOnReplica } from '../../artifacts/node/replica.ts';
 import { createInstallApi } from '../api/index.ts';
@@ -19,7 +14,8 @@ export const installOnReplica: ReplicaFeature = {
       api: createInstallApi({
         blobs,
         packages: () => core.state.part(InstallPackages).all,
-        checkJoinToken: (text) => checkJoinToken(core.state, text, clock.nowMs()),
+        checkJoinToken: (text, address) =>
+          authenticateMachine(core, text, { address, atMs: clock.nowMs() }),
       }),
       async prepareRequest(request) {
         if (request.type !== 'putInstallPackage') return ok(request);
@@ -29,16 +25,3 @@ export const installOnReplica: ReplicaFeature = {
     };
   },
 };
-
-function checkJoinToken(state: OrchestratorState, text: string, nowMs: number): void {
-  const parsed = parseToken(text);
-  const record = parsed.ok ? state.tokens.get(parsed.value.id) : undefined;
-  if (!parsed.ok || !record || isLoginToken(record)) throw new CodedError('token_unknown');
-  const checked = checkToken(
-    record,
-    hashSecret(parsed.value.secret),
-    timeForToken(state, record, nowMs),
-  );
-  if (!checked.ok) throw new CodedError(checked.error);
-  if (record.usesLeft === 0) throw new CodedError('token_used_up');
-}

@@ -40,7 +40,13 @@ export function createEnrolmentApi(service: EnrolmentService): ApiFeature {
           },
           config: {
             access: 'unauthenticated',
-            errors: ['token_malformed', 'token_unknown', 'token_expired', 'wrong_role'],
+            errors: [
+              'token_malformed',
+              'token_unknown',
+              'token_expired',
+              'token_used_up',
+              'wrong_role',
+            ],
           },
         },
         async ({ body, raw }) => ({ approval: await service.enrol(body, addressOf?.(raw) ?? '') }),

@@ -4,8 +4,7 @@ import { certificateFingerprint } from '../../../adapters/tls/fingerprint.ts';
 import { hashSecret } from '../../../adapters/tls/token-secret.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { checkToken, timeForToken } from '../../../core/orchestrator/children/admission.ts';
-import { readCredentials, unwrap } from '../../../drivers/orchestrator/join-request.ts';
+import { authenticateMachine } from '../../../drivers/orchestrator/join-request.ts';
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
 import { parseListen, portUrl } from '../../../server/up/listen.ts';
 import { createEnrolmentApi } from '../api/routes.ts';
@@ -20,17 +19,13 @@ export const enrolmentOnReplica: ReplicaFeature = {
     // One at a time, or simultaneous rivals would each write (enrolment/waiting-writes-nothing).
     const claims = new SerialQueue();
 
-    function authenticate(text: string): string {
-      const { secretHash, tokenId } = readCredentials(text, hashSecret);
-      const token = core.state.tokens.get(tokenId);
-      const nowMs = timeForToken(core.state, token, clock.nowMs());
-      if (unwrap(checkToken(token, secretHash, nowMs)).role !== 'enrol')
-        throw new CodedError('wrong_role', '--enrol needs a token with the role enrol');
-      return tokenId;
-    }
-
     async function enrol({ facts, problem, secret, token }: EnrolRequest, address: string) {
-      const tokenId = authenticate(token);
+      const { id: tokenId, role } = authenticateMachine(core, token, {
+        address,
+        atMs: clock.nowMs(),
+      });
+      if (role !== 'enrol')
+        throw new CodedError('wrong_role', '--enrol needs a token with the role enrol');
       const { serial } = facts;
       const machine = hashSecret(secret);
       const decide = () => decideEnrolment(core.state, { machine, serial }, clock.nowMs());
