@@ -7,6 +7,7 @@ import { sha256 } from '../../src/drivers/sha256.ts';
 import { RestoreReviewer } from '../../src/features/recovery/core/review.ts';
 import { holdRestoredState } from '../../src/features/recovery/core/state.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
+import { decideEnrolment } from '../../src/services/enrolment/core/decide.ts';
 import { Scenario } from './scenario.ts';
 
 class RestoredFleet {
@@ -195,14 +196,17 @@ describe.each([
   });
 });
 
-test('sites report the members and tokens that were revoked after the backup', async () => {
+test.each([
+  ['removeChild', 'viewer'],
+  ['revokeSite', 'enrol'],
+] as const)('sites report a %s and a revoked %s token after the backup', async (type, role) => {
   const fleet = await RestoredFleet.boot(2);
   const { root, world } = fleet.scenario;
   const token = { id: 'leaked', secretHash: 'h', expiresAtMs: null, uses: null };
-  await world.submit(root, { type: 'createToken', role: 'viewer', ...token });
+  await world.submit(root, { type: 'createToken', role, ...token });
   fleet.backUp();
   fleet.scenario.cutOff('c2');
-  await world.submit(root, { type: 'removeChild', child: 'c2' });
+  await world.submit(root, { type, child: 'c2' });
   await world.submit(root, { type: 'revokeToken', id: 'leaked' });
   await fleet.pass();
   fleet.scenario.reconnect('c2');
@@ -218,6 +222,32 @@ test('sites report the members and tokens that were revoked after the backup', a
   });
   await fleet.accept('c2');
   expect(fleet.review().view.differences).toEqual([`c2 is already accepted, although ${removal}`]);
+});
+
+test('enrolment/serial-works-once: a restored enrolment token claims no site', async () => {
+  const fleet = await RestoredFleet.boot(1);
+  const { root, world } = fleet.scenario;
+  const token = { type: 'createToken', secretHash: 'h', expiresAtMs: null, uses: null } as const;
+  await world.submit(root, { ...token, id: 'old', role: 'enrol' });
+  await world.submit(root, { ...token, id: 'join', role: 'worker' });
+  fleet.backUp();
+  await fleet.restore();
+  await fleet.accept();
+  await world.submit(root, { ...token, id: 'new', role: 'enrol' });
+  const spec = { enrol: { serial: 'sn', until: '2999-01-01' } };
+  await world.submit(root, { type: 'applyResource', kind: 'Site', name: 'ulm', labels: {}, spec });
+  const { state } = fleet.core;
+  const decide = (tokenId: string) =>
+    decideEnrolment(state, { machine: 'box', serial: 'sn', tokenId }, 0).do;
+  expect([...state.tokens.keys()]).toEqual(['old', 'new']);
+  expect([decide('old'), decide('new')]).toEqual(['wait', 'claim']);
+  await world.submit(root, {
+    type: 'approveMachine',
+    machine: 'box',
+    name: 'ulm',
+    role: 'cluster',
+  });
+  expect(decide('old')).toBe('join');
 });
 
 test('a restored site catches up with its parent, and keeps what its node runs', async () => {

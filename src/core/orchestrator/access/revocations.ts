@@ -1,6 +1,6 @@
 /**
- * The member keys and login tokens that operators have revoked most recently. Sites keep a copy,
- * because a backup cannot know what was revoked after it was taken (ADR 0092).
+ * The member keys, login tokens and enrolment tokens that were revoked most recently. Sites keep a
+ * copy, because a backup cannot know what was revoked after it was taken (ADR 0092).
  */
 
 import { limits } from '../../base/limits/limits.ts';

@@ -46,7 +46,7 @@ export const revokeToken: RequestHandler<'revokeToken'> = (state, { id }, change
   const refusal = refuseLastAdministrator(state, { token: id }, atMs);
   if (refusal) return refusal;
   state.tokens.delete(id);
-  if (isLoginToken(token)) addRevocation(state, id);
+  if (isLoginToken(token) || token.role === 'enrol') addRevocation(state, id);
   noteChange(state, token.user, `no longer has token ${id}`, changes);
   return ok({ effect: 'deleted', name: id });
 };

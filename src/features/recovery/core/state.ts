@@ -35,11 +35,15 @@ export function recoveryOf(state: OrchestratorState): StoredRecovery {
   return state.part(RecoveryState).current;
 }
 
-/** Holds all children. Join tokens are dropped, since they may have been used up or revoked. */
+/**
+ * Holds all children. Join tokens are dropped, since they may have been used up or revoked.
+ * Enrolment tokens stay, because unused cards have no other, but then admit no machine unattended.
+ */
 export function holdRestoredState(state: OrchestratorState, backupAtMs: number): void {
   const recovery = recoveryOf(state);
   recovery.restore = { backupAtMs, removals: recovery.restore?.removals ?? [] };
   for (const member of state.children.values()) member.record = { ...member.record, isHeld: true };
   for (const token of state.tokens.values())
-    if (!isLoginToken(token)) state.tokens.delete(token.id);
+    if (token.role === 'enrol') state.tokens.set(token.id, { ...token, isRestored: true });
+    else if (!isLoginToken(token)) state.tokens.delete(token.id);
 }

@@ -2,7 +2,8 @@
  * Decides what happens to a machine that polls with an enrolment token (ADR 0099).
  *
  *  - enrolment/serial-works-once: A serial number approves one machine, for a Site that has not
- *    joined, until the Site's deadline.
+ *    joined, until the Site's deadline. A backup cannot know which serial numbers were used after
+ *    it, so an enrolment token from a backup claims none.
  *  - enrolment/waiting-writes-nothing: Only the first claimant of a declared serial number and its
  *    first rival cause log entries.
  */
@@ -20,9 +21,16 @@ type EnrolmentDecision =
   | { readonly do: 'wait'; readonly reason: string; readonly isFirstRival?: boolean }
   | { readonly do: 'claim' | 'contest'; readonly site: string };
 
+interface PollingMachine {
+  readonly machine: string;
+  readonly serial: string | undefined;
+  /** The id of its enrolment token. */
+  readonly tokenId?: string;
+}
+
 export function decideEnrolment(
   state: OrchestratorState,
-  { machine, serial }: { readonly machine: string; readonly serial: string | undefined },
+  { machine, serial, tokenId = '' }: PollingMachine,
   nowMs: number,
 ): EnrolmentDecision {
   const approval = findApproval(state, machine, nowMs);
@@ -42,6 +50,8 @@ export function decideEnrolment(
   } else if (claim || state.children.has(name)) return { do: 'contest', site: name };
   if ([...state.tokens.values()].some((token) => token.name === name && !hasExpired(token, nowMs)))
     return wait(`a join token was created for ${name}`);
+  if (state.tokens.get(tokenId)?.isRestored)
+    return wait(`needs approval as ${name}, because its token predates a restore`);
   const deadline = { expiresAtMs: deadlineMsOf(site.spec.enrol) };
   return hasExpired(deadline, timeForToken(state, deadline, nowMs))
     ? wait(`the deadline of ${name} has passed`)

@@ -28,7 +28,7 @@ export const enrolmentOnReplica: ReplicaFeature = {
         throw new CodedError('wrong_role', '--enrol needs a token with the role enrol');
       const { serial } = facts;
       const machine = hashSecret(secret);
-      const decide = () => decideEnrolment(core.state, { machine, serial }, clock.nowMs());
+      const decide = () => decideEnrolment(core.state, { machine, serial, tokenId }, clock.nowMs());
       let reason = problem ?? '';
       if (serial !== undefined && 'site' in decide())
         await claims.run(async () => {
