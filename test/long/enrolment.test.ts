@@ -7,7 +7,9 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { createAgent, sendRequest } from '../../src/io/http-client.ts';
 import { findAccessibilityProblems, TestBrowser } from '../rig/browser.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { epoch, fakeClockVariables, writeClockOffset } from '../rig/fake-clocks.ts';
 import { addImageBox, declareSerials } from '../rig/image-boxes.ts';
+import { instanceProcesses } from '../rig/instance-processes.ts';
 import { RunningCli } from '../rig/running-cli.ts';
 import type { TendrilProcess } from '../rig/tendril-process.ts';
 import { Team } from '../rig/two-teams.ts';
@@ -110,6 +112,55 @@ test('the dashboard approves a box', async ({ onTestFinished }) => {
   expect(await findAccessibilityProblems(page)).toEqual([]);
   await page.keyboard.press('Enter');
   await untilShown('get sites', /aalen +healthy/);
+});
+
+test('enrolment/refusal-changes-nothing: a removed box returns to the list with its data', async () => {
+  const { uid } = JSON.parse(
+    readFileSync(join(edge.directory, 'fourth/documents/node.json'), 'utf8'),
+  );
+  const listTills = () => instanceProcesses(new Set([uid])).map(({ pid }) => pid);
+  const isRunning = (pid: number) => listTills().includes(pid);
+  await edge.until('the till runs', () => readSales('fourth') === 'x', WAIT_MS);
+  const first = listTills();
+  await declareSerials(edge, { essen: 'SN-4' });
+  await tendril('site revoke aalen');
+  await untilShown('get enrolments', /sn-4 .*was aalen/);
+  await tendril('node approve sn-4 --name aalen');
+  await untilShown('get sites', /aalen +healthy/);
+
+  await tendril('site revoke aalen');
+  await untilShown('get enrolments', /sn-4 .*was aalen/);
+  await edge.node('fourth').stop();
+  await edge.node('fourth').start();
+  expect([first.some(isRunning), readSales('fourth')]).toEqual([true, 'x']);
+  await tendril('node approve sn-4 --role worker --name spare');
+  await untilShown('get nodes', /spare +ready/);
+  await edge.until('the former till stops', () => !first.some(isRunning), WAIT_MS);
+
+  for (const [removed, name, sales] of [
+    ['node remove spare --accept-loss', 'celle', 'xx'],
+    ['site remove celle --accept-loss', 'dachau', 'xxx'],
+    ['site revoke dachau', 'essen', 'xxxx'],
+  ] as const) {
+    const before = listTills();
+    await tendril(removed);
+    await untilShown('get enrolments', /sn-4 .*was /);
+    await tendril(`node approve sn-4 --name ${name}`);
+    await edge.until(`${name} has the data`, () => readSales('fourth') === sales, WAIT_MS);
+    expect(before.some(isRunning)).toBe(false);
+  }
+});
+
+test('a box in 1970 is listed, and joins once its clock is set', async () => {
+  const clock = join(edge.directory, 'clock');
+  await writeClockOffset(clock, epoch());
+  await declareSerials(edge, { fulda: 'SN-5' });
+  await plugIn(
+    await addImageBox(edge, 'fifth', 'SN-5', { ...edge.env, ...fakeClockVariables(clock) }),
+  );
+  await untilShown('get enrolments', /sn-5 .*its clock is behind/);
+  await writeClockOffset(clock, 0);
+  await untilShown('get sites', /fulda +healthy/);
 });
 
 test('enrolment/waiting-writes-nothing: 10,000 machines do not keep a declared box out', async () => {

@@ -6,7 +6,7 @@ import { freePort } from './free-port.ts';
 import { TendrilProcess } from './tendril-process.ts';
 
 /** The box is not started. `name` is only the test's name for it. */
-export async function addImageBox(edge: Deployment, name: string, serial: string) {
+export async function addImageBox(edge: Deployment, name: string, serial: string, env = edge.env) {
   const port = await freePort();
   const directory = join(edge.directory, name);
   writeFileSync(`${directory}.serial`, serial);
@@ -23,7 +23,7 @@ export async function addImageBox(edge: Deployment, name: string, serial: string
     link: null,
     firstFlags: [],
     flags,
-    env: edge.env,
+    env,
   });
   edge.processes.set(name, box);
   return box;

@@ -27,6 +27,7 @@ const MOVERS: Readonly<Record<string, string>> = {
   'image-volumes.ts': 'folders',
   'local-snapshots.ts': 'repositories',
   'log-file.ts': 'the rotated log, in one step with the truncation of the current one',
+  'next-identity.ts': 'swaps folders',
   'open-database.ts': 'damaged files',
   'remove-folder.ts': 'folders',
   'restore-backup.ts': 'the entries of a data directory, which may be a mount point',

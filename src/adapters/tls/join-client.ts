@@ -165,12 +165,12 @@ function isDropped({ cause }: CodedError): boolean {
 
 /**
  * Returns the authority at `url`. Checks that it is the expected one or has replaced it, and that
- * the clocks agree.
+ * the clocks agree unless `nowMs` is null.
  */
 export async function fetchAuthority(
   url: string,
   pin: Pick<JoinInput, 'caFingerprint' | 'token'>,
-  nowMs: number,
+  nowMs: number | null,
 ): Promise<CaHistory> {
   const expected = pin.caFingerprint ?? fingerprintIn(pin.token);
   const server = readResponse(
@@ -178,7 +178,7 @@ export async function fetchAuthority(
     await callPatiently({ url, method: 'GET', path: '/v1/ca', trust: null }, pin.token),
   );
   if (!lineageOf(server).includes(expected)) throw new CodedError('wrong_ca', url);
-  if (Math.abs(server.nowMs - nowMs) > CLOCK_SKEW_MAX_MS)
+  if (nowMs !== null && Math.abs(server.nowMs - nowMs) > CLOCK_SKEW_MAX_MS)
     throw new CodedError(
       'clock_skew',
       `this machine's time is ${timeText(nowMs)}, the orchestrator's is ${timeText(server.nowMs)}`,

@@ -30,6 +30,8 @@ export interface NodeSettings {
   readonly services: ProcessServices;
   readonly dockerHost: string | undefined;
   readonly certificateLifetimeMs: number | undefined;
+  /** Called whenever the parent accepts the uplink, or refuses it as that of no member. */
+  readonly onRefusalChanged?: ((isRefused: boolean) => void) | undefined;
   /** Called when the node cannot continue. The process should exit. */
   readonly onFailure: (error: Error) => void;
 }

@@ -1,4 +1,4 @@
-/** Reports that the orchestrator refuses a worker, for example because the node was removed. */
+/** Reports that the orchestrator refuses a member, for example because the node was removed. */
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Uplink } from '../../ports/uplink.ts';
@@ -16,6 +16,7 @@ export interface RefusalAwareUplink {
 export function observeRefusals(
   components: { readonly clock: Clock; readonly logger: Logger },
   uplink: Uplink,
+  onChanged?: (isRefused: boolean) => void,
 ): RefusalAwareUplink {
   const { clock, logger } = components;
   let wasRefused = false;
@@ -30,6 +31,7 @@ export function observeRefusals(
           opened: () => {
             wasRefused = false;
             answered(false);
+            onChanged?.(false);
             listener.opened();
           },
           received: (message) => listener.received(message),
@@ -40,6 +42,7 @@ export function observeRefusals(
                 { problem: reason },
                 'the orchestrator rejects this node, so it gets no work',
               );
+            if (isRefused) onChanged?.(true);
             wasRefused = isRefused;
             // Ignore a refusal from a follower: it is not final, and the uplink immediately tries
             // the next replica.

@@ -11,6 +11,10 @@ import { closeAll } from '../../drivers/close-all.ts';
 import type { Logger } from '../../ports/logger.ts';
 import { warnOfRestored } from '../../ports/spare-copies.ts';
 import type { Store } from '../../ports/store.ts';
+import {
+  adoptNextIdentity,
+  enrolWhileRefused,
+} from '../../services/enrolment/node/next-identity.ts';
 import { restoreOwnDocuments, updateOwnSpares } from './own-documents.ts';
 import { type Profile, readProfile, writeProfile } from './profile.ts';
 import { type NodeParts, runNode } from './run-node.ts';
@@ -43,6 +47,7 @@ export interface RunningNode extends Omit<NodeParts, 'stop'> {
 export async function up(options: UpOptions, context: UpContext): Promise<RunningNode> {
   const directory = await openDataDirectory(options.directory);
   try {
+    await adoptNextIdentity(directory.path);
     const store = new FileStore(join(directory.path, 'documents'));
     const clock = systemClock;
     const restored = [...directory.restored, ...(await restoreOwnDocuments(store))];
@@ -83,6 +88,7 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
         }),
         dockerHost: options.dockerHost,
         certificateLifetimeMs: options.certificateLifetimeMs,
+        onRefusalChanged: enrolWhileRefused({ ...context, store, clock }, options, profile),
         onFailure: context.onFailure,
       },
     );

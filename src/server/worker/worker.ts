@@ -49,7 +49,11 @@ export async function runWorker(
     settings,
   );
   const sealing = new SealingUplink(link.uplink, { publicKey: () => publicKeyOf(keyPem()) });
-  const uplink = observeRefusals(components, features.wrapUplink(sealing));
+  const uplink = observeRefusals(
+    components,
+    features.wrapUplink(sealing),
+    settings.onRefusalChanged,
+  );
   const agent = new WorkerAgent({ ...components, features, link, uplink }, settings);
   const stop = await startSubsystems([features, agent]);
   return { runtimes: agent.runtimes, isRefused: await uplink.isRefused(), stop };

@@ -72,7 +72,13 @@ export async function startPoolNode(
         current.formation = formation;
         return runNode(
           { ...components, store: files.store },
-          { ...settings, profile, givenUrls: {}, directory: files.directory },
+          {
+            ...settings,
+            profile,
+            givenUrls: {},
+            onRefusalChanged: undefined,
+            directory: files.directory,
+          },
         );
       },
       onFailure: settings.onFailure,

@@ -8,12 +8,13 @@
  *    first rival cause log entries.
  */
 
+import { CLOCK_SKEW_MAX_MS } from '../../../core/base/clock-history.ts';
 import { hasExpired } from '../../../core/model/token.ts';
 import { checkToken, timeForToken } from '../../../core/orchestrator/children/admission.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { findSiteBySerial } from '../../sites/core/declared-sites.ts';
 import { deadlineMsOf } from '../../sites/core/serial.ts';
-import { type Approval, shortenMachineId } from './schema.ts';
+import { type Approval, type EnrolRequest, shortenMachineId } from './schema.ts';
 import { EnrolmentTable, findClaim } from './state.ts';
 
 type EnrolmentDecision =
@@ -21,7 +22,7 @@ type EnrolmentDecision =
   | { readonly do: 'wait'; readonly reason: string; readonly isFirstRival?: boolean }
   | { readonly do: 'claim' | 'contest'; readonly site: string };
 
-interface PollingMachine {
+interface PollingMachine extends Pick<EnrolRequest, 'formerName' | 'nowMs'> {
   readonly machine: string;
   readonly serial: string | undefined;
   /** The id of its enrolment token. */
@@ -30,16 +31,22 @@ interface PollingMachine {
 
 export function decideEnrolment(
   state: OrchestratorState,
-  { machine, serial, tokenId = '' }: PollingMachine,
+  poll: PollingMachine,
   nowMs: number,
 ): EnrolmentDecision {
+  const { formerName, machine, serial, tokenId = '' } = poll;
+  const wait = (reason: string) => ({ do: 'wait', reason }) as const;
   const approval = findApproval(state, machine, nowMs);
   if (approval) return { do: 'join', approval };
+  if (formerName !== undefined) return wait(`was ${formerName}; check that it is not stolen`);
+  // The join would fail, and the machine would renew its claim in the log every few minutes.
+  const aheadMs = (poll.nowMs ?? nowMs) - nowMs;
+  if (Math.abs(aheadMs) > CLOCK_SKEW_MAX_MS)
+    return wait(`its clock is ${aheadMs > 0 ? 'ahead' : 'behind'}; check that it can reach NTP`);
   const site = findSiteBySerial(state, serial);
-  if (!site?.spec.enrol) return { do: 'wait', reason: '' };
+  if (!site?.spec.enrol) return wait('');
   const { name } = site;
   const claim = findClaim(state, name);
-  const wait = (reason: string) => ({ do: 'wait', reason }) as const;
   if (claim?.machine === machine) {
     // The machine may renew a token that has expired, but not one that was revoked.
     if (state.tokens.get(shortenMachineId(machine))?.name !== name)

@@ -1,4 +1,4 @@
-/** The first start with `tendril up --enrol`, which polls until the machine has joined. */
+/** The machine's side of `tendril up --enrol`, which polls until the machine has joined. */
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod/mini';
 import { call } from '../../../adapters/tls/call.ts';
@@ -35,7 +35,13 @@ const documentSchema = z.object({ secret: secretSchema, numbers: z.array(z.strin
 /** The interval grows by this much with each poll, so a box that was just plugged in is quick. */
 const POLL_STEP_MS = 500;
 
-interface EnrolComponents {
+/** A machine that has joined before, with the store of that identity. */
+interface RefusedMember {
+  readonly profile: Profile;
+  readonly store: Store;
+}
+
+export interface EnrolComponents {
   readonly store: Store;
   readonly clock: Clock;
   readonly loggerOf: (node: string) => Logger;
@@ -50,6 +56,7 @@ export async function enrol(
   components: EnrolComponents,
   url: string,
   options: UpOptions,
+  former?: RefusedMember,
 ): Promise<Profile> {
   const { clock, loggerOf, signal, store } = components;
   const { caFingerprint, token } = await readEnrolmentToken(options);
@@ -68,8 +75,9 @@ export async function enrol(
   let lastLogged = '';
 
   async function report(problem: string | undefined) {
-    caPem ??= (await fetchAuthority(url, { token }, clock.nowMs())).caPem;
-    const body = { token, secret, facts: await readFacts(), problem };
+    caPem ??= (await fetchAuthority(url, { token }, null)).caPem;
+    const status = { problem, nowMs: Math.round(clock.nowMs()), formerName: former?.profile.name };
+    const body = { token, secret, facts: await readFacts(), ...status };
     const request = { url, path: '/v1/enrol', trust: { caPem }, body, signal };
     return readResponse(enrolResponseSchema, await call({ method: 'POST', ...request })).approval;
   }
@@ -84,7 +92,7 @@ export async function enrol(
       name,
       token: formatToken({ caFingerprint: parent.caFingerprint, id, secret }),
     };
-    return updateProfile(components, approved, null).catch((error: Error) => {
+    return joinAsApproved(components, approved, former).catch((error: Error) => {
       joinProblem = `cannot join as ${name}: ${error.message}`
         .replace(/[^ -~]/g, ' ')
         .slice(0, enrolmentLimits.joinProblemLength);
@@ -106,6 +114,22 @@ export async function enrol(
     await sleep(clock, Math.min(polls * POLL_STEP_MS, POLL_MS_MAX), signal);
     signal.throwIfAborted();
   }
+}
+
+/** With its former name and kind, a site keeps its own nodes and whatever was declared there. */
+function joinAsApproved(
+  { clock, store }: EnrolComponents,
+  approved: UpOptions & { readonly name: string },
+  former: RefusedMember | undefined,
+): Promise<Profile> {
+  if (!former) return updateProfile({ clock, store }, approved, null);
+  const { name } = approved;
+  const orchestrates = approved.parent !== undefined;
+  if (name === former.profile.name && orchestrates === former.profile.orchestrates)
+    return updateProfile({ clock, store: former.store }, approved, former.profile);
+  // The uid stays, so that the node finds and stops the instances of its former identity.
+  const settings = { ...former.profile, name, orchestrates, parent: null, group: undefined };
+  return updateProfile({ clock, store }, approved, settings);
 }
 
 async function readEnrolmentToken(options: UpOptions) {

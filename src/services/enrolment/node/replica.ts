@@ -1,5 +1,4 @@
-/** Responds to the polls of waiting machines. */
-
+/** Responds to the polls of waiting machines, and notices when a site has to enrol again. */
 import { certificateFingerprint } from '../../../adapters/tls/fingerprint.ts';
 import { hashSecret } from '../../../adapters/tls/token-secret.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
@@ -7,6 +6,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import { authenticateMachine } from '../../../drivers/orchestrator/join-request.ts';
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
 import { parseListen, portUrl } from '../../../server/up/listen.ts';
+import { observeRefusals } from '../../../server/up/up-refusal.ts';
 import { createEnrolmentApi } from '../api/routes.ts';
 import { decideEnrolment } from '../core/decide.ts';
 import type { EnrolRequest } from '../core/schema.ts';
@@ -14,12 +14,13 @@ import { listUnapproved } from '../core/state.ts';
 import { WaitingList } from '../core/waiting-list.ts';
 
 export const enrolmentOnReplica: ReplicaFeature = {
-  create({ clock, core, driver, identity }, { profile }) {
+  create({ clock, core, driver, identity, logger }, { onRefusalChanged, profile }) {
     const waiting = new WaitingList((id) => core.state.tokens.has(id));
     // One at a time, or simultaneous rivals would each write (enrolment/waiting-writes-nothing).
     const claims = new SerialQueue();
 
-    async function enrol({ facts, problem, secret, token }: EnrolRequest, address: string) {
+    async function enrol(request: EnrolRequest, address: string) {
+      const { facts, formerName, nowMs, problem, secret, token } = request;
       const { id: tokenId, role } = authenticateMachine(core, token, {
         address,
         atMs: clock.nowMs(),
@@ -28,7 +29,8 @@ export const enrolmentOnReplica: ReplicaFeature = {
         throw new CodedError('wrong_role', '--enrol needs a token with the role enrol');
       const { serial } = facts;
       const machine = hashSecret(secret);
-      const decide = () => decideEnrolment(core.state, { machine, serial, tokenId }, clock.nowMs());
+      const poll = { machine, serial, tokenId, formerName, nowMs };
+      const decide = () => decideEnrolment(core.state, poll, clock.nowMs());
       let reason = problem ?? '';
       if (serial !== undefined && 'site' in decide())
         await claims.run(async () => {
@@ -46,6 +48,10 @@ export const enrolmentOnReplica: ReplicaFeature = {
     }
 
     return {
+      wrapUplink: (uplink) =>
+        onRefusalChanged
+          ? observeRefusals({ clock, logger }, uplink, onRefusalChanged).uplink
+          : uplink,
       api: createEnrolmentApi({
         enrol,
         list() {
