@@ -80,8 +80,10 @@ test('one command installs and joins a site (install/verify-before-use)', async 
   expect(await failureOf(via('impostor'))).toContain('the token was not sent');
   expect(await shell('uniq /requests')).toBe('/v1/install/script undefined');
 
-  const withTool = (name: string, body: string) =>
-    failureOf(`d=$(mktemp -d); echo '${body}' >$d/${name}; chmod +x $d/*; PATH=$d:$PATH; ${line}`);
+  const withTool = (name: string, body: string, command = line) =>
+    failureOf(
+      `d=$(mktemp -d); echo '${body}' >$d/${name}; chmod +x $d/*; PATH=$d:$PATH; ${command}`,
+    );
   const other = process.arch === 'x64' ? 'aarch64' : 'x86_64';
   expect(await withTool('uname', 'echo armv7l')).toContain('armv7l is not supported');
   expect(await withTool('uname', `echo ${other}`)).toContain('has no package for linux-');
@@ -104,8 +106,15 @@ test('one command installs and joins a site (install/verify-before-use)', async 
   expect(await download(token)).toContain('upload it with tendril package put');
   expect(await shell('find /usr /etc /var/lib -name "*tendril*" -o -name ca.pem')).toBe('');
 
-  const installed = await shell(`runuser -u pi sh 2>&1 <<'END'\n${via('flaky')}\nEND`);
-  expect(installed).toMatch(/curl: \(\d+\).*has joined/s);
+  // Killed during the download, after unpacking, before the start, and while it waits for the join.
+  const kill = 'kill -9 $PPID';
+  await withTool('tar', kill);
+  expect(await withTool('ln', kill, via('flaky'))).toMatch(/curl: \(\d+\)/);
+  for (const tool of ['systemctl', 'sleep']) await withTool(tool, kill);
+  await until('it joins', () => shell(`${TENDRIL} --site ulm status`), 60_000);
+  expect(await failureOf((await create('--role worker')).line)).toContain('already installed');
+  expect(await shell(`runuser -u pi sh 2>&1 <<'END'\n${line}\nEND`)).toContain('has joined');
+  expect(await shell('ls -d /usr/lib/tendril*')).toBe('/usr/lib/tendril');
   expect(await shell(`${TENDRIL} get sites`)).toContain('ulm');
   expect(await shell('cat /etc/default/tendril; journalctl')).not.toContain(token);
   expect(await download(token)).toContain('token_used_up');
@@ -120,6 +129,7 @@ rm -r /usr/lib/tendril /usr/bin/tendril /etc/default/tendril /etc/systemd/system
   await shell('mv /var/lib/tendril /srv/old');
   expect(await failureOf(`${worker.line} --name ulm`)).toMatch(/ulm.*has not joined yet/s);
   expect(await shell('cat /etc/default/tendril')).not.toContain(worker.token);
-  await shell('sed -i s/--name.ulm/--name=till/ /etc/default/tendril');
+  await shell('rm /run/tendril-token'); // as a reboot does
+  expect(await shell(`${worker.line} --name till`)).toContain('has joined');
   await until('the worker joins', () => shell(`${TENDRIL} get node till`), 60_000);
 }, 1_200_000);

@@ -17,7 +17,8 @@ ${cases.join('\n')}
     fail "the orchestrator has no package for $platform; upload one with tendril package put, then create a new token" ;;
 esac
 ca='${caPem.trim()}'
-${DOWNLOAD}${INSTALL}`;
+if [ ! -e $unfinished ]; then${DOWNLOAD}fi
+${INSTALL}`;
 }
 
 const CHECK_MACHINE = `#!/bin/sh
@@ -39,10 +40,24 @@ for word; do
   esac
 done
 [ -d /run/systemd/system ] || fail "this machine does not run systemd; see docs/how-to/installing.md"
-for tool in tar gzip; do has $tool || fail "$tool is not installed"; done
-for path in /usr/lib/tendril /usr/bin/tendril /etc/default/tendril /etc/systemd/system/tendril.service /var/lib/tendril/*; do
-  [ ! -e "$path" ] || fail "Tendril is already installed ($path exists); use tendril upgrade, or see docs/how-to/installing.md to remove it"
-done
+for tool in tar gzip flock; do has $tool || fail "$tool is not installed"; done
+exec 9>/run/tendril-install.lock
+flock -n 9 || fail "another installation is running"
+refuse() { fail "Tendril is already installed ($1 exists); use tendril upgrade, or see docs/how-to/installing.md to remove it"; }
+unfinished=/usr/lib/tendril/unfinished joined=
+if [ -e $unfinished ]; then
+  # The unit may have joined by itself since. Another command must not change a member.
+  data=$(grep -so -e '--data-dir[ =][^ "]*' /etc/default/tendril | tail -n 1 | cut -c 12-)
+  profile=\${data:-/var/lib/tendril}/documents/node.json
+  if [ -e "$profile" ]; then
+    grep -qwF -e "$(echo "$token" | cut -d . -f 3)" "$profile" || refuse "$profile"
+    joined=yes
+  fi
+else
+  for path in /usr/lib/tendril /usr/bin/tendril /etc/default/tendril /etc/systemd/system/tendril.service /var/lib/tendril/*; do
+    [ ! -e "$path" ] || refuse "$path"
+  done
+fi
 case $(uname -m) in
   x86_64) platform=linux-x64 ;;
   aarch64) platform=linux-arm64 ;;
@@ -52,7 +67,9 @@ esac`;
 
 const DOWNLOAD = String.raw`
 # Not in /tmp, which may be small or forbid execution.
-work=$(mktemp -d -p /usr/lib)
+work=/usr/lib/tendril-download
+rm -rf "$work"
+mkdir -m 700 "$work"
 trap 'rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT TERM
 cd "$work"
@@ -83,20 +100,31 @@ rm part
 echo "$sha256  package.tgz" | sha256sum -c --status || fail "the package has the wrong hash; run the command again"
 tar -xzf package.tgz
 package/tendril --version >/dev/null || fail "the package for $platform does not run here; it needs a 64-bit system with glibc"
-`;
-
-const INSTALL = String.raw`
-mkdir -p /etc/default
+: >package/unfinished
 sync -f .
 mv -T package /usr/lib/tendril
-ln -s /usr/lib/tendril/tendril /usr/bin/tendril
+cd /
+rm -r "$work"
+`;
+
+/** Each step can be repeated, because an interrupted installation continues here. */
+const INSTALL = String.raw`
+mkdir -p /etc/default
+ln -sf /usr/lib/tendril/tendril /usr/bin/tendril
 cp /usr/lib/tendril/tendril.service /etc/systemd/system/
 # The token may have uses left, so it stays in memory, where a thief of the card cannot get it.
 (umask 077; echo "$token" >/run/tendril-token)
-echo "TENDRIL_FLAGS=\"$* --token-file /run/tendril-token\"" >/etc/default/tendril
-sync /etc/default/tendril
-started=$(date +%s)
+if [ -z "$joined" ]; then
+  # Replaced atomically, because a unit that starts without flags becomes a new root.
+  echo "TENDRIL_FLAGS=\"$* --token-file /run/tendril-token\"" >/etc/default/tendril.new
+  sync /etc/default/tendril.new
+  mv /etc/default/tendril.new /etc/default/tendril
+  sync /etc/default
+fi
 systemctl daemon-reload
+systemctl stop tendril
+systemctl reset-failed tendril 2>/dev/null || true
+started=$(date +%s)
 systemctl enable --quiet --now tendril
 sync -f /etc
 
@@ -106,10 +134,10 @@ until read_log | grep -q '"msg":"up"'; do
   waited=$((waited + 1))
   if [ $waited -gt 120 ] || [ "$(systemctl show tendril --value --property NRestarts)" -gt 2 ]; then
     read_log | tail -n 12 >&2
-    fail "Tendril is installed, but has not joined yet. It keeps trying with the settings in /etc/default/tendril"
+    fail "Tendril is installed, but has not joined yet. It keeps trying; to change its flags or its token, run the command again"
   fi
   sleep 1
 done
-rm /run/tendril-token
+rm /run/tendril-token $unfinished
 echo "Tendril is installed and has joined $url. Check the machine with: sudo tendril doctor --local"
 `;
