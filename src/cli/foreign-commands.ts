@@ -62,6 +62,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   ssh: 'tendril exec NAME -it -- sh',
   attach: 'tendril logs NAME -f',
   // Managing machines
+  approve: 'tendril node approve MACHINE --name SITE',
   cordon: 'tendril node cordon NAME',
   uncordon: 'tendril node uncordon NAME',
   drain: 'tendril node drain NAME',
@@ -79,6 +80,7 @@ const BELOW_COMMAND: Readonly<Record<string, string>> = {
   ...forChildren('node'),
   ...forChildren('site'),
   ...forChildren('cluster'),
+  'site approve': 'tendril node approve MACHINE --name SITE',
   'context current': CONTEXTS,
   'context get-contexts': CONTEXTS,
   'context use-context': 'tendril context use NAME',

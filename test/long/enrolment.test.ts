@@ -57,7 +57,7 @@ test('an enrolment token opens nothing', async () => {
   for (const flag of ['--join', '--parent']) {
     const url = `https://127.0.0.1:${edge.root.port}`;
     const { stderr } = await edge.cli('up', '--data-dir', 'thief', flag, url, '--token', token);
-    expect(stderr).toContain('role');
+    expect(stderr).toContain('needs --enrol');
   }
 });
 
@@ -87,6 +87,12 @@ test('a box becomes a worker of a site, and reports why it cannot reach the site
   const box = await addImageBox(edge, 'second', 'SN-2');
   const id = await plugIn(box);
   await untilShown('get enrolments', /sn-2/);
+  for (const [words, hint] of [
+    ['node approve sn-2 --site bonn', 'approve sn-2 --name bonn'],
+    ['node approve sn-2 --name graz/till', 'approve sn-2 --site graz --name till'],
+    ['site approve sn-2', 'tendril node approve'],
+  ] as const)
+    await expect(tendril(words)).rejects.toThrow(hint);
   box.freeze();
   await tendril('node approve sn-2 --site graz');
   await edge.node('first').stop();
@@ -159,8 +165,11 @@ test('a box in 1970 is listed, and joins once its clock is set', async () => {
     await addImageBox(edge, 'fifth', 'SN-5', { ...edge.env, ...fakeClockVariables(clock) }),
   );
   await untilShown('get enrolments', /sn-5 .*its clock is behind/);
+  expect(await tendril('describe site fulda')).toContain('sn-5, until');
+  await expect(tendril('node approve sn-5 --site fulda')).rejects.toThrow('sn-5 --name fulda');
   await writeClockOffset(clock, 0);
   await untilShown('get sites', /fulda +healthy/);
+  expect(await tendril('describe site fulda')).toContain('sn-5, already used');
 });
 
 test('enrolment/waiting-writes-nothing: 10,000 machines do not keep a declared box out', async () => {

@@ -101,7 +101,11 @@ export class JoinHandler {
 
     const { secretHash, tokenId } = readCredentials(tokenText, hashSecret);
     const token = registry.token({ name, tokenId });
-    unwrap(checkToken(token, secretHash, nowMs));
+    if (unwrap(checkToken(token, secretHash, nowMs)).role === 'enrol')
+      throw new CodedError(
+        'wrong_role',
+        'an enrolment token needs --enrol URL instead of --join or --parent',
+      );
     // This name is reserved for the node in the orchestrator's process, even if there is none now.
     if (name === this.#init.orchestratorName) throw new CodedError('name_taken', name);
     const { publicKeyFingerprint } = await signer.readRequest(csrPem);

@@ -10,6 +10,7 @@ import { addExamples } from '../../../cli/options.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { referralSchema, shortenMachineId } from '../core/schema.ts';
+import { checkApprovalTarget } from './approval-target.ts';
 import { findMachine } from './listing.ts';
 
 interface ApproveFlags {
@@ -37,6 +38,7 @@ export function register(group: Command, shell: Shell): void {
   ).action((written: string, flags: ApproveFlags, called: Command) =>
     withClient(shell, called, async (client) => {
       const { transport } = client;
+      await checkApprovalTarget(client, written, flags.name);
       const { address, cluster, id, member } = await locateMachine(client, written);
       const path = `/v1/enrolments/${id}`;
       const report = (subject: string) => {

@@ -116,7 +116,12 @@ function fieldsOf(site: SiteView, context: CellContext): Field[] {
     ['Declared', site.isDeclared ? '' : 'no; apply a Site to give it labels and values'],
     ['Labels', formatLabels(site.labels)],
     ['Time zone', spec.timeZone ?? ''],
-    ['Serial number', spec.enrol ? `${spec.enrol.serial}, until ${spec.enrol.until}` : ''],
+    [
+      'Serial number',
+      spec.enrol
+        ? `${spec.enrol.serial}, ${site.isSerialUsed ? 'already used' : `until ${spec.enrol.until}`}`
+        : '',
+    ],
     ['Position', spec.position ? `${spec.position.latitude}, ${spec.position.longitude}` : ''],
   ];
 }

@@ -193,6 +193,8 @@ export const siteViewSchema = z.strictObject({
       secrets: z.array(inputSchema),
     }),
   ),
+  /** Whether `spec.enrol` approves no further machine. Not set in lists. */
+  isSerialUsed: z.optional(z.boolean()),
   /** What a thief may have. Only a site's own parent shows it, and only after a revocation. */
   exposure: z.optional(
     z.strictObject({

@@ -11,6 +11,7 @@ import { isAllowed, type Principal } from '../../../core/access/principal.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { findClaim } from '../../enrolment/core/state.ts';
 import {
   findSkippedServices,
   inputsOfSite,
@@ -36,9 +37,15 @@ export function siteViews(context: ViewContext): SiteView[] {
 /** Returns null unless the path is that of a declared Site, or of a cluster with its own nodes. */
 export function siteView(path: string, context: ViewContext): SiteView | null {
   const site = listedSite(path, context, findSkippedServices(context.state));
-  return (
-    site && { ...site, inputs: inputsOfSite(context.state, path), ...exposureOf(path, context) }
-  );
+  if (!site) return null;
+  const { state } = context;
+  const isSerialUsed = state.children.has(path) || findClaim(state, path) !== undefined;
+  return {
+    ...site,
+    inputs: inputsOfSite(state, path),
+    ...exposureOf(path, context),
+    ...(site.spec.enrol && { isSerialUsed }),
+  };
 }
 
 function exposureOf(path: string, { state }: ViewContext): Pick<SiteView, 'exposure'> {
