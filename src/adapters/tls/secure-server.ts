@@ -404,10 +404,18 @@ function contextOf(identity: ServerIdentity) {
 }
 
 function refuseRequest(error: NodeJS.ErrnoException, socket: Duplex): void {
+  // The parser reports its error again for each chunk that arrives after the response.
+  if (socket.writableEnded && error.code?.startsWith('HPE_')) return;
   if (error.code === 'ECONNRESET' || !socket.writable) socket.destroy();
   else if (error.code === 'ERR_HTTP_REQUEST_TIMEOUT') refuseUpgrade(socket, 'too_slow');
-  else if (error.code === 'HPE_HEADER_OVERFLOW') refuseUpgrade(socket, 'too_large');
-  else refuseUpgrade(socket, 'invalid_request');
+  else {
+    // Closing with unread input sends a reset, which can discard the response (RFC 9112, 9.6).
+    const timer = setTimeout(() => socket.destroy(), limits.lingerMs);
+    socket.once('close', () => clearTimeout(timer));
+    socket.end(
+      formatRefusal(error.code === 'HPE_HEADER_OVERFLOW' ? 'too_large' : 'invalid_request'),
+    );
+  }
 }
 
 /**
@@ -419,6 +427,11 @@ export function refuseUpgrade(
   code: ErrorCode,
   headers: Readonly<Record<string, string>> = {},
 ): void {
+  socket.on('error', () => socket.destroy());
+  socket.end(formatRefusal(code, headers), () => socket.destroy());
+}
+
+function formatRefusal(code: ErrorCode, headers: Readonly<Record<string, string>> = {}): string {
   const { status, message, hint } = ERRORS[code];
   const body = JSON.stringify({ error: { code, message, hint, details: [] } });
   const own = {
@@ -429,8 +442,7 @@ export function refuseUpgrade(
   const lines = Object.entries({ ...headers, ...own }).map(
     ([name, value]) => `${name}: ${value}\r\n`,
   );
-  socket.on('error', () => socket.destroy());
-  socket.end(`HTTP/1.1 ${status} ${code}\r\n${lines.join('')}\r\n${body}`, () => socket.destroy());
+  return `HTTP/1.1 ${status} ${code}\r\n${lines.join('')}\r\n${body}`;
 }
 
 /**
