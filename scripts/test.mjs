@@ -3,8 +3,8 @@
  *
  *  - --fast, --faults, --long: the other tiers (ADR 0060).
  *  - --core: the types and tests of each `core` folder, and the tests of the code's style.
- *  - --only STEP: one step, which is types, lint, unused, build, tests, or format. Format corrects
- *    what lint finds.
+ *  - --only STEP: one step, which is types, lint, unused, build, tests, node24, or format. Format
+ *    corrects what lint finds, and node24 runs the fast tier on Node 24.
  *  - FILTER ...: only the test files whose path contains a filter, from any tier.
  *
  * Tests run against real programs. Missing ones are installed before the tests start.
@@ -25,7 +25,7 @@ const MODES = {
   '--fast': { steps: ALL_STEPS, tiers: ['fast'], needsTools: false },
   '--main': { steps: ALL_STEPS, tiers: ['fast', 'main'], needsTools: true },
   '--faults': { steps: ['build', 'tests'], tiers: ['faults'], needsTools: true },
-  '--long': { steps: ['build', 'tests'], tiers: ['long'], needsTools: true },
+  '--long': { steps: ['build', 'tests', 'node24'], tiers: ['long'], needsTools: true },
 };
 
 // Tests write to this folder only. It is deleted at the end, with the remains of failed tests.
@@ -57,6 +57,7 @@ const steps = {
     outcome = await runTests(mode.tiers, filters);
     return countTests(outcome).failed === 0 ? 0 : 1;
   },
+  node24: async () => (await import('./steps/packaged-node.mjs')).testOnPackagedNode(filters),
   format: () => runNode(BIOME, ['check', '--write']),
 };
 
@@ -76,6 +77,7 @@ const toolsInstallation =
 
 let failedStep = null;
 for (const name of only === null ? mode.steps : [only]) {
+  if (name === 'node24' && only === null && filters.length > 0) continue;
   // The chosen tests may not need the missing programs.
   if (name === 'tests' && (await toolsInstallation) !== 0 && filters.length === 0) {
     process.stderr.write('The tests cannot run on this machine, for the reason shown above.\n');
@@ -96,7 +98,7 @@ for (const name of only === null ? mode.steps : [only]) {
 await toolsInstallation;
 if (only === null || only === 'tests') report();
 
-/** The counts are the last line. A failed step before the tests counts as one failure. */
+/** The counts are the last line. A failure of another step counts as one failure. */
 function report() {
   const { passed, failed } = countTests(outcome);
   const lines = [
