@@ -109,7 +109,14 @@ export interface ClosedPort extends Pick<PortSpec, 'protocol'> {
   readonly reach: Exclude<PortSpec['reach'], 'network'>;
 }
 
+/** Bridge devices that a packet may leave only with a source address in one of the subnets. */
+export interface SourceFilter {
+  readonly bridges: readonly string[];
+  readonly subnets: readonly SharedSubnet[];
+}
+
 export interface InstanceRules {
+  readonly sourceFilter?: SourceFilter | undefined;
   readonly client: Client;
   /** The service addresses that only this client may connect to. */
   readonly services: readonly ServiceAddress[];
@@ -121,6 +128,8 @@ export interface NetworkRules {
   findObstacle(): Promise<string | null>;
   /** Like `findObstacle`, for the rules of a `ServiceAddress` with `keepsPort`. */
   findKeptPortObstacle?(): Promise<string | null>;
+  /** Whether the rules of a `SourceFilter` can be set, and these bridges are on this machine. */
+  canFilterSources?(filter: SourceFilter): Promise<boolean>;
   /** Atomically replaces all of the node's rules. */
   replace(rules: readonly InstanceRules[]): Promise<void>;
   /** Whether the kernel still has exactly the rules of the last `replace`. */

@@ -61,7 +61,13 @@ import type { FolderFile } from '../core/model/spec/artifact.ts';
 import type { SecretContents } from '../core/model/spec/secrets.ts';
 import type { PortSpec, RuntimeName } from '../core/model/spec/service.ts';
 import type { ClaimedDevices } from './devices.ts';
-import type { Client, ContainerBridge, ContainerClient, EngineTopology } from './network-rules.ts';
+import type {
+  Client,
+  ContainerBridge,
+  ContainerClient,
+  EngineTopology,
+  SourceFilter,
+} from './network-rules.ts';
 import type { FileOwner, WrittenSecrets } from './secret-files.ts';
 import type { PlacedVolume } from './volume-folders.ts';
 
@@ -112,6 +118,8 @@ export interface InstanceNetwork {
 
 export interface StartRequest {
   readonly assignment: Assignment;
+  /** Sets the filter until the instance is removed. Resolves to false if the node cannot. */
+  readonly filterSources?: (filter: SourceFilter) => Promise<boolean>;
   /** Undefined if the instance has none. */
   readonly artifacts?: readonly PlacedArtifact[] | undefined;
   /** Folders that outlive the instance. Undefined if it has none. */

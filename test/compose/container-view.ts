@@ -56,7 +56,7 @@ const CONFIG_FIELDS = 'Domainname OpenStdin StopSignal Tty User WorkingDir'.spli
 const HOST_FIELDS = [
   'CpuShares CpusetCpus DeviceCgroupRules Devices Dns DnsOptions DnsSearch ExtraHosts GroupAdd',
   'Init IpcMode Memory NanoCpus PidMode PidsLimit Privileged ReadonlyRootfs Runtime SecurityOpt',
-  'ShmSize Sysctls UTSMode Ulimits UsernsMode',
+  'ShmSize UTSMode Ulimits UsernsMode',
 ].flatMap((line) => line.split(' '));
 const DEFAULTS: Fields = { IpcMode: 'private', Runtime: 'runc', ShmSize: 64 * 2 ** 20 };
 const UNORDERED = ['Env', 'ExtraHosts', 'Ulimits'];
@@ -113,6 +113,11 @@ export function engineFieldsOf(
     NetworkMode: sharesNetwork || network === 'none' ? network : null,
     CapAdd: capabilities(HostConfig.CapAdd),
     CapDrop: capabilities(HostConfig.CapDrop).filter((one) => !['MKNOD', 'NET_RAW'].includes(one)),
+    Sysctls: Object.fromEntries(
+      Object.entries(HostConfig.Sysctls ?? {}).filter(
+        (one) => one.join('=') !== 'net.ipv4.ip_forward=0',
+      ),
+    ),
     Ports: portsOf(found),
   };
   return Object.fromEntries(

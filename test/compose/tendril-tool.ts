@@ -8,11 +8,10 @@ import { PROGRAM } from '../rig/tendril-process.ts';
 import { type ComposeCase, recordPathOf } from './cases.ts';
 import { type CaseResult, type ComposeTool, runTool, selectionFlags } from './run-cases.ts';
 
-/** The bits of these capabilities in the masks of /proc/PID/status (capabilities(7)). */
-const NET_RAW = 1n << 13n;
+/** The bit of this capability in the masks of /proc/PID/status (capabilities(7)). */
 const MKNOD = 1n << 27n;
 
-/** Returns what Docker Compose did, apart from the two capabilities that Tendril drops. */
+/** Returns what Docker Compose did, apart from the capability that Tendril drops. */
 export function expectedResultOf(project: ComposeCase): CaseResult {
   // The engine takes both spellings of this option, and Tendril always sends the short one.
   const record = readFileSync(recordPathOf(project), 'utf8').replace(
@@ -21,10 +20,8 @@ export function expectedResultOf(project: ComposeCase): CaseResult {
   );
   if (project.name !== 'field-default-capabilities') return parse(record);
   const reduce = (mask: string) =>
-    (BigInt(`0x${mask}`) & ~(NET_RAW | MKNOD)).toString(16).padStart(mask.length, '0');
-  // The ping of busybox needs a raw socket.
-  const refusal = '"ping: permission denied (are you root?)"';
-  return parse(record.replace(/[\da-f]{16}/, reduce).replace('- can ping', `- ${refusal}`));
+    (BigInt(`0x${mask}`) & ~MKNOD).toString(16).padStart(mask.length, '0');
+  return parse(record.replace(/[\da-f]{16}/, reduce));
 }
 
 /** Applies the projects at the root of `site`. The engine at `dockerHost` builds their images. */

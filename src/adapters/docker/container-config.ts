@@ -11,6 +11,7 @@ import { serviceVariables } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type Endpoint, endpointOf, endpointSchema } from '../../core/model/messages/messages.ts';
 import { type ImagePullPolicy, isImageArchive } from '../../core/model/spec/container.ts';
+import { joinedNetworksOf } from '../../core/model/spec/container-networks.ts';
 import { IMAGE_NAME_HINT, isImageName } from '../../core/model/spec/image-name.ts';
 import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
 import { type ImageLogin, isForProgram } from '../../core/model/spec/secrets.ts';
@@ -120,6 +121,7 @@ export function containerConfig(
   spec: ContainerSpec,
   engine: EngineInfo,
   secretFolders: readonly SecretFolder[] = [],
+  hasSourceFilter = false,
 ): ContainerConfig {
   requireValidOptions(spec);
   const { assignment, secrets, hostPorts, address } = request;
@@ -152,7 +154,7 @@ export function containerConfig(
       Mounts: mountsOf(request, spec, secretFolders, containerName(node, assignment.id)),
       ...devicesOf(spec.devices, request.devices?.list, spec.groupAdd),
       ...hostAccessOf(spec),
-      ...hostOptionsOf(spec, engine),
+      ...hostOptionsOf(withoutForwarding(spec), engine),
       ...limitsOf(spec, engine),
       OomScoreAdj: spec.oomScoreAdjust,
       LogConfig: {
@@ -164,6 +166,7 @@ export function containerConfig(
   };
   const fingerprint = createHash('sha256')
     .update(JSON.stringify(body))
+    .update(hasSourceFilter ? 'NET_RAW' : '')
     .update(digestsOfVariables(spec))
     .update(image.archive?.sha256 ?? '')
     .digest('hex')
@@ -181,7 +184,7 @@ export function containerConfig(
   };
   // Dropped capabilities are not in the fingerprint, so that introducing them does not restart
   // existing containers.
-  const CapDrop = droppedCapabilities(spec);
+  const CapDrop = droppedCapabilities(spec, hasSourceFilter);
   const OomScoreAdj = spec.oomScoreAdjust ?? limits.instanceOomScore;
   const HostConfig = { ...body.HostConfig, CapDrop, OomScoreAdj };
   // Secrets are not in the fingerprint either, because labels are visible to more people than the
@@ -333,16 +336,42 @@ function hostAccessOf({ capabilities, hostNetwork, tmpfs }: ContainerSpec): obje
  * MKNOD, a container could create a device file for the node's disk in a volume, for a process to
  * open later. With NET_RAW, it could forge the frames of neighbouring containers (ADR 0055).
  */
-function droppedCapabilities(spec: ContainerSpec): readonly string[] {
+function droppedCapabilities(spec: ContainerSpec, hasSourceFilter: boolean): readonly string[] {
   const { add = [], drop = [] } = spec.capabilities ?? {};
   if (spec.privileged) return drop;
-  const has = (list: readonly string[], name: string) =>
-    list.some((one) => ['ALL', name].includes(one.replace(/^CAP_/, '')));
   // Keep NET_RAW with host networking or NET_ADMIN. Both already require a permission, and images
   // that use them expect raw sockets, for example for iptables or DHCP.
-  const managesNetwork = spec.hostNetwork || has(add, 'NET_ADMIN');
-  const unsafe = managesNetwork ? ['MKNOD'] : ['MKNOD', 'NET_RAW'];
-  return [...drop, ...unsafe.filter((name) => !has([...add, ...drop], name))];
+  const managesNetwork = spec.hostNetwork || hasCapability(add, 'NET_ADMIN');
+  const unsafe = managesNetwork || hasSourceFilter ? ['MKNOD'] : ['MKNOD', 'NET_RAW'];
+  return [...drop, ...unsafe.filter((name) => !hasCapability([...add, ...drop], name))];
+}
+
+function hasCapability(list: readonly string[], name: string): boolean {
+  return list.some((one) => ['ALL', name].includes(one.replace(/^CAP_/, '')));
+}
+
+/** Whether a source filter would give the container the NET_RAW that it asks for. */
+export function wantsSourceFilter(spec: ContainerSpec): boolean {
+  const networks = joinedNetworksOf(spec);
+  return (
+    spec.allowRawSockets === true &&
+    networks.length > 0 &&
+    networks.every(
+      ({ driver = 'bridge', driverOptions = {}, external }) =>
+        driver === 'bridge' && !external && Object.keys(driverOptions).length === 0,
+    ) &&
+    droppedCapabilities(spec, true).length < droppedCapabilities(spec, false).length
+  );
+}
+
+/**
+ * A container inherits IPv4 forwarding from the node, so one on several networks would carry its
+ * neighbours' forged packets past the source filter.
+ */
+function withoutForwarding(spec: ContainerSpec): ContainerSpec {
+  const mayRoute = spec.privileged || hasCapability(spec.capabilities?.add ?? [], 'NET_ADMIN');
+  if (mayRoute || joinedNetworksOf(spec).length < 2) return spec;
+  return { ...spec, sysctls: { 'net.ipv4.ip_forward': '0', ...spec.sysctls } };
 }
 
 function wordsOf(env: Readonly<Record<string, string>>): string[] {

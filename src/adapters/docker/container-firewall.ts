@@ -7,6 +7,22 @@
 import { hasOwnNetwork } from '../../core/model/spec/container.ts';
 import { NO_ADDRESS, type SharedSubnet } from '../../ports/network-rules.ts';
 import type { Runtime, StartRequest } from '../../ports/runtime.ts';
+import {
+  type ContainerSpec,
+  type NetworkAttachment,
+  wantsSourceFilter,
+} from './container-config.ts';
+
+/** Resolves to whether the filter is in place, so that the container may keep NET_RAW. */
+export async function setSourceFilter(
+  { filterSources }: StartRequest,
+  spec: ContainerSpec,
+  { networks, subnets = [] }: NetworkAttachment,
+): Promise<boolean> {
+  if (!filterSources || subnets.length === 0 || !wantsSourceFilter(spec)) return false;
+  const bridges = networks.map(({ id }) => `br-${id.slice(0, 12)}`);
+  return await filterSources({ bridges, subnets });
+}
 
 /** `subnets` is set for a container that joins networks instead of the default bridge. */
 export async function startBehindFirewall<Result>(

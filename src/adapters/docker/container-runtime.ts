@@ -56,7 +56,7 @@ import { ContainerCreator } from './container-creator.ts';
 import { DEVICE_GROUP } from './container-devices.ts';
 import { runs, startRefusal } from './container-exit.ts';
 import { ContainerFiles } from './container-files.ts';
-import { startBehindFirewall } from './container-firewall.ts';
+import { setSourceFilter, startBehindFirewall } from './container-firewall.ts';
 import { type ContainerInstance, ContainerInstances } from './container-instances.ts';
 import {
   closedPortsOf,
@@ -251,7 +251,8 @@ export class ContainerRuntime implements Runtime {
       if (info.isPodman && spec.macAddress) request.onWarning?.('Podman may ignore macAddress');
       try {
         const attachment = await this.#attach(request, spec);
-        const plain = containerConfig(this.#node, request, spec, info, folders);
+        const isFiltered = await setSourceFilter(request, spec, attachment);
+        const plain = containerConfig(this.#node, request, spec, info, folders, isFiltered);
         const config = withNetworks(plain, attachment);
         const name = containerName(this.#node, id);
         const create = async () => {

@@ -1,6 +1,6 @@
 /** Network rules in nftables, the firewall of Linux. Each node has a table of its own. */
 import { execFile, spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { promisify } from 'node:util';
 import { CodedError } from '../../core/model/errors.ts';
@@ -10,6 +10,7 @@ import type {
   FirewallListener,
   InstanceRules,
   NetworkRules,
+  SourceFilter,
 } from '../../ports/network-rules.ts';
 import { containerRulesetOf, type Family, type Table, tableOf } from './ruleset.ts';
 
@@ -62,6 +63,18 @@ export class Nftables implements NetworkRules {
       return { ...rules, services: rules.services.map((one) => ({ ...one, keepsPort: true })) };
     });
     return await this.#check('inet', sample).then(() => null, problemOf);
+  }
+
+  async canFilterSources(sourceFilter: SourceFilter): Promise<boolean> {
+    if ((await this.findObstacle()) !== null) return false;
+    // Podman names its bridges differently, and those of a rootless or remote engine are elsewhere.
+    const devices = readFileSync('/proc/net/dev', 'utf8');
+    if (!sourceFilter.bridges.every((bridge) => devices.includes(`${bridge}:`))) return false;
+    const sample = { client: { address: null }, services: [], closed: [], sourceFilter };
+    return await this.#check('inet', [sample]).then(
+      () => true,
+      () => false,
+    );
   }
 
   async replace(rules: readonly InstanceRules[]): Promise<void> {

@@ -5,6 +5,7 @@
  *   lead_container   the same for a container, whose packets come from outside
  *   keep_program     tells the listener which port a process has dialled
  *   keep_container   the same for a container
+ *   guard_sources    drops forged packets of containers, before connection tracking sees them
  *   guard_sent       rejects what programs on this machine may not reach. It runs before all
  *                    chains that rewrite addresses
  *   require_user     rejects packets without a user, for guard_sent
@@ -23,6 +24,7 @@ import type {
   InstanceRules,
   ServiceAddress,
   SharedSubnet,
+  SourceFilter,
 } from '../../ports/network-rules.ts';
 
 const CHAINS = {
@@ -32,6 +34,7 @@ const CHAINS = {
     keep_program: 'type nat hook postrouting priority 100',
     keep_container: 'type nat hook input priority 100',
     require_user: '',
+    guard_sources: 'type filter hook prerouting priority -300',
     guard_sent: 'type filter hook output priority -150',
     guard_received: 'type filter hook input priority 0',
     guard_routed: 'type filter hook forward priority 0',
@@ -59,7 +62,8 @@ export interface Table {
 }
 
 export function tableOf(family: Family, name: string, instances: readonly InstanceRules[]): Table {
-  const rules = instances.flatMap(({ client, closed, services }) => [
+  const rules = instances.flatMap(({ client, closed, services, sourceFilter }) => [
+    ...(sourceFilter ? sourceRules(sourceFilter) : []),
     ...services.flatMap((service) => serviceRules(client, service)),
     ...services.flatMap((service) => keptPortRules(client, service)),
     ...closed.flatMap((port) => [
@@ -242,6 +246,32 @@ function subnetRules(
   if (reach === 'node') return others;
   const sent = isStarting ? `${toPort} ct state new` : packets;
   return [...others, ...allowOnly(0, sent, verdict)];
+}
+
+/**
+ * Packets between members may have any source, because a member may be a VPN's router. Neighbour
+ * discovery needs the link-local and the unspecified address, neither of which is routed.
+ */
+function sourceRules({ bridges, subnets }: SourceFilter): Rule[] {
+  const forged = (['ip', 'ip6'] as const).flatMap((ip) => {
+    const own = subnets.flatMap(({ subnet }) => (familyOf(subnet) === ip ? subnet : []));
+    const outside = (field: string, ranges: readonly string[]) =>
+      ranges.map((range) => ` ${ip} ${field} != ${range}`).join('');
+    const foreign =
+      ip === 'ip'
+        ? `meta nfproto ipv4${outside('saddr', own)}`
+        : `meta nfproto ipv6${outside('saddr', [...own, 'fe80::/10', '::'])}`;
+    return [foreign + outside('daddr', own), `${foreign} fib daddr type != unicast`];
+  });
+  // The kernel itself refuses its own addresses as a source only in IPv4.
+  const asNode = subnets.flatMap(({ gateway }) =>
+    familyOf(gateway) === 'ip6' ? `ip6 saddr ${gateway}` : [],
+  );
+  return bridges.flatMap((bridge) =>
+    [...forged, ...asNode, 'ip daddr 127.0.0.0/8'].map(
+      (packets): Rule => ['guard_sources', `iifname "${bridge}" ${packets} drop`],
+    ),
+  );
 }
 
 function subnetsOf(client: Client): readonly SharedSubnet[] {

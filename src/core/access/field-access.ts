@@ -182,6 +182,7 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
   containerLabels: 'harmless',
   // The user who chooses the image can run as root in it anyway.
   allowPrivilegeEscalation: 'harmless',
+  allowRawSockets: 'harmless',
   // A container's root can join any group without this field.
   groupAdd: 'harmless',
   // The contents of these count as the container's memory.

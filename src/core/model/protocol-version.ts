@@ -77,6 +77,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     placement: 1,
     plainEnvironment: 1,
     allowPrivilegeEscalation: 1,
+    allowRawSockets: 1,
     ports: 1,
     priority: 1,
     privileged: 1,

@@ -58,6 +58,7 @@ export function convertContainer(draft: ManifestDraft, application: ApplicationD
   draft.set('runtime', 'container', service);
   draft.set('plainEnvironment', true, service);
   draft.set('allowPrivilegeEscalation', true, service);
+  draft.set('allowRawSockets', true, service);
   for (const [compose, spec, read] of DIRECT)
     draft.set(spec, read(service.at(compose)), service.at(compose));
   for (const item of service.at('extra_hosts').items())

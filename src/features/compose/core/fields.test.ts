@@ -56,6 +56,7 @@ describe('fields', () => {
         env: { ID: '1001234567890123456', 'a.b': '1.10', C: '1.5', D: 'no' },
         plainEnvironment: true,
         allowPrivilegeEscalation: true,
+        allowRawSockets: true,
       },
     ],
     ['labels: ["a[0].b=c", d]', { containerLabels: { 'a[0].b': 'c', d: '' } }],

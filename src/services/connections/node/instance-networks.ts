@@ -24,6 +24,7 @@ import type {
   ContainerClient,
   InstanceRules,
   NetworkRules,
+  SourceFilter,
 } from '../../../ports/network-rules.ts';
 import { NO_ADDRESS } from '../../../ports/network-rules.ts';
 import type { InstanceNetwork } from '../../../ports/runtime.ts';
@@ -36,18 +37,18 @@ import { readNetworkDocument } from './network-documents.ts';
 import { type ServicePlace, ServiceProxy, type ServiceProxySupport } from './service-proxy.ts';
 
 const DOCUMENT = 'network-rules.json';
+const subnetsSchema = z.array(
+  z.object({ subnet: z.string(), gateway: z.string(), address: z.optional(z.string()) }),
+);
 const rulesSchema = z.object({
+  sourceFilter: z.optional(z.object({ bridges: z.array(z.string()), subnets: subnetsSchema })),
   client: z.union([
     z.object({ uid: z.nullable(z.int()) }),
     z.object({
       address: z.nullable(z.string()),
       gateway: z.optional(z.string()),
       startsIn: z.optional(z.string()),
-      subnets: z.optional(
-        z.array(
-          z.object({ subnet: z.string(), gateway: z.string(), address: z.optional(z.string()) }),
-        ),
-      ),
+      subnets: z.optional(subnetsSchema),
     }),
   ]),
   closed: z.array(
@@ -163,6 +164,7 @@ export class InstanceNetworks {
     client: Client,
     closed: readonly ClosedPort[],
   ): Promise<string | undefined> {
+    const sourceFilter = this.#instances.get(id)?.sourceFilter;
     const inside = closed.flatMap(({ containerPort }) => containerPort ?? []);
     const isRunningContainer =
       'address' in client && client.address !== null && client.address !== NO_ADDRESS;
@@ -172,15 +174,24 @@ export class InstanceNetworks {
       // namespace.
       const before = this.#instances.get(id)?.client;
       const startsIn = before && 'address' in before ? before.startsIn : undefined;
-      const meanwhile = { client: { ...client, startsIn }, closed };
+      const meanwhile = { client: { ...client, startsIn }, closed, sourceFilter };
       this.#instances.set(id, meanwhile);
       problem = await this.#components.rules.closeInside(client, closed);
       if (this.#instances.get(id) !== meanwhile) return undefined; // it has exited
     }
-    this.#instances.set(id, { client, closed });
+    this.#instances.set(id, { client, closed, sourceFilter });
     await Promise.all([this.#save(), this.#writeRules()]);
     if (problem === null) return undefined;
     return `other containers can reach port ${inside.join(', ')} of this container: ${problem}`;
+  }
+
+  /** See `StartRequest`. */
+  async filterSources(id: string, sourceFilter: SourceFilter): Promise<boolean> {
+    if (!(await this.#components.rules.canFilterSources?.(sourceFilter))) return false;
+    const rules = this.#instances.get(id) ?? { client: { address: NO_ADDRESS }, closed: [] };
+    this.#instances.set(id, { ...rules, sourceFilter });
+    await Promise.all([this.#save(), this.#writeRules()]);
+    return true;
   }
 
   #updateGuard(): void {

@@ -12,7 +12,11 @@ export function createNetworkHook(networks: InstanceNetworks, retries: Retries):
     prepare: async (request) => {
       const { network, warning } = await networks.open(request.assignment, request.hostPorts);
       if (warning !== undefined) request.onWarning?.(warning);
-      return { ...request, network };
+      return {
+        ...request,
+        network,
+        filterSources: (filter) => networks.filterSources(request.assignment.id, filter),
+      };
     },
     release: (id) => retries.untilDone(`forgetting ${id}`, () => networks.remove(id)),
   };
