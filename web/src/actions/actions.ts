@@ -47,6 +47,11 @@ export function approveSite(machine: string, name: string): Action {
   };
 }
 
+export function approveMember(name: string): Action {
+  const command = ['authority', 'approve', name];
+  return { command, path: '/v1/authority/approve', body: { names: [name] } };
+}
+
 export function promote(service: string): Action {
   return onService('promote', service);
 }

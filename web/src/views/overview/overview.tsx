@@ -1,4 +1,7 @@
 /** An orchestrator's problems, its totals and where its nodes are. */
+
+import { WaitingMachines } from '../sites/waiting-machines.tsx';
+import { PendingKeys } from './pending-keys.tsx';
 import './overview.css';
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
@@ -40,6 +43,8 @@ export function Overview() {
         </Notice>
       )}
       <ProblemList problems={problems} />
+      {sites.value.length === 0 && <WaitingMachines />}
+      <PendingKeys />
       <Totals nodes={nodes.items} />
       <Columns>
         {(own.length > 0 || may('nodes.read')) && (
