@@ -29,15 +29,13 @@ export const authorityOnReplica: ReplicaFeature = {
       if (request.generation !== generationOf(authorityOf(state).history)) return ok(request);
       const { prepareRotation } = await import('./prepare-rotation.ts');
       const keys = await prepareRotation(components, profile, request);
-      const offline = [...state.children.keys()].filter((name) => !hasSession(components, name));
+      const offline = [...state.children.keys()].filter(
+        (name) => !components.core.hasSession(name),
+      );
       return ok({ ...request, next: { ...keys, offline } });
     },
   }),
 };
-
-function hasSession({ clock, core }: ReplicaFeatureComponents, child: string): boolean {
-  return Boolean(core.viewContext(clock.nowMs()).observations.children.get(child)?.session);
-}
 
 function viewOf(components: ReplicaFeatureComponents): AuthorityView {
   const {
@@ -54,7 +52,7 @@ function viewOf(components: ReplicaFeatureComponents): AuthorityView {
   }
   for (const [name, { record }] of state.children) {
     if (record.isRevoked || !isPending(state, record) || replicaNamed(state, name)) continue;
-    const progress = hasSession(components, name) ? 'rotating' : 'offline';
+    const progress = components.core.hasSession(name) ? 'rotating' : 'offline';
     pending.push({
       name,
       kind: record.kind,
