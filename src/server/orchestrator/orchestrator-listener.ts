@@ -17,13 +17,16 @@ import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { Subsystem } from '../subsystem.ts';
 import { followsOwnAddress, parseListen, portUrl } from '../up/listen.ts';
 import type { Profile } from '../up/profile.ts';
+import { ChildConnections } from './child-connections.ts';
 import { serveUpgrades, type UpgradeComponents } from './http-upgrades.ts';
 import type { OrchestratorApi } from './orchestrator-api.ts';
 import type { RejectionLog } from './rejection-log.ts';
+import type { ReplicaEvents } from './replica-events.ts';
 
 export interface OrchestratorListenerComponents extends UpgradeComponents {
   readonly clock: Clock;
   readonly driver: Pick<OrchestratorDriver, 'childRefused' | 'trafficCounted'>;
+  readonly events: ReplicaEvents;
   readonly identity: ReplicaIdentity;
   readonly api: OrchestratorApi;
   readonly rejections: RejectionLog;
@@ -42,10 +45,13 @@ export class OrchestratorListener implements Subsystem {
   #isOpen = false;
 
   constructor(components: OrchestratorListenerComponents, profile: Profile) {
-    const { clock, core, driver, identity, api, rejections } = components;
+    const { clock, core, driver, events, identity, api, rejections } = components;
     this.#meter = new TrafficMeter({ clock, onCounted: (counts) => driver.trafficCounted(counts) });
     this.#api = api;
     this.#profile = profile;
+    const findChild = (name: string) => core.state.children.get(name)?.record;
+    const children = new ChildConnections({ clock, findChild });
+    events.on('stateChanged', () => children.closeFormer());
     const upgrade = asRequest((request, response) => this.#handle(request, response));
     this.server = new SecureServer({
       ...parseListen(profile.listen),
@@ -58,8 +64,9 @@ export class OrchestratorListener implements Subsystem {
         return matchesRecord(record, peer) && !record?.needsApproval;
       },
       onChildConnection: (peer, path, tcp) => {
-        const member = core.state.children.get(peer.name);
-        if (isMember(member?.record, peer)) this.#meter.add(peer.name, path, tcp);
+        const record = findChild(peer.name);
+        if (matchesRecord(record, peer)) children.add(peer.name, tcp);
+        if (isMember(record, peer)) this.#meter.add(peer.name, path, tcp);
       },
     });
     serveUpgrades(this.server, components, profile.leadership ?? 'standing');
