@@ -248,7 +248,7 @@ export class Network {
     const server = createServer((near) => {
       const far = connect(path);
       near.on('error', () => undefined).on('close', () => far.destroy());
-      far.on('error', () => undefined).on('close', () => near.destroy());
+      far.on('error', () => undefined).on('close', () => near.destroySoon());
       near.pipe(far).pipe(near);
     });
     server.listen(0, '127.0.0.1');

@@ -13,6 +13,6 @@ createServer((outside) => {
   ]) {
     from.pipe(to);
     from.on('error', () => undefined);
-    from.on('close', () => to.destroy());
+    from.on('close', () => to.destroySoon());
   }
 }).listen(path, () => process.stdout.write('listening\n'));
