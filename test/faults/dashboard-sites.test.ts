@@ -72,6 +72,16 @@ test('a per-site instance has logs and a terminal', async () => {
   expect(await page.locator('body').textContent()).not.toContain('parent:');
 });
 
+test('a node of a site has a terminal', async () => {
+  await goTo(page, '#/sites/ulm');
+  await rowsWith(page, 'nodes', 'ulm').getByRole('link').click();
+  const dialog = await openDialog(page, 'Terminal');
+  await dialog.getByText('Connected').waitFor();
+  await page.keyboard.type('exit $((6 * 7))\n');
+  await dialog.getByText('The shell exited with code 42').waitFor();
+  await pressButton(dialog, 'Close');
+});
+
 test('stops and starts a service at one site', async () => {
   await goTo(page, '#/services/pos');
   const act = async (verb: string) => {
@@ -95,7 +105,7 @@ test("a failure of a site's own service is a problem at the root", async () => {
   expect((await siteNames())[0]).toBe('graz');
 }, 150_000);
 
-test('an offline site shows its last known state, and can be removed', async () => {
+test('an offline site shows its last known state, and can be revoked and removed', async () => {
   await site.node('ulm').kill();
   await goTo(page, '#/overview');
   await page.getByRole('link', { name: 'Site ulm is offline' }).waitFor();
@@ -112,6 +122,12 @@ test('an offline site shows its last known state, and can be removed', async () 
   await rowsWith(page, 'values', 'till', 'seven', /site\/ulm/i).waitFor();
   expect(await findAccessibilityProblems(page)).toEqual([]);
   expect(forwarded).toEqual([]);
+
+  const revocation = await openDialog(page, 'Revoke');
+  expect(await revocation.getByRole('button', { name: 'Revoke' }).isDisabled()).toBe(true);
+  await revocation.getByLabel('Type ulm').fill('ulm');
+  expect(await confirmAction(revocation)).toBe('tendril site revoke ulm');
+  await page.getByText('ulm is revoked').waitFor();
 
   const dialog = await openDialog(page, 'Remove');
   await dialog.getByLabel('Type ulm').fill('ulm');

@@ -106,7 +106,7 @@ test('a provider sees machines, and nothing of their users', async () => {
     '#/@ulm/nodes/ulm-1',
     '#/services',
   ];
-  expect(await buttonsAt(page, ...views)).toEqual(['Remove', 'Drain']);
+  expect(await buttonsAt(page, ...views)).toEqual(['Revoke', 'Remove', 'Drain']);
   await page.getByText('Your roles do not allow this view').waitFor();
   expect(refused).toEqual([]);
   await page.close();

@@ -112,6 +112,17 @@ export function removeSite(path: string, acceptsLoss: boolean): Action {
   };
 }
 
+export function revokeSite(path: string): Action {
+  const below = path.split('/');
+  const name = below.pop() ?? '';
+  return {
+    below,
+    command: ['site', 'revoke', name],
+    method: 'PUT',
+    path: `/v1/clusters/${encodeURIComponent(name)}/revocation`,
+  };
+}
+
 /** Builds the action that deletes what was declared about a site. */
 export function deleteSite(path: string): Action {
   const command = ['delete', 'site', path];

@@ -7,7 +7,7 @@ import { children, services } from '../state/live.ts';
 import { may } from '../state/user.ts';
 import { ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';
 import { migrate } from './actions.ts';
-import { LazyDialog } from './lazy-dialog.tsx';
+import { TerminalButton } from './terminal-button.tsx';
 
 const TARGETS_MS = 30_000;
 const TARGETS_SUGGESTED = 50;
@@ -18,19 +18,7 @@ export function InstanceActions({ instance }: { readonly instance: InstanceView 
   const namespace = namespaceOfId(id);
   return (
     <>
-      {may('instances.exec', namespace) && (
-        <DialogButton label="Terminal">
-          {(close) => (
-            <LazyDialog
-              title={`Terminal in ${id}`}
-              load={() => import('./terminal.tsx')}
-              onClose={close}
-            >
-              {({ TerminalPanel }) => <TerminalPanel instance={id} />}
-            </LazyDialog>
-          )}
-        </DialogButton>
-      )}
+      {may('instances.exec', namespace) && <TerminalButton name={id} />}
       {may('services.write', namespace) && (
         <DialogButton label="Migrate">
           {(close) => <MigrateDialog instance={instance} onClose={close} />}

@@ -1,4 +1,4 @@
-/** A shell in an instance, over a WebSocket. docs/how-to/debugging.md describes the frames. */
+/** A shell over a WebSocket. docs/how-to/debugging.md describes the frames. */
 import type { DebugControl } from '../../../src/features/debug/core/schema.ts';
 import type { TerminalSize } from '../../../src/ports/runtime.ts';
 import { openWebSocket, request } from '../api/client.ts';
@@ -12,6 +12,12 @@ const CONTROL = 3;
 /** Input is sent in chunks of this size, to stay below the frame limit of 256 KiB. */
 const INPUT_BYTES = 64 * 1024;
 
+export interface ShellTarget {
+  readonly name: string;
+  /** Whether `name` is that of a node, and not the id of an instance. */
+  readonly isNode?: boolean;
+}
+
 export interface ShellListener {
   output(bytes: Uint8Array): void;
   changed(condition: HealthCondition): void;
@@ -24,9 +30,10 @@ export class ShellSession {
   #phase: 'connecting' | 'open' | 'ended' = 'connecting';
   #size: TerminalSize;
 
-  constructor(instance: string, size: TerminalSize, listener: ShellListener) {
-    const query = `command=${SHELL}&stdin=true&terminal=xterm-256color&rows=${size.rows}&columns=${size.columns}`;
-    this.#path = `/v1/debug/${encodeURIComponent(instance)}/exec?${query}`;
+  constructor({ name, isNode }: ShellTarget, size: TerminalSize, listener: ShellListener) {
+    const query = `stdin=true&terminal=xterm-256color&rows=${size.rows}&columns=${size.columns}`;
+    const route = isNode ? 'shell?' : `exec?command=${SHELL}&`;
+    this.#path = `/v1/debug/${encodeURIComponent(name)}/${route}${query}`;
     this.#size = size;
     this.#listener = listener;
     this.#socket = openWebSocket(this.#path);
@@ -81,7 +88,7 @@ export class ShellSession {
     const { code, message, hint } = toRequestError(await request(this.#path).catch((e) => e));
     const label =
       code === 'invalid_request'
-        ? 'The instance is not running, or its node is not connected'
+        ? 'The node is not connected, or the instance is not running'
         : `${message}. ${hint}`;
     this.#end({ health: 'bad', label });
   }

@@ -1,4 +1,4 @@
-/** A terminal with a shell in an instance. */
+/** A terminal with a shell in an instance or on a node. */
 import '@xterm/xterm/css/xterm.css';
 import { FitAddon } from '@xterm/addon-fit';
 import { Terminal } from '@xterm/xterm';
@@ -6,13 +6,14 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { Notice } from '../components/states.tsx';
 import type { HealthCondition } from '../state/health.ts';
 import { Command } from './command.tsx';
-import { SHELL, ShellSession } from './shell-session.ts';
+import { SHELL, ShellSession, type ShellTarget } from './shell-session.ts';
 
 const CONNECTING: HealthCondition = { health: 'busy', label: 'Connecting' };
 /** A WebSocket cannot be paused. Output that the terminal cannot draw in time is dropped. */
 const UNDRAWN_BYTES_MAX = 4 * 2 ** 20;
 
-export function TerminalPanel({ instance }: { readonly instance: string }) {
+export function TerminalPanel(target: ShellTarget) {
+  const { name, isNode } = target;
   const frame = useRef<HTMLDivElement>(null);
   const terminal = useRef<Terminal | null>(null);
   const [{ health, label }, setCondition] = useState(CONNECTING);
@@ -21,10 +22,10 @@ export function TerminalPanel({ instance }: { readonly instance: string }) {
   useEffect(() => {
     if (frame.current === null) return;
     setCondition(CONNECTING);
-    const opened = openTerminal(frame.current, instance, setCondition);
+    const opened = openTerminal(frame.current, target, setCondition);
     terminal.current = opened.terminal;
     return opened.close;
-  }, [instance, attempt]);
+  }, [name, attempt]);
   useEffect(() => {
     if (terminal.current) terminal.current.options.screenReaderMode = isForScreenReader;
   }, [isForScreenReader, attempt]);
@@ -42,7 +43,7 @@ export function TerminalPanel({ instance }: { readonly instance: string }) {
         <div ref={frame} />
       </div>
       <div class="dialog-foot">
-        <Command words={['exec', instance, '-it', '--', SHELL]} />
+        <Command words={isNode ? ['node', 'shell', name] : ['exec', name, '-it', '--', SHELL]} />
         <label class="choice">
           <input
             type="checkbox"
@@ -63,7 +64,7 @@ export function TerminalPanel({ instance }: { readonly instance: string }) {
 
 function openTerminal(
   frame: HTMLElement,
-  instance: string,
+  target: ShellTarget,
   changed: (now: HealthCondition) => void,
 ) {
   const { fontFamily, backgroundColor: background, color: foreground } = getComputedStyle(frame);
@@ -82,7 +83,7 @@ function openTerminal(
     });
   };
   const size = { rows: terminal.rows, columns: terminal.cols };
-  const session = new ShellSession(instance, size, { output, changed });
+  const session = new ShellSession(target, size, { output, changed });
   terminal.onData((text) => session.write(text));
   terminal.onResize(({ rows, cols }) => session.resize({ rows, columns: cols }));
   // Let Shift+Tab move the focus out of the terminal, because Tab and Escape are sent to the shell.

@@ -2,6 +2,7 @@
 import { isConnected } from '../../../../src/core/model/child-state.ts';
 import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { DrainButton } from '../../actions/drain-button.tsx';
+import { TerminalButton } from '../../actions/terminal-button.tsx';
 import { Usage } from '../../charts/usage.tsx';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
@@ -33,7 +34,12 @@ export function NodePage({ name }: { readonly name: string }) {
     <Page
       title={name}
       badge={<Badge {...condition} />}
-      actions={may('nodes.write') && <DrainButton child={node} />}
+      actions={
+        <>
+          {may('nodes.shell') && <TerminalButton name={name} isNode />}
+          {may('nodes.write') && <DrainButton child={node} />}
+        </>
+      }
     >
       {!isConnected(node) && (
         <Notice health={condition.health} title="The node is not connected">

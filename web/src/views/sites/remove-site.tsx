@@ -1,8 +1,8 @@
-/** Removes a site that has joined, or the declaration of one that has not. */
+/** Revokes or removes a site that has joined, or removes the declaration of one that has not. */
 import { useState } from 'preact/hooks';
 import type { SiteView } from '../../../../src/services/sites/core/schema.ts';
 import { ActionDialog, type Closable, DialogButton } from '../../actions/action-dialog.tsx';
-import { deleteSite, removeSite } from '../../actions/actions.ts';
+import { deleteSite, removeSite, revokeSite } from '../../actions/actions.ts';
 import { may } from '../../state/user.ts';
 
 export function RemoveSiteButton({ site }: { readonly site: SiteView }) {
@@ -35,15 +35,7 @@ function RemoveDialog({ site, onClose }: Closable & { readonly site: SiteView })
           : 'This deletes the labels and values that were declared for the site.'}
         {hasJoined && isDeclared && ' Its labels and values are kept for a replacement.'}
       </p>
-      <label>
-        Type {name} to confirm
-        <input
-          autofocus
-          autocapitalize="none"
-          value={typed}
-          onInput={({ currentTarget }) => setTyped(currentTarget.value)}
-        />
-      </label>
+      <NameField name={name} onTyped={setTyped} />
       {hasJoined && (
         <label class="choice">
           <input
@@ -55,5 +47,46 @@ function RemoveDialog({ site, onClose }: Closable & { readonly site: SiteView })
         </label>
       )}
     </ActionDialog>
+  );
+}
+
+export function RevokeSiteButton({ site }: { readonly site: SiteView }) {
+  if (site.state === 'never-connected' || !may('nodes.write')) return null;
+  return (
+    <DialogButton label="Revoke">
+      {(close) => <RevokeDialog name={site.name} onClose={close} />}
+    </DialogButton>
+  );
+}
+
+function RevokeDialog({ name, onClose }: Closable & { readonly name: string }) {
+  const [typed, setTyped] = useState('');
+  return (
+    <ActionDialog
+      verb="Revoke"
+      subject={`site ${name}`}
+      action={typed.trim() === name ? revokeSite(name) : null}
+      isDestructive
+      onClose={onClose}
+    >
+      <p>
+        The site can no longer connect, and needs a new token to join again. Its services and
+        backups are kept for a replacement.
+      </p>
+      <NameField name={name} onTyped={setTyped} />
+    </ActionDialog>
+  );
+}
+
+function NameField({ name, onTyped }: { readonly name: string; onTyped(text: string): void }) {
+  return (
+    <label>
+      Type {name} to confirm
+      <input
+        autofocus
+        autocapitalize="none"
+        onInput={({ currentTarget }) => onTyped(currentTarget.value)}
+      />
+    </label>
   );
 }

@@ -18,7 +18,7 @@ import { Missing } from '../missing.tsx';
 import { ConditionNotice } from '../nodes/condition-notice.tsx';
 import { linkFacts } from '../nodes/link-facts.ts';
 import { JoinSteps } from './add-site.tsx';
-import { RemoveSiteButton } from './remove-site.tsx';
+import { RemoveSiteButton, RevokeSiteButton } from './remove-site.tsx';
 import { ServiceAtSiteActions } from './service-at-site.tsx';
 import { siteCondition } from './site-filter.ts';
 import { conditionAtSite, LastContact, SiteLabels } from './site-parts.tsx';
@@ -44,6 +44,7 @@ export function SitePage({ name }: { readonly name: string }) {
               Open site dashboard
             </a>
           )}
+          <RevokeSiteButton site={site} />
           <RemoveSiteButton site={site} />
         </>
       }
@@ -88,6 +89,12 @@ function SiteNotices({ site }: SiteProps) {
     return (
       <Notice health={health} title={`${name} has not joined yet`}>
         <JoinSteps path={name} />
+      </Notice>
+    );
+  if (reason === 'revoked')
+    return (
+      <Notice health={health} title={`${name} is revoked`}>
+        Change the secrets that <code>tendril describe site {name}</code> lists.
       </Notice>
     );
   if (state === 'offline')
