@@ -12,6 +12,7 @@ import { runGroupSeed } from '../src/sim/group/group-run.ts';
 import { runRaftSeed } from '../src/sim/raft/raft-run.ts';
 import {
   BACKUP_KNOBS,
+  FLEET_KNOBS,
   MACHINE_KNOBS,
   MOVE_KNOBS,
   type ShopKnobs,
@@ -28,6 +29,7 @@ WHAT
   shop-machines  the same shops, with broken engines, disks and clocks
   shop-backups  the same shops, whose databases are frozen and stopped for backups
   shop-moves   the same shops, with databases that move between boxes
+  shop-fleet   the same shops, with boxes that are rebooted, revoked and replaced
   tasks        tasks in whole deployments
   users        self-organising services and their users
   formations   clusters that are formed from free nodes, changed and dissolved
@@ -210,6 +212,7 @@ function simulationsOf(what: string): readonly Simulation[] | null {
   if (what === 'shop-applications') return [shops(what, { rounds: 0, applicationRounds: 3 })];
   if (what === 'shop-backups') return [shops(what, BACKUP_KNOBS)];
   if (what === 'shop-machines') return [shops(what, MACHINE_KNOBS)];
+  if (what === 'shop-fleet') return [shops(what, FLEET_KNOBS)];
   if (what === 'shop-moves') return [shops(what, MOVE_KNOBS)];
   if (what === 'tasks') return [tasks];
   if (what === 'formations') return [formations];

@@ -35,6 +35,28 @@ export const REPLACES_MISSING_VOLUMES: SourceFault = {
 };
 
 export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
+  'a revoked shop has no session, and returns without a restart': {
+    round: { steps: ['revokeByMistake'], site: 'jena' },
+    reverts: [
+      {
+        file: 'src/core/orchestrator/children/child-sessions.ts',
+        find: 'state.children.get(child)?.record.isRevoked',
+        replace: 'false',
+      },
+    ],
+    caught: /sites\/revoked-opens-nothing/,
+  },
+  'a new box waits for the data of the revoked one': {
+    round: { steps: ['replaceBox'], site: 'ulm' },
+    reverts: [
+      {
+        file: 'src/core/orchestrator/children/desired.ts',
+        find: 'knownVolumesOf(state, instance)',
+        replace: 'undefined',
+      },
+    ],
+    caught: /shops\/no-lost-sale/,
+  },
   'a till never writes to the database of another shop': {
     round: { steps: ['crashDatabase'], site: 'jena' },
     reverts: [

@@ -1,12 +1,18 @@
 /** The shop journey in virtual time: the `shops/` invariants of src/sim/shops. */
 import { expect, it } from 'vitest';
 import { Prng } from '../../src/core/base/prng.ts';
-import { BACKUP_KNOBS, MACHINE_KNOBS, MOVE_KNOBS } from '../../src/sim/shops/shop-knobs.ts';
+import {
+  BACKUP_KNOBS,
+  FLEET_KNOBS,
+  MACHINE_KNOBS,
+  MOVE_KNOBS,
+} from '../../src/sim/shops/shop-knobs.ts';
 import { runShopSeed } from '../../src/sim/shops/shop-run.ts';
 import {
   planApplicationRound,
   planBackupRound,
   planCapacityRound,
+  planFleetRound,
   planMachineRound,
   planMoveRound,
   planRound,
@@ -70,6 +76,15 @@ it.each(BACKUP_SEEDS)(
   },
 );
 
+it.each(BACKUP_SEEDS)(
+  'the shops outlast reboots, revocations and new boxes with seed %i',
+  { timeout: SEED_TIMEOUT_MS },
+  async (seed) => {
+    const { sales } = await runShopSeed(seed, null, FLEET_KNOBS);
+    expect(sales).toBeGreaterThan(0);
+  },
+);
+
 it('an urgent service preempts only the autoscaled one that fills a shop', async () => {
   const rounds = [{ steps: ['alarmInRushHour'], site: 'jena' }] as const;
   expect(await runShopSeed(1, null, { rounds })).toMatchObject({ refusedSales: 0 });
@@ -124,6 +139,7 @@ it('random rounds use every step', () => {
     planApplicationRound,
     planBackupRound,
     planCapacityRound,
+    planFleetRound,
     planMachineRound,
     planMoveRound,
   ]).flat();

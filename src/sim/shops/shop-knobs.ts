@@ -20,8 +20,10 @@ export interface ShopKnobs extends NodeWorldKnobs {
   readonly machineRounds: number;
   /** The number of rounds with snapshots and restores of volumes. */
   readonly backupRounds: number;
-  /** The number of rounds in which a database moves to another box. They come last. */
+  /** The number of rounds in which a database moves to another box. */
   readonly moveRounds: number;
+  /** The number of rounds in which a box is rebooted, revoked or replaced. They come last. */
+  readonly fleetRounds: number;
   /** The runtime of the databases. Other services are always processes. */
   readonly databaseRuntime: 'process' | 'container';
   /** Whether days pass tick by tick, which takes minutes. Otherwise all clocks skip the hours. */
@@ -41,6 +43,9 @@ export const MOVE_KNOBS = {
   areWorkersOnly: false,
   databaseRuntime: 'container',
 } as const;
+
+/** The knobs of `npm run sim -- shop-fleet`. */
+export const FLEET_KNOBS = { rounds: 0, fleetRounds: 4 } as const;
 
 export function shopKnobsOf(seed: number): ShopKnobs {
   const random = new Prng(seed);
@@ -63,6 +68,7 @@ export function shopKnobsOf(seed: number): ShopKnobs {
     machineRounds: 0,
     backupRounds: 0,
     moveRounds: 0,
+    fleetRounds: 0,
     databaseRuntime: 'process',
     ticksThroughDays: false,
   };

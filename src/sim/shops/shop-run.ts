@@ -20,6 +20,7 @@ import {
   needsApplication,
   planApplicationRound,
   planBackupRound,
+  planFleetRound,
   planMachineRound,
   planMoveRound,
   planRound,
@@ -91,6 +92,7 @@ function planRounds(knobs: ShopKnobs, random: Random): readonly RoundPlan[] {
     ...Array.from({ length: knobs.machineRounds }, () => planMachineRound(own)),
     ...Array.from({ length: knobs.backupRounds }, () => planBackupRound(own)),
     ...Array.from({ length: knobs.moveRounds }, () => planMoveRound(own)),
+    ...Array.from({ length: knobs.fleetRounds }, () => planFleetRound(own)),
   ];
 }
 

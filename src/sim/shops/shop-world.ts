@@ -159,9 +159,11 @@ export class ShopWorld extends NodeWorld<ShopKnobs> {
 function simulationOf({
   applicationRounds,
   backupRounds,
+  fleetRounds,
   machineRounds,
   moveRounds,
 }: ShopKnobs): string {
+  if (fleetRounds > 0) return 'shop-fleet';
   if (moveRounds > 0) return 'shop-moves';
   if (backupRounds > 0) return 'shop-backups';
   if (machineRounds > 0) return 'shop-machines';

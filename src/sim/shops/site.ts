@@ -1,6 +1,7 @@
 /** A simulated shop: its boxes, its uplink, and the artifacts that it has downloaded. */
 import { sleep } from '../../async/sleep.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { sha256 } from '../../drivers/sha256.ts';
 import type { ArtifactPlacer } from '../../features/artifacts/node/artifact-loader.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { BOTH_DIRECTIONS } from '../uplink-network.ts';
@@ -53,6 +54,9 @@ export class Site {
   /** The first box runs the orchestrator. In a micro cloud, one of the others is a spare. */
   readonly boxes: Box[] = [];
   readonly uplink: Cable;
+  /** The fingerprint of the key with which it has joined the root. */
+  key: string;
+  isRevoked = false;
   readonly #world: ShopWorld;
   /** The time spent on each blob so far, by hash. An interrupted download resumes. */
   readonly #downloadedMs = new Map<string, number>();
@@ -60,6 +64,7 @@ export class Site {
   constructor(world: ShopWorld, name: string) {
     this.#world = world;
     this.name = name;
+    this.key = sha256(name);
     this.uplink = new Cable(world);
     this.uplink.addPath(ROOT, name, world.knobs.latencyMs);
   }
@@ -75,7 +80,11 @@ export class Site {
   }
 
   get reachesRoot(): boolean {
-    return !this.uplink.isCut && this.#world.root.orchestrator !== null;
+    return !this.uplink.isCut && !this.isRevoked && this.#world.root.orchestrator !== null;
+  }
+
+  forgetDownloads(): void {
+    this.#downloadedMs.clear();
   }
 
   hasDownloaded(hash: string): boolean {

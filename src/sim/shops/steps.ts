@@ -8,6 +8,7 @@ import * as application from './application-steps.ts';
 import { holdDatabase } from './backup-steps.ts';
 import { alarmInRushHour } from './capacity-steps.ts';
 import * as faults from './fault-steps.ts';
+import * as fleet from './fleet-steps.ts';
 import * as operator from './operator-steps.ts';
 import type { Round } from './round.ts';
 import { SITE_NAMES, type SiteName } from './shop-services.ts';
@@ -111,7 +112,14 @@ const BACKUP_STEPS = {
 
 const MOVE_STEPS = { moveDatabase: step([], moveDatabase) };
 
+const FLEET_STEPS = {
+  rebootNode: step([], fleet.rebootNode),
+  revokeByMistake: step([], fleet.revokeByMistake),
+  replaceBox: step([], fleet.replaceBox),
+};
+
 export const STEPS = {
+  ...FLEET_STEPS,
   ...MOVE_STEPS,
   ...OPERATOR_STEPS,
   ...APPLICATION_STEPS,
@@ -135,6 +143,11 @@ const CONTRADICTIONS: readonly ExcludedOverlap[] = [
   { pair: ['restores', 'releases'], because: 'the restore may remove the artifact' },
   { pair: ['restores', 'cordonSite'], because: 'the restore may bring the cordon back' },
   { pair: ['stepClock', 'bootWithWrongClock'], because: 'a box has only one clock' },
+  { pair: ['restores', 'revokeByMistake'], because: 'the restore may undo either request' },
+  { pair: ['restores', 'replaceBox'], because: 'the restore may bring the old key back' },
+  { pair: ['replaceBox', 'bootWithoutDisk'], because: 'both decide when the data is back' },
+  { pair: ['replaceBox', 'stopAtSite'], because: 'the new box does not know of the stop' },
+  { pair: ['replaceBox', 'rollbackWhileOffline'], because: 'the new box has no earlier version' },
 ];
 
 export interface RoundPlan {
@@ -195,6 +208,15 @@ export function planMoveRound(random: Random): RoundPlan {
     [{ ...FAULT_STEPS, ...MACHINE_STEPS }, 1, 2],
   ]);
   return { steps, site: pick(random, ['graz', 'chain-south-linz']) };
+}
+
+/** Like `planRound`, while a box is rebooted, revoked or replaced. */
+export function planFleetRound(random: Random): RoundPlan {
+  return planFrom(random, [
+    [FLEET_STEPS, 1, 1],
+    [OPERATOR_STEPS, 0, 1],
+    [FAULT_STEPS, 0, 2],
+  ]);
 }
 
 export function needsApplication({ steps }: RoundPlan): boolean {

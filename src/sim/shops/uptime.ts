@@ -27,6 +27,8 @@ export class Allowances {
   readonly deleted = new Set<string>();
   /** The service that an operator has stopped, until it is started again. */
   stopped: { readonly service: ServiceName; readonly site: Site } | null = null;
+  /** The site whose new box has to download everything. */
+  replaced: Site | null = null;
   readonly drained = new Set<Box>();
   /** Boxes that were offline, so that others may have taken over their stateless instances. */
   readonly failedOver = new Set<Box>();
@@ -62,6 +64,7 @@ export class Uptime {
     const { allowed } = this;
     if (isCrashing || allowed.isChanged(assignment.service, box.site) || allowed.drained.has(box))
       return;
+    if (box.agent?.core.rebootPhase === 'stopping') return;
     if (!this.#isSurplus(program))
       this.#fail(`${assignment.id} on ${box.name} is stopped without an update or a request`);
   }
@@ -74,7 +77,7 @@ export class Uptime {
         const isUp = this.#world.programsAt(site, service).some(({ isCrashing }) => !isCrashing);
         const isWanted =
           !this.allowed.isStopped(service, site) && !this.allowed.deleted.has(service);
-        if (isUp || !isWanted || !this.couldRun(site, service)) {
+        if (isUp || !isWanted || this.allowed.replaced === site || !this.couldRun(site, service)) {
           this.#downSinceMs.delete(key);
           continue;
         }

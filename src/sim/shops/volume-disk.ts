@@ -50,6 +50,16 @@ export class VolumeDisk implements VolumeFolders {
     return this.isMounted ? this.#onDisk : this.#underMountPoint;
   }
 
+  /** Becomes the disk of a new box. Returns the function that restores the old volumes. */
+  replace(): () => void {
+    this.isMounted = false;
+    this.#usedIds.clear();
+    return () => {
+      this.isMounted = true;
+      for (const [name, { id }] of this.#onDisk) this.#usedIds.set(name, id);
+    };
+  }
+
   /** `source`: as in `PlacedVolume`. */
   salesIn(source: string): number[] {
     return this.#folders.get(source)?.sales ?? [];
