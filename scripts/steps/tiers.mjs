@@ -43,6 +43,7 @@ const TIERS = [
   { prefix: 'test/fuzz/', tier: 'faults' },
   { prefix: 'test/broken/', tier: 'faults' },
   { prefix: 'test/long/broken-journeys.test.ts', tier: 'long', runsAlone: true },
+  { prefix: 'test/long/shop-fleet.test.ts', tier: 'long', runsAlone: true },
   { prefix: 'test/long/formation-experiment', tier: 'long', isRetried: true, runsAlone: true },
   { prefix: 'test/long/', tier: 'long', isRetried: true },
 ];

@@ -36,10 +36,16 @@ export class VolatileDisk {
     this.#image = image;
   }
 
-  /** Creates an empty disk in the file `image`. */
-  static async create(image: string): Promise<VolatileDisk> {
+  /** Creates a disk in the file `image`, which is empty or has a copy of the folder `content`. */
+  static async create(image: string, content?: string): Promise<VolatileDisk> {
     const lazily = 'lazy_itable_init=1,lazy_journal_init=1,nodiscard';
-    await run('mkfs.ext4', ['-q', '-F', '-m', '0', '-E', lazily, image, '16G']);
+    const files = content === undefined ? [] : ['-d', content];
+    await run('mkfs.ext4', ['-q', '-F', '-m', '0', '-E', lazily, ...files, image, '16G']);
+    return new VolatileDisk(image);
+  }
+
+  async copyTo(image: string): Promise<VolatileDisk> {
+    await run('cp', [this.#image, image]);
     return new VolatileDisk(image);
   }
 

@@ -48,6 +48,8 @@ export class Application {
   wanted: Record<ShopService, number> = { db: 0, mqtt: 0, till: 0, reports: 0 };
   /** The services for which a bad release was applied, or a site was rolled back. */
   readonly rolledBack = new Set<ShopService>();
+  /** If set, each Site is declared with the serial number of its box. */
+  serialOf: ((site: ShopName) => string) | undefined;
   readonly format: ShopFormat;
   readonly project: ComposeProject;
   readonly #editions: Record<ShopName, number> = { ulm: 1, graz: 1, jena: 1 };
@@ -170,8 +172,14 @@ done`;
 
   #manifestsOf(site: ShopName): string[] {
     const [PAYMENT_KEY, VAT] = this.settingsOf(site);
+    const tomorrow = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
+    const enrol = this.serialOf && { serial: this.serialOf(site), until: tomorrow };
     return [
-      manifestOf('Site', site, { values: { SHOP: site, VAT }, ...(site === 'ulm' && METERED) }),
+      manifestOf('Site', site, {
+        values: { SHOP: site, VAT },
+        enrol,
+        ...(site === 'ulm' && METERED),
+      }),
       manifestOf('Secret', `payment-${site}`, { provides: 'payment', site, data: { PAYMENT_KEY } }),
     ];
   }

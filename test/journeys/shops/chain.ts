@@ -21,7 +21,7 @@ import {
 import { ShopMachine } from './machine.ts';
 import type { Timeline } from './timeline.ts';
 
-const PORT = 7443;
+export const PORT = 7443;
 const NAT_TIMEOUT_S = 30;
 
 /** One box of each site has this label, so the site has no matching node while it is offline. */
@@ -38,9 +38,21 @@ async function buildImages(format: ShopFormat): Promise<string> {
   return buildDataRoot(await Promise.all(images));
 }
 
+export function dockerDataRootOf(format: ShopFormat): Promise<string> {
+  const building = dockerDataRoots.get(format) ?? buildImages(format);
+  dockerDataRoots.set(format, building);
+  return building;
+}
+
 export function routerOf(site: ShopName): string {
   return `${site}-router`;
 }
+
+/** What the monitor and the properties need of a box, however it was installed. */
+type ObservedBox = Pick<
+  ShopMachine,
+  'root' | 'dataDirectory' | 'dockerDataRoot' | 'run' | 'powerOff'
+>;
 
 interface ShopChainInit {
   readonly disks: string;
@@ -56,6 +68,7 @@ export class ShopChain {
   readonly #timeline: Timeline;
   readonly #init: ShopChainInit;
   readonly #machines = new Map<MachineName, ShopMachine>();
+  readonly #placed = new Map<BoxName, ObservedBox>();
   #access = { address: '', localPort: 0, token: '', caPem: '' };
 
   constructor(
@@ -71,20 +84,37 @@ export class ShopChain {
     return must(this.#machines.get(name), `the machine ${name}`);
   }
 
+  findBox(name: BoxName): ObservedBox | undefined {
+    return this.#placed.get(name) ?? this.#machines.get(name);
+  }
+
+  /** Adds a box that starts `tendril` by itself. */
+  placeBox(name: BoxName, box: ObservedBox): void {
+    this.#placed.set(name, box);
+  }
+
+  /** Where the boxes reach the root. */
+  get rootUrl(): string {
+    return urlOf(this.#access.address);
+  }
+
+  /** The port on loopback at which the test reaches the root. */
+  get rootPort(): number {
+    return this.#access.localPort;
+  }
+
   /** Boots all machines, and joins the sites to the root. */
   async open(format: ShopFormat): Promise<void> {
-    const building = dockerDataRoots.get(format) ?? buildImages(format);
-    dockerDataRoots.set(format, building);
-    const dataRoot = await building;
+    const dataRoot = await dockerDataRootOf(format);
     const boxes: ShopMachine[] = [];
     for (const site of SITES)
       for (const name of BOXES[site])
         boxes.push(this.#add(name, await this.network.addBehind(routerOf(site), name)));
-    await settleAll([this.#openRoot(), ...boxes.map((box) => box.powerOn(dataRoot))]);
+    await settleAll([this.openRoot(), ...boxes.map((box) => box.powerOn(dataRoot))]);
     await settleAll(SITES.map((site) => this.#joinSite(site)));
   }
 
-  async #openRoot(): Promise<void> {
+  async openRoot(): Promise<void> {
     const host = await this.network.add(HQ);
     const hq = this.#add(HQ, host);
     await hq.powerOn();
@@ -110,7 +140,7 @@ export class ShopChain {
   /** Boots new boxes in place of the destroyed ones, and joins them under the site's name. */
   async replaceSite(site: ShopName, format: ShopFormat): Promise<void> {
     for (const name of BOXES[site])
-      await this.machine(name).powerOn(await dockerDataRoots.get(format));
+      await this.machine(name).powerOn(await dockerDataRootOf(format));
     await this.#joinSite(site);
   }
 
@@ -123,7 +153,7 @@ export class ShopChain {
           ? ['--label', `${BROKER_LABEL}=yes`]
           : []),
       );
-    await start(site, siteToken, '--parent', urlOf(this.#access.address));
+    await start(site, siteToken, '--parent', this.rootUrl);
     // One site has the default heartbeat. More would make each round wait for an outage to show.
     if (site === 'graz') await this.network.forgetIdle(routerOf(site), NAT_TIMEOUT_S);
     else await this.tendril('site', 'report-interval', site, '1s');
@@ -198,16 +228,31 @@ export class ShopChain {
     return (await this.tryGet<{ items: Item[] }>(path)).items;
   }
 
-  async tryGet<Body>(path: string): Promise<Body> {
+  tryGet<Body>(path: string): Promise<Body> {
+    return this.#get(`/v1/${path}`);
+  }
+
+  /** Every route of the API as `METHOD /path`, with `x1` for each parameter. */
+  async listRoutes(): Promise<string[]> {
+    const { paths } = await this.#get<{ paths: Record<string, object> }>('/openapi.json');
+    return Object.entries(paths).flatMap(([path, methods]) =>
+      Object.keys(methods).map(
+        (method) => `${method.toUpperCase()} ${path.replaceAll(/\{[\w*]+\}|\*/g, 'x1')}`,
+      ),
+    );
+  }
+
+  async #get<Body>(path: string): Promise<Body> {
     const { caPem, localPort, token } = this.#access;
-    const url = `https://127.0.0.1:${localPort}/v1/${path}`;
+    const url = `https://127.0.0.1:${localPort}${path}`;
     const { status, text } = await rawRequest(url, { caPem, token });
-    if (status !== 200) throw new Error(`GET /v1/${path}: ${status} ${text}`);
+    if (status !== 200) throw new Error(`GET ${path}: ${status} ${text}`);
     return JSON.parse(text);
   }
 
   async close(): Promise<void> {
-    await settleAll([...this.#machines.values()].map((machine) => machine.powerOff()));
+    const machines = [...this.#machines.values(), ...this.#placed.values()];
+    await settleAll(machines.map((machine) => machine.powerOff()));
     await this.network.close();
   }
 }

@@ -55,12 +55,14 @@ export interface JourneyOptions {
   readonly program?: string;
   /** The CPU of each box. By default there is no limit. */
   readonly cores?: number | undefined;
+  /** Boots the machines and deploys the shops. By default, each box joins with its own token. */
+  readonly opening?: (journey: Journey) => Promise<void>;
   /** Runs after the rounds. The properties have to hold afterwards. */
   readonly ending?: (journey: Journey) => Promise<void>;
 }
 
 export async function runJourney(seed: number, options: JourneyOptions = {}): Promise<void> {
-  const { cores, ending, onlyRounds, program = PROGRAM } = options;
+  const { cores, ending, onlyRounds, opening = deploy, program = PROGRAM } = options;
   if (program === PROGRAM) await ensureBuilt();
   const { rounds, settings } = planJourney(seed);
   const folder = await mkdtemp(join(tmpdir(), `tendril-shops-${seed}-`));
@@ -75,9 +77,8 @@ export async function runJourney(seed: number, options: JourneyOptions = {}): Pr
   let journey: Journey | undefined;
   const play = async () => {
     timeline.note(`seed ${seed}: ${JSON.stringify(settings)}`);
-    await chain.open(settings.format);
     journey = await createJourney({ chain, timeline }, settings, { disks, logs });
-    await deploy(journey);
+    await opening(journey);
     for (const [index, round] of rounds.entries()) {
       if (onlyRounds && !onlyRounds.includes(index + 1)) continue;
       timeline.note(`ROUND ${index + 1}: ${describeRound(round)}`);
@@ -112,7 +113,7 @@ async function createJourney(
   folders: { readonly disks: string; readonly logs: string },
 ): Promise<Journey> {
   const [scratch, evidence] = [join(folders.disks, 'desk'), join(folders.logs, 'tills')];
-  await mkdir(scratch);
+  await mkdir(scratch, { recursive: true });
   await mkdir(evidence);
   await chmod(evidence, 0o777);
   const application = new Application(chain, { ...settings, folder: scratch, evidence });
@@ -131,6 +132,7 @@ async function createJourney(
 
 async function deploy(journey: Journey): Promise<void> {
   const { application, chain } = journey;
+  await chain.open(application.format);
   for (const box of Object.values(BOXES).flat())
     await chain.machine(box).run('mkdir', `${HOST_FOLDERS}/db`, `${HOST_FOLDERS}/mqtt`);
   await application.declare();
@@ -178,7 +180,7 @@ async function runRound(journey: Journey, { actions, faults }: JourneyRound): Pr
   timeline.throwIfViolated();
 }
 
-async function checkProperties(journey: Journey): Promise<void> {
+export async function checkProperties(journey: Journey): Promise<void> {
   await waitForConvergence(journey);
   await waitForSales(journey, SITES);
   await settleAll([checkSales(journey), checkSecrets(journey), checkAlerts(journey)]);

@@ -93,11 +93,10 @@ export class Monitor {
   }
 
   #scanBox(site: ShopName, box: BoxName): ServiceProcess[] {
-    const { dockerDataRoot, root } = this.#chain.machine(box);
-    if (root === null) return [];
+    const { dockerDataRoot = '', root } = this.#chain.findBox(box) ?? {};
+    if (!root) return [];
     const known = this.find({ box });
-    const pids = readdirSync(`${root}/proc`).map(Number).filter(Number.isInteger);
-    return pids.flatMap((pid) => {
+    return listPids(root).flatMap((pid) => {
       const found = known.find((one) => one.pid === pid);
       // A zombie has no command line.
       if (found) return readProcess(root, pid, 'cmdline') === '' ? [] : [found];
@@ -123,7 +122,7 @@ export class Monitor {
   #checkStop(stopped: ServiceProcess): void {
     const { box, service, site } = stopped;
     this.#timeline.note(`  stopped ${describeProcess(stopped)}`);
-    if (this.#chain.machine(box).root === null) return;
+    if (!this.#chain.findBox(box)?.root) return;
     if (this.#permits.some((permits) => permits(stopped))) return;
     // A site with two boxes replaces the till of an offline box, and later stops one of the two.
     const isSurplus = BOXES[site].length > 1 && this.find({ site, service }).length > 0;
@@ -164,6 +163,14 @@ function readInstanceLabel(root: string, pid: number, dockerDataRoot: string): s
     return JSON.parse(readFileSync(path, 'utf8')).Config.Labels[INSTANCE_LABEL];
   } catch {
     return undefined;
+  }
+}
+
+function listPids(root: string): number[] {
+  try {
+    return readdirSync(`${root}/proc`).map(Number).filter(Number.isInteger);
+  } catch {
+    return []; // the box is rebooting
   }
 }
 

@@ -63,6 +63,15 @@ export function planJourney(seed: number): JourneyPlan {
   return { settings, rounds };
 }
 
+/** A restore of host folders would include the tills' receipts, which are the evidence. */
+export function findRestorableSeed(): number {
+  for (let seed = 1; ; seed++) {
+    const { format, storage } = planJourney(seed).settings;
+    if (format === 'compose' && storage.db === 'volume' && storage.mqtt === 'image volume')
+      return seed;
+  }
+}
+
 /** The actions that wait for the moment of a fault stay last. */
 function insertAction(actions: PlannedAction[], added: PlannedAction): void {
   const waiting = actions.filter((action) => 'reachMoment' in action).length;

@@ -147,7 +147,7 @@ export async function checkAlerts({
 export async function checkSecrets({ chain, monitor, timeline }: Journey): Promise<void> {
   for (const site of SITES)
     for (const box of BOXES[site]) {
-      const machine = chain.machine(box);
+      const machine = must(chain.findBox(box), `the box ${box}`);
       const grep = `grep -rhoasE -D skip --exclude-dir=volumes '${SETTING_PATTERN}'`;
       const search = `${grep} ${machine.dataDirectory} /proc/[0-9]*/environ | sort -u`;
       const found = (await machine.run('sh', '-c', search)).split('\n').slice(0, -1);
@@ -241,7 +241,7 @@ export function readEvidence(
 /** Queries Postgres through the socket in its container. Each row is `SHOP|ID`. */
 async function readSales({ chain, monitor }: Journey, site: ShopName): Promise<Set<string>> {
   const { box, pid } = must(monitor.find({ site, service: 'db' })[0], `a database at ${site}`);
-  const socket = `${chain.machine(box).root}/proc/${pid}/root/var/run/postgresql`;
+  const socket = `${chain.findBox(box)?.root}/proc/${pid}/root/var/run/postgresql`;
   const query = ['-h', socket, '-U', 'postgres', '-XAtc', 'select shop, id from sales'];
   const { stdout } = await run('psql', query, { maxBuffer: 64 * 2 ** 20 });
   return new Set(stdout.split('\n').slice(0, -1));

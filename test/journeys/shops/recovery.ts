@@ -11,7 +11,7 @@ import { HQ, PROJECT, type ShopName, SITES } from './layout.ts';
 import { readEvidence, waitForConvergence, waitForOutages, waitForSales } from './properties.ts';
 
 /** Its link is metered, and it has a second service with data. */
-const LOST_SITE = 'ulm';
+export const LOST_SITE = 'ulm';
 
 /** Much shorter than a freeze, in which restic has to derive its key. */
 const FREEZE_POLL_MS = 20;
@@ -46,7 +46,7 @@ export function acceptRestore(
  * with its data in volumes.
  */
 export async function surviveDisaster(journey: Journey): Promise<void> {
-  const { application, chain, evidence, monitor, timeline } = journey;
+  const { application, chain, monitor, timeline } = journey;
   const s3 = await SeaweedFs.start(await chain.network.add('s3'));
   const moments: FrozenMoment[] = [];
   const timer = setInterval(() => moments.push(...observeFreeze(journey)), FREEZE_POLL_MS);
@@ -73,16 +73,24 @@ export async function surviveDisaster(journey: Journey): Promise<void> {
 
     const last = must((await listCopies(journey))[0], 'a copy in S3');
     const saved = moments.findLast(({ atMs }) => atMs <= last.createdAtMs)?.receipts ?? 0;
-    const receipts = readEvidence(journey, LOST_SITE, 'receipts');
-    timeline.note(`the last snapshot has ${saved} of ${receipts.length} sales`);
     if (saved < soldOffline) throw new Error('the last copy is older than the offline snapshot');
-    const kept = receipts.slice(0, saved).map((sale) => `${sale}\n`);
-    writeFileSync(join(evidence, `${LOST_SITE}.receipts`), kept.join(''));
-    await replaceBox(journey);
+    keepReceipts(journey, saved);
+    // The dead site is still held after the restore, so the operator removes it.
+    await chain.tryTendril('site', 'remove', LOST_SITE, '--accept-loss');
+    await chain.replaceSite(LOST_SITE, application.format);
+    await restoreData(journey);
   } finally {
     clearInterval(timer);
     await s3.close();
   }
+}
+
+/** Excuses the sales of the lost site after the first `saved` ones. */
+export function keepReceipts(journey: Journey, saved: number): void {
+  const receipts = readEvidence(journey, LOST_SITE, 'receipts');
+  journey.timeline.note(`the last snapshot has ${saved} of ${receipts.length} sales`);
+  const kept = receipts.slice(0, saved).map((sale) => `${sale}\n`);
+  writeFileSync(join(journey.evidence, `${LOST_SITE}.receipts`), kept.join(''));
 }
 
 function observeFreeze(journey: Journey): FrozenMoment[] {
@@ -132,7 +140,7 @@ async function waitForOfflineSnapshot(journey: Journey): Promise<number> {
 }
 
 /** Newest first. */
-async function listCopies({ chain }: Journey): Promise<ListedSnapshot[]> {
+export async function listCopies({ chain }: Journey): Promise<ListedSnapshot[]> {
   const all = await chain.list<ListedSnapshot>(`volumes/${PROJECT}/snapshots?on=${LOST_SITE}`);
   return all.filter(({ locations }) => locations.includes('store'));
 }
@@ -150,11 +158,9 @@ async function replaceRoot(journey: Journey, { settings }: SeaweedFs): Promise<v
   );
 }
 
-/** The dead site is still held after the restore, so the operator removes it. */
-async function replaceBox(journey: Journey): Promise<void> {
-  const { application, chain, monitor, timeline } = journey;
-  await chain.tryTendril('site', 'remove', LOST_SITE, '--accept-loss');
-  await chain.replaceSite(LOST_SITE, application.format);
+/** Restores the last snapshots on the box that has replaced the lost one. */
+export async function restoreData(journey: Journey): Promise<void> {
+  const { chain, monitor, timeline } = journey;
   await timeline.waitFor('the new box waits for its data', async () => {
     if (monitor.find({ site: LOST_SITE, service: 'db' }).length > 0)
       timeline.reportViolation('property 1: the new box has started an empty database');
