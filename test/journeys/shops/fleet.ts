@@ -10,15 +10,17 @@ import type { ActiveAlert } from '../../../src/core/model/views/active-alert.ts'
 import type { SystemdBox } from '../../rig/systemd-box.ts';
 import { until } from '../../rig/until.ts';
 import { PORT, routerOf } from './chain.ts';
+import { cutLink } from './faults.ts';
 import { type FleetImage, flashBox, prepareImage } from './fleet-image.ts';
 import { checkProperties, type Journey } from './journey.ts';
 import { BOXES, type BoxName, PROJECT, SERVICES, SITES } from './layout.ts';
-import { readEvidence, waitForAlert, waitForSales } from './properties.ts';
+import { readEvidence, waitForAlert, waitForOutages, waitForSales } from './properties.ts';
 import { keepReceipts, LOST_SITE, listCopies, restoreData } from './recovery.ts';
 import { Thief } from './thief.ts';
 
 const OTHER_SITES = SITES.filter((site) => site !== LOST_SITE);
 const SPARE_SERIAL = 'sn-spare';
+const CONNECTS = expect.stringContaining('/mqtt gives 101');
 /** Until it is revoked too, the image's token downloads Tendril and waits for an approval. */
 const DOWNLOADS = expect.stringMatching(/^GET \/v1\/install\/packages\/x1 gives 400 to token/);
 const ONLY_WAITS = [DOWNLOADS, '/v1/enrol 200 {"approval":null}'];
@@ -31,7 +33,7 @@ export async function runFleet(journey: Journey): Promise<void> {
   const thief = new Thief(await journey.chain.listRoutes(), serialOf(LOST_SITE));
   const fleet = new ShopFleet(journey, await prepareImage(journey), thief);
   try {
-    for (const step of ['enrol', 'rebootAndCutPower', 'loseBox'] as const) {
+    for (const step of ['enrol', 'rebootAndCutPower', 'rotate', 'loseBox'] as const) {
       journey.timeline.note(`STEP ${step}`);
       await fleet[step]();
       await checkProperties(journey);
@@ -87,14 +89,43 @@ class ShopFleet {
     this.#box(LOST_SITE).powerOn();
   }
 
+  /** Follows docs/how-to/key-rotation.md. The monitor permits no instance to stop. */
+  async rotate(): Promise<void> {
+    const { chain, faults, timeline } = this.#journey;
+    for (const name of [PROJECT, 'reports'])
+      await this.#tendril(`volume snapshot ${name} --on ${LOST_SITE}`);
+    await this.#thief.copy(this.#box(LOST_SITE));
+    expect(await this.#thief.listOpenRoutes(chain.rootPort)).toContainEqual(CONNECTS);
+    const cut = cutLink('graz');
+    timeline.note('FAULT cut link (graz)');
+    faults.add(cut);
+    await cut.strike(this.#journey);
+    await waitForOutages(this.#journey);
+
+    await this.#tendril('authority rotate');
+    await this.#waitForRotation(['graz']);
+    await waitForSales(this.#journey, SITES);
+    // A connection that outlasted the cut would spare the site its handshake with the new CA.
+    await timeline.retry('graz gives up its connection', async () => {
+      const last = await this.#box('graz').run('journalctl', '-rn1', '--grep="link to parent"');
+      expect(last).toContain('"connected":false');
+    });
+    timeline.note('HEAL cut link (graz)');
+    await cut.heal(this.#journey);
+    faults.delete(cut);
+    await this.#waitForRotation([]);
+    const open = await this.#thief.listOpenRoutes(chain.rootPort);
+    expect(open, `the files from before the rotation open [${open}]`).toEqual([DOWNLOADS]);
+  }
+
   /** Follows docs/how-to/lost-boxes.md. Only the sales after the last snapshot are excused. */
   async loseBox(): Promise<void> {
     const { application, chain, timeline } = this.#journey;
     const sold = readEvidence(this.#journey, LOST_SITE, 'receipts').length;
-    for (const name of [PROJECT, 'reports'])
-      await this.#tendril(`volume snapshot ${name} --on ${LOST_SITE}`);
-    await timeline.retry('the root has a copy of the snapshot', async () =>
-      must((await listCopies(this.#journey))[0], 'a copy'),
+    // `reports` is restored from its snapshot before the rotation.
+    await this.#tendril(`volume snapshot ${PROJECT} --on ${LOST_SITE}`);
+    await timeline.retry('the root has copies of both snapshots', async () =>
+      must((await listCopies(this.#journey))[1], 'a second copy'),
     );
     await this.#thief.copy(this.#box(LOST_SITE));
     timeline.note(`THEFT of ${this.#thief.certificates.map(({ label }) => label).join(', ')}`);
@@ -128,6 +159,14 @@ class ShopFleet {
       const journal = await box.run('journalctl', '--output=short-precise').catch(String);
       writeFileSync(join(dirname(this.#journey.evidence), `${name}.log`), journal);
     }
+  }
+
+  #waitForRotation(expected: readonly string[]): Promise<void> {
+    return this.#journey.timeline.retry(`the rotation waits only for [${expected}]`, async () => {
+      const status = await this.#tendril('authority status -o json');
+      const pending = expected.map((name) => ({ name }));
+      expect(JSON.parse(status), status).toMatchObject({ generation: 2, pending });
+    });
   }
 
   /** Revokes the site while the thief has a tunnel, and the operator has a shell on the box. */
