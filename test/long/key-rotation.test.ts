@@ -17,9 +17,11 @@ import { openSealed } from '../../src/adapters/tls/sealing.ts';
 import { TUNNEL_PATH } from '../../src/core/model/messages/connections.ts';
 import { sealedSchema } from '../../src/core/model/messages/join.ts';
 import type { AuthorityView } from '../../src/services/authority/core/schema.ts';
+import { findAccessibilityProblems, TestBrowser } from '../rig/browser.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { freePort } from '../rig/free-port.ts';
 import { Group, startGroup } from '../rig/group.ts';
+import { RunningCli } from '../rig/running-cli.ts';
 import { Team } from '../rig/two-teams.ts';
 
 vi.setConfig({ testTimeout: 600_000 });
@@ -96,6 +98,22 @@ async function startShops(): Promise<void> {
 async function disconnect(site: string): Promise<void> {
   edge.wire(site).refuse();
   await untilShown('events', new RegExp(`${site} +disconnected`));
+}
+
+async function approveInDashboard(site: string): Promise<void> {
+  const [browser, proxy] = [await TestBrowser.start(), RunningCli.start(edge, 'dashboard')];
+  try {
+    const page = await browser.newPage();
+    await page.goto((await proxy.shows(/http:\S+#code=\S+(?=\n)/))[0]);
+    await page.getByRole('link', { name: 'Overview' }).click();
+    await page.getByRole('row', { name: site }).getByRole('button', { name: 'Approve' }).click();
+    expect(await findAccessibilityProblems(page)).toEqual([]);
+    await page.getByRole('dialog').getByRole('button', { name: 'Approve' }).click();
+    await page.getByRole('dialog').waitFor({ state: 'hidden' });
+  } finally {
+    await browser.close();
+    proxy.child.kill();
+  }
 }
 
 /** Resolves to the open tunnel, or to null if the orchestrator refuses it. */
@@ -269,7 +287,8 @@ test("rotation/old-keys-open-nothing: --now locks out a thief who has the root's
   await untilShown('events', /authority approve graz/);
   await expect(renewAtParent(urlOf('root'), identityOf('graz'))).rejects.toThrow('member');
   edge.wire('graz').refuse();
-  await tendril('authority approve graz');
+  await approveInDashboard('graz');
+  await untilPending('graz offline');
   for (const trust of [replica, voter, copied, site]) {
     expect(await openTunnel('root', trust)).toBeNull();
     for (const path of ['/v1/replicas/secrets', '/v1/renew/confirm'])
