@@ -60,7 +60,7 @@ const DEFAULT_CPU_SHARES = 1024;
 const HARMLESS_SYSCTLS = [
   /^kernel\.shm_rmid_forced$/,
   /^net\.core\.somaxconn$/,
-  /^net\.ipv4\.(?:ip_forward|ping_group_range|conf\.\w+\.src_valid_mark)$/,
+  /^net\.ipv4\.(?:ping_group_range|conf\.\w+\.src_valid_mark)$/,
   /^net\.ipv4\.ip_(?:local_port_range|local_reserved_ports|unprivileged_port_start)$/,
   /^net\.ipv4\.tcp_(?:syncookies|fin_timeout|keepalive_(?:time|intvl|probes))$/,
   /^net\.ipv6\.conf\.\w+\.disable_ipv6$/,
