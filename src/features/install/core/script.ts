@@ -49,6 +49,7 @@ if [ -e $unfinished ]; then
   # The unit may have joined by itself since. Another command must not change a member.
   data=$(grep -so -e '--data-dir[ =][^ "]*' /etc/default/tendril | tail -n 1 | cut -c 12-)
   profile=\${data:-/var/lib/tendril}/documents/node.json
+  [ -e "$profile" ] || systemctl stop tendril 2>/dev/null || true
   if [ -e "$profile" ]; then
     grep -qwF -e "$(echo "$token" | cut -d . -f 3)" "$profile" || refuse "$profile"
     joined=yes
