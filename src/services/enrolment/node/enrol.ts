@@ -125,7 +125,9 @@ function joinAsApproved(
   if (!former) return updateProfile({ clock, store }, approved, null);
   const { name } = approved;
   const orchestrates = approved.parent !== undefined;
-  if (name === former.profile.name && orchestrates === former.profile.orchestrates)
+  // Workers at different sites may have the same name.
+  const isSameParent = orchestrates || approved.join === former.profile.parent?.url;
+  if (isSameParent && name === former.profile.name && orchestrates === former.profile.orchestrates)
     return updateProfile({ clock, store: former.store }, approved, former.profile);
   // The uid stays, so that the node finds and stops the instances of its former identity.
   const settings = { ...former.profile, name, orchestrates, parent: null, group: undefined };

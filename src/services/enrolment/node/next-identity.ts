@@ -20,9 +20,10 @@ import type { EnrolComponents } from './enrol.ts';
 const NEXT_DOCUMENTS = 'next-documents';
 /** The documents that describe the machine and its files, whatever its name. */
 const MACHINE_DOCUMENTS = ['upgrade-key.json', 'contents.json', MARKS_DOCUMENT];
-/** What an orchestrator with another name must not inherit, besides `documents`. */
-const ORCHESTRATOR_FILES = [
+/** What a box with another name must not inherit, besides `documents`. */
+const FILES_OF_NAME = [
   'log',
+  'backups',
   'blobs',
   'cluster',
   'events.jsonl',
@@ -89,7 +90,7 @@ export async function adoptNextIdentity(directory: string): Promise<void> {
   }
   const former = pathOf(`former-${id}`);
   await makePrivateDirectory(former);
-  for (const name of [...ORCHESTRATOR_FILES, 'documents'])
+  for (const name of [...FILES_OF_NAME, 'documents'])
     if (existsSync(pathOf(name))) await rename(pathOf(name), join(former, name));
   for (const folder of [former, directory]) await syncFolder(folder);
   await rename(pathOf(NEXT_DOCUMENTS), pathOf('documents'));
