@@ -190,8 +190,9 @@ export class ReplicaIdentity {
     return this.#authority;
   }
 
-  /** Like `authority`, but throws `unavailable` if this replica does not have the CA key. */
+  /** Like `authority`, but throws `unavailable` unless it is the latest CA. */
   get signer(): Authority {
+    if (this.isBehind) throw new CodedError('unavailable', 'this replica is switching to a new CA');
     if (this.#authority) return this.#authority;
     throw new CodedError('unavailable', 'this replica does not have the CA key; only voters do');
   }

@@ -24,7 +24,12 @@ import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import { CONFIRM_KEY_PATH } from '../../services/authority/core/message-fields.ts';
-import { authorityOf, generationOf } from '../../services/authority/core/state.ts';
+import {
+  advancesKey,
+  authorityOf,
+  generationOf,
+  isPending,
+} from '../../services/authority/core/state.ts';
 import type { OrchestratorListener } from '../orchestrator/orchestrator-listener.ts';
 import type { ParentConnection } from '../orchestrator/parent-connection.ts';
 import type { ReplicaEvents } from '../orchestrator/replica-events.ts';
@@ -134,14 +139,23 @@ export class ReplicaMaintenance implements Subsystem {
       this.#hasNeedlessSecrets() ||
       this.#isAnnouncementDue() ||
       this.#isKeyUnconfirmed() ||
-      this.#components.identity.isBehind
+      this.#needsNewKey()
     );
   }
 
   #isKeyUnconfirmed(): boolean {
     const { core, identity } = this.#components;
     const record = core.state.replicas.get(this.#id);
-    return !!record && (record.rotation?.generation ?? 1) < generationOf(identity.replica);
+    const generation = generationOf(identity.replica);
+    if (!record || (record.rotation?.generation ?? 1) >= generation) return false;
+    return advancesKey(record, identity, generation);
+  }
+
+  /** A join that was retried across a rotation leaves the old key with a new certificate. */
+  #needsNewKey(): boolean {
+    const { core, identity } = this.#components;
+    const record = core.state.replicas.get(this.#id);
+    return identity.isBehind || (!!record && isPending(core.state, record));
   }
 
   /** After a compromise, a replaced key also loses the connections that it has already opened. */
@@ -192,7 +206,7 @@ export class ReplicaMaintenance implements Subsystem {
 
   async #fulfil(): Promise<void> {
     const { clock, identity, parent, port, logger } = this.#components;
-    if (identity.isBehind && !this.#isKeyUnconfirmed()) await this.#rotate();
+    if (this.#needsNewKey() && !this.#isKeyUnconfirmed()) await this.#rotate();
     if (this.#isKeyUnconfirmed()) await this.#confirmKey();
     if (this.#lacksSecrets()) {
       const secrets = await this.#askVoters('/v1/replicas/secrets', undefined, sealedSchema);

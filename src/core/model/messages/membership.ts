@@ -37,7 +37,10 @@ export interface TokenRecord {
 export interface MemberKey {
   /** The SHA-256 hash of the public key's DER-encoded SubjectPublicKeyInfo, in hex. */
   readonly publicKeyFingerprint: string;
-  /** The CA that the member has confirmed. Undefined if it joined under the current one. */
+  /**
+   * The generation of the CA that the member has confirmed, the key by which open sessions know the
+   * member, and its previous key. Undefined if the member joined under the current CA.
+   */
   readonly rotation?:
     | { readonly generation: number; readonly firstKey: string; readonly formerKey: string }
     | undefined;

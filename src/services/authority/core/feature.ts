@@ -54,7 +54,7 @@ class RotationController implements FeatureController {
       const [record, link] = [state.children.get(child)?.record, observations.children.get(child)];
       if (!record || !isPending(state, record) || !link?.session || link.via !== null)
         this.#queue.delete(child);
-      else if (atMs <= nowMs && this.#due.size < CHILDREN_PER_TICK) {
+      else if (atMs <= nowMs && !this.#isInDoubt(child) && this.#due.size < CHILDREN_PER_TICK) {
         this.#due.add(child);
         this.#queue.set(child, {
           atMs: nowMs + retryMs,
@@ -67,6 +67,14 @@ class RotationController implements FeatureController {
 
   takeSettingsFor(child: string) {
     return this.#due.delete(child) ? { rotateKey: true } : null;
+  }
+
+  /** With a new key, a copied card that has the session would lock out the original. */
+  #isInDoubt(child: string): boolean {
+    const { state } = this.#context;
+    const { machines, record } = state.children.get(child) ?? {};
+    const isUrgent = (record?.rotation?.generation ?? 0) <= (authorityOf(state).distrusted ?? 0);
+    return !isUrgent && (machines?.unapproved.length ?? 0) > 0;
   }
 
   #enqueue(child: string): void {

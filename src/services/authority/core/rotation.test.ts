@@ -88,3 +88,16 @@ test('an urgent rotation keeps one admin token, and refuses offline children unt
   root.request({ type: 'approveMembers', names: ['ulm'] });
   expect(opens(OLD)).toBe(true);
 });
+
+test('a card on unapproved hardware gets a new key only after a compromise', () => {
+  const machine = { id: 'a', uid: 'u', address: '', macAddresses: [], sinceMs: 0 };
+  Object.assign(root.core.state.children.get('ulm') ?? {}, {
+    machines: { approved: [], unapproved: [machine] },
+  });
+  rotate({ generation: 1 });
+  root.pass(2_000, 'ulm');
+  expect(countRequests()).toBe(0);
+  rotate({ generation: 2, now: true, keptToken: 'kept' });
+  root.pass(2_000, 'ulm');
+  expect(countRequests()).toBe(1);
+});

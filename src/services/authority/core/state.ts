@@ -45,7 +45,8 @@ export function isPending(state: OrchestratorState, { rotation }: MemberKey): bo
 
 /**
  * Whether confirming `key`, with a certificate of this generation, changes the member's record.
- * The recorded key does not count, or a thief with a copy could keep that key valid unnoticed.
+ * A pending member needs a new key unless it is a free node. Otherwise a thief with a copy could
+ * keep the old key valid unnoticed.
  */
 export function advancesKey(
   member: MemberKey & { readonly isFree?: true | undefined },
