@@ -14,6 +14,9 @@ import type { NetworkHost } from './network.ts';
 import type { TcpProxy } from './tcp-proxy.ts';
 import { until } from './until.ts';
 
+/** The same serial number on every machine, so that no test depends on the hardware. */
+const SERIAL_FLAGS = ['--serial-from', '/proc/sys/kernel/ostype'];
+
 const ROOT = join(import.meta.dirname, '../..');
 export const PROGRAM = join(ROOT, 'bin/tendril');
 const UP_LIMIT_MS = 30_000;
@@ -106,7 +109,11 @@ export class TendrilProcess {
     if (this.#child) throw new Error(`${this.name} runs already`);
     this.#isFrozen = false;
     const first = this.#uid === null;
-    const flags = [...(first ? this.#firstFlags : []), ...this.#flags, ...again];
+    const flags = [
+      ...(first ? [...SERIAL_FLAGS, ...this.#firstFlags] : []),
+      ...this.#flags,
+      ...again,
+    ];
     const up = [
       process.execPath,
       this.program,
