@@ -226,6 +226,17 @@ cat /dev/zero >backup-store/.filler || true`);
   expect(await tendril('volume verify till')).not.toContain('damaged');
 });
 
+test('a store that has lost its copies gets them again', async () => {
+  const id = await takeSnapshot();
+  await sh('rm -r backup-store/*; sync -f .');
+  await box.powerOff();
+  await box.powerOn();
+  await sh(MOUNT);
+  await box.startTendril();
+  const copied = new RegExp(`${id}.*store`);
+  await waitFor('the copy', async () => copied.test(await tendril('volume snapshots till')));
+});
+
 /** Returns a snapshot, and the pack with a file that only this snapshot has. */
 async function saveNewPack(): Promise<{ id: string; pack: string }> {
   await sh(`touch /run/before; head -c 300K /dev/urandom >${PLAIN}/random`);

@@ -30,6 +30,8 @@ const BACK_OFF_MS = {
   store: [15_000, 900_000],
   peer: [15_000, 900_000],
 } as const;
+/** Each check costs a connection, which may be metered. */
+const STORE_CHECK_MS = 6 * 3_600_000;
 type Activity = keyof typeof BACK_OFF_MS;
 
 export class BackupRunner {
@@ -44,6 +46,7 @@ export class BackupRunner {
   #scheduleSeenMs: number | undefined;
   /** What the latest scheduled snapshot lacks, which only the status can show. */
   #warning: string | undefined;
+  #storeCheckAtMs = 0;
 
   constructor(application: LocalApplication) {
     this.#application = application;
@@ -71,6 +74,24 @@ export class BackupRunner {
       if (next && policy.copyTo.includes(to))
         this.#attempt(to, () => this.#upload(next, to, UNWATCHED));
       else this.#failures.delete(to);
+    }
+    if (policy.copyTo.includes('store')) void this.#checkStore();
+  }
+
+  /** A store can be lost or replaced, for example with the root's disk, and nodes are not told. */
+  async #checkStore(): Promise<void> {
+    const { components, name, snapshots } = this.#application;
+    const nowMs = components.clock.elapsedMs();
+    if (nowMs < this.#storeCheckAtMs) return;
+    this.#storeCheckAtMs = nowMs + STORE_CHECK_MS;
+    try {
+      for (const { id } of snapshots.all) {
+        if (!snapshots.index.copies[id]?.includes('store')) continue;
+        if (await (await components.openCopies()).isStored(name, id, components.signal)) return;
+        await this.#recordCopy(id, 'store', false);
+      }
+    } catch {
+      this.#storeCheckAtMs = nowMs + BACK_OFF_MS.store[1]; // the site may be offline
     }
   }
 

@@ -42,6 +42,8 @@ export interface SnapshotCopies {
     id: string,
     signal: AbortSignal,
   ): Promise<boolean>;
+  /** Whether the store still lists the copy. Unlike `check`, it reads none of the copy's data. */
+  isStored(application: string, id: string, signal: AbortSignal): Promise<boolean>;
 }
 
 /** What an orchestrator knows about copies. Applications have this orchestrator's names. */

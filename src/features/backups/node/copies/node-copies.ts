@@ -65,6 +65,12 @@ export function createNodeCopies(components: TransferComponents): SnapshotCopies
     },
     check: (to, application, id, signal) =>
       new ChunkTransfer(components, application, signal).check(to, id),
+    isStored: (application, id, signal) =>
+      new ChunkTransfer(components, application, signal).check(
+        'store',
+        id,
+        Number.MAX_SAFE_INTEGER,
+      ),
   };
 }
 

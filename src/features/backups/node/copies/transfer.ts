@@ -118,10 +118,10 @@ export class ChunkTransfer {
     } while (offset < file.bytes);
   }
 
-  async check(to: CopyDestination, id: string): Promise<boolean> {
+  async check(to: CopyDestination, id: string, skippedFiles = 0): Promise<boolean> {
     let isIntact = true;
     // Continues after a damaged file, so that one upload repairs all of them.
-    for (let from = 0; ; ) {
+    for (let from = skippedFiles; ; ) {
       const reply: CopyReply<'check'> = await this.#ask({
         type: 'check',
         ...this.#sender,
