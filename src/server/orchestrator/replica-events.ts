@@ -22,4 +22,10 @@ export class ReplicaEvents extends EventEmitter<{
   childConnected: [child: string];
   /** The parent asks this replica to dial a stream with this id. */
   streamRequested: [id: string];
-}> {}
+}> {
+  constructor() {
+    super();
+    // Each subsystem subscribes once, so Node's warning about more than ten indicates no leak.
+    this.setMaxListeners(32);
+  }
+}

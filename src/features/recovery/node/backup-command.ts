@@ -155,6 +155,11 @@ async function setUp(transport: ApiTransport, shell: Shell, flags: SetupFlags): 
       `Created ${flags.key}. Keep it secret, and away from the orchestrator: no backup opens without it.\n`,
     );
   }
+  if (!existsSync(path))
+    throw new CodedError(
+      'conflict',
+      `${name} has a recovery key, but ${flags.key} does not exist; to create a new key, add --replace-key`,
+    );
   const key = await readRecoveryKey(path);
   if (!mayChangeKey && key.recipient !== settings.recipient)
     throw new CodedError('conflict', `${name} has another recovery key; add --replace-key`);

@@ -55,6 +55,7 @@ export function register(program: Command, shell: Shell): void {
     });
     shell.stdout.write(
       `Restored ${printable(name)} as of ${new Date(createdAtMs).toISOString()}.\n` +
+        'A new admin token is in documents/admin-token of the data directory.\n' +
         `Start it: tendril up --data-dir ${directory}\n` +
         'Then see what would change: tendril restore diff\n',
     );

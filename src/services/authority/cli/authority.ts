@@ -29,7 +29,7 @@ export function addRotationCommands(group: Command, shell: Shell): void {
     )
     .option(
       '--now',
-      'after a compromise: also replace all tokens with one new admin token, and require approval for offline members',
+      'after a compromise: also revoke all tokens, create an admin token (except with --site), and require approval for offline members',
     );
   addExamples(rotate, 'tendril authority rotate', 'tendril authority rotate --now').action(
     ({ now }: { readonly now?: boolean }) => rotateAuthority(shell, rotate, now),

@@ -35,7 +35,7 @@ export function register(group: Command, shell: Shell): void {
     if (!(await switchToken(shell, rotate, target, token)))
       shell.stdout.write(printable(`${token}\n`));
     await withClient(shell, rotate, (client) => client.revokeToken(old.value.id));
-    shell.stderr.write(`token/${old.value.id} revoked\n`);
+    shell.stderr.write(`token/${old.value.id} revoked; replace it wherever you use it\n`);
   });
 }
 

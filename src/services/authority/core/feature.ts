@@ -1,6 +1,5 @@
 /** Asks the connected children to catch up with a rotation. */
 
-import type { ChildPeer } from '../../../core/model/messages/membership.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { FeatureController, OrchestratorFeature } from '../../../core/orchestrator/feature.ts';
 import { authorityOf, generationOf, isPending } from './state.ts';
@@ -34,13 +33,6 @@ class RotationController implements FeatureController {
 
   helloReceived(child: string): void {
     if (this.#generation > 1) this.#enqueue(child);
-  }
-
-  childRefused({ kind, name }: Pick<ChildPeer, 'kind' | 'name'>): void {
-    if (!this.#context.state.children.get(name)?.record.needsApproval) return;
-    const message = `is back, and waits for: tendril authority approve ${name}`;
-    const event = { level: 'warning', subject: `${kind}/${name}`, message } as const;
-    if (!this.#context.hasEvent(event, 0)) this.#context.addEvent(event);
   }
 
   checkChildren(): readonly string[] {

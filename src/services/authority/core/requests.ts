@@ -150,7 +150,7 @@ export const AUTHORITY_REQUESTS: RequestDefinitions<AuthorityRequest> = {
     audit: ({ generation, now = false }) => ({
       action: 'rotate',
       subject: 'orchestrator/authority',
-      details: { generation, now },
+      details: { generation: generation + 1, now },
     }),
     apply: rotateAuthority,
   },

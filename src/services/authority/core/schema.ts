@@ -14,7 +14,7 @@ export const authorityViewSchema = z.object({
     z.object({
       name: z.string(),
       kind: z.enum([...CHILD_KINDS, 'replica']),
-      state: z.enum(['rotating', 'offline', 'needs approval']),
+      state: z.enum(['rotating', 'offline', 'held after a restore', 'needs approval']),
     }),
   ),
 });

@@ -52,7 +52,8 @@ function viewOf(components: ReplicaFeatureComponents): AuthorityView {
   }
   for (const [name, { record }] of state.children) {
     if (record.isRevoked || !isPending(state, record) || replicaNamed(state, name)) continue;
-    const progress = components.core.hasSession(name) ? 'rotating' : 'offline';
+    const absence = record.isHeld ? 'held after a restore' : 'offline';
+    const progress = components.core.hasSession(name) ? 'rotating' : absence;
     pending.push({
       name,
       kind: record.kind,
