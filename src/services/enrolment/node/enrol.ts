@@ -66,7 +66,7 @@ export async function enrol(
     ...(await readHardware(options.serialFrom)),
   });
   const facts = await readFacts();
-  const secret = await readSecret(store, facts);
+  const secret = await readSecret(store, facts, former?.profile.parent?.joinedWith);
   const id = shortenMachineId(hashSecret(secret)) as TokenId;
   const logger = loggerOf(facts.hostname);
   logger.info({ id, serial: facts.serial ?? '', url }, 'waiting for approval');
@@ -151,11 +151,16 @@ async function readEnrolmentToken(options: UpOptions) {
 }
 
 /** The hardware's numbers are stored too, so that copies of a waiting card get their own ids. */
-async function readSecret(store: Store, { macAddresses, serial }: EnrolmentFacts): Promise<string> {
+async function readSecret(
+  store: Store,
+  { macAddresses, serial }: EnrolmentFacts,
+  usedId: string | undefined,
+): Promise<string> {
   const isMac = serial === undefined || macAddresses.includes(serial);
   const numbers = isMac ? macAddresses : [serial];
   const stored = documentSchema.safeParse(parseJson((await readText(store, DOCUMENT)) ?? '')).data;
-  if (stored && (numbers.length === 0 || numbers.some((one) => stored.numbers.includes(one))))
+  const isUnused = stored && shortenMachineId(hashSecret(stored.secret)) !== usedId;
+  if (isUnused && (numbers.length === 0 || numbers.some((one) => stored.numbers.includes(one))))
     return stored.secret;
   const secret = randomBytes(32).toString('base64url');
   await writeText(store, DOCUMENT, JSON.stringify({ secret, numbers }));
