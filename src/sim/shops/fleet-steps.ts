@@ -1,9 +1,11 @@
-/** `node reboot`, `site revoke` and `site replace`, as far as the cores decide them. */
+/** Reboots, revocations, replacements and rotations, as far as the cores decide them. */
+
 import { MemoryDisk } from '../../adapters/memory/disk.ts';
 import { must } from '../../core/base/assert.ts';
 import { pick } from '../../core/base/prng.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import { findRebootObstacle, hasMovingInstances } from '../../features/reboots/core/checks.ts';
+import { authorityOf, generationOf } from '../../services/authority/core/state.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import { SECRET_HASH } from '../node-machine.ts';
 import type { Round } from './round.ts';
@@ -64,6 +66,35 @@ export async function replaceBox(round: Round): Promise<void> {
   await round.wait([START_MS, 2 * START_MS]);
   restore();
   void box.agent?.volumes.refresh();
+}
+
+/** The site has no session until it is approved, and then a new key (rotation/no-restart). */
+export async function distrustAuthority(round: Round): Promise<void> {
+  const { world } = round;
+  const [{ root }, site] = [world, pickSite(round, ['ulm', 'jena', 'graz'])];
+  const keptToken = world.newId('token');
+  const token = { id: keptToken, secretHash: SECRET_HASH, expiresAtMs: null, uses: null };
+  await round.submit(root, { type: 'createToken', role: 'admin', ...token });
+  const state = root.orchestrator?.core.state;
+  if (!state?.tokens.has(keptToken)) return; // the root is restarting
+  const generation = generationOf(authorityOf(state).history);
+  const formerCas = Array.from({ length: generation }, () => ({ caPem: '', crossPem: '' }));
+  const next = { history: { caPem: '', formerCas }, sealedKeys: {}, offline: [site.name] };
+  await round.submit(root, { type: 'rotateAuthority', generation, keptToken, next, now: true });
+  site.isRevoked = true;
+  await round.wait([START_MS, 2 * START_MS]);
+  if (root.orchestrator?.core.hasSession(site.name))
+    throw new SimulationFailure(`${site.name} has a session without approval`);
+  await round.submit(root, { type: 'approveMembers', names: [site.name] });
+  const key = { formerKey: site.key, publicKeyFingerprint: sha256(world.newId('key')) };
+  await round.submit(root, {
+    type: 'confirmKey',
+    name: site.name,
+    key,
+    generation: generation + 1,
+  });
+  site.key = key.publicKeyFingerprint;
+  site.isRevoked = false;
 }
 
 function pickSite({ random, site, world }: Round, names: readonly string[]): Site {

@@ -115,6 +115,7 @@ const MOVE_STEPS = { moveDatabase: step([], moveDatabase) };
 const FLEET_STEPS = {
   rebootNode: step([], fleet.rebootNode),
   revokeByMistake: step([], fleet.revokeByMistake),
+  distrustAuthority: step([], fleet.distrustAuthority),
   replaceBox: step([], fleet.replaceBox),
 };
 
@@ -144,6 +145,7 @@ const CONTRADICTIONS: readonly ExcludedOverlap[] = [
   { pair: ['restores', 'cordonSite'], because: 'the restore may bring the cordon back' },
   { pair: ['stepClock', 'bootWithWrongClock'], because: 'a box has only one clock' },
   { pair: ['restores', 'revokeByMistake'], because: 'the restore may undo either request' },
+  { pair: ['restores', 'distrustAuthority'], because: 'the restore may bring the old CA back' },
   { pair: ['restores', 'replaceBox'], because: 'the restore may bring the old key back' },
   { pair: ['replaceBox', 'bootWithoutDisk'], because: 'both decide when the data is back' },
   { pair: ['replaceBox', 'stopAtSite'], because: 'the new box does not know of the stop' },
