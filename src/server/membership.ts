@@ -11,6 +11,7 @@ import type { Tunnel } from '../adapters/streams/tunnel.ts';
 import type { HttpsCall } from '../adapters/tls/call.ts';
 import { makeKey } from '../adapters/tls/certificate-request.ts';
 import { type ChildIdentity, dialOptions } from '../adapters/tls/dial.ts';
+import { addKey } from '../adapters/tls/key-ring.ts';
 import { Addresses } from '../core/base/addresses.ts';
 import { isServerAddress } from '../core/base/urls.ts';
 import { CodedError } from '../core/model/errors.ts';
@@ -45,6 +46,7 @@ import { isLoopbackUrl } from './up/listen.ts';
 import { CERTIFICATE, KEY, PARENT_CA, updateOwnSpares } from './up/own-documents.ts';
 import { optional, readProfile, writeProfile } from './up/profile.ts';
 
+const NEXT_KEY = 'next-member-key.pem';
 /** The errors of a request to an address at which the parent no longer is. */
 const ADDRESS_ERRORS: readonly string[] = ['unreachable', 'wrong_ca'];
 
@@ -73,6 +75,18 @@ export async function readMemberKey(store: Store): Promise<string> {
   const keyPem = stored ?? (await makeKey());
   if (stored === null) await writeText(store, KEY, keyPem);
   return keyPem;
+}
+
+/** Makes the next `join` use a new key. Until that succeeds, the present identity stays intact. */
+export async function prepareNextKey(store: Store): Promise<void> {
+  if ((await readNextKey(store)) === null)
+    await writeText(store, NEXT_KEY, await addKey(await readMemberKey(store)));
+}
+
+/** Ignores a file that a power cut has left behind after its key came into use. */
+async function readNextKey(store: Store): Promise<string | null> {
+  const [present, next] = [await readMemberKey(store), await readText(store, NEXT_KEY)];
+  return next !== present && next?.endsWith(present) ? next : null;
 }
 
 /** Stores an existing private key, for a node that the parent already knows by that key. */
@@ -134,10 +148,12 @@ export async function join(
   },
 ): Promise<ParentInfo> {
   const { joinParent } = await import('../adapters/tls/join-client.ts');
-  const keyPem = await readMemberKey(store);
+  const nextKeyPem = await readNextKey(store);
+  const keyPem = nextKeyPem ?? (await readMemberKey(store));
   const answer = await joinParent({ ...request, keyPem });
   if ((await readParentUrls(store)).length > 0) await writeParentUrls(store, []); // they belong to another parent
   await writeIdentity(store, { ...answer, keyPem });
+  if (nextKeyPem !== null) await store.remove(NEXT_KEY);
   return {
     url: request.url,
     name: answer.orchestratorName,

@@ -4,7 +4,11 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { FileStore } from '../../src/adapters/file-store/store.ts';
+import { renewAtParent } from '../../src/adapters/tls/join-client.ts';
+import { must } from '../../src/core/base/assert.ts';
 import { createAgent, sendRequest } from '../../src/io/http-client.ts';
+import { readParentIdentity } from '../../src/server/membership.ts';
 import { findAccessibilityProblems, TestBrowser } from '../rig/browser.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { epoch, fakeClockVariables, writeClockOffset } from '../rig/fake-clocks.ts';
@@ -129,10 +133,17 @@ test('enrolment/refusal-changes-nothing: a removed box returns to the list with 
   await edge.until('the till runs', () => readSales('fourth') === 'x', WAIT_MS);
   const first = listTills();
   await declareSerials(edge, { essen: 'SN-4' });
+  await tendril('authority rotate');
+  await untilShown('authority status', /^(?!.*aalen)/s);
+  const copied = must(
+    await readParentIdentity(new FileStore(join(edge.directory, 'fourth/documents'))),
+    'an identity',
+  );
   await tendril('site revoke aalen');
   await untilShown('get enrolments', /sn-4 .*was aalen/);
   await tendril('node approve sn-4 --name aalen');
   await untilShown('get sites', /aalen +healthy/);
+  await expect(renewAtParent(copied.url, copied)).rejects.toMatchObject({ code: 'not_a_member' });
 
   await tendril('site revoke aalen');
   await untilShown('get enrolments', /sn-4 .*was aalen/);

@@ -1,7 +1,9 @@
 /** The machine's side of `tendril up --enrol`, which polls until the machine has joined. */
+
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod/mini';
 import { call } from '../../../adapters/tls/call.ts';
+import { certificateFingerprint } from '../../../adapters/tls/fingerprint.ts';
 import { fetchAuthority, readResponse } from '../../../adapters/tls/join-client.ts';
 import { hashSecret } from '../../../adapters/tls/token-secret.ts';
 import { sleep } from '../../../async/sleep.ts';
@@ -13,6 +15,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { Store } from '../../../ports/store.ts';
 import { readText, writeText } from '../../../server/documents.ts';
+import { prepareNextKey, readParentIdentity } from '../../../server/membership.ts';
 import type { Profile } from '../../../server/up/profile.ts';
 import {
   defaultName,
@@ -38,6 +41,8 @@ const POLL_STEP_MS = 500;
 /** A machine that has joined before, with the store of that identity. */
 interface RefusedMember {
   readonly profile: Profile;
+  /** Whether other replicas of the site use the same key. */
+  readonly sharesKey: boolean;
   readonly store: Store;
 }
 
@@ -59,7 +64,8 @@ export async function enrol(
   former?: RefusedMember,
 ): Promise<Profile> {
   const { clock, loggerOf, signal, store } = components;
-  const { caFingerprint, token } = await readEnrolmentToken(options);
+  const { token, ...card } = await readEnrolmentToken(options);
+  const caFingerprint = (await readTrustedCa(former, url)) ?? card.caFingerprint;
   // Read for each poll, because a network adapter may appear late.
   const readFacts = async () => ({
     hostname: defaultName(),
@@ -75,7 +81,7 @@ export async function enrol(
   let lastLogged = '';
 
   async function report(problem: string | undefined) {
-    caPem ??= (await fetchAuthority(url, { token }, null)).caPem;
+    caPem ??= (await fetchAuthority(url, { caFingerprint, token }, null)).caPem;
     const status = { problem, nowMs: Math.round(clock.nowMs()), formerName: former?.profile.name };
     const body = { token, secret, facts: await readFacts(), ...status };
     const request = { url, path: '/v1/enrol', trust: { caPem }, body, signal };
@@ -116,8 +122,14 @@ export async function enrol(
   }
 }
 
+/** The CA in the card's token may have been distrusted since the card was written. */
+async function readTrustedCa(former: RefusedMember | undefined, url: string) {
+  const parent = former && (await readParentIdentity(former.store));
+  return parent?.url === url ? certificateFingerprint(parent.caPem) : undefined;
+}
+
 /** With its former name and kind, a site keeps its own nodes and whatever was declared there. */
-function joinAsApproved(
+async function joinAsApproved(
   { clock, store }: EnrolComponents,
   approved: UpOptions & { readonly name: string },
   former: RefusedMember | undefined,
@@ -127,8 +139,15 @@ function joinAsApproved(
   const orchestrates = approved.parent !== undefined;
   // Workers at different sites may have the same name.
   const isSameParent = orchestrates || approved.join === former.profile.parent?.url;
-  if (isSameParent && name === former.profile.name && orchestrates === former.profile.orchestrates)
+  if (
+    isSameParent &&
+    name === former.profile.name &&
+    orchestrates === former.profile.orchestrates
+  ) {
+    // The old key may have been revoked because someone has a copy.
+    if (!former.sharesKey) await prepareNextKey(former.store);
     return updateProfile({ clock, store: former.store }, approved, former.profile);
+  }
   // The uid stays, so that the node finds and stops the instances of its former identity.
   const settings = { ...former.profile, name, orchestrates, parent: null, group: undefined };
   return updateProfile({ clock, store }, approved, settings);

@@ -50,7 +50,9 @@ export const enrolmentOnReplica: ReplicaFeature = {
     return {
       wrapUplink: (uplink) =>
         onRefusalChanged
-          ? observeRefusals({ clock, logger }, uplink, onRefusalChanged).uplink
+          ? observeRefusals({ clock, logger }, uplink, (isRefused) =>
+              onRefusalChanged(isRefused, core.state.replicas.size > 1),
+            ).uplink
           : uplink,
       api: createEnrolmentApi({
         enrol,
