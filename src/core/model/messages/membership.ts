@@ -23,8 +23,8 @@ export interface TokenRecord {
   readonly expiresAtMs: number | null;
   /** Set once the expiry no longer depends on the clock (access/expiry-is-final). */
   readonly isExpired?: true | undefined;
-  /** Set on an enrolment token from a backup (enrolment/serial-works-once). */
-  readonly isRestored?: true | undefined;
+  /** Set on an enrolment token by a restore or a compromise (enrolment/serial-works-once). */
+  readonly claimsNoSerial?: true | undefined;
   /** How many more children can join with the token. Null means unlimited, as for user tokens. */
   readonly usesLeft: number | null;
   /** The only name under which a site, or an approved machine, can join with the token. */

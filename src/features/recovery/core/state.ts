@@ -44,6 +44,6 @@ export function holdRestoredState(state: OrchestratorState, backupAtMs: number):
   recovery.restore = { backupAtMs, removals: recovery.restore?.removals ?? [] };
   for (const member of state.children.values()) member.record = { ...member.record, isHeld: true };
   for (const token of state.tokens.values())
-    if (token.role === 'enrol') state.tokens.set(token.id, { ...token, isRestored: true });
+    if (token.role === 'enrol') state.tokens.set(token.id, { ...token, claimsNoSerial: true });
     else if (!isLoginToken(token)) state.tokens.delete(token.id);
 }

@@ -29,7 +29,7 @@ export function addRotationCommands(group: Command, shell: Shell): void {
     )
     .option(
       '--now',
-      'after a compromise: also revoke all tokens, create an admin token (except with --site), and require approval for offline members',
+      'after a compromise: also revoke all login and join tokens, create an admin token (except with --site), and require approval for offline members',
     );
   addExamples(rotate, 'tendril authority rotate', 'tendril authority rotate --now').action(
     ({ now }: { readonly now?: boolean }) => rotateAuthority(shell, rotate, now),
@@ -74,7 +74,7 @@ async function rotateAuthority(shell: Shell, command: Command, now: boolean | un
       body: { generation, keptToken: kept?.id, now },
     });
     shell.stderr.write(
-      `Rotated the CA to generation ${generation + 1}.${now ? ' All earlier tokens are revoked.' : ''}\n` +
+      `Rotated the CA to generation ${generation + 1}.${now ? ' Earlier login and join tokens are revoked.' : ''}\n` +
         `Follow the members with: ${transport.program} authority status\n` +
         `Members will refuse earlier backups, so take a new one: ${transport.program} backup FILE\n`,
     );

@@ -78,9 +78,13 @@ const rotateAuthority: RequestHandler<'rotateAuthority'> = (state, request, chan
   if (now) {
     authority.distrusted = generationOf(next.history) - 1;
     authority.cutOffs = (authority.cutOffs ?? 0) + 1;
-    for (const id of [...state.tokens.keys()])
-      if (id !== keptToken) revokeToken(state, { type: 'revokeToken', id }, changes, atMs);
-    for (const name of next.offline) requireApproval(state, name, changes);
+    // An enrolment token is on cards at the sites, and is their only way back after a removal.
+    for (const [id, token] of [...state.tokens])
+      if (token.role === 'enrol') state.tokens.set(id, { ...token, claimsNoSerial: true });
+      else if (id !== keptToken) revokeToken(state, { type: 'revokeToken', id }, changes, atMs);
+    const offline = new Set(next.offline);
+    for (const [name, { machines }] of state.children)
+      if (offline.has(name) || machines?.unapproved.length) requireApproval(state, name, changes);
   }
   return ok({ effect: 'changed', name: state.name });
 };

@@ -98,6 +98,8 @@ test('a card on unapproved hardware gets a new key only after a compromise', () 
   root.pass(2_000, 'ulm');
   expect(countRequests()).toBe(0);
   rotate({ generation: 2, now: true, keptToken: 'kept' });
+  expect(opens(OLD)).toBe(false);
+  root.request({ type: 'approveMembers', names: ['ulm'] });
   root.pass(2_000, 'ulm');
   expect(countRequests()).toBe(1);
 });

@@ -25,7 +25,7 @@ export const rotationOrderSchema = z.strictObject({
   generation: z.int().check(z.minimum(1)),
   /** Distrusts the old CA at once. */
   now: z.optional(z.boolean()),
-  /** With `now`: the id of the only token that stays valid. A root needs an admin token. */
+  /** With `now`: the id of the only login that stays valid. A root needs an admin token. */
   keptToken: z.optional(boundedString(32)),
 });
 export type RotationOrder = z.output<typeof rotationOrderSchema>;

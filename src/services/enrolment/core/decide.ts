@@ -57,8 +57,8 @@ export function decideEnrolment(
   } else if (claim || state.children.has(name)) return { do: 'contest', site: name };
   if ([...state.tokens.values()].some((token) => token.name === name && !hasExpired(token, nowMs)))
     return wait(`a join token was created for ${name}`);
-  if (state.tokens.get(tokenId)?.isRestored)
-    return wait(`needs approval as ${name}, because its token predates a restore`);
+  if (state.tokens.get(tokenId)?.claimsNoSerial)
+    return wait(`needs approval as ${name}, because its token predates a restore or a compromise`);
   const deadline = { expiresAtMs: deadlineMsOf(site.spec.enrol) };
   return hasExpired(deadline, timeForToken(state, deadline, nowMs))
     ? wait(`the deadline of ${name} has passed`)
