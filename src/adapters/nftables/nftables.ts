@@ -67,7 +67,7 @@ export class Nftables implements NetworkRules {
 
   async canFilterSources(sourceFilter: SourceFilter): Promise<boolean> {
     if ((await this.findObstacle()) !== null) return false;
-    // Podman names its bridges differently, and those of a rootless or remote engine are elsewhere.
+    // Podman names its bridges differently, and a rootless or remote engine has no local bridges.
     const devices = readFileSync('/proc/net/dev', 'utf8');
     if (!sourceFilter.bridges.every((bridge) => devices.includes(`${bridge}:`))) return false;
     const sample = { client: { address: null }, services: [], closed: [], sourceFilter };

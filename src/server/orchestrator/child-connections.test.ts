@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { VirtualClock } from '../../adapters/memory/clock.ts';
 import { ChildConnections } from './child-connections.ts';
 
-test('admission/connections-end-too, but not those of a successor with the same name', async () => {
+test('admission/connections-end-too, except for a successor that has the same name', async () => {
   const clock = new VirtualClock();
   const records = new Map<string, { isRevoked?: true }>();
   const children = new ChildConnections({ clock, findChild: (name) => records.get(name) });

@@ -14,7 +14,7 @@ import type { Site } from './site.ts';
 /** Longer than a download, which a moving instance or a new box may need. */
 const START_MS = 200_000;
 
-/** Until the box is told to stop its instances, only those that have moved may stop. */
+/** Before the phase `stopping`, only instances that have moved may stop. */
 export async function rebootNode(round: Round): Promise<void> {
   const { allowed, site, world } = round;
   const box = round.pickBox();
