@@ -61,6 +61,7 @@ import type { FolderFile } from '../core/model/spec/artifact.ts';
 import type { SecretContents } from '../core/model/spec/secrets.ts';
 import type { PortSpec, RuntimeName } from '../core/model/spec/service.ts';
 import type { ClaimedDevices } from './devices.ts';
+import type { LocalImage } from './local-image.ts';
 import type {
   Client,
   ContainerBridge,
@@ -122,6 +123,8 @@ export interface StartRequest {
   readonly filterSources?: (filter: SourceFilter) => Promise<boolean>;
   /** Undefined if the instance has none. */
   readonly artifacts?: readonly PlacedArtifact[] | undefined;
+  /** Set if the spec has an `imageDigest`. Otherwise the engine provides the image. */
+  readonly image?: LocalImage | undefined;
   /** Folders that outlive the instance. Undefined if it has none. */
   readonly volumes?: readonly PlacedVolume[] | undefined;
   /**
@@ -160,7 +163,7 @@ export interface StartRequest {
 
 export type StageRequest = Pick<
   StartRequest,
-  'assignment' | 'artifacts' | 'secrets' | 'onProgress' | 'onWarning'
+  'assignment' | 'artifacts' | 'image' | 'secrets' | 'onProgress' | 'onWarning'
 > & {
   /**
    * A dry run of `placeImageVolumes` for an image with `VOLUME`s. It rejects in the same cases, but

@@ -209,6 +209,8 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
   health: 'harmless',
   hostname: 'harmless',
   image: 'harmless',
+  directPull: 'harmless',
+  imageDigest: 'harmless',
   imageLogin: 'harmless',
   imagePullPolicy: 'harmless',
   init: 'harmless',

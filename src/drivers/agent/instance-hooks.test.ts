@@ -24,7 +24,7 @@ function recordedHooks(secrets: InstanceHook = {}) {
   });
   const download = async () => {
     calls.push('download');
-    return [{ path: 'model', source: '/blobs/ab' }];
+    return { artifacts: [{ path: 'model', source: '/blobs/ab' }] };
   };
   const hooks = new InstanceHooks(
     {

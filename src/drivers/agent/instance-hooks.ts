@@ -13,7 +13,10 @@
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
-import type { PlacedArtifact, StageRequest, StartRequest } from '../../ports/runtime.ts';
+import type { StageRequest, StartRequest } from '../../ports/runtime.ts';
+
+export type Downloads = Pick<StartRequest, 'artifacts' | 'image'>;
+type OnProgress = StartRequest['onProgress'];
 
 /** The instances that exist when tendril starts. */
 export interface ExistingInstances {
@@ -33,7 +36,7 @@ export interface InstanceHook {
    * Fetches files that the instance needs. This can take long, so it happens before anything is
    * reserved. Returns undefined if there is nothing to fetch.
    */
-  download?(assignment: Assignment): Promise<readonly PlacedArtifact[]> | undefined;
+  download?(assignment: Assignment, onProgress?: OnProgress): Promise<Downloads> | undefined;
   /**
    * Checks that `prepare` would succeed, but reserves nothing, because the previous version is
    * still running. `declared` is the assignment before any hook has completed it.
@@ -103,16 +106,18 @@ export class InstanceHooks {
     };
   }
 
-  /** Downloads the files that the instance needs. Resolves to undefined if it needs none. */
-  async download(assignment: Assignment): Promise<StartRequest['artifacts']> {
-    const downloads = this.#inStartOrder.flatMap((hook) => hook.download?.(assignment) ?? []);
-    if (downloads.length === 0) return undefined;
+  /** Downloads the files that the instance needs. */
+  async download(assignment: Assignment, onProgress?: OnProgress): Promise<Downloads> {
+    const downloads = this.#inStartOrder.flatMap(
+      (hook) => hook.download?.(assignment, onProgress) ?? [],
+    );
+    if (downloads.length === 0) return {};
     const cancelled = new Promise<never>((_, reject) => {
       const error = new CodedError('artifact_unavailable', 'the start was cancelled');
       this.#cancels.set(assignment.id, () => reject(error));
     });
     try {
-      return (await Promise.race([Promise.all(downloads), cancelled])).flat();
+      return Object.assign({}, ...(await Promise.race([Promise.all(downloads), cancelled])));
     } finally {
       this.#cancels.delete(assignment.id);
     }
@@ -130,11 +135,11 @@ export class InstanceHooks {
    * Checks that the instance could start, and then downloads its files. The checks come first, so
    * that nothing is downloaded in vain.
    */
-  async stage(assignment: Assignment): Promise<StageRequest> {
+  async stage(assignment: Assignment, onProgress?: OnProgress): Promise<StageRequest> {
     let request: StageRequest = { assignment };
     for (const hook of this.#inReleaseOrder)
       if (hook.stage) request = await hook.stage(request, assignment);
-    return { ...request, artifacts: await this.download(assignment) };
+    return { ...request, ...(await this.download(assignment, onProgress)), onProgress };
   }
 
   /**

@@ -80,11 +80,12 @@ export class InstanceRunner {
     const { id } = assignment;
     const startedMs = clock.nowMs();
     try {
-      const artifacts = await hooks.download(assignment);
+      const report = (step: string) => onProgress({ type: 'instanceStartProgressed', id, step });
+      const downloads = await hooks.download(assignment, report);
       starts.begin(id);
       const started = await this.#start(assignment, endpoints, {
-        artifacts,
-        onProgress: (step) => onProgress({ type: 'instanceStartProgressed', id, step }),
+        ...downloads,
+        onProgress: report,
       });
       logger.info({ instance: id, tookMs: clock.nowMs() - startedMs }, 'started');
       return { type: 'instanceStarted', id, ...started };
@@ -123,11 +124,10 @@ export class InstanceRunner {
     const { hooks, logger, runtimes } = this.#components;
     const { id, spec } = assignment;
     try {
-      const request = await hooks.stage(assignment);
-      await runtimes.get(spec.runtime).stage?.({
-        ...request,
-        onProgress: (step) => onProgress({ type: 'instanceStartProgressed', id, step }),
-      });
+      const request = await hooks.stage(assignment, (step) =>
+        onProgress({ type: 'instanceStartProgressed', id, step }),
+      );
+      await runtimes.get(spec.runtime).stage?.(request);
       return { type: 'instanceStaged', id, assignment, failure: null };
     } catch (error) {
       const code = error instanceof CodedError ? error.code : 'internal';
@@ -188,7 +188,7 @@ export class InstanceRunner {
   async #start(
     declared: Assignment,
     before: readonly Endpoint[],
-    { artifacts, onProgress }: Pick<StartRequest, 'artifacts' | 'onProgress'>,
+    { artifacts, image, onProgress }: Pick<StartRequest, 'artifacts' | 'image' | 'onProgress'>,
   ): Promise<Pick<StartedInput, 'endpoints' | 'warning'>> {
     const { spec } = declared;
     const nulPath = pathOfNul(spec);
@@ -199,7 +199,15 @@ export class InstanceRunner {
     const warnings: string[] = [];
     const onWarning = (text: string) => warnings.push(text);
     const endpoints = await hooks.start(
-      { assignment: declared, artifacts, hostPorts, address: address(), onProgress, onWarning },
+      {
+        assignment: declared,
+        artifacts,
+        image,
+        hostPorts,
+        address: address(),
+        onProgress,
+        onWarning,
+      },
       (request) => runtimes.get(spec.runtime).start(request),
     );
     return { endpoints, warning: warnings.join('; ') || undefined };

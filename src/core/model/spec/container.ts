@@ -23,6 +23,10 @@ export const imageSchema = boundedString(512).check(
   forManifests(z.refine(isImageName, `expected ${IMAGE_NAME_HINT}`)),
 );
 
+export const imageDigestSchema = z
+  .string()
+  .check(z.regex(/^sha256:[0-9a-f]{64}$/, 'expected sha256: and 64 hexadecimal digits'));
+
 const pathInContainer = pathSchema('mountPoint');
 const readOnly = z._default(z.boolean(), false);
 

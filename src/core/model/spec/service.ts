@@ -17,7 +17,13 @@ import { valueNameSchema } from '../messages/node-contents.ts';
 import { fullNameSchema, metadataSchema, sharedWithSchema } from '../names.ts';
 import { objectUseSchema } from '../object.ts';
 import type { InstanceBlob } from './artifact.ts';
-import { checkContainer, hostAccessFields, IMAGE_PULL_POLICIES, imageSchema } from './container.ts';
+import {
+  checkContainer,
+  hostAccessFields,
+  IMAGE_PULL_POLICIES,
+  imageDigestSchema,
+  imageSchema,
+} from './container.ts';
 import { containerNetworkFields, hostNameSchema } from './container-networks.ts';
 import { checkDeclaredSpec } from './declared-spec.ts';
 import { deviceCountsSchema } from './devices.ts';
@@ -430,6 +436,10 @@ const containerSpec = z.strictObject({
    * otherwise.
    */
   imagePullPolicy: z.optional(z.enum(IMAGE_PULL_POLICIES)),
+  /** The node's engine pulls the image from the registry, instead of getting it from the tree. */
+  directPull: z.optional(z.boolean()),
+  /** What `image` was resolved to. The orchestrator replaces any value in a manifest. */
+  imageDigest: z.optional(imageDigestSchema),
   /** An artifact with the output of `docker save`, from which the node loads the image. */
   imageArchive: z.optional(fullNameSchema),
   /** Replaces the `ENTRYPOINT` of the image, and clears its `CMD`. */

@@ -41,7 +41,10 @@ export class ArtifactLoader {
     this.retain(() => [...assignments()].flatMap(({ spec }) => spec.blobs ?? []));
     return {
       download: ({ spec: { blobs, runtime } }) =>
-        blobs && this.#opened().then((placer) => placer.place(blobs, runtime === 'container')),
+        blobs &&
+        this.#opened().then(async (placer) => ({
+          artifacts: await placer.place(blobs, runtime === 'container'),
+        })),
     };
   }
 

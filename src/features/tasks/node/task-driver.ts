@@ -368,8 +368,8 @@ export class TaskDriver {
     const { id } = declared;
     this.#known.set(id, declared);
     try {
-      const artifacts = await this.#hooks.download(declared);
-      const request = { assignment: declared, artifacts, hostPorts: {}, address: '' };
+      const { artifacts, image } = await this.#hooks.download(declared);
+      const request = { assignment: declared, artifacts, image, hostPorts: {}, address: '' };
       await this.#hooks.start(request, (prepared) => {
         const runtime = this.#runtime(declared.spec.runtime);
         this.#active.set(id, new AbortController());

@@ -1,0 +1,15 @@
+/** A container image whose files are on this machine (ADR 0104). */
+import type { FileBlob } from '../core/model/spec/artifact.ts';
+
+/** A file in the blob store. Its hash has been verified, but its contents are not trusted. */
+export interface ImageFile extends FileBlob {
+  readonly path: string;
+}
+
+/** The files stay in place while an assignment of this node names the image. */
+export interface LocalImage {
+  /** The OCI image configuration. Its hash is the id of the image. */
+  readonly config: ImageFile;
+  /** Uncompressed tar archives, the lowest first. Their hashes are the image's `diff_ids`. */
+  readonly layers: readonly ImageFile[];
+}
