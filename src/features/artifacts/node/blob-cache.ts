@@ -39,6 +39,13 @@ export interface BlobSource {
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
 }
 
+export interface ObtainOptions {
+  /** Earlier versions of the file or folder, the best first. They need not be stored here. */
+  readonly earlier?: readonly BlobReference[];
+  /** Counts bytes on the wire. The total shrinks as the sizes of deltas become known. */
+  onProgress?(receivedBytes: number, totalBytes: number): void;
+}
+
 export interface BlobCacheComponents {
   readonly clock: Clock;
   readonly store: BlobStore;
@@ -140,12 +147,17 @@ export class BlobCache {
   }
 
   /** Resolves once the blob is stored here, including all files of a folder. */
-  async obtain(blob: BlobReference): Promise<void> {
-    await this.#obtain(blob);
-    if (!blob.folder) return;
-    const files = [...(await this.filesOf(blob))];
+  async obtain(blob: BlobReference, options: ObtainOptions = {}): Promise<void> {
+    if (blob.folder) await this.#obtain(blob);
+    const files = blob.folder ? (await this.filesOf(blob)).map(blobOf) : [blob];
+    const totalBytes = files.reduce((sum, { bytes }) => sum + bytes, 0);
+    let receivedBytes = 0;
     const fetchNext = async (): Promise<void> => {
-      for (let file = files.pop(); file; file = files.pop()) await this.#obtain(blobOf(file));
+      for (let file = files.pop(); file; file = files.pop()) {
+        await this.#obtain(file);
+        receivedBytes += file.bytes;
+        options.onProgress?.(receivedBytes, totalBytes);
+      }
     };
     await Promise.all(Array.from({ length: artifactLimits.blobFetches }, fetchNext));
   }
