@@ -10,6 +10,9 @@ process.env.NO_PROXY = [
   '198.18.0.0/15,192.168.0.0/16,172.16.0.0/12,10.0.0.0/8',
 ].join();
 
+// Orchestrators contact only the registries of the tests. Other images come from the engines.
+process.env.TENDRIL_REGISTRIES = '127.0.0.1';
+
 const childProfiles = process.env.TENDRIL_TEST_CHILD_PROFILES;
 
 /** Some of these change the environment of their process, or load broken copies of the sources. */

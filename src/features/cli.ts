@@ -1,5 +1,6 @@
 /** What features add to the command line. Their code loads only when a command needs it. */
 
+import { imageCli } from './images/cli/feature.ts';
 import type { ApiTransport } from '../cli/api/transport.ts';
 import type { CliFeature } from '../cli/feature.ts';
 import type { Manifest } from '../cli/manifest/parse-manifests.ts';
@@ -26,6 +27,7 @@ import { telemetryCli } from './telemetry/cli/feature.ts';
 export const CLI_FEATURES: readonly CliFeature[] = [
   taskCli,
   artifactCli,
+  imageCli,
   backupCli,
   debugCli,
   rebootCli,

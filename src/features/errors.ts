@@ -1,4 +1,5 @@
 /** The error codes that only one feature raises. */
+import { IMAGE_ERRORS } from './images/core/errors.ts';
 import { ARTIFACT_ERRORS } from './artifacts/core/errors.ts';
 import { BACKUP_ERRORS } from './backups/core/errors.ts';
 import { MICRO_CLOUD_ERRORS } from './micro-clouds/core/errors.ts';
@@ -7,6 +8,7 @@ import { RECOVERY_ERRORS } from './recovery/core/errors.ts';
 export const FEATURE_ERRORS = {
   ...ARTIFACT_ERRORS,
   ...BACKUP_ERRORS,
+  ...IMAGE_ERRORS,
   ...MICRO_CLOUD_ERRORS,
   ...RECOVERY_ERRORS,
 };

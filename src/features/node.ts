@@ -3,6 +3,7 @@
  * loads every file that this list imports, so each feature loads the rest on first use.
  */
 
+import { imagesOnNode } from './images/node/agent.ts';
 import type { NodeFeature } from '../server/worker/node-feature.ts';
 import { volumeMovesOnNode } from '../services/volume-moves/node/agent.ts';
 import { artifactsOnNode } from './artifacts/node/agent.ts';
@@ -17,6 +18,7 @@ import { upgradesOnNode } from './upgrades/node/agent.ts';
 export const NODE_FEATURES: readonly NodeFeature[] = [
   volumeMovesOnNode,
   artifactsOnNode,
+  imagesOnNode,
   copiesOnNode,
   debugOnNode,
   microCloudsOnNode,

@@ -3,6 +3,7 @@
  * builds on, and its routes appear in the OpenAPI document in this order.
  */
 
+import { imagesOnReplica } from './images/node/replica.ts';
 import type { ReplicaFeature } from '../server/orchestrator/replica-feature.ts';
 import { authorityOnReplica } from '../services/authority/node/replica.ts';
 import { enrolmentOnReplica } from '../services/enrolment/node/replica.ts';
@@ -29,6 +30,7 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   composeOnReplica,
   debugOnReplica,
   enrolmentOnReplica,
+  imagesOnReplica,
   microCloudsOnReplica,
   tasksOnReplica,
   telemetryOnReplica,

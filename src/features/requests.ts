@@ -1,5 +1,6 @@
 /** The requests of features. */
 
+import { IMAGE_REQUESTS, type ImageTableRequest } from './images/core/requests.ts';
 import { AUTHORITY_REQUESTS, type AuthorityRequest } from '../services/authority/core/requests.ts';
 import { ENROLMENT_REQUESTS, type EnrolmentRequest } from '../services/enrolment/core/requests.ts';
 import {
@@ -20,6 +21,7 @@ export type FeatureRequest =
   | AccessVolumes
   | AuthorityRequest
   | EnrolmentRequest
+  | ImageTableRequest
   | MicroCloudRequest
   | ObjectRequest
   | PutInstallPackage
@@ -31,6 +33,7 @@ export const FEATURE_REQUESTS = {
   ...AUTHORITY_REQUESTS,
   ...BACKUP_REQUESTS,
   ...ENROLMENT_REQUESTS,
+  ...IMAGE_REQUESTS,
   ...MICRO_CLOUD_REQUESTS,
   ...INSTALL_REQUESTS,
   ...OBJECT_REQUESTS,

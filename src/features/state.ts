@@ -1,5 +1,6 @@
 /** The replicated state of features, and their responses to the queries of the kernel. */
 
+import { ImageTable, imageQueries } from './images/core/image-table.ts';
 import type { StateQueries } from '../core/orchestrator/state/queries.ts';
 import type { StatePartClass } from '../core/orchestrator/state/state.ts';
 import { applicationQueries } from '../services/applications/core/queries.ts';
@@ -27,6 +28,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   enrolment: EnrolmentTable,
   exports: InheritedExport,
   formations: Formations,
+  images: ImageTable,
   installPackages: InstallPackages,
   links: InheritedLinks,
   objects: ObjectTable,
@@ -41,6 +43,7 @@ export const FEATURE_QUERIES: readonly StateQueries[] = [
   artifactQueries,
   enrolmentQueries,
   formationQueries,
+  imageQueries,
   installQueries,
   recoveryQueries,
   taskQueries,

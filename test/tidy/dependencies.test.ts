@@ -151,6 +151,8 @@ const rules: Readonly<Record<string, Rule>> = {
 const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   // `volume cp` packs and unpacks local files as `cp` does.
   backups: ['debug'],
+  compose: ['images'],
+  images: ['artifacts', 'tasks'],
   install: ['artifacts', 'upgrades'],
   // Operations on topologies wait in the queues that `kind: Queue` declares.
   'micro-clouds': ['tasks'],

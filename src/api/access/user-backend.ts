@@ -155,11 +155,10 @@ export class UserBackend implements Omit<Backend, Internal> {
 
   /** Lets features complete a manifest. Call it before the manifest becomes a request. */
   async expand(resource: Resource, all: readonly Resource[] = []): Promise<Resource> {
-    for (const feature of this.#features) {
-      const expanded = feature.expandResource?.(this, resource, all);
-      if (expanded) return expanded;
-    }
-    return resource;
+    let expanded = resource;
+    for (const feature of this.#features)
+      expanded = (await feature.expandResource?.(this, expanded, all)) ?? expanded;
+    return expanded;
   }
 
   seal(kind: ResourceKind, declaration: Declaration) {

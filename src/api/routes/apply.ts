@@ -54,8 +54,7 @@ function applyRoute(api: Api): void {
     async (request) => {
       const written = readResources(request.body.resources);
       const { backend } = request;
-      const resources: Resource[] = [];
-      for (const resource of written) resources.push(await backend.expand(resource, written));
+      const resources = await Promise.all(written.map((one) => backend.expand(one, written)));
       for (const resource of resources) {
         const { metadata, spec } = resource;
         backend.checkRequest(ofResource(resource).applyRequest({ ...metadata, spec }));
@@ -153,7 +152,7 @@ async function apply(
   const { metadata, spec } = resource;
   const result = { kind: kind.kind, name: metadata.name };
   const declaration = backend.seal(kind, { ...metadata, spec });
-  const warning = backend.warningFor(kind, declaration) ?? undefined;
+  const warning = warningOf(backend, resource, declaration);
   const members = compareMembers(backend, kind, declaration);
   const outcome = await backend.submit(kind.applyRequest(declaration), key);
   if (!outcome.ok)
@@ -225,10 +224,15 @@ function difference(backend: UserBackend, resource: Resource): ApplyResult {
     replaces: [...replaced],
     rewrites: [...rewritten],
     signals: [...signalled],
-    warning: backend.warningFor(kind, declaration) ?? undefined,
+    warning: warningOf(backend, resource, declaration),
   };
 }
 
 function ofResource({ kind }: Resource): ResourceKind {
   return must(kindNamed(kind), `kind ${kind}`);
+}
+
+function warningOf(backend: UserBackend, resource: Resource, declaration: Declaration) {
+  const warnings = [resource.warning, backend.warningFor(ofResource(resource), declaration)];
+  return warnings.filter(Boolean).join('; ') || undefined;
 }

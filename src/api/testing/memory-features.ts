@@ -1,5 +1,6 @@
 /** The features of the API, over a MemoryBackend and a blob store in memory. */
 
+import { createImageApi, type ImageBackend } from '../../features/images/api/routes.ts';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { OrchestratorState } from '../../core/orchestrator/state/state.ts';
@@ -40,11 +41,14 @@ export interface FeatureOptions {
   readonly upgrades?: Partial<UpgradeRouter>;
 }
 
+const NO_IMAGES: ImageBackend = { pinManifest: async (resource) => resource, list: async () => [], listFiles: async () => new Map(), assemble: fail, resolve: fail, download: fail, downloadFor: fail };
+
 export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions = {}): ApiFeature[] {
   const { blobs = memoryBlobs(), clock = systemClock } = options;
+  const artifacts = createArtifactApi({ blobs, clock, objects: () => backend.objects });
   return [
     createAlertApi(() => options.problems ?? []),
-    createArtifactApi({ blobs, clock, objects: () => backend.objects }),
+    artifacts,
     createAuthorityApi({
       view: () => ({ generation: 1, fingerprint: '', rotatedAtMs: null, pending: [] }),
       confirm: fail,
@@ -56,6 +60,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
       list: () => ({ items: [], overflowingTokens: [] }),
       self: () => ({ url: 'https://root:7443', caFingerprint: '0'.repeat(64) }),
     }),
+    createImageApi({ access: artifacts.access, blobs, load: async () => NO_IMAGES }),
     createRebootApi(fail),
     createMicroCloudApi({
       formations: { formationOf: fail, found: fail, reportProblem: fail },

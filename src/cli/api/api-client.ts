@@ -3,6 +3,7 @@
  * CodedError. Features build their own clients on the same `transport`.
  */
 
+import { limits } from '../../core/base/limits/limits.ts';
 import type * as z from 'zod/mini';
 import {
   type ApplyOutcome,
@@ -133,7 +134,9 @@ export class ApiClient {
   ): Promise<readonly ApplyResult[]> {
     const path = options.dryRun ? '/v1/apply?dryRun=true' : '/v1/apply';
     const body = { resources: resources.map(encodeResource) };
-    return (await this.#write(applyResponseSchema, 'POST', path, body)).items;
+    // The orchestrator may have to wait for a registry.
+    const waitMs = /"(?:image|source)":/.test(JSON.stringify(body)) ? limits.imageResolveMs : 0;
+    return accept(applyResponseSchema, await this.transport.json('POST', path, { body, waitMs })).items;
   }
 
   deleteService(name: string): Promise<ApplyOutcome> {

@@ -25,7 +25,6 @@ import { printable, type Shell, wantsColour } from '../shell.ts';
 import { consequenceOf } from '../texts/consequence.ts';
 
 interface ApplyFlags extends UpdateWaitFlags, PreparationFlags {
-  readonly filename: readonly string[];
   readonly output: 'text' | 'json' | 'name';
 }
 
@@ -55,7 +54,7 @@ export function register(program: Command, shell: Shell): void {
     'tendril apply -f compose.yaml',
     'tendril apply -f compose.yaml --per-site -l tier=shop',
     'sed s/TAG/1.4/ web.yaml | tendril apply -f -',
-  ).action(async (flags: ApplyFlags, called: Command) => {
+  ).action(async (flags: ApplyFlags & { readonly filename: string[] }, called: Command) => {
     const { manifestsOf } = await import('../manifest/command-manifests.ts');
     const manifests = await manifestsOf(shell, called, flags.filename);
     await withClient(shell, called, (client) => {
@@ -67,7 +66,7 @@ export function register(program: Command, shell: Shell): void {
   });
 }
 
-async function applyAndWait(
+export async function applyAndWait(
   context: HookContext,
   manifests: readonly Manifest[],
   flags: ApplyFlags,

@@ -1,7 +1,4 @@
 /** Completes applications with what depends on their deployed version, before they are sent. */
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
 import { completeProject } from '../../features/cli.ts';
 import { readApplication } from '../../services/applications/cli/application-client.ts';
@@ -25,8 +22,6 @@ export interface Preparation extends HookContext {
   readonly flags: PreparationFlags;
   /** The deployed application, or null if there is none. */
   readonly current: ApplicationView | null;
-  /** Returns a folder for files to upload, which is removed when the command ends. */
-  scratchFolder(): Promise<string>;
 }
 
 /** Calls `send` with the completed manifests. */
@@ -36,12 +31,6 @@ export async function withPrepared<T>(
   flags: PreparationFlags,
   send: (prepared: readonly Manifest[]) => Promise<T>,
 ): Promise<T> {
-  let folder: string | undefined;
-  const scratchFolder = async () => {
-    folder ??= await mkdtemp(join(tmpdir(), 'tendril-apply-'));
-    return folder;
-  };
-  try {
     const prepared: Manifest[] = [];
     for (const manifest of manifests) {
       if (!manifest.members) {
@@ -49,7 +38,7 @@ export async function withPrepared<T>(
         continue;
       }
       const current = await readCurrent(context, manifest.resource.metadata.name);
-      const preparation = { ...context, flags, current, scratchFolder };
+      const preparation = { ...context, flags, current };
       const { resource, survey } = manifest;
       await confirmRenames(
         preparation,
@@ -57,10 +46,7 @@ export async function withPrepared<T>(
       );
       prepared.push(manifest.localWork ? await completeProject(preparation, manifest) : manifest);
     }
-    return await send(prepared);
-  } finally {
-    if (folder) await rm(folder, { recursive: true, force: true });
-  }
+  return send(prepared);
 }
 
 async function readCurrent({ client }: HookContext, name: string) {

@@ -92,7 +92,11 @@ export class LogLines implements ProgressDisplay {
   constructor(stderr: Shell['stderr'], waiting: () => WaitStatus, everyMs = SUMMARY_EVERY_MS) {
     this.#stderr = stderr;
     this.#waiting = waiting;
-    this.#summaries = setInterval(() => this.#write(waiting().summary), everyMs);
+    this.#summaries = setInterval(() => {
+      this.#write(waiting().summary);
+      // The numbers of a download are its progress, so repeat that line.
+      for (const key of this.#written) if (key.includes(' image: 0')) this.#written.delete(key);
+    }, everyMs);
   }
 
   changed(): void {

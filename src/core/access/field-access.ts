@@ -7,7 +7,6 @@
 
 import { limits } from '../base/limits/limits.ts';
 import type { HostAllowance } from '../model/host-allowance.ts';
-import { isBuiltImage } from '../model/spec/container.ts';
 import type { NetworkSpec } from '../model/spec/container-networks.ts';
 import {
   normaliseSecurityOption,
@@ -152,8 +151,6 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
   // A container's `user` exists only in its image, and has no more privileges than its root.
   user: (user, { runtime }) => accessIf(runtime !== 'container', 'users', user),
   isolation: () => accessTo('unisolated', ['']),
-  // An archive chooses its own image names, and could replace other teams' images on the node.
-  imageArchive: (_, spec) => accessIf(!('image' in spec && isBuiltImage(spec.image)), 'actions'),
   resources: {
     devices: (counts) => accessTo('devices', Object.keys(counts)),
     limits: {

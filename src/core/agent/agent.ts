@@ -293,7 +293,7 @@ export class Agent {
         lifecycle.staging.finished(input, nowMs);
         return;
       case 'instanceStartProgressed':
-        lifecycle.startProgressed(input.id, input.step, nowMs);
+        lifecycle.startProgressed(input, nowMs);
         return;
       case 'instanceStartFailed':
         lifecycle.startFailed(input, nowMs);

@@ -64,6 +64,7 @@ export class InstanceOnNode {
   isVolumeMissing = false;
   /** Whether its last start has failed because its image or an artifact did not arrive. */
   isDownloadInterrupted = false;
+  #downloadProgress = '';
   /** Why the instance was restarted. */
   restartReason = '';
   /** A warning about something that this node cannot provide for the instance. */
@@ -240,6 +241,7 @@ export class InstanceOnNode {
       isDeferred: this.isVolumeMissing || undefined,
       isFinal: (state === 'FAILED' && this.finalExit !== null) || undefined,
       isQueued: undefined,
+      isDownloading: undefined,
       problem: undefined,
       hasRun: (isUnready && this.#hasRun) || undefined,
       usage: isSame ? before.usage : undefined,
@@ -251,6 +253,18 @@ export class InstanceOnNode {
   reportFinalExit({ exitCode, reason }: FinalExit, nowMs: number): void {
     if (exitCode === 0) this.setState('COMPLETED', nowMs, { exitCode, endpoints: [] });
     else this.setState('FAILED', nowMs, { exitCode, reason, endpoints: [] });
+  }
+
+  /**
+   * A download that advances pauses the deadline of the rollout and resets the back-off, because a
+   * slow link says nothing about the version. A retry that gets no further does neither.
+   */
+  reportDownload(progress: string, nowMs: number): void {
+    if (progress === this.#downloadProgress) return;
+    this.#downloadProgress = progress;
+    this.failures = 0;
+    this.setState(this.state, nowMs, { reason: progress });
+    this.#report = { ...this.#report, isQueued: true, isDownloading: true };
   }
 
   /** Reports that the instance waits for a dependency, so that no deadline runs for it. */

@@ -33,6 +33,8 @@ export interface Resource<Spec = unknown> {
   readonly kind: string;
   readonly metadata: Omit<Declaration, 'spec'> & { readonly namespace?: string | undefined };
   readonly spec: Spec;
+  /** What the user should know about how the API has completed the manifest. */
+  readonly warning?: string | undefined;
 }
 
 /**

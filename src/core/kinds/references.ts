@@ -40,7 +40,6 @@ type ReferenceFields = Readonly<Record<string, Named>>;
 const OF_RUNTIME: ReferenceFields = {
   'artifacts.*.name': 'artifact',
   imageLogin: 'secret',
-  imageArchive: 'artifact',
   kernel: 'artifact',
   initrd: 'artifact',
   disk: 'artifact',

@@ -380,17 +380,17 @@ const table = {
   image_refused: {
     status: 422,
     message: 'The registry denied access to the image',
-    hint: 'Check spec.image, and the username and password in the secret of spec.imageLogin.',
+    hint: 'Check spec.image and spec.imageLogin. For a local image, run tendril image push IMAGE.',
   },
   image_unavailable: {
     status: 503,
     message: 'The image could not be pulled',
-    hint: 'The node will retry. If it cannot reach the registry, use spec.imageArchive.',
+    hint: 'Try again, or upload the image: tendril image push IMAGE.',
   },
-  image_archive_invalid: {
+  image_invalid: {
     status: 422,
-    message: 'The image archive cannot be used',
-    hint: 'Recreate the archive with docker save IMAGE, using the name in spec.image, and upload it again.',
+    message: 'The image cannot be used',
+    hint: 'Build or save the image again, and push it.',
   },
   volume_missing: {
     status: 409,

@@ -105,5 +105,9 @@ export const namespaceRequirementsSchema = z.strictObject({
   runtimes: listOf(z.enum(RUNTIMES)),
   /** The labels that each program must ask for, in `placement.labels` or in `select`. */
   nodeLabels: z.optional(labelsSchema),
+  /** Public keys in PEM form, of which one must have signed each container image. */
+  imageKeys: listOf(
+    z.string().check(z.regex(/^-----BEGIN PUBLIC KEY-----[\s\w+/=]{60,2000}-----END PUBLIC KEY-----\s{0,2}$/, 'expected the contents of cosign.pub')),
+  ),
 });
 export type NamespaceRequirements = z.output<typeof namespaceRequirementsSchema>;

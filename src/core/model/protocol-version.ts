@@ -57,7 +57,6 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     hostname: 1,
     hostNetwork: 1,
     image: 1,
-    imageArchive: 1,
     imageDigest: 1,
     imageLogin: 1,
     imagePullPolicy: 1,

@@ -16,7 +16,8 @@ import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { StageRequest, StartRequest } from '../../ports/runtime.ts';
 
 export type Downloads = Pick<StartRequest, 'artifacts' | 'image'>;
-type OnProgress = StartRequest['onProgress'];
+/** `isDownload` marks the progress of a download that is still running. */
+export type OnProgress = (step: string, isDownload?: true) => void;
 
 /** The instances that exist when tendril starts. */
 export interface ExistingInstances {
@@ -108,8 +109,13 @@ export class InstanceHooks {
 
   /** Downloads the files that the instance needs. */
   async download(assignment: Assignment, onProgress?: OnProgress): Promise<Downloads> {
+    let wasSlow = false;
+    const report = (progress: string) => {
+      wasSlow = true;
+      if (this.#cancels.has(assignment.id)) onProgress?.(progress, true);
+    };
     const downloads = this.#inStartOrder.flatMap(
-      (hook) => hook.download?.(assignment, onProgress) ?? [],
+      (hook) => hook.download?.(assignment, report) ?? [],
     );
     if (downloads.length === 0) return {};
     const cancelled = new Promise<never>((_, reject) => {
@@ -117,7 +123,9 @@ export class InstanceHooks {
       this.#cancels.set(assignment.id, () => reject(error));
     });
     try {
-      return Object.assign({}, ...(await Promise.race([Promise.all(downloads), cancelled])));
+      const results = await Promise.race([Promise.all(downloads), cancelled]);
+      if (wasSlow) onProgress?.('download complete');
+      return Object.assign({}, ...results);
     } finally {
       this.#cancels.delete(assignment.id);
     }

@@ -19,7 +19,7 @@ import type { InstanceNetworks } from '../../services/connections/node/instance-
 import { logDefect } from '../log-defect.ts';
 import type { Retries } from '../retries.ts';
 import type { CompleteAssignment, CompletedAssignment } from './complete-assignment.ts';
-import type { InstanceHooks } from './instance-hooks.ts';
+import type { InstanceHooks, OnProgress } from './instance-hooks.ts';
 import type { NodeRuntimes } from './node-runtimes.ts';
 import type { OutputReader } from './output-reader.ts';
 import type { StartTracker } from './start-tracker.ts';
@@ -80,7 +80,7 @@ export class InstanceRunner {
     const { id } = assignment;
     const startedMs = clock.nowMs();
     try {
-      const report = (step: string) => onProgress({ type: 'instanceStartProgressed', id, step });
+      const report: OnProgress = (step, isDownload) => onProgress({ type: 'instanceStartProgressed', id, step, isDownload });
       const downloads = await hooks.download(assignment, report);
       starts.begin(id);
       const started = await this.#start(assignment, endpoints, {
@@ -124,8 +124,8 @@ export class InstanceRunner {
     const { hooks, logger, runtimes } = this.#components;
     const { id, spec } = assignment;
     try {
-      const request = await hooks.stage(assignment, (step) =>
-        onProgress({ type: 'instanceStartProgressed', id, step }),
+      const request = await hooks.stage(assignment, (step, isDownload) =>
+        onProgress({ type: 'instanceStartProgressed', id, step, isDownload }),
       );
       await runtimes.get(spec.runtime).stage?.(request);
       return { type: 'instanceStaged', id, assignment, failure: null };

@@ -36,4 +36,6 @@ export const blobLimits = {
    * connection.
    */
   blobIdleMs: 30_000,
+  /** How long a registry may take to resolve a tag. Protects `apply` from a stalled registry. */
+  imageResolveMs: 15_000,
 } as const;

@@ -65,6 +65,7 @@ export const namespaceRules: ResourceRules<NamespaceSpec> = {
     const bound = refuseBound(`namespace ${name}`, bindingsOfNamespace(state, name));
     if (bound) return bound;
     state.access.changed();
+    for (const part of state.parts) part.removeNamespace?.(name);
     return records.remove(state, name, changes);
   },
 };

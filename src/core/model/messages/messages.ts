@@ -157,6 +157,8 @@ export const instanceReportSchema = z.strictObject({
    * first, so no deadline runs for it.
    */
   isQueued: z.optional(z.literal(true)),
+  /** The instance is queued only because its download is advancing. */
+  isDownloading: z.optional(z.literal(true)),
   /**
    * The remaining work is waiting for offline, cordoned or faulty nodes, or for a missing volume.
    * That says nothing about the version, so a rollout skips the assignment.

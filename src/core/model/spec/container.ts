@@ -12,13 +12,6 @@ import { describePathProblem, findPathProblem, pathSchema, toAbsolutePath } from
 export const IMAGE_PULL_POLICIES = ['always', 'if-missing', 'never'] as const;
 export type ImagePullPolicy = (typeof IMAGE_PULL_POLICIES)[number];
 
-/** The `path` of the blob that holds the image. No artifact can have this path. */
-export const IMAGE_ARCHIVE_PATH = '';
-
-export function isImageArchive({ path }: { readonly path: string }): boolean {
-  return path === IMAGE_ARCHIVE_PATH;
-}
-
 export const imageSchema = boundedString(512).check(
   forManifests(z.refine(isImageName, `expected ${IMAGE_NAME_HINT}`)),
 );
@@ -78,21 +71,12 @@ export const hostAccessFields = {
 
 interface ContainerFields {
   readonly runtime: string;
-  readonly imageLogin?: string | undefined;
-  readonly imageArchive?: string | undefined;
-  readonly imagePullPolicy?: ImagePullPolicy | undefined;
   readonly hostNetwork?: boolean | undefined;
-}
-
-/** The name of the artifact with the image of a service or a task. */
-export function imageArchiveOf(spec: ContainerFields): string | undefined {
-  return spec.imageArchive;
 }
 
 /** The images that `tendril apply` builds have names with this prefix. */
 export const BUILT_IMAGE_PREFIX = 'localhost/tendril-build/';
 
-/** Whether a node ignores the names in the archive of this image (docker/built-image-unnamed). */
 export function isBuiltImage(image: string): boolean {
   return image.startsWith(BUILT_IMAGE_PREFIX);
 }
@@ -116,9 +100,6 @@ export function checkContainer(
   const issues: z.core.$ZodRawIssue[] = [];
   const refuse = (path: (string | number)[], message: string) =>
     issues.push({ code: 'custom', input: spec, path, message });
-  for (const field of ['imageLogin', 'imagePullPolicy'] as const)
-    if (spec.imageArchive !== undefined && spec[field] !== undefined)
-      refuse([field], 'an image from an archive is never pulled: remove this field');
   for (const [at, { create, source }] of (spec.mounts ?? []).entries())
     if (create && source.includes(':'))
       refuse(['mounts', at, 'create'], 'container engines cannot create a path with ":"');

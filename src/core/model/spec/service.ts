@@ -440,8 +440,6 @@ const containerSpec = z.strictObject({
   directPull: z.optional(z.boolean()),
   /** What `image` was resolved to. The orchestrator replaces any value in a manifest. */
   imageDigest: z.optional(imageDigestSchema),
-  /** An artifact with the output of `docker save`, from which the node loads the image. */
-  imageArchive: z.optional(fullNameSchema),
   /** Replaces the `ENTRYPOINT` of the image, and clears its `CMD`. */
   entrypoint: z.optional(words),
   command: z.optional(words),

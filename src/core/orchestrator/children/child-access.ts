@@ -27,7 +27,7 @@ export function mayReadObject(
 }
 
 /**
- * Returns the blobs that the child's work needs: artifacts, images and task inputs. For a folder,
+ * Returns the blobs that the child's work needs: artifacts and task inputs. For a folder,
  * the blob is the list of its files.
  */
 export function assignedBlobs(state: OrchestratorState, child: string): readonly BlobReference[] {

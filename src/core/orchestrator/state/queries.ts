@@ -19,6 +19,8 @@ export interface StateQueries {
   programsOn?(state: OrchestratorState, child: string): readonly AssignedProgram[];
   /** The blobs that children or the parent may still fetch, and that must not be evicted. */
   blobsInUse?(state: OrchestratorState): Iterable<BlobReference>;
+  /** The blobs that every replica must hold. */
+  namedBlobs?(state: OrchestratorState): readonly BlobReference[];
   /** Returns the stored objects of all namespaces. */
   objects?(state: OrchestratorState): Iterable<ObjectView>;
   /** What the feature counts against the namespace's quota. */
@@ -82,7 +84,7 @@ export interface AssignedProgram {
   /** The id by which the child knows the program. */
   readonly id: string;
   readonly scope: Scope;
-  readonly spec: Pick<ServiceSpec, 'blobs' | 'objects' | 'uses'>;
+  readonly spec: ServiceSpec;
 }
 
 /** How a free node is involved in a cluster below this orchestrator. */

@@ -62,6 +62,8 @@ export interface StatePart {
    * them.
    */
   skipNumbers?(count: number): void;
+  /** Drops what a deleted namespace leaves behind, so that a new one cannot inherit it. */
+  removeNamespace?(namespace: string): void;
   /** Checks the part's invariants, in simulations and tests. */
   assert?(): void;
 }

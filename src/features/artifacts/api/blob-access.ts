@@ -13,7 +13,7 @@ import { namespaceKind } from '../../../core/kinds/namespace/kind.ts';
 import type { NamespaceSpec } from '../../../core/kinds/namespace/schema.ts';
 import { ALL_OBJECTS } from '../../../core/model/object.ts';
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
-import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts';
+import { type BlobReference, blobOf, type FileBlob } from '../../../core/model/spec/artifact.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { artifactKind } from '../core/kind/kind.ts';
 import { artifactLimits } from '../core/limits.ts';
@@ -74,6 +74,11 @@ export class BlobAccess {
     const blob = request.spec as BlobReference; // parsed with the schema of its kind
     const files = blob.folder ? await this.#blobs.filesOf(blob).catch(() => []) : [];
     this.#unnamed.remove(principal.name, [blob, ...files]);
+  }
+
+  /** Like `noteNamed`, for files that another feature now counts towards a quota. */
+  releaseUploads(principal: Principal, files: readonly FileBlob[]): void {
+    this.#unnamed.remove(principal.name, files);
   }
 
   /**

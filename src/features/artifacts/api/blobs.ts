@@ -3,6 +3,8 @@
  * and other replicas authenticate with their certificates, and any replica serves them.
  */
 
+import { gunzipSync } from 'node:zlib';
+import { limits } from '../../../core/base/limits/limits.ts';
 import { Readable } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
@@ -18,6 +20,7 @@ import {
   blobProgressSchema,
   blobQuerySchema,
   blobsBodySchema,
+  pieceQuerySchema,
 } from './schemas.ts';
 
 const tags = ['artifacts'];
@@ -53,7 +56,7 @@ function userRoutes(
         description: `The body has the type ${PIECE_TYPE}. \`bytes\` is the size of the whole file, and \`from\` the position of the chunk. A chunk that does not start at the end of the received data is ignored.`,
         tags,
         params: blobParamsSchema,
-        querystring: blobQuerySchema,
+        querystring: pieceQuerySchema,
         response: { 200: blobProgressSchema },
       },
       config: {
@@ -66,7 +69,8 @@ function userRoutes(
       const piece = request.body ?? Buffer.alloc(0);
       if (!Buffer.isBuffer(piece)) throw invalid('Content-Type', `expected ${PIECE_TYPE}`);
       const { blob, from } = wanted(request);
-      return { received: await access.receive(request.backend, blob, from, piece) };
+      const bytes = request.query.encoding ? inflate(piece) : piece;
+      return { received: await access.receive(request.backend, blob, from, bytes) };
     },
   );
 
@@ -91,6 +95,14 @@ function userRoutes(
       await send(reply, await blobs.read(blob, from), signal);
     },
   );
+}
+
+function inflate(piece: Buffer): Buffer {
+  try {
+    return gunzipSync(piece, { maxOutputLength: limits.blobPieceBytes });
+  } catch {
+    throw invalid('body', `expected gzip of at most ${limits.blobPieceBytes} bytes`);
+  }
 }
 
 function childRoute(api: Api, context: RouteContext, components: ArtifactRouteComponents): void {

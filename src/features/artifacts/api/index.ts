@@ -18,13 +18,18 @@ interface ArtifactApiComponents {
   readonly objects: () => ObjectReader;
 }
 
-export function createArtifactApi(given: ArtifactApiComponents): ApiFeature {
+export interface ArtifactApi extends ApiFeature {
+  readonly access: BlobAccess;
+}
+
+export function createArtifactApi(given: ArtifactApiComponents): ArtifactApi {
   const { blobs, clock, objects, pace = (_child, chunks) => chunks } = given;
   const objectsOf: ArtifactRouteComponents['objectsOf'] = (user) =>
     readableObjects(user, objects());
   const access = new BlobAccess({ blobs, clock, objectsOf });
   const components = { access, blobs, objectsOf, pace };
   return {
+    access,
     addRoutes(routes, context) {
       objectRoutes(routes, context, components);
       blobRoutes(routes, context, components);

@@ -16,6 +16,10 @@ export const blobQuerySchema = z.strictObject({
   bytes: integerText(limits.blobBytes),
   from: integerText(limits.blobBytes),
 });
+export const pieceQuerySchema = z.extend(blobQuerySchema, {
+  /** How the body is compressed. Sizes and positions refer to the uncompressed file. */
+  encoding: z.optional(z.literal('gzip')),
+});
 /** The blobs that a voter is asked to copy in one request. */
 export const blobsBodySchema = z.strictObject({
   blobs: z.array(blobReferenceSchema).check(maxItems(artifactLimits.objectsPerRequest)),

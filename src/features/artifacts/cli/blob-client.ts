@@ -1,4 +1,5 @@
 /** The routes for artifacts: their names, and the blobs that contain them (ADR 0030). */
+import { gzipSync } from 'node:zlib';
 import { type ApplyOutcome, outcomeSchema } from '../../../api/schemas.ts';
 import { accept } from '../../../cli/api/accept.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
@@ -9,14 +10,19 @@ import type { ArtifactSpec } from '../core/kind/schema.ts';
 
 export class BlobClient {
   readonly #transport: ApiTransport;
+  readonly #encoding: 'gzip' | undefined;
 
-  constructor(transport: ApiTransport) {
+  /** `encoding` compresses uploads. */
+  constructor(transport: ApiTransport, encoding?: 'gzip') {
+    this.#encoding = encoding;
     this.#transport = transport;
   }
 
   /** Uploads a piece, and returns how many bytes of the blob the server has. */
-  async send(blob: BlobReference, from: number, body: Uint8Array): Promise<number> {
-    const answer = await this.#transport.json('PUT', pathOf(blob, from), { body });
+  async send(blob: BlobReference, from: number, piece: Uint8Array): Promise<number> {
+    const body = this.#encoding ? gzipSync(piece, { level: 3 }) : piece;
+    const path = pathOf(blob, from) + (this.#encoding ? `&encoding=${this.#encoding}` : '');
+    const answer = await this.#transport.json('PUT', path, { body });
     return accept(blobProgressSchema, answer).received;
   }
 

@@ -1,4 +1,5 @@
 /** Artifacts and objects on a node. Everything but the hooks is loaded on first use. */
+import type { ArtifactFiles } from './artifact-files.ts';
 import { join, relative } from 'node:path';
 import { InstanceSockets } from '../../../adapters/tmpfs/instance-sockets.ts';
 import type { NodeFeature, NodeHooks } from '../../../server/worker/node-feature.ts';
@@ -7,7 +8,7 @@ import { ObjectCopies } from './object-copies.ts';
 import { type ObjectSocketSupport, ObjectSockets } from './object-sockets.ts';
 
 interface ArtifactNodeHooks extends NodeHooks {
-  readonly loader: ArtifactLoader;
+  readonly loader: ArtifactLoader<ArtifactFiles>;
 }
 
 export const artifactsOnNode: NodeFeature<ArtifactNodeHooks> = {

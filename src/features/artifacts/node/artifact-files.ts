@@ -69,6 +69,11 @@ export class ArtifactFiles implements ArtifactPlacer {
     throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
   }
 
+  /** The path of a complete blob. */
+  pathOf(sha256: string): string {
+    return this.#store.pathOf(sha256);
+  }
+
   has(blob: BlobReference): Promise<boolean> {
     return this.cache.has(blob);
   }

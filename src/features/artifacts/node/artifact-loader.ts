@@ -20,19 +20,19 @@ export interface ArtifactPlacer {
 }
 
 /** `used` returns the blobs that must not be removed. */
-export type OpenArtifacts = (used: () => Iterable<BlobReference>) => Promise<ArtifactPlacer>;
+export type OpenArtifacts<Placer = ArtifactPlacer> = (used: () => Iterable<BlobReference>) => Promise<Placer>;
 
 /** The part of an assignment that says which blobs it uses. */
 export interface ArtifactUser {
   readonly spec: Pick<ServiceSpec, 'blobs'>;
 }
 
-export class ArtifactLoader {
-  readonly #open: OpenArtifacts;
+export class ArtifactLoader<Placer extends ArtifactPlacer = ArtifactPlacer> {
+  readonly #open: OpenArtifacts<Placer>;
   readonly #retained: (() => Iterable<BlobReference>)[] = [];
-  #placer: Promise<ArtifactPlacer> | null = null;
+  #placer: Promise<Placer> | null = null;
 
-  constructor(open: OpenArtifacts) {
+  constructor(open: OpenArtifacts<Placer>) {
     this.#open = open;
   }
 
@@ -42,7 +42,7 @@ export class ArtifactLoader {
     return {
       download: ({ spec: { blobs, runtime } }) =>
         blobs &&
-        this.#opened().then(async (placer) => ({
+        this.opened().then(async (placer) => ({
           artifacts: await placer.place(blobs, runtime === 'container'),
         })),
     };
@@ -55,23 +55,23 @@ export class ArtifactLoader {
 
   /** Stores an output file of a task. */
   async keep(read: () => AsyncIterable<Uint8Array>): Promise<FileBlob> {
-    return (await this.#opened()).keep(read);
+    return (await this.opened()).keep(read);
   }
 
   async read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
-    return (await this.#opened()).read(blob, from);
+    return (await this.opened()).read(blob, from);
   }
 
   async has(blob: BlobReference): Promise<boolean> {
-    return (await this.#opened()).has(blob);
+    return (await this.opened()).has(blob);
   }
 
   /** Fetches the contents of an object that a program reads. */
   async fetch(blob: BlobReference): Promise<AsyncIterable<Uint8Array>> {
-    return (await this.#opened()).fetch(blob);
+    return (await this.opened()).fetch(blob);
   }
 
-  #opened(): Promise<ArtifactPlacer> {
+  opened(): Promise<Placer> {
     this.#placer ??= this.#open(() => this.#used());
     return this.#placer;
   }

@@ -36,7 +36,6 @@ import type { BlobService } from '../api/components.ts';
 import { objectUsesOf } from '../core/object-uses.ts';
 import { namedBlobs, usedBlobs } from '../core/used-blobs.ts';
 import { ArtifactFiles, childBlobPath } from './artifact-files.ts';
-import type { ArtifactPlacer } from './artifact-loader.ts';
 import type { BlobSource } from './blob-cache.ts';
 import { BlobOffer, BlobOffers } from './blob-offers.ts';
 import { ChildReads } from './child-reads.ts';
@@ -72,6 +71,7 @@ export class ArtifactService implements Subsystem, BlobService {
   #usedHere: () => Iterable<BlobReference> = () => [];
   /** The artifacts that this replica holds, by `keyOf`. */
   readonly #held = new Set<string>();
+  readonly #retained: (() => readonly BlobReference[])[] = [];
   readonly #checks = new SerialQueue();
   /** The last copies of objects that clients of this cluster have read. */
   readonly #parentObjects: ObjectCopies;
@@ -99,6 +99,7 @@ export class ArtifactService implements Subsystem, BlobService {
     const used = () => [
       ...usedBlobs(core.state),
       ...this.#usedHere(),
+      ...this.#retained.flatMap((blobs) => blobs()),
       ...this.#parentObjects.blobs(),
     ];
     this.#files = new ArtifactFiles(
@@ -123,8 +124,17 @@ export class ArtifactService implements Subsystem, BlobService {
     this.#cancelCheck?.();
   }
 
+  get files(): ArtifactFiles {
+    return this.#files;
+  }
+
+  /** Before each eviction, `blobs` is asked for blobs that must stay. */
+  retain(blobs: () => readonly BlobReference[]): void {
+    this.#retained.push(blobs);
+  }
+
   /** The artifact placer for the node in this process. */
-  placerFor(used: () => Iterable<BlobReference>): ArtifactPlacer {
+  placerFor(used: () => Iterable<BlobReference>): ArtifactFiles {
     this.#usedHere = used;
     return this.#files;
   }

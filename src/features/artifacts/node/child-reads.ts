@@ -40,6 +40,7 @@ export class ChildReads {
   readonly #grants = new Map<string, string | null>();
   /** The hashes of the files, by the hash of their folder, oldest first. */
   readonly #folders = new Map<string, ReadonlySet<string>>();
+  readonly #assigned: ((child: string) => readonly BlobReference[])[] = [];
 
   constructor(components: ChildReadsComponents) {
     this.#components = components;
@@ -65,10 +66,15 @@ export class ChildReads {
     remember(this.#grants, this.#grantOf(child, sha256), null, artifactLimits.knownBlobs);
   }
 
+  /** Adds blobs that a child's work needs although its specs do not list them. */
+  allowAssigned(blobsOf: (child: string) => readonly BlobReference[]): void {
+    this.#assigned.push(blobsOf);
+  }
+
   async mayRead(child: string, sha256: string): Promise<boolean> {
     const key = this.#grants.get(this.#grantOf(child, sha256));
     if (key === null) return true;
-    const blobs = assignedBlobs(this.#components.core.state, child);
+    const blobs = [...assignedBlobs(this.#components.core.state, child), ...this.#assigned.flatMap((blobsOf) => blobsOf(child))];
     if (blobs.some((blob) => blob.sha256 === sha256)) return true;
     const folders = blobs.filter(({ folder }) => folder);
     if (folders.some((folder) => this.#folders.get(folder.sha256)?.has(sha256))) return true;

@@ -3,7 +3,6 @@ import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { ParentMembership } from '../../../server/membership.ts';
 import { ArtifactFiles, childBlobPath } from './artifact-files.ts';
-import type { ArtifactPlacer } from './artifact-loader.ts';
 import type { BlobSource } from './blob-cache.ts';
 
 export interface NodeArtifactsComponents {
@@ -16,7 +15,7 @@ export interface NodeArtifactsComponents {
 export function openNodeArtifacts(
   { clock, membership, used }: NodeArtifactsComponents,
   directory: string,
-): ArtifactPlacer {
+): ArtifactFiles {
   const parent: BlobSource = {
     read: (blob, from) => membership.download(childBlobPath(blob, from)),
   };

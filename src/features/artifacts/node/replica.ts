@@ -11,7 +11,7 @@ import type {
   ReplicaFeatureComponents,
   ReplicaHooks,
 } from '../../../server/orchestrator/replica-feature.ts';
-import { createArtifactApi } from '../api/index.ts';
+import { type ArtifactApi, createArtifactApi } from '../api/index.ts';
 import { artifactKind } from '../core/kind/kind.ts';
 import { ObjectTable } from '../core/object-table.ts';
 import { namedBlobs } from '../core/used-blobs.ts';
@@ -19,6 +19,7 @@ import { ArtifactService } from './artifact-service.ts';
 import { copyBlobs } from './copy-blobs.ts';
 
 interface ArtifactHooks extends ReplicaHooks {
+  readonly api: ArtifactApi;
   readonly service: ArtifactService;
 }
 

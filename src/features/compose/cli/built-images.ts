@@ -1,21 +1,19 @@
-/** Builds the images of a project, and adds them to its application as artifacts. */
-import { join } from 'node:path';
+/** Builds the images of a project, and pushes them to the orchestrator. */
+import { LocalEngine } from '../../images/cli/local-engine.ts';
+import { pushArchive } from '../../images/cli/push.ts';
+import { runBuild } from './run-build.ts';
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
-import { hashOf } from '../../../cli/file-hash.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
 import type { Preparation } from '../../../cli/manifest/prepare-applications.ts';
 import { printable } from '../../../cli/shell.ts';
 import { formatDetail } from '../../../cli/texts/error-details.ts';
-import { UploadGuard } from '../../../cli/upload-guard.ts';
 import { must } from '../../../core/base/assert.ts';
-import { textHash } from '../../../core/base/text-hash.ts';
 import { type SummaryGroup, UNCLEAR } from '../../../core/model/messages/summary.ts';
 import { BUILT_IMAGE_PREFIX, isBuiltImage } from '../../../core/model/spec/container.ts';
 import type { ChildView } from '../../../core/model/views/views.ts';
 import type { BuiltImage } from '../../../services/applications/core/project-additions.ts';
 import { siteKind } from '../../../services/sites/core/kind.ts';
 import type { ImageBuild } from '../core/builds.ts';
-import { LocalEngine } from './local-engine.ts';
 import type { ComposeServiceSpec, ComposeWork, ProjectMembers } from './project-members.ts';
 
 export async function addImages(
@@ -32,8 +30,8 @@ export async function addImages(
         build,
         'its service is not valid without the values of a site; give its variables defaults in .env',
       );
-    // Another service may have built the same image, or `x-tendril` may provide it.
-    if (members.images.has(build.service) || spec.imageArchive !== undefined) continue;
+    // Another service may have built the same image.
+    if (members.images.has(build.service)) continue;
     if (build.isNamed && (flags.build === false || spec.imagePullPolicy === 'always')) continue;
     const deployed = findDeployed(members, build);
     if (flags.build === false && !deployed)
@@ -45,9 +43,6 @@ export async function addImages(
     const isSkipped = flags.dryRun || flags.build === false;
     const built = isSkipped ? deployed : await buildImage(preparation, work, build, members);
     if (!built) continue;
-    const archive = members.findDeployedArtifact(built.imageArchive);
-    if (archive && built.image === deployed?.image)
-      members.addArtifact(built.imageArchive, archive);
     for (const [name, { image }] of members.services)
       if (image === build.image) members.images.set(name, built);
   }
@@ -55,20 +50,18 @@ export async function addImages(
 
 function findDeployed(members: ProjectMembers, { service }: ImageBuild): BuiltImage | undefined {
   const spec = members.deployedServices.get(service);
-  if (!spec?.imageArchive || !isBuiltImage(spec.image)) return undefined;
-  const { image, imageArchive, placement } = spec;
-  const hasArchive = members.findDeployedArtifact(imageArchive) !== undefined;
-  return hasArchive ? { image, imageArchive, architecture: placement.architecture } : undefined;
+  if (!spec?.imageDigest || !isBuiltImage(spec.image)) return undefined;
+  return { image: spec.image, architecture: spec.placement.architecture };
 }
 
-/** Adds the archive as an artifact, unless the image equals the deployed one. */
+/** Pushes the image, unless it equals the deployed one. */
 async function buildImage(
   preparation: Preparation,
   { folder, siteLabels, unbuildable }: ComposeWork,
   build: ImageBuild,
   members: ProjectMembers,
 ): Promise<BuiltImage> {
-  const { command, shell } = preparation;
+  const { shell } = preparation;
   const spec = must(members.services.get(build.service), 'the service of a build');
   const deployed = findDeployed(members, build);
   if (unbuildable.includes(build.service))
@@ -84,7 +77,7 @@ async function buildImage(
   const engine = await LocalEngine.find(shell);
   if (!engine) throw refusal(build, 'needs a running Docker or Podman on this machine');
   shell.stderr.write(`Building ${build.service} for ${printable(platform)}.\n`);
-  const facts = await engine.build(build, { folder: folder.path, platform, name: repository });
+  const facts = await runBuild(engine, shell, build, { folder: folder.path, platform, name: repository });
   if (!facts) throw refusal(build, 'the build failed; see its output above');
   // An engine without BuildKit may ignore the platform.
   if (given === undefined && facts.architecture !== architecture)
@@ -94,17 +87,9 @@ async function buildImage(
     );
   // The name follows from the contents, so an unchanged build restarts nothing.
   const image = `${repository}:${facts.digest.slice(0, 16)}`;
-  if (image === deployed?.image) return { ...deployed, architecture: [architecture] };
-  const imageArchive = nameArchive(build.service);
-  const path = join(await preparation.scratchFolder(), `${imageArchive}.tar.gz`);
-  await engine.save(facts.id, path, await UploadGuard.open(shell, command.optsWithGlobals()));
-  members.addArtifact(imageArchive, { ...(await hashOf(path)), folder: false }, path);
-  return { image, imageArchive, architecture: [architecture] };
-}
-
-function nameArchive(service: string): string {
-  const name = `${service}-image`;
-  return name.length <= 63 ? name : `${service.slice(0, 48)}-${textHash([service]).toString(16)}`;
+  if (image !== deployed?.image)
+    await pushArchive(preparation, { name: image, namespace: members.namespace }, engine.save(facts.id));
+  return { image, architecture: [architecture] };
 }
 
 /** The clusters and nodes that the user may see, within the sites that have these labels. */

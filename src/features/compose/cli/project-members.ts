@@ -1,4 +1,5 @@
 /** The members of a converted project, while the command line adds images and seeds to them. */
+import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { LocalFolder } from '../../../cli/manifest/manifest-source.ts';
 import type { Manifest } from '../../../cli/manifest/parse-manifests.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
@@ -39,6 +40,10 @@ export class ProjectMembers {
     this.#manifest = manifest;
     this.#members = manifest.members ?? [];
     this.#deployed = current?.spec.resources ?? [];
+  }
+
+  get namespace(): string {
+    return namespaceOf(this.#manifest.resource.metadata.name);
   }
 
   get services(): ReadonlyMap<string, ComposeServiceSpec> {

@@ -10,7 +10,6 @@ const builtImageSchema = z.strictObject({
   image: z
     .string()
     .check(z.regex(new RegExp(`^${BUILT_IMAGE_PREFIX}[a-z0-9-]{1,63}:[0-9a-f]{16}$`))),
-  imageArchive: nameSchema,
   architecture: z.array(boundedString(32)).check(maxItems(16)),
 });
 export type BuiltImage = z.output<typeof builtImageSchema>;
@@ -31,8 +30,8 @@ export function withAdditions(resource: Resource, { images, seeds }: ProjectAddi
   );
   const built = images[resource.metadata.name];
   if (!built) return { ...resource, spec: { ...spec, volumes } };
-  const { imageLogin: _, imagePullPolicy: __, ...rest } = spec;
-  const { architecture, image, imageArchive } = built;
+  const { imageLogin: _, imagePullPolicy: __, directPull: ___, ...rest } = spec;
+  const { architecture, image } = built;
   const placement = { ...spec.placement, architecture };
-  return { ...resource, spec: { ...rest, volumes, image, imageArchive, placement } };
+  return { ...resource, spec: { ...rest, volumes, image, placement } };
 }

@@ -11,7 +11,6 @@ import {
   contentsOf,
   type InstanceBlob,
 } from '../../../core/model/spec/artifact.ts';
-import { IMAGE_ARCHIVE_PATH, imageArchiveOf } from '../../../core/model/spec/container.ts';
 import { fileAccessOf } from '../../../core/model/spec/fields.ts';
 import {
   imageLoginOf,
@@ -95,9 +94,6 @@ export function missingContents(
   for (const login of imageLogin === undefined ? [] : providersOf(state, imageLogin))
     if (!('username' in login.spec.digests && 'password' in login.spec.digests))
       missing.push(`username and password in secret ${login.name}`);
-  const archive = imageArchiveOf(spec);
-  if (archive !== undefined && artifactNamed(state, archive)?.folder)
-    missing.push(`an image archive in artifact ${archive}, which is a folder`);
   for (const { name, path } of bootArtifactsOf(spec))
     if (artifactNamed(state, name)?.folder)
       missing.push(`a file for spec.${path} in artifact ${name}, which is a folder`);
@@ -112,11 +108,9 @@ export function missingContents(
 
 type ArtifactUse = Omit<InstanceBlob, keyof BlobReference>;
 
-/** Lists the spec's artifacts, including seeds, and its image archive or a VM's boot files. */
+/** Lists the spec's artifacts, including seeds and a VM's boot files. */
 function artifactsOf(spec: UserOfContents): readonly ArtifactUse[] {
-  const name = imageArchiveOf(spec);
-  const program = name === undefined ? bootArtifactsOf(spec) : [{ name, path: IMAGE_ARCHIVE_PATH }];
-  return [...spec.artifacts, ...program, ...seedsOf(spec)];
+  return [...spec.artifacts, ...bootArtifactsOf(spec), ...seedsOf(spec)];
 }
 
 function seedsOf({ volumes = [] }: UserOfContents): readonly ArtifactUse[] {
@@ -173,7 +167,7 @@ export function withContents(all: Contents, declared: ServiceSpec, namespace: st
     return { ...spec, ...contents, variants: spec.variants.map(withoutNames) };
   if (spec.runtime === 'vm') return { ...spec, ...contents, ...WITHOUT_BOOT_FILES };
   return spec.runtime === 'container'
-    ? { ...spec, ...contents, imageLogin: undefined, imageArchive: undefined }
+    ? { ...spec, ...contents, imageLogin: undefined }
     : { ...spec, ...contents };
 }
 
@@ -184,7 +178,6 @@ export function withContents(all: Contents, declared: ServiceSpec, namespace: st
 const NAMING_FIELDS = [
   'artifacts',
   'imageLogin',
-  'imageArchive',
   ...Object.keys(WITHOUT_BOOT_FILES),
 ];
 
@@ -260,7 +253,8 @@ function secretUsesOf(spec: ServiceSpec): SecretUse[] {
     ...spec.secrets.map((use) => ({ ...use, isImageLogin: false })),
     ...plainSpecsOf(spec).flatMap((plain) => {
       const name = imageLoginOf(plain);
-      if (name === undefined) return [];
+      // Sites get a pinned image from their parent, so they need no login.
+      if (name === undefined || ('imageDigest' in plain && plain.imageDigest)) return [];
       return { name, onChange: 'none', isImageLogin: true, ...variantOf(plain) } as const;
     }),
     ...certificatesOf(spec).map((name) => {

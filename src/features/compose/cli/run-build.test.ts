@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseImageFacts } from './local-engine.ts';
+import { parseImageFacts } from './run-build.ts';
 
 function digestOf({ Cmd = ['serve'], id = 'a', layer = 'sha256:1' }): string {
   const Config = { Cmd, Image: `sha256:parent-of-${id}` };

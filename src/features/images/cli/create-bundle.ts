@@ -1,0 +1,136 @@
+/** Writes manifests to one file, with the images and artifacts that they contain or name. */
+import { createReadStream, createWriteStream } from 'node:fs';
+import { rename, rm } from 'node:fs/promises';
+import { text } from 'node:stream/consumers';
+import { pipeline } from 'node:stream/promises';
+import { createGzip } from 'node:zlib';
+import type { HookContext } from '../../../cli/feature.ts';
+import type { Manifest } from '../../../cli/manifest/parse-manifests.ts';
+import { UploadGuard } from '../../../cli/upload-guard.ts';
+import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
+import type { Resource } from '../../../core/kinds/kind.ts';
+import { encodeResource } from '../../../core/kinds/registry.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { type BlobReference, blobOf, type FileBlob, readFolder } from '../../../core/model/spec/artifact.ts';
+import { type TarEntry, writeTar } from '../../../formats/tar.ts';
+import { BlobClient } from '../../artifacts/cli/blob-client.ts';
+import { originsOf } from '../../artifacts/cli/sources.ts';
+import { readImageFiles } from '../core/contents.ts';
+import { normaliseImage } from '../core/names.ts';
+import { pinResource } from '../core/pin-specs.ts';
+import type { ImagePull, ImagePush } from '../core/schema.ts';
+import { BUNDLE_BLOBS, BUNDLE_INDEX } from '../formats/bundle.ts';
+import { ImageClient } from './image-client.ts';
+import { withoutPaths } from './push.ts';
+
+interface BundledFile {
+  readonly bytes: number;
+  readonly read: () => TarEntry['content'];
+}
+
+export class BundleWriter {
+  readonly images: ImagePush[] = [];
+  readonly #context: HookContext;
+  readonly #blobs: BlobClient;
+  readonly #resources: Resource[] = [];
+  /** By hash. */
+  readonly #files = new Map<string, BundledFile>();
+
+  constructor(context: HookContext) {
+    this.#context = context;
+    this.#blobs = new BlobClient(context.client.transport);
+  }
+
+  /** Without `architectures`, the bundle is for the nodes that the orchestrator knows. */
+  async add(manifest: Manifest, architectures: readonly string[] | undefined): Promise<void> {
+    const { resource } = manifest;
+    if (manifest.survey)
+      throw new CodedError('invalid_request', 'a bundle is for one site; remove x-tendril.perSite, and set the variables in .env');
+    const namespace = namespaceOf(resource.metadata.name);
+    const pulls: ImagePull[] = [];
+    await pinResource(resource, async ({ image, imageLogin }) => {
+      pulls.push({ namespace, name: normaliseImage(image), login: imageLogin && shortName(imageLogin), ifMissing: true });
+      return undefined;
+    });
+    for (const pull of pulls) await this.#addImage(pull, architectures);
+    for (const one of [manifest, ...(manifest.members ?? [])])
+      if (one.resource.kind === 'Artifact') await this.#addArtifact(one);
+    this.#resources.push({ ...resource, spec: withoutRegistry(resource.spec) });
+  }
+
+  /** The file is private, because manifests can contain secrets. Resolves to its size. */
+  async write(path: string): Promise<number> {
+    const draft = `${path}.part`;
+    // Flush the file, because a USB stick is often pulled as soon as the command exits.
+    const file = createWriteStream(draft, { mode: 0o600, flush: true });
+    try {
+      await pipeline(writeTar(this.#entries()), createGzip(), file);
+      await rename(draft, path);
+      return file.bytesWritten;
+    } catch (error) {
+      await rm(draft, { force: true }).catch(() => undefined);
+      if (error instanceof CodedError || !(error instanceof Error) || !('syscall' in error)) throw error;
+      throw new CodedError('invalid_request', `${path} cannot be written (${error.message})`);
+    }
+  }
+
+  async *#entries(): AsyncGenerator<TarEntry> {
+    const header = { kind: 'file', mode: 0o600, uid: 0, gid: 0, modifiedMs: 0, target: '' } as const;
+    const resources = this.#resources.map(encodeResource);
+    const index = Buffer.from(JSON.stringify({ format: 1, images: this.images, resources }));
+    yield { ...header, path: BUNDLE_INDEX, bytes: index.length, content: [index] };
+    for (const [hash, { bytes, read }] of this.#files)
+      yield { ...header, path: BUNDLE_BLOBS + hash, bytes, content: read() };
+  }
+
+  async #addImage(pull: ImagePull, wanted: readonly string[] | undefined): Promise<void> {
+    const { client, shell } = this.#context;
+    const { name, namespace } = pull;
+    if (this.images.some((one) => one.name === name && one.namespace === namespace)) return;
+    const images = new ImageClient(client.transport);
+    const { architectures, digest } = await images.pull(pull);
+    const platforms = new Map<string, ImagePush['platforms'][number]>();
+    for (const architecture of wanted ?? architectures) {
+      const contents = await images.download({ namespace, digest, architecture }, shell);
+      platforms.set(contents.sha256, withoutPaths(readImageFiles(await this.#addStoredFiles(contents))));
+    }
+    if (platforms.size === 0) throw new CodedError('invalid_request', `no known node can run ${name}; add --architecture`);
+    this.images.push({ namespace, name, platforms: [...platforms.values()] });
+  }
+
+  async #addArtifact({ contentsPath, resource }: Manifest): Promise<void> {
+    const { command, shell } = this.#context;
+    const spec = resource.spec as BlobReference; // the spec of an artifact
+    if (contentsPath === undefined) {
+      this.#addStored(spec);
+      if (spec.folder) await this.#addStoredFiles(spec);
+      return;
+    }
+    const guard = await UploadGuard.open(shell, command.optsWithGlobals());
+    for (const { blob, bytes } of await originsOf(guard, contentsPath, spec.folder)) {
+      const read = () => (typeof bytes === 'string' ? createReadStream(bytes) : [bytes]);
+      this.#files.set(blob.sha256, { bytes: blob.bytes, read });
+    }
+  }
+
+  async #addStoredFiles(folder: BlobReference) {
+    const files = readFolder(await text(this.#blobs.read(folder, 0)));
+    for (const file of files) this.#addStored(file);
+    return files;
+  }
+
+  #addStored(file: FileBlob): void {
+    this.#files.set(file.sha256, { bytes: file.bytes, read: () => this.#blobs.read(blobOf(file), 0) });
+  }
+}
+
+/** Removes what would make the site ask a registry, or need its login. */
+function withoutRegistry(spec: unknown): unknown {
+  const { imageLogin: _, imagePullPolicy: __, ...fields } = Object(spec);
+  const { directPull, image, resources, variants } = fields;
+  if (Array.isArray(resources))
+    return { ...fields, resources: resources.map((one) => ({ ...one, spec: withoutRegistry(one.spec) })) };
+  if (variants) return { ...fields, variants: variants.map(withoutRegistry) };
+  if (directPull) throw new CodedError('invalid_request', `${image} has directPull, so an offline site cannot start it`);
+  return fields;
+}

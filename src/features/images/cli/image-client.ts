@@ -1,0 +1,54 @@
+/** The routes for images (ADR 0104). */
+import { list, outcomeSchema } from '../../../api/schemas.ts';
+import { accept } from '../../../cli/api/accept.ts';
+import type { ApiTransport } from '../../../cli/api/transport.ts';
+import { showProgress } from '../../../cli/output/progress.ts';
+import type { Shell } from '../../../cli/shell.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+import { downloadStatusSchema, type ImageKey, type ImagePull, type ImagePush, imageViewSchema, missingFilesSchema, pulledImageSchema } from '../core/schema.ts';
+import { untilStored } from '../core/until-stored.ts';
+
+export class ImageClient {
+  readonly #transport: ApiTransport;
+
+  constructor(transport: ApiTransport) {
+    this.#transport = transport;
+  }
+
+  async list() {
+    return accept(list(imageViewSchema), await this.#transport.json('GET', '/v1/images')).items;
+  }
+
+  async findMissing(push: ImagePush): Promise<readonly string[]> {
+    return accept(missingFilesSchema, await this.#post('/missing', push)).missing;
+  }
+
+  async push(push: ImagePush) {
+    return accept(outcomeSchema, await this.#post('', push));
+  }
+
+  async pull(pull: ImagePull) {
+    return accept(pulledImageSchema, await this.#post('/pull', pull));
+  }
+
+  /** Waits until the orchestrator has the image, and returns the list of its files. */
+  async download(key: ImageKey, { stderr }: Pick<Shell, 'stderr'>): Promise<BlobReference> {
+    let summary = 'pulling image';
+    const progress = showProgress(stderr, () => ({ outline: summary, summary, obstacles: [] }));
+    const poll = async () => accept(downloadStatusSchema, await this.#post('/download', key));
+    return untilStored(poll, (text) => {
+      summary = text;
+      progress.changed();
+    }).finally(() => progress.end());
+  }
+
+  async delete(name: string): Promise<void> {
+    const query = new URLSearchParams({ namespace: this.#transport.namespace, name });
+    await this.#transport.json('DELETE', `/v1/images?${query}`);
+  }
+
+  #post(path: string, body: object): Promise<unknown> {
+    return this.#transport.json('POST', `/v1/images${path}`, { body, waitMs: limits.imageResolveMs });
+  }
+}

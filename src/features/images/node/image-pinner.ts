@@ -1,0 +1,190 @@
+/**
+ * Pins the images of requests. A manifest is pinned when it arrives, so that a dry run shows a tag
+ * that has moved, and its images are recorded just before it goes to the log.
+ *
+ *  - images/pinned-by-orchestrator: Every `imageDigest` that a request stores was resolved by this
+ *    orchestrator in the request's namespace, and has the signatures that the namespace requires.
+ */
+import { refusalError } from '../../../api/errors.ts';
+import { beyondAllowance, describeHostAccess, HOST_PERMISSIONS, hostAccessOf } from '../../../core/access/host-access.ts';
+import { namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
+import type { Resource } from '../../../core/kinds/kind.ts';
+import type { StoreSitePatches } from '../../../core/model/application-requests.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { ClientRequest } from '../../../core/model/requests.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { readPatch, type SitePatch, type SitePatches, withPatch } from '../../../core/model/spec/site-table-schema.ts';
+import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts';
+import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import { type ResourceLister, resourcesWith } from '../../../services/values/core/resolver.ts';
+import { withoutPatches } from '../../../services/values/core/site-patches.ts';
+import { formatImageId, type ImageId, ImageTable, type ResolvedImage } from '../core/image-table.ts';
+import { type ContainerProgram, containersOf, findImageUsers, programOfMember } from '../core/image-uses.ts';
+import { imageLimits } from '../core/limits.ts';
+import { normaliseImage } from '../core/names.ts';
+import { type FindDigest, pinPatch, pinResource, pinSpec } from '../core/pin-specs.ts';
+import type { ImageResolution, ImageResolver } from './image-resolver.ts';
+
+export interface ImagePinnerComponents {
+  readonly driver: Pick<OrchestratorDriver, 'core' | 'submit'>;
+  readonly resolver: ImageResolver;
+  /** Called for each image that a request is about to use. */
+  readonly onPinned: (image: ImageId, spec: ContainerProgram) => void;
+}
+
+/** All methods reject with a `CodedError`. */
+export class ImagePinner {
+  readonly #components: ImagePinnerComponents;
+  /** The latest resolutions that the table does not have yet, by `keyOf`. */
+  readonly #unrecorded = new Map<string, ResolvedImage>();
+
+  constructor(components: ImagePinnerComponents) {
+    this.#components = components;
+  }
+
+  /** `pending` will be applied along with the manifest, and may contain its logins. */
+  async pinManifest(resource: Resource, pending: readonly ClientRequest[]): Promise<Resource> {
+    const warnings = new Set<string>();
+    const resources = resourcesWith(this.#components.driver.core.state, pending);
+    const find = this.#createFinder(namespaceOf(resource.metadata.name), resources, warnings);
+    const pinned = await pinResource(resource, find);
+    return warnings.size > 0 ? { ...pinned, warning: [...warnings].join('; ') } : pinned;
+  }
+
+  /** Resolves to the request to propose. */
+  async prepare(request: ClientRequest): Promise<ClientRequest> {
+    if (request.type === 'storeSitePatches') return this.#preparePatches(request);
+    if (request.type === 'submitRuns') return this.#prepareRuns(request);
+    if (request.type === 'applyService' || request.type === 'applyResource') {
+      const program = programOfMember(request);
+      if (program) await this.#admit(namespaceOf(request.name), program);
+    }
+    return request;
+  }
+
+  async #prepareRuns(request: Extract<ClientRequest, { type: 'submitRuns' }>) {
+    const works = [...request.works];
+    /** The index of each pinned work. Runs of different namespaces cannot share one. */
+    const indexes = new Map<string, number>();
+    const runs = [];
+    for (const run of request.runs) {
+      const { id, work: at = -1 } = run;
+      const [namespace, work] = [namespaceOfId(id), request.works[at]];
+      const key = `${namespace} ${at}`;
+      if (work && !indexes.has(key)) {
+        const program = await pinSpec(work.program, this.#createFinder(namespace));
+        await this.#admit(namespace, program);
+        const index = works[at] === work ? at : works.length;
+        works[index] = { ...work, program };
+        indexes.set(key, index);
+      }
+      runs.push(work ? { ...run, work: indexes.get(key) } : run);
+    }
+    return { ...request, works, runs };
+  }
+
+  /** A wrong image in one site's values skips that site, instead of blocking the others. */
+  async #preparePatches(request: StoreSitePatches): Promise<StoreSitePatches> {
+    const namespace = namespaceOf(request.name);
+    const find = this.#createFinder(namespace);
+    // Changing a value is not a release, so it does not look for a newer `latest`.
+    const findKnown: FindDigest = ({ imagePullPolicy: policy, ...fields }) =>
+      find({ ...fields, imagePullPolicy: policy === 'never' ? policy : 'if-missing' });
+    const pin = async (base: ServiceSpec, text: string) => {
+      try {
+        const patch = await pinPatch(base, text, findKnown);
+        if (readPatch(patch).fields)
+          await this.#admit(namespace, withPatch(withoutPatches(base), readPatch(patch)));
+        return patch;
+      } catch (error) {
+        if (!(error instanceof CodedError) || !LASTING_ERRORS.includes(error.code)) throw error;
+        return JSON.stringify({ problem: `cannot run the project: ${error.message}` } satisfies SitePatch);
+      }
+    };
+    const patches: Record<string, SitePatches> = {};
+    for (const [service, list] of Object.entries(request.patches)) {
+      const base = this.#components.driver.core.state.services.get(service)?.declared;
+      if (!base) throw new CodedError('conflict', `service ${service} has changed`);
+      patches[service] = await Promise.all(
+        list.map(async ({ patch, paths }) => ({ patch: await pin(base, patch), paths })),
+      );
+    }
+    return { ...request, patches };
+  }
+
+  /** The finder resolves each name once, so that a moving tag cannot split an application. */
+  #createFinder(namespace: string, resources?: ResourceLister, warnings?: Set<string>): FindDigest {
+    const resolutions = new Map<string, Promise<ImageResolution>>();
+    return async ({ image: name, imageLogin, imagePullPolicy }) => {
+      const key = JSON.stringify([normaliseImage(name), imageLogin, imagePullPolicy]);
+      const query = { namespace, image: name, imageLogin, imagePullPolicy, resources };
+      const resolution = resolutions.get(key) ?? this.#components.resolver.resolve(query);
+      resolutions.set(key, resolution);
+      const { image, warning } = await resolution;
+      if (warning) warnings?.add(warning);
+      if (image && !image.pushedWith) this.#unrecorded.set(keyOf(image, name), image);
+      const [oldest = ''] = this.#unrecorded.keys();
+      if (this.#unrecorded.size > imageLimits.images) this.#unrecorded.delete(oldest);
+      return image?.digest;
+    };
+  }
+
+  /** Checks the pinned images of a program, and records the new ones. */
+  async #admit(namespace: string, program: ServiceSpec): Promise<void> {
+    const { driver, onPinned, resolver } = this.#components;
+    for (const spec of containersOf(program)) {
+      if (spec.imageDigest === undefined) {
+        this.#requireNoKeys(namespace, spec);
+        continue;
+      }
+      const id = { namespace, digest: spec.imageDigest };
+      const key = keyOf(id, spec.image);
+      const stored = driver.core.state.part(ImageTable).get(id);
+      const image = this.#unrecorded.get(key) ?? stored;
+      if (!image) throw new CodedError('unavailable', `${spec.image} has just been removed`);
+      resolver.requireSignature(image);
+      this.#checkPusher(image, spec);
+      if (this.#needsRecord(image)) {
+        const outcome = await driver.submit({ type: 'tagImage', image });
+        if (!outcome.ok) throw refusalError(outcome.error);
+      }
+      this.#unrecorded.delete(key);
+      onPinned(id, spec);
+    }
+  }
+
+  /** An unused image is recorded again, so that it is not removed before the request commits. */
+  #needsRecord(image: ResolvedImage): boolean {
+    const { state } = this.#components.driver.core;
+    const stored = state.part(ImageTable).get(image);
+    if (!stored?.tags.includes(image.name)) return stored !== image;
+    if (stored.login !== image.login || stored.signedBy.length < image.signedBy.length) return true;
+    return !image.pushedWith && !findImageUsers(state).has(formatImageId(image));
+  }
+
+  #requireNoKeys(namespace: string, { image }: ContainerProgram): void {
+    const index = accessIndexOf(this.#components.driver.core.state);
+    if (index.requirementsOf({ namespace, level: 0 }).some(({ require }) => require?.imageKeys?.length))
+      throw new CodedError('image_unsigned', `${image} would come from a node's engine, unverified`);
+  }
+
+  /** Otherwise a team could push its own `nginx`, and wait for a privileged service to use it. */
+  #checkPusher({ name, namespace, pushedWith }: ResolvedImage, spec: ContainerProgram): void {
+    if (!pushedWith) return;
+    const index = accessIndexOf(this.#components.driver.core.state);
+    const lacking = beyondAllowance(hostAccessOf(spec), index.allowanceOf({ namespace, level: 0 })).find(
+      ({ kind }) => !pushedWith.includes(HOST_PERMISSIONS[kind]),
+    );
+    if (lacking)
+      throw new CodedError(
+        'forbidden',
+        `${name} was pushed by a user who may not grant ${describeHostAccess(lacking)}; push or pull the image yourself`,
+      );
+  }
+}
+
+const LASTING_ERRORS = ['forbidden', 'image_invalid', 'image_not_found', 'image_refused', 'image_unsigned'];
+
+function keyOf(id: ImageId, name: string): string {
+  return `${formatImageId(id)} ${normaliseImage(name)}`;
+}

@@ -1,0 +1,134 @@
+/** Decides which digest an image name stands for in a namespace. It changes no state. */
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { ImagePullPolicy } from '../../../core/model/spec/container.ts';
+import type { SecretCipher, SecretValues } from '../../../core/model/spec/secrets.ts';
+import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts';
+import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+import { sha256 } from '../../../drivers/sha256.ts';
+import { providersOf } from '../../../services/reconcile/core/contents.ts';
+import type { ResourceLister } from '../../../services/values/core/resolver.ts';
+import { ImageTable, type ResolvedImage } from '../core/image-table.ts';
+import { locateImage, normaliseImage } from '../core/names.ts';
+import { indexOrManifestSchema, listPlatforms, ociConfigSchema, parseDocument } from '../core/oci.ts';
+import { NoRouteToRegistry, type Registries, RegistryClient, type RegistryLogin } from './registry-client.ts';
+import { findSigningKeys } from './signatures.ts';
+
+export interface ImageResolverComponents {
+  readonly core: Pick<Orchestrator, 'state'>;
+  readonly registries: Registries;
+  /** Returns null while this replica does not hold the voters' key. */
+  readonly cipher: () => SecretCipher | null;
+}
+
+export interface ImageQuery {
+  readonly namespace: string;
+  readonly image: string;
+  /** The full name of a Secret. */
+  readonly imageLogin?: string | undefined;
+  readonly imagePullPolicy?: ImagePullPolicy | undefined;
+  /** The resources as they will be once the current request has been applied. */
+  readonly resources?: ResourceLister | undefined;
+}
+
+export interface ImageResolution {
+  /** Undefined if the engines of the nodes have to provide the image. */
+  readonly image?: ResolvedImage | undefined;
+  readonly warning?: string;
+}
+
+/** All methods reject with a `CodedError`. */
+export class ImageResolver {
+  readonly #components: ImageResolverComponents;
+
+  constructor(components: ImageResolverComponents) {
+    this.#components = components;
+  }
+
+  /** Prefers the namespace's own tag, as an engine prefers the image that it already has. */
+  async resolve(query: ImageQuery): Promise<ImageResolution> {
+    const { core, registries } = this.#components;
+    const { image: name, imagePullPolicy: policy, namespace } = query;
+    const table = core.state.part(ImageTable);
+    const known = table.findTagged(namespace, normaliseImage(name));
+    const isMoving = locateImage(name).version === 'latest' && !known?.pushedWith;
+    const isCurrent = known && (policy === undefined ? !isMoving : policy !== 'always');
+    if (isCurrent || policy === 'never' || !registries.allows(name))
+      return { image: known && (await this.#complete(known, query)) };
+    try {
+      return { image: await this.pull(query) };
+    } catch (error) {
+      if (!(error instanceof CodedError) || error.code !== 'image_unavailable') throw error;
+      if (known)
+        return { image: await this.#complete(known, query), warning: `using the stored ${name}. ${error.message}` };
+      // A registry that has worked before is only down, which must not make sites pull directly.
+      const { host } = locateImage(name);
+      const hasWorked = table.all(namespace).some((one) => !one.pushedWith && locateImage(one.name).host === host);
+      if (hasWorked || !(error instanceof NoRouteToRegistry)) throw error;
+      return { warning: `${host} is unreachable, so each node's engine must provide ${name}` };
+    }
+  }
+
+  /** Asks the registry, whatever the namespace has. */
+  async pull(query: ImageQuery): Promise<ResolvedImage> {
+    const { namespace } = query;
+    const name = normaliseImage(query.image);
+    const client = this.connect(query);
+    const { digest, text } = await client.read('manifests', locateImage(name).version);
+    const document = parseDocument(indexOrManifestSchema, text, `the manifest of ${name}`);
+    const platforms = 'manifests' in document ? listPlatforms(document.manifests) : [];
+    if ('config' in document) {
+      const config = await client.read('blobs', document.config.digest);
+      const { architecture } = parseDocument(ociConfigSchema, config.text, `the configuration of ${name}`);
+      platforms.push({ architecture, manifest: digest });
+    }
+    if (platforms.length === 0) throw new CodedError('image_invalid', `${name} is not for Linux`);
+    const known = this.#components.core.state.part(ImageTable).get({ namespace, digest });
+    return this.#complete({ signedBy: [], ...known, namespace, digest, name, platforms }, query);
+  }
+
+  /** Throws `image_unsigned` if the namespace requires a signature that the image lacks. */
+  requireSignature(image: ResolvedImage): void {
+    if (this.#lackingKeys(image).length === 0) return;
+    const problem = image.pushedWith
+      ? 'was pushed, so it has no signature'
+      : `has no signature by a key of namespace ${image.namespace}`;
+    throw new CodedError('image_unsigned', `${image.name} ${problem}`);
+  }
+
+  connect(query: ImageQuery, signal = AbortSignal.timeout(limits.imageResolveMs)) {
+    const init = { image: query.image, login: this.#readLogin(query), signal };
+    return new RegistryClient(this.#components.registries, init);
+  }
+
+  /** Adds the query's name and login, and the signatures that the namespace requires. */
+  async #complete(known: ResolvedImage, query: ImageQuery): Promise<ResolvedImage> {
+    const { digest, namespace, platforms, pushedWith } = known;
+    const keys = pushedWith ? [] : this.#lackingKeys(known);
+    const found = keys.length > 0 ? await findSigningKeys(this.connect(query), digest, keys) : [];
+    const signedBy = [...known.signedBy, ...found.map(sha256)];
+    const [name, login] = [normaliseImage(query.image), query.imageLogin ?? known.login];
+    const image = { namespace, digest, name, platforms, login, pushedWith, signedBy };
+    this.requireSignature(image);
+    return image;
+  }
+
+  #lackingKeys({ namespace, signedBy }: ResolvedImage): string[] {
+    return accessIndexOf(this.#components.core.state)
+      .requirementsOf({ namespace, level: 0 })
+      .map(({ require }) => require?.imageKeys ?? [])
+      .filter((keys) => !keys.some((key) => signedBy.includes(sha256(key))))
+      .flat();
+  }
+
+  #readLogin({ image, imageLogin, resources }: ImageQuery): RegistryLogin | null {
+    if (imageLogin === undefined) return null;
+    const providers = providersOf(resources ?? this.#components.core.state, imageLogin);
+    const secret = providers.find(({ name }) => name === imageLogin) ?? providers[0];
+    if (!secret) throw new CodedError('image_refused', `${image}: secret ${imageLogin} does not exist`);
+    const cipher = this.#components.cipher();
+    if (!cipher) throw new CodedError('unavailable', 'this replica cannot open secrets yet');
+    const [{ password = '', username = '' } = {}] = JSON.parse(cipher.open(secret.spec.text)) as SecretValues[];
+    return { username, password };
+  }
+}

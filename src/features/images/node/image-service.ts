@@ -1,0 +1,164 @@
+/** The images of an orchestrator's replica: its own from registries and users, and its parent's. */
+import { refusalError } from '../../../api/errors.ts';
+import { must } from '../../../core/base/assert.ts';
+import { fullName } from '../../../core/base/namespaces.ts';
+import { canonicalArchitecture } from '../../../core/capacity/architecture.ts';
+import type { Resource } from '../../../core/kinds/kind.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { ClientRequest } from '../../../core/model/requests.ts';
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+import { sha256 } from '../../../drivers/sha256.ts';
+import type { ReplicaFeatureComponents } from '../../../server/orchestrator/replica-feature.ts';
+import type { ArtifactService } from '../../artifacts/node/artifact-service.ts';
+import type { ImageBackend } from '../api/routes.ts';
+import { formatImageId, type ImageId, type ImagePlatform, type ImageRecord, ImageTable, type ResolvedImage } from '../core/image-table.ts';
+import { type ContainerProgram, findAssignedImages } from '../core/image-uses.ts';
+import { choosePlatform, normaliseImage } from '../core/names.ts';
+import type { DownloadStatus, ImageKey, ImagePull, ImagePush, ImageView } from '../core/schema.ts';
+import { listImages, listNodeArchitectures, type StoredParentImage } from '../core/views.ts';
+import type { ImageIndex } from './image-index.ts';
+import { ImagePinner } from './image-pinner.ts';
+import { ImageResolver } from './image-resolver.ts';
+import { ImageStore } from './image-store.ts';
+import { ParentImages } from './parent-images.ts';
+import { Registries } from './registry-client.ts';
+import { type ReportProgress, SharedDownloads } from './shared-downloads.ts';
+
+export interface ImageServiceComponents
+  extends Pick<ReplicaFeatureComponents, 'clock' | 'core' | 'driver' | 'identity' | 'parent'> {
+  readonly blobs: ArtifactService;
+  readonly index: ImageIndex;
+  /** Aborts the downloads from registries. */
+  readonly stopped: AbortSignal;
+}
+
+/** Lets the request that pins an image commit first, because it may contain the login. */
+const PREFETCH_DELAY_MS = 1_000;
+
+export class ImageService implements ImageBackend {
+  readonly pinner: ImagePinner;
+  readonly #components: ImageServiceComponents;
+  readonly #resolver: ImageResolver;
+  readonly #store: ImageStore;
+  readonly #pulls: SharedDownloads;
+  readonly #fromParent: ParentImages;
+
+  /** `directory` is the machine's data directory. */
+  constructor(components: ImageServiceComponents, directory: string) {
+    const { blobs, clock, core, driver, identity, index, parent } = components;
+    const registries = new Registries(clock, process.env);
+    const resolver = new ImageResolver({ core, registries, cipher: () => identity.cipher });
+    const onPinned = (image: ImageId, spec: ContainerProgram) =>
+      clock.startTimer(PREFETCH_DELAY_MS, () => this.#prefetch(image, spec));
+    this.pinner = new ImagePinner({ driver, resolver, onPinned });
+    this.#components = components;
+    this.#resolver = resolver;
+    this.#store = new ImageStore(components, directory);
+    this.#pulls = new SharedDownloads(clock);
+    this.#fromParent = new ParentImages({ clock, index, files: blobs.files, request: (...call) => parent.request(...call) });
+  }
+
+  pinManifest(resource: Resource, pending: readonly ClientRequest[]): Promise<Resource> {
+    return this.pinner.pinManifest(resource, pending);
+  }
+
+  async list(): Promise<readonly ImageView[]> {
+    const { blobs, clock, core, index } = this.#components;
+    const downloaded = new Map<string, StoredParentImage>();
+    for (const { architecture, contents, ...image } of index.used) {
+      const stored = downloaded.get(formatImageId(image))?.stored ?? [];
+      if (await blobs.has(contents)) stored.push({ architecture, bytes: await blobs.sizeOf(contents) });
+      downloaded.set(formatImageId(image), { ...image, stored });
+    }
+    return listImages(core.viewContext(clock.nowMs()), [...downloaded.values()]);
+  }
+
+  listFiles(namespace: string) {
+    return this.#store.listFiles(namespace);
+  }
+
+  async assemble({ name, namespace, platforms: pushed }: ImagePush): Promise<ResolvedImage> {
+    const platforms: ImagePlatform[] = [];
+    for (const one of pushed) platforms.push(await this.#store.assemble(name, one));
+    if (new Set(platforms.map(({ architecture }) => architecture)).size < platforms.length)
+      throw new CodedError('image_invalid', `${name} has several images for one architecture`);
+    // This text is not JSON, so no manifest in a registry can have the same digest.
+    const hashes = platforms.map(({ contents }) => contents?.sha256).sort();
+    const digest = `sha256:${sha256(`pushed ${hashes.join()}`)}`;
+    return { namespace, digest, name: normaliseImage(name), platforms, signedBy: [] };
+  }
+
+  async resolve({ ifMissing, login, name, namespace }: ImagePull) {
+    const table = this.#components.core.state.part(ImageTable);
+    const known = table.findTagged(namespace, normaliseImage(name));
+    const imageLogin = login === undefined ? known?.login : fullName(login, namespace);
+    const image = ifMissing && known ? known : await this.#resolver.pull({ namespace, image: name, imageLogin });
+    return { image, isNew: image !== known, architectures: this.#listArchitectures(image) };
+  }
+
+  async download(key: ImageKey): Promise<DownloadStatus> {
+    const image = this.#components.core.state.part(ImageTable).get(key);
+    if (!image)
+      return { state: 'failed', code: 'image_not_found', what: `${key.digest}; apply the service again` };
+    const platform = choosePlatform(image.platforms, key.architecture);
+    if (!platform) {
+      const offered = image.platforms.map(({ architecture }) => architecture).join(', ');
+      return { state: 'failed', code: 'node_unsuitable', what: `${image.name} is for ${offered}, not ${key.architecture}` };
+    }
+    const { architecture, contents } = platform;
+    return this.#pulls.poll({ ...key, architecture }, async (report) => {
+      if (!contents) return this.#pull(image, platform, report);
+      // If no replica has the files any more, the registry may.
+      return this.#components.blobs.obtain(contents).then(
+        () => contents,
+        (error) => (platform.manifest ? this.#pull(image, platform, report) : Promise.reject(error)),
+      );
+    });
+  }
+
+  async downloadFor(child: string, key: ImageKey): Promise<DownloadStatus> {
+    const uses = findAssignedImages(this.#components.core.state, child).filter(
+      (one) => formatImageId(one) === formatImageId(key),
+    );
+    const inherited = uses.find(({ isOwn }) => !isOwn);
+    if (inherited) return this.#fromParent.poll(key, inherited.name);
+    if (uses.length > 0) return this.download(key);
+    // The child may be about to learn of a newer version, so this must not count as a bad release.
+    return { state: 'failed', code: 'image_unavailable', what: `it is not assigned to ${child}` };
+  }
+
+  async #pull(
+    { digest, login, name, namespace }: ImageRecord,
+    listed: ImagePlatform,
+    report: ReportProgress,
+  ): Promise<BlobReference> {
+    const { driver, stopped } = this.#components;
+    const client = this.#resolver.connect({ namespace, image: name, imageLogin: login }, stopped);
+    const manifest = must(listed.manifest, 'the manifest of an image from a registry');
+    const { contents, sizes } = await this.#store.download(client, namespace, manifest, report);
+    const platform = { ...listed, contents, sizes };
+    const outcome = await driver.submit({ type: 'storeImagePlatform', namespace, digest, platform });
+    if (!outcome.ok) throw refusalError(outcome.error);
+    return must(contents, 'the contents of a downloaded image');
+  }
+
+  /** A site may be offline for a month, by when the registry may have deleted the image. */
+  #prefetch(id: ImageId, { placement }: ContainerProgram): void {
+    const { core, stopped } = this.#components;
+    const image = core.state.part(ImageTable).get(id);
+    if (!image || stopped.aborted || !core.leads) return;
+    const named = placement.architecture.map(canonicalArchitecture);
+    for (const architecture of named.length > 0 ? named : this.#listArchitectures(image))
+      void this.download({ ...id, architecture });
+  }
+
+  #listArchitectures({ platforms }: ResolvedImage): string[] {
+    const { clock, core } = this.#components;
+    if (platforms.length === 1 || platforms.every(({ contents }) => contents))
+      return platforms.map(({ architecture }) => architecture);
+    const chosen = listNodeArchitectures(core.viewContext(clock.nowMs())).flatMap(
+      (architecture) => choosePlatform(platforms, architecture)?.architecture ?? [],
+    );
+    return [...new Set(chosen)];
+  }
+}

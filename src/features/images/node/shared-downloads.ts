@@ -1,0 +1,66 @@
+/** Runs each download once, however many instances or children wait for it. */
+import { Condition } from '../../../async/condition.ts';
+import { roundBytes } from '../../../core/base/quantity.ts';
+import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { DOWNLOAD_ERRORS, type DownloadStatus, type ImageKey } from '../core/schema.ts';
+
+export type ReportProgress = (progress: string) => void;
+
+/** How long a poll waits for the outcome. Each new progress text costs a report on the uplink. */
+const POLL_MS = 3_000;
+/** How long a failure is reported to further polls, before the download is tried again. */
+const FAILURE_KEPT_MS = { invalid: 60_000, other: 1_000 };
+
+export class SharedDownloads {
+  readonly #clock: Clock;
+  readonly #changed = new Condition();
+  readonly #downloads = new Map<string, { status: DownloadStatus; expiresAtMs: number }>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Starts the download unless it is running, and waits briefly for its outcome. Never rejects. */
+  async poll(
+    { architecture, digest, namespace }: ImageKey,
+    run: (report: ReportProgress) => Promise<BlobReference>,
+  ): Promise<DownloadStatus> {
+    for (const [key, { expiresAtMs }] of this.#downloads)
+      if (expiresAtMs <= this.#clock.elapsedMs()) this.#downloads.delete(key);
+    const key = `${namespace} ${digest} ${architecture}`;
+    const download = this.#downloads.get(key) ?? this.#start(run);
+    this.#downloads.set(key, download);
+    await this.#changed.waitUntil(this.#clock, POLL_MS, () => download.status.state !== 'downloading');
+    return download.status;
+  }
+
+  #start(run: (report: ReportProgress) => Promise<BlobReference>) {
+    const first: DownloadStatus = { state: 'downloading', progress: '' };
+    const download = { status: first as DownloadStatus, expiresAtMs: Number.POSITIVE_INFINITY };
+    const end = (status: DownloadStatus, keptMs: number) => {
+      Object.assign(download, { status, expiresAtMs: this.#clock.elapsedMs() + keptMs });
+      this.#changed.notifyAll();
+    };
+    run((progress) => Object.assign(first, { progress })).then(
+      (contents) => end({ state: 'stored', contents }, 0),
+      (error: unknown) => {
+        const failure = failureOf(error);
+        end(failure, FAILURE_KEPT_MS[failure.code === 'image_invalid' ? 'invalid' : 'other']);
+      },
+    );
+    return download;
+  }
+}
+
+function failureOf(error: unknown): Extract<DownloadStatus, { state: 'failed' }> {
+  const message = error instanceof Error ? error.message : String(error);
+  const code = DOWNLOAD_ERRORS.find((one) => error instanceof CodedError && error.code === one);
+  const what = code ? withoutTitle(code, message) : message;
+  return { state: 'failed', code: code ?? 'image_unavailable', what };
+}
+
+export function formatProgress(verb: string, receivedBytes: number, totalBytes: number): string {
+  return `${verb} image: ${roundBytes(receivedBytes)} of ${roundBytes(totalBytes)}`;
+}
