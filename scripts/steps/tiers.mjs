@@ -16,6 +16,7 @@ const TIERS = [
   { prefix: 'src/adapters/mqtt/', tier: 'main' },
   { prefix: 'src/adapters/native/', tier: 'main' },
   { prefix: 'src/adapters/nftables/', tier: 'main' },
+  { prefix: 'src/adapters/oci/', tier: 'main' },
   { prefix: 'src/adapters/os-meter/', tier: 'main' },
   { prefix: 'src/adapters/ss/', tier: 'main' },
   { prefix: 'src/adapters/streams/', tier: 'main' },

@@ -26,6 +26,16 @@ export interface TarEntry extends TarHeader {
   readonly content: AsyncIterable<Uint8Array> | readonly Uint8Array[];
 }
 
+/** A header with everything that an image layer needs. Its strings have one character per byte. */
+export interface RawTarHeader extends TarHeader {
+  /** The type flag, such as `6` for a named pipe. */
+  readonly type: string;
+  /** The pax records, which include extended attributes and exact times. */
+  readonly records: Readonly<Record<string, string>>;
+}
+
+export type RawTarEntry = RawTarHeader & TarEntry;
+
 const BLOCK = 512;
 const NAME_BYTES = 100;
 const TYPES = { file: '0', hardlink: '1', symlink: '2', folder: '5', other: '6' } as const;
@@ -77,6 +87,17 @@ export function formatHeader(header: TarHeader): Buffer {
   return Buffer.concat([first, pax, paddingOf(pax.length), own]);
 }
 
+/** Encodes a header whose path and link target are in pax records. Device numbers are always 0. */
+export function formatRawHeader(header: RawTarHeader): Buffer {
+  const { path, target, type } = header;
+  const records = Object.entries({ ...header.records, path, ...(target && { linkpath: target }) });
+  const lines = records.map(([key, value]) => paxRecord(key, value, 'latin1'));
+  const pax = Buffer.from(lines.join(''), 'latin1');
+  const unnamed = { ...header, path: 'pax', target: '' };
+  const first = formatBlock({ ...unnamed, bytes: pax.length }, 'x');
+  return Buffer.concat([first, pax, paddingOf(pax.length), formatBlock(unnamed, type)]);
+}
+
 export function paddingOf(bytes: number): Buffer {
   return Buffer.alloc((BLOCK - (bytes % BLOCK)) % BLOCK);
 }
@@ -86,9 +107,16 @@ export function paddingOf(bytes: number): Buffer {
  * is corrupt or truncated.
  */
 export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<TarEntry> {
+  const decode = (raw: string) => Buffer.from(raw, 'latin1').toString();
+  for await (const { type: _type, records: _records, ...entry } of readRawTar(archive))
+    yield { ...entry, path: decode(entry.path), target: decode(entry.target) };
+}
+
+/** Like `readTar`, but preserves pax records, and names that are not valid UTF-8. */
+export async function* readRawTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<RawTarEntry> {
   const incomplete = () => new CodedError('runtime_failed', 'the archive is incomplete');
   const reader = new ChunkReader(archive, incomplete);
-  let extended: Partial<TarHeader> = {};
+  let extended: Partial<RawTarHeader> = {};
   for (let block = await reader.take(BLOCK); !isEnd(block); block = await reader.take(BLOCK)) {
     const type = textIn(block, 156, 1);
     const isExtension = /^[xgLK]$/.test(type);
@@ -134,12 +162,14 @@ function formatBlock(header: TarHeader, type: string): Buffer {
   return block;
 }
 
-function parseBlock(block: Buffer, type: string): TarHeader {
+function parseBlock(block: Buffer, type: string): RawTarHeader {
   // GNU tar stores other fields in place of the prefix, and has a space after `ustar`.
   const prefix = textIn(block, 257, 6) === 'ustar' ? textIn(block, 345, 155) : '';
   const device = DEVICE_TYPES[type];
   return {
     path: `${prefix && `${prefix}/`}${textIn(block, 0, NAME_BYTES)}`,
+    type,
+    records: {},
     kind: KINDS[type] ?? 'other',
     mode: numberIn(block, 100, 8),
     uid: numberIn(block, 108, 8),
@@ -151,20 +181,22 @@ function parseBlock(block: Buffer, type: string): TarHeader {
   };
 }
 
-function parseExtension(type: string, content: Buffer): Partial<TarHeader> {
+function parseExtension(type: string, content: Buffer): Partial<RawTarHeader> {
   if (type === 'L') return { path: textIn(content, 0, content.length) };
   if (type === 'K') return { target: textIn(content, 0, content.length) };
   const found = new Map<string, string>();
   for (let at = 0; type === 'x' && at < content.length; ) {
     const length = Number.parseInt(content.toString('latin1', at, at + 20), 10);
-    const record = length > 0 ? content.toString('utf8', at, at + length) : '';
+    const record = length > 0 ? content.toString('latin1', at, at + length) : '';
     const [, key, value = ''] = /^\d+ ([^=]+)=(.*)\n$/s.exec(record) ?? [];
     if (key === undefined) throw damaged();
     found.set(key, value);
     at += length;
   }
-  const { path, linkpath, size, uid, gid } = Object.fromEntries(found);
+  const records = Object.fromEntries(found);
+  const { path, linkpath, size, uid, gid } = records;
   return {
+    records,
     ...(path && { path }),
     ...(linkpath && { target: linkpath }),
     ...(size && { bytes: Number(size) }),
@@ -174,7 +206,7 @@ function parseExtension(type: string, content: Buffer): Partial<TarHeader> {
 }
 
 function textIn(block: Buffer, at: number, length: number): string {
-  return block.toString('utf8', at, at + length).split('\0', 1)[0] ?? '';
+  return block.toString('latin1', at, at + length).split('\0', 1)[0] ?? '';
 }
 
 /**
@@ -193,10 +225,10 @@ function writeNumber(block: Buffer, at: number, length: number, value: number): 
 }
 
 /** Formats a pax record as `LENGTH KEY=VALUE\n`, where the length includes its own digits. */
-function paxRecord(key: string, value: string): string {
+function paxRecord(key: string, value: string, encoding: BufferEncoding = 'utf8'): string {
   const rest = ` ${key}=${value}\n`;
-  let length = Buffer.byteLength(rest);
-  while (Buffer.byteLength(`${length}${rest}`) !== length)
-    length = Buffer.byteLength(`${length}${rest}`);
+  let length = Buffer.byteLength(rest, encoding);
+  while (Buffer.byteLength(`${length}${rest}`, encoding) !== length)
+    length = Buffer.byteLength(`${length}${rest}`, encoding);
   return `${length}${rest}`;
 }

@@ -39,6 +39,14 @@ export const containerLimits = {
    * evade.
    */
   imagePathBytes: 3_072,
+  /** Distinct layers of an unpacked image. Protects the mount options, which must fit in a page. */
+  unpackedLayers: 128,
+  /** Files, folders and links in one layer. Protects the inodes of a node's disk. */
+  layerEntries: 1_000_000,
+  /** Size of the index of a layer's folders and symbolic links. Protects memory. */
+  layerIndexBytes: 64 * 1024 * 1024,
+  /** Disk space that unpacking a layer leaves free. Protects the running instances. */
+  layerReserveBytes: 256 * 1024 * 1024,
   /**
    * Time for a response from the container engine. Protects tendril from an engine that hangs. An
    * engine under load on an SD card can be slow.
