@@ -3,8 +3,7 @@
  * It has to be a private engine.
  */
 
-import { execFileSync } from 'node:child_process';
-import { mkdtemp, readFile, readlink, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, readlink, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -13,13 +12,11 @@ import { ContainerRuntime } from '../../src/adapters/docker/container-runtime.ts
 import { diagnoseEngine } from '../../src/adapters/docker/engine/diagnose-engine.ts';
 import { components } from '../../src/adapters/docker/testing.ts';
 import { VirtualClock } from '../../src/adapters/memory/clock.ts';
-import { hashOf } from '../../src/cli/file-hash.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';
-import { IMAGE_ARCHIVE_PATH as path } from '../../src/core/model/spec/container.ts';
 import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import type { Client } from '../../src/ports/network-rules.ts';
 import type { StartRequest } from '../../src/ports/runtime.ts';
-import { type EngineRig, writeBusyboxTar } from '../rig/docker.ts';
+import type { EngineRig } from '../rig/docker.ts';
 import { freePort } from '../rig/free-port.ts';
 import { type RegistryRig, startRegistryRig } from '../rig/registry.ts';
 import { containerFixture } from './container-fixture.ts';
@@ -52,26 +49,10 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
     };
   }
 
-  async function archiveRequest(id: string, wanted: string, source: string): Promise<StartRequest> {
-    const request = requestOf(id, { image: wanted }, { artifacts: [{ path, source }] });
-    const blobs = [{ name: 'saved', path, folder: false, ...(await hashOf(source)) }];
-    const { assignment } = request;
-    return { ...request, assignment: { ...assignment, spec: { ...assignment.spec, blobs } } };
-  }
-
   /** Starts the instance, and returns the output of the script in it. */
   async function run(request: StartRequest, script = 'cat /etc/release'): Promise<string> {
     await node.runtime.start(request);
     return (await node.execute(request, script)).lines.join('\n');
-  }
-
-  /** The engine does not keep the image. */
-  async function save(saved: string, release: string): Promise<string> {
-    const file = join(directory, `${release}.tar`);
-    await rig.makeBusyboxImage(saved, release);
-    await rig.docker('save', '--output', file, saved);
-    await rig.docker('rmi', saved);
-    return file;
   }
 
   const failure = (code: string, message: RegExp) => ({
@@ -189,73 +170,6 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       await registry.stop();
       expect(await run(requestOf('a-2', fields))).toBe(directory);
       expect(warnings).toEqual([expect.stringMatching(/^using the image.*connection refused/)]);
-    });
-
-    it('docker/shared-transfer: loads an archive once, and keeps the images of two archives apart', async () => {
-      const [first, second] = [await save('saved:1', 'first'), await save('saved:1', 'second')];
-      const again = await archiveRequest('a-3', 'saved:1', first);
-      expect(await run(await archiveRequest('a-1', 'saved:1', first))).toBe('first');
-      expect(await run(await archiveRequest('a-2', 'saved:1', second))).toBe('second');
-      await node.restart();
-      await rm(first);
-      expect(await run(again)).toBe('first');
-    });
-
-    it('docker/archive-keeps-tags: an archive gives its image to no other service that names it', async () => {
-      const [taken, free] = [await save('taken:1', 'forged'), await save('free:1', 'private')];
-      await rig.makeBusyboxImage('taken:1', 'genuine');
-      expect(await run(await archiveRequest('a-1', 'taken:1', taken))).toBe('forged');
-      expect(await run(requestOf('a-2', { image: 'taken:1' }))).toBe('genuine');
-      await expect(run(await archiveRequest('a-3', 'taken:1', free))).rejects.toThrow('not taken');
-      const cached = requestOf('a-4', { image: 'free:1', imagePullPolicy: 'never' });
-      await expect(run(cached)).rejects.toThrow('image free:1 is not on the node');
-    });
-
-    it('loads an archive that is compressed with gzip, but not half of it', async () => {
-      const file = await save('packed:1', 'packed');
-      execFileSync('gzip', [file]);
-      expect(await run(await archiveRequest('a-1', 'packed:1', `${file}.gz`))).toBe('packed');
-      await truncate(`${file}.gz`, 100_000);
-      await expect(
-        run(await archiveRequest('a-2', 'packed:1', `${file}.gz`)),
-      ).rejects.toMatchObject(failure('image_archive_invalid', /unexpected end of file/));
-    });
-
-    it('refuses an archive with another image, also if the node has the wanted one', async () => {
-      const file = await save('other:1', 'other');
-      const request = await archiveRequest('a-1', image, file);
-      const refusal = failure('image_archive_invalid', /artifact saved contains \S*other:1, not /);
-      await expect(run(request)).rejects.toMatchObject(refusal);
-      await rm(file); // the second attempt does not load it
-      await expect(run(request)).rejects.toMatchObject(refusal);
-    });
-
-    it('refuses half an archive, and a file that is no archive', async () => {
-      const file = await save('half:1', 'half');
-      await truncate(file, Math.floor((await stat(file)).size / 2));
-      const refusal = failure('image_archive_invalid', /artifact saved/);
-      await expect(run(await archiveRequest('a-1', 'half:1', file))).rejects.toMatchObject(refusal);
-      await writeFile(file, 'no archive'.repeat(3_000_000));
-      await expect(run(await archiveRequest('a-1', 'half:1', file))).rejects.toMatchObject(refusal);
-    });
-
-    it('refuses an archive for another architecture', async () => {
-      await writeBusyboxTar(directory, join(directory, 'layer.tar'));
-      const layer = `sha256:${(await hashOf(join(directory, 'layer.tar'))).sha256}`;
-      const rootfs = { type: 'layers', diff_ids: [layer] };
-      const files = {
-        'config.json': { architecture: 's390x', os: 'linux', config: {}, rootfs },
-        'manifest.json': [{ Config: 'config.json', RepoTags: ['big:1'], Layers: ['layer.tar'] }],
-      };
-      for (const [file, json] of Object.entries(files))
-        await writeFile(join(directory, file), JSON.stringify(json));
-      execFileSync('tar', ['-cf', 'big.tar', 'layer.tar', ...Object.keys(files)], {
-        cwd: directory,
-      });
-      const request = await archiveRequest('a-1', 'big:1', join(directory, 'big.tar'));
-      await expect(run(request)).rejects.toMatchObject(
-        failure('node_unsuitable', /big:1 in artifact saved is for s390x/),
-      );
     });
 
     it('passes devices, and names a missing device', async () => {

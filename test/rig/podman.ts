@@ -14,14 +14,25 @@ import { answers, type EngineRig, RunningDocker } from './docker.ts';
 
 /** Unlike Docker, Podman demands TLS of registries on loopback, too. */
 const REGISTRIES = '[[registry]]\nlocation = "127.0.0.1"\ninsecure = true\n';
-/** Podman's default limits are above what root may set in a container or a small machine. */
-const SETTINGS = '[containers]\ndefault_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]\n';
+/**
+ * Podman's default limits are above what root may set in a container or a small machine. It prefers
+ * crun, which refuses machines with both versions of control groups.
+ */
+const SETTINGS = `[containers]
+default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
+[engine]
+runtime = "runc"
+`;
 
-export async function startPodmanRig(): Promise<EngineRig> {
+/** `enter` is a command in front of Podman's, such as `unshare --net`. */
+export async function startPodmanRig(
+  enter: readonly string[] = [],
+  registries = REGISTRIES,
+): Promise<EngineRig> {
   const directory = await mkdtemp(join(tmpdir(), 'podman-'));
-  await writeFile(join(directory, 'registries.conf'), REGISTRIES);
+  await writeFile(join(directory, 'registries.conf'), registries);
   await writeFile(join(directory, 'containers.conf'), SETTINGS);
-  const rig = new PrivatePodman(directory);
+  const rig = new PrivatePodman(directory, enter);
   await until('Podman answers', () => answers(rig.socketPath));
   return rig;
 }
@@ -32,7 +43,7 @@ class PrivatePodman extends RunningDocker implements EngineRig {
   readonly #flags: readonly string[];
   readonly #service: ChildProcess;
 
-  constructor(directory: string) {
+  constructor(directory: string, enter: readonly string[]) {
     super();
     const path = (name: string) => join(directory, name);
     this.#directory = directory;
@@ -42,7 +53,7 @@ class PrivatePodman extends RunningDocker implements EngineRig {
       ...['--network-config-dir', path('networks')],
     ];
     const service = ['podman', ...this.#flags, 'system', 'service', '--time=0', this.dockerHost];
-    this.#service = spawn('setpriv', ['--pdeathsig', 'TERM', ...service], {
+    this.#service = spawn('setpriv', ['--pdeathsig', 'TERM', ...enter, ...service], {
       env: {
         ...process.env,
         CONTAINERS_REGISTRIES_CONF: path('registries.conf'),

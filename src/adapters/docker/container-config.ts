@@ -10,7 +10,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { serviceVariables } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type Endpoint, endpointOf, endpointSchema } from '../../core/model/messages/messages.ts';
-import { type ImagePullPolicy, isImageArchive } from '../../core/model/spec/container.ts';
+import type { ImagePullPolicy } from '../../core/model/spec/container.ts';
 import { joinedNetworksOf } from '../../core/model/spec/container-networks.ts';
 import { IMAGE_NAME_HINT, isImageName } from '../../core/model/spec/image-name.ts';
 import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
@@ -96,15 +96,8 @@ export interface ImageRequest extends Pick<StartRequest, 'onProgress' | 'onWarni
   readonly name: string;
   readonly pullPolicy: ImagePullPolicy | undefined;
   readonly login: ImageLogin | null;
-  readonly archive: ImageArchive | null;
-}
-
-/** The output of `docker save`, in an artifact. */
-export interface ImageArchive {
-  readonly name: string;
-  readonly sha256: string;
-  /** The file on this machine. */
-  readonly source: string;
+  /** If set, the name, the policy and the login have no effect. */
+  readonly delivered: StartRequest['image'];
 }
 
 /**
@@ -168,7 +161,7 @@ export function containerConfig(
     .update(JSON.stringify(body))
     .update(hasSourceFilter ? 'NET_RAW' : '')
     .update(digestsOfVariables(spec))
-    .update(image.archive?.sha256 ?? '')
+    .update(image.delivered?.config.sha256 ?? '')
     .digest('hex')
     .slice(0, 32);
   const labels = {
@@ -263,13 +256,13 @@ function orEmpty(words: readonly string[]): readonly string[] {
 export function imageRequestOf(request: StageRequest, spec: ContainerSpec): ImageRequest {
   if (!isImageName(spec.image))
     throw new CodedError('invalid_manifest', `spec.image: expected ${IMAGE_NAME_HINT}`);
-  const blob = spec.blobs?.find(isImageArchive);
-  const file = request.artifacts?.find(isImageArchive);
+  if (spec.imageDigest !== undefined && request.image === undefined)
+    throw new CodedError('image_unavailable', `${spec.image} has not been delivered to the node`);
   return {
     name: spec.image,
     pullPolicy: spec.imagePullPolicy,
     login: request.secrets?.imageLogin ?? null,
-    archive: blob && file ? { name: blob.name, sha256: blob.sha256, source: file.source } : null,
+    delivered: request.image,
     onProgress: request.onProgress,
     onWarning: request.onWarning,
   };
@@ -289,7 +282,7 @@ function mountsOf(
   secretFolders: readonly SecretFolder[],
   container: string,
 ): BindMount[] {
-  const artifacts = request.artifacts?.filter((file) => !isImageArchive(file)) ?? [];
+  const artifacts = request.artifacts ?? [];
   return [
     ...spec.mounts.map(({ propagation, readOnly, source, target }) => ({
       ...bindMount(requirePath(source, 'host'), target, readOnly),

@@ -3,6 +3,8 @@
  *
  *  - docker/restart-without-registry: An instance that has a container restarts without a registry.
  *    A new instance starts with the node's local image if the registry does not respond.
+ *  - docker/delivered-images-hidden: For a spec without `imageDigest`, an image that the engine has
+ *    only by delivery is missing, whichever name, id or prefix the spec uses.
  */
 
 import { CodedError } from '../../core/model/errors.ts';
@@ -11,6 +13,7 @@ import type { ContainerInstance, ContainerInstances } from './container-instance
 import type { CreateOutcome } from './engine/engine-api.ts';
 import type { InspectedContainer, InspectedImage } from './engine/engine-schemas.ts';
 import type { ImageVolumes } from './image-volumes.ts';
+import { deliveredNameOf, isDeliveredName } from './images/delivered-names.ts';
 import type { ImageChecker } from './images/image-checker.ts';
 import { parseImageReference } from './images/image-reference.ts';
 import type { ImageTransfers, ImageTransfersComponents } from './images/image-transfers.ts';
@@ -23,16 +26,11 @@ interface ContainerCreatorComponents extends ImageTransfersComponents {
  * The outcome of creating a container, with the configuration that was sent to the engine,
  * including the mounts for the image's volumes.
  */
-type Creation = CreateOutcome & { readonly config: ContainerConfig };
+type Creation = CreateOutcome & { readonly config: ContainerConfig; readonly imageId?: string };
 
 export class ContainerCreator {
   readonly #components: ContainerCreatorComponents;
   readonly #instances: ContainerInstances;
-  /**
-   * The image that staging has fetched, by container. The start must not pull it again
-   * (runtime/stage-downloads).
-   */
-  readonly #staged = new Map<string, string>();
   #transfers: Promise<ImageTransfers> | null = null;
   #checker: Promise<ImageChecker> | null = null;
 
@@ -59,6 +57,11 @@ export class ContainerCreator {
         void images.noteUse(image); // the start does not wait for it
         const created = await engine.inspectContainer(outcome.containerId);
         if (created === null) continue;
+        // The name may have come to mean another image since it was checked.
+        if (created.Image !== outcome.imageId && !(await this.#find(created.Image, config.image))) {
+          await engine.removeContainer(created.Id);
+          throw new CodedError('image_not_found', image);
+        }
         await this.#removeIfDifferent(outcome.config, created);
         await this.#removeIfUnsafe(created, signal);
         return this.#instances.add(id, outcome.containerId, config);
@@ -73,7 +76,9 @@ export class ContainerCreator {
       if (adopted.phase === 'running') return adopted;
       // The node may have lost power between creating this container and inspecting it.
       const isSame = fingerprint === config.fingerprint && present.State.Status !== 'dead';
-      if (isSame && (await this.#compare(outcome.config, present)).length === 0) return adopted;
+      const isSameImage = present.Image === outcome.imageId || present.State.Status !== 'created';
+      if (isSame && isSameImage && (await this.#compare(outcome.config, present)).length === 0)
+        return adopted;
       this.#instances.delete(id);
       await engine.removeContainer(present.Id);
     }
@@ -121,29 +126,32 @@ export class ContainerCreator {
     request: ImageRequest,
     signal: AbortSignal,
   ): Promise<InspectedImage | null> {
-    const { images } = this.#components.engine;
+    const find = (image: string) => this.#find(image, request);
     const image = await this.#prepareImage(name, request, signal);
     const { digest } = parseImageReference(image);
-    const found = (await images.inspect(image)) ?? (digest ? await images.inspect(digest) : null);
+    const found = (await find(image)) ?? (digest ? await find(digest) : null);
     if (!found) await this.#pullMissing(request, signal);
-    const fetched = found ?? (await images.inspect(image));
+    const fetched = found ?? (await find(image));
     if (fetched) await (await this.#openChecker()).checkImage(fetched.Id, name, signal);
-    this.#staged.set(name, request.name);
+    this.#components.images.staged.set(name, image);
     return fetched;
   }
 
   /** Call this when the instance that owned this container has been removed. */
   forget(name: string): void {
-    this.#staged.delete(name);
+    this.#components.images.staged.delete(name);
   }
 
   /**
-   * Loads the archive, or refreshes an image that the node already has. Returns the image name to
+   * Stores a delivered image, or refreshes an image that the node already has. Returns the image name to
    * use.
    */
   async #prepareImage(name: string, request: ImageRequest, signal: AbortSignal): Promise<string> {
-    const { archive, name: image, onWarning } = request;
-    if (archive !== null) return await (await this.#openTransfers()).load(image, archive, signal);
+    const { delivered, name: image, onWarning } = request;
+    if (delivered) {
+      await this.#pullMissing(request, signal);
+      return deliveredNameOf(delivered.config.sha256);
+    }
     if (await this.#components.images.unsynced.find(image))
       await (await this.#openTransfers()).recover(image, signal);
     if (!(await this.#needsRenewal(name, request))) return image;
@@ -162,7 +170,7 @@ export class ContainerCreator {
    */
   async #needsRenewal(container: string, image: ImageRequest): Promise<boolean> {
     const { engine, images } = this.#components;
-    if (this.#staged.get(container) === image.name) return false;
+    if (images.staged.get(container) === image.name) return false;
     const isLatest = parseImageReference(image.name).version === 'latest';
     if (image.pullPolicy === undefined ? !isLatest : image.pullPolicy !== 'always') return false;
     const present = await engine.images.inspect(image.name);
@@ -178,18 +186,21 @@ export class ContainerCreator {
     signal: AbortSignal,
   ): Promise<Exclude<Creation, { kind: 'no_image' }>> {
     const create = async (Image: string): Promise<Creation> => {
-      await (await this.#transfers)?.untilNamesAreRight(signal);
+      const found = await this.#find(Image, config.image);
+      if (found === null) return { kind: 'no_image', message: 'no such image', config };
       const { hostMounts } = config.volumes;
       if (hostMounts.length > 0) {
         const { requireHostPaths } = await import('./container-staging.ts');
-        const check = { container: name, image: Image };
+        const check = { container: name, image: found.Id };
         await requireHostPaths(this.#components.engine, check, hostMounts);
       }
-      const complete = await this.#withVolumes(config, Image, { id, container: name });
-      if (complete === null) return { kind: 'no_image', message: 'no such image', config };
-      await (await this.#transfers)?.untilNamesAreRight(signal); // filling a volume takes time
+      const complete = await this.#withVolumes(config, found, { id, container: name });
       const body = { ...complete.body, Image };
-      return { ...(await this.#components.engine.createContainer(name, body)), config: complete };
+      return {
+        ...(await this.#components.engine.createContainer(name, body)),
+        config: complete,
+        imageId: found.Id,
+      };
     };
     const first = await create(image);
     if (first.kind !== 'no_image') return first;
@@ -205,31 +216,40 @@ export class ContainerCreator {
     return second;
   }
 
-  /**
-   * Returns the configuration with mounts for the image's volumes, or null if the engine does not
-   * have the image.
-   */
+  /** Returns null if the image is missing or hidden (docker/delivered-images-hidden). */
+  async #find(name: string, { delivered }: ImageRequest): Promise<InspectedImage | null> {
+    const { engine, images } = this.#components;
+    const found = await engine.images.inspect(name);
+    if (found === null || delivered) return found;
+    const names = [...(found.RepoTags ?? []), ...(found.RepoDigests ?? [])];
+    if (names.length > 0) return names.every(isDeliveredName) ? null : found;
+    // An engine stores an image before it names it.
+    const own = deliveredNameOf(found.Id);
+    return (await images.unsynced.find(own)) || (await images.all()).has(own) ? null : found;
+  }
+
+  /** Returns the configuration with mounts for the image's volumes. */
   async #withVolumes(
     config: ContainerConfig,
-    name: string,
+    image: InspectedImage,
     request: { readonly id: string; readonly container: string },
-  ): Promise<ContainerConfig | null> {
+  ): Promise<ContainerConfig> {
     const { declared, placeImageVolumes } = config.volumes;
     if (declared.length === 0 && !placeImageVolumes) return config;
-    const image = await this.#components.engine.images.inspect(name);
-    if (image === null) return null;
     if (declared.length === 0 && !image.Config?.Volumes) return config;
     const { prepareVolumes } = await import('./container-volumes.ts');
     return await prepareVolumes(this.#components, config, image, request);
   }
 
   async #pullMissing(image: ImageRequest, signal: AbortSignal): Promise<void> {
+    if (image.delivered)
+      return await (await this.#openTransfers()).deliver(image.delivered, signal);
     if (image.pullPolicy === 'never')
       throw new CodedError(
         'node_unsuitable',
         `image ${image.name} is not on the node, and imagePullPolicy is never`,
       );
-    if (image.archive === null) await this.#pull(image, signal);
+    await this.#pull(image, signal);
   }
 
   async #pull(image: ImageRequest, signal: AbortSignal): Promise<void> {

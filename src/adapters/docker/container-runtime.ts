@@ -8,7 +8,7 @@
  * command does not exist.
  *
  *  - docker/minimal-calls: A start makes only the calls that the engine needs: create, inspect
- *    (docker/inspect-before-start) and start, and for a service a look at the volumes of its image.
+ *    (docker/inspect-before-start) and start, and a look at its image.
  *    An image is pulled only if the engine reports that it is missing, or if its spec says so. The
  *    first start of an image also reads its files (docker/no-image-devices), and a host path that
  *    the node cannot see is looked up through the engine. Networks need calls of their own.

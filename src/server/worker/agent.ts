@@ -143,6 +143,7 @@ export async function startAgent(
   try {
     await driver.start();
     await connections.start();
+    cleaner.start();
   } catch (error) {
     cleaner.close();
     await removedOutputs.close();

@@ -53,14 +53,10 @@ export class EngineImages {
     return reply.status === 500 ? UNREADABLE : parseReply(imageSchema, succeeded(reply).text).Id;
   }
 
-  /** The id of the image for each name. */
-  async listNames(): Promise<ReadonlyMap<string, string>> {
+  async listNames(): Promise<readonly string[]> {
     const reply = await this.#requests.call({ method: 'GET', path: '/images/json' });
     const listed = parseReply(imageListSchema, succeeded(reply).text);
-    const pairs = listed.flatMap(({ Id, RepoTags }) =>
-      (RepoTags ?? []).map((name) => [name, Id] as const),
-    );
-    return new Map(pairs.filter(([name]) => name !== '<none>:<none>'));
+    return listed.flatMap(({ RepoTags }) => RepoTags ?? []);
   }
 
   /** Adds `name` as another tag of the image. */
@@ -110,33 +106,28 @@ export class EngineImages {
     return await this.#transfer({ path: '/images/create', query, headers }, transfer);
   }
 
-  /** Loads the output of `docker save`. Returns the names of its images, or else their ids. */
-  async load(
-    archive: Readable,
-    transfer: ImageTransfer,
-  ): Promise<Result<readonly string[], string>> {
-    const call = { path: '/images/load', query: { quiet: 'false' }, body: archive };
-    const said = await this.#transfer(call, transfer);
-    if (!said.ok) return said;
-    // Docker prints one line per image, and Podman a single comma-separated line.
-    const lists = said.value.flatMap((text) => /^Loaded image[^:]*: (.+)/.exec(text)?.[1] ?? []);
-    return ok(lists.flatMap((list) => list.split(',')));
+  /** Only for Podman, which unlike Docker requires TLS even on loopback. */
+  pullWithoutTls(reference: string, transfer: ImageTransfer): Promise<Result<unknown, string>> {
+    const query = { reference, tlsVerify: 'false' };
+    return this.#transfer({ path: '/libpod/images/pull', query }, transfer);
   }
 
-  /** Returns the messages that the engine printed for users. */
+  /** Loads an archive in the format of `docker save`. */
+  load(body: Readable, transfer: ImageTransfer): Promise<Result<unknown, string>> {
+    return this.#transfer({ path: '/images/load', query: { quiet: 'false' }, body }, transfer);
+  }
+
   async #transfer(
     call: Omit<EngineCall, 'method'>,
     { onProgress, signal }: ImageTransfer,
-  ): Promise<Result<readonly string[], string>> {
+  ): Promise<Result<unknown, string>> {
     const response = await this.#requests.stream({ ...call, method: 'POST', signal });
     if (response.statusCode !== 200) return refused(refusalMessage(await readRefusal(response)));
-    const texts: string[] = [];
-    for await (const { error, stream } of jsonLines(progressLineSchema, response)) {
+    for await (const { error } of jsonLines(progressLineSchema, response)) {
       if (error !== undefined) return refused(error);
-      if (stream !== undefined) texts.push(stream);
       onProgress();
     }
-    return ok(texts);
+    return ok(null);
   }
 }
 

@@ -112,6 +112,9 @@ export type InspectedExec = z.output<typeof execSchema>;
 /** GET /images/{name}/json */
 export const imageSchema = z.looseObject({
   Id: text,
+  RepoTags: z.nullish(z.array(text)),
+  RepoDigests: z.nullish(z.array(text)),
+  RootFS: z.nullish(z.looseObject({ Layers: z.nullish(z.array(text)) })),
   Architecture: z._default(text, ''),
   Config: z.nullish(z.looseObject({ Volumes: z.nullish(z.record(text, z.unknown())) })),
 });
@@ -124,7 +127,6 @@ export const imageListSchema = z.array(
 
 /** One line of POST /images/create and POST /images/load. */
 export const progressLineSchema = z.looseObject({
-  stream: z.optional(text),
   error: z.optional(text),
 });
 

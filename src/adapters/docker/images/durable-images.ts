@@ -62,7 +62,7 @@ export class DurableImages {
   }
 
   /** Removes the image if an interrupted transfer has damaged it. Returns whether it did. */
-  async removeIfDamaged(name: string): Promise<boolean> {
+  async #removeIfDamaged(name: string): Promise<boolean> {
     const { engine, images } = this.#components;
     // Any interrupted transfer counts, because images with different names share layers.
     if (!(await images.unsynced.hasInterrupted())) return false;
@@ -77,7 +77,7 @@ export class DurableImages {
     return this.#queue.run(name, async () => {
       const id = await engine.images.identify(name);
       if (id === null || id === formerId) return 'unchanged';
-      if (await this.removeIfDamaged(name)) {
+      if (await this.#removeIfDamaged(name)) {
         // An offline site can still use the image that had this name before.
         if (formerId !== null && (await engine.images.inspect(formerId)))
           await engine.images.tag(formerId, name);

@@ -2,9 +2,14 @@
  * Which images a node removes, and which it keeps (docker/remove-own-images), with a real engine
  * and a real registry.
  */
+
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { until } from '../../../../test/conformance/runtime-node.ts';
 import { type DockerRig, startDockerRig } from '../../../../test/rig/docker.ts';
+import { writeImage } from '../../../../test/rig/layers.ts';
 import { type RegistryRig, startRegistryRig } from '../../../../test/rig/registry.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { silentLogger } from '../../../ports/logger.ts';
@@ -14,6 +19,7 @@ import { MemoryStore } from '../../memory/store.ts';
 import { systemClock } from '../../system-clock/clock.ts';
 import { ContainerRuntime } from '../container-runtime.ts';
 import { components } from '../testing.ts';
+import { deliveredNameOf } from './delivered-names.ts';
 import { ImageCleaner } from './image-cleaner.ts';
 import { PulledImages } from './pulled-images.ts';
 
@@ -122,14 +128,36 @@ test('images stay that the user has built, also under the name of a pulled one (
   expect(await has(image)).toBe(true);
 });
 
-test('without a policy nothing is looked for, and a node that pulls nothing writes nothing', async () => {
+test('a node that pulls nothing writes nothing', async () => {
   await start(OWN);
   await runtime.remove('a-1');
   cleaner.keepFor(HOUR_MS);
   await pass(3);
   expect(disk.syncs).toBe(0);
-  cleaner.keepFor(null);
+  cleaner.close();
   expect(clock.nextAtMs()).toBeNull();
+});
+
+test('without a policy, only delivered images are removed, unless they are staged', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'tendril-cleaner-'));
+  const delivered = await writeImage(folder, [{ path: 'a' }]);
+  const name = deliveredNameOf(delivered.config.sha256);
+  const assignment = {
+    id: 'a-1',
+    service: 'a',
+    spec: serviceSpecSchema.parse({ runtime: 'container', image }),
+  };
+  await rig.docker('rmi', '--force', image);
+  await runtime.stage({ assignment });
+  await runtime.stage({ assignment, image: delivered });
+  await rm(folder, { recursive: true });
+  cleaner.start();
+  await pass(3);
+  expect(await has(name)).toBe(true);
+  await runtime.remove('a-1');
+  await pass(3);
+  expect(await rig.docker('images', '-aq', '--no-trunc')).not.toContain(delivered.config.sha256);
+  expect(await has(image)).toBe(true);
 });
 
 test('the start of a staged instance does not pull its image again (runtime/stage-downloads)', async () => {

@@ -3,16 +3,19 @@
  *
  *  - docker/remove-own-images: An image is removed only if this node has pulled or loaded it, and
  *    if no container of the engine uses it. Containers that have exited or that tendril did not
- *    start count as well.
+ *    start count as well, and so do staged instances.
  */
 import { ClockHistory } from '../../../core/base/clock-history.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { EngineApi } from '../engine/engine-api.ts';
 import { engineSocketPath } from '../engine/engine-socket.ts';
+import { isDeliveredName } from './delivered-names.ts';
 import type { PulledImage, PulledImages } from './pulled-images.ts';
 
 const CHECK_MS = 3_600_000;
+/** Applies without any policy, because the node can restore a delivered image from its blobs. */
+const DELIVERED_RETENTION_MS = 3_600_000;
 
 export interface ImageCleanerComponents {
   readonly clock: Clock;
@@ -24,8 +27,8 @@ export class ImageCleaner {
   readonly #components: ImageCleanerComponents;
   readonly #engine: EngineApi;
   readonly #history = new ClockHistory();
-  /** Null keeps images forever. */
-  #retentionMs: number | null = null;
+  #retentionMs = Number.POSITIVE_INFINITY;
+  #isClosed = false;
   #cancelTimer: (() => void) | null = null;
 
   /** `dockerHost` is the value of `DOCKER_HOST`, the same one that the container runtime uses. */
@@ -35,22 +38,28 @@ export class ImageCleaner {
     this.#engine = new EngineApi(socket.ok ? socket.value : ''); // else nothing is ever pulled
   }
 
-  /** Sets how long unused images are kept. Null keeps them forever. */
-  keepFor(retentionMs: number | null): void {
+  start(): void {
+    this.#schedule();
+  }
+
+  /** Sets how long unused images are kept. Null keeps those from registries forever. */
+  keepFor(givenMs: number | null): void {
+    const retentionMs = givenMs ?? Number.POSITIVE_INFINITY;
     if (retentionMs === this.#retentionMs) return;
     this.#retentionMs = retentionMs;
     this.#schedule();
   }
 
   close(): void {
-    this.keepFor(null);
+    this.#isClosed = true;
+    this.#cancelTimer?.();
     this.#engine.close();
   }
 
   #schedule(): void {
     this.#cancelTimer?.();
     const retentionMs = this.#retentionMs;
-    if (retentionMs === null) return;
+    if (this.#isClosed) return;
     const { clock, logger } = this.#components;
     this.#cancelTimer = clock.startTimer(Math.min(retentionMs, CHECK_MS), () => {
       this.#clean(retentionMs)
@@ -65,14 +74,16 @@ export class ImageCleaner {
     const { clock, images } = this.#components;
     const nowMs = clock.nowMs();
     this.#history.read(nowMs, clock.elapsedMs());
-    const pulled = await images.all();
-    if (pulled.size === 0) return;
+    const keptMs = (name: string) =>
+      isDeliveredName(name) ? Math.min(retentionMs, DELIVERED_RETENTION_MS) : retentionMs;
+    const pulled = [...(await images.all())].filter(([name]) => Number.isFinite(keptMs(name)));
+    if (pulled.length === 0) return;
     const used = new Set((await this.#engine.listContainers()).map(({ ImageID }) => ImageID));
-    for (const [name, image] of [...pulled]) {
+    for (const [name, image] of pulled) {
       const { id, unusedSinceMs } = image;
-      if (used.has(id)) await images.noteUse(name);
+      if (used.has(id) || [...images.staged.values()].includes(name)) await images.noteUse(name);
       else if (unusedSinceMs === null) await images.put(name, { ...image, unusedSinceMs: nowMs });
-      else if (this.#history.hasOutlived(unusedSinceMs, retentionMs))
+      else if (this.#history.hasOutlived(unusedSinceMs, keptMs(name)))
         await this.#remove(name, image);
     }
   }

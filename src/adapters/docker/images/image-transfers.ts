@@ -1,31 +1,26 @@
 /**
- * Pulls images from registries and loads them from archives. This module is imported on the first
- * transfer.
+ * Puts images into the engine, from their registries or from the node's blobs. This module is
+ * imported on the first transfer.
  *
- *  - docker/shared-transfer: Instances that wait for the same image share one transfer. An archive
- *    is loaded once.
- *  - docker/archive-keeps-tags: An archive changes no image name in the engine. Otherwise a team
- *    could call its image `postgres:16`, and the services of other teams would run it.
+ *  - docker/shared-transfer: Instances that wait for the same image share one transfer.
+ *  - docker/exact-image: A delivered image is identified by the hash of its configuration. It never
+ *    gets the name in its spec, under which other teams would run it.
  */
-import { createHash } from 'node:crypto';
-import { open } from 'node:fs/promises';
-import { pipeline, Readable } from 'node:stream';
-import { createGunzip } from 'node:zlib';
-import { SerialQueue } from '../../../async/serial-queue.ts';
 import { formatDuration } from '../../../core/base/duration.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { type Result, refused } from '../../../core/base/result.ts';
 import { canonicalArchitecture } from '../../../core/capacity/architecture.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { isBuiltImage } from '../../../core/model/spec/container.ts';
 import type { ImageLogin } from '../../../core/model/spec/secrets.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { ImageArchive } from '../container-config.ts';
+import type { LocalImage } from '../../../ports/local-image.ts';
 import type { EngineApi } from '../engine/engine-api.ts';
 import type { ImageTransfer } from '../engine/engine-images.ts';
-import { renameArchive } from '../engine/rename-archive.ts';
+import type { InspectedImage } from '../engine/engine-schemas.ts';
+import { deliveredNameOf, isDeliveredName } from './delivered-names.ts';
 import { DurableImages } from './durable-images.ts';
 import { parseImageReference } from './image-reference.ts';
+import { sendImage } from './image-sender.ts';
 import type { PulledImages } from './pulled-images.ts';
 
 export interface ImageTransfersComponents {
@@ -44,20 +39,13 @@ const IMAGE_UNKNOWN =
   /manifest unknown|not found|name unknown|no matching manifest|no image found/i;
 /** Most 64-bit machines can also run programs for these 32-bit architectures. */
 const SMALLER_ARCHITECTURES: Readonly<Record<string, string>> = { amd64: '386', arm64: 'arm' };
-const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
 
 export class ImageTransfers {
   readonly #components: ImageTransfersComponents;
   readonly #durable: DurableImages;
   readonly #transfers = new Map<string, Promise<void>>();
-  /**
-   * The errors for archives that did not contain the expected image, by `archiveTag`. They are
-   * cached because loading the archive again would not help.
-   */
-  readonly #mismatches = new Map<string, CodedError>();
-  /** Loads run one at a time, so that each starts with the correct image names. */
-  readonly #loads = new SerialQueue();
-  #loadCount = 0;
+  #cleanup: Promise<void> | undefined;
+  #architecture: string | undefined;
 
   constructor(components: ImageTransfersComponents) {
     this.#components = components;
@@ -69,6 +57,8 @@ export class ImageTransfers {
    * `image_unavailable` if it gives no usable response.
    */
   async pull(image: string, login: ImageLogin | null, signal: AbortSignal): Promise<void> {
+    if (isDeliveredName(image))
+      throw new CodedError('image_not_found', `${image} is a reserved name`);
     const key = JSON.stringify([image, login]);
     const pull = () => this.#durable.receive(image, () => this.#pull(image, login));
     await this.#share(key, pull, signal);
@@ -79,24 +69,10 @@ export class ImageTransfers {
     return unlessStopped(this.#durable.recover(image), signal);
   }
 
-  /**
-   * Loads `image` from the archive if necessary, and returns the name under which the engine stores
-   * it.
-   */
-  async load(image: string, archive: ImageArchive, signal: AbortSignal): Promise<string> {
-    const tag = archiveTag(image, archive);
-    const mismatch = this.#mismatches.get(tag);
-    if (mismatch) throw mismatch;
-    await this.#share(tag, () => this.#provide(image, archive, tag), signal);
-    return tag;
-  }
-
-  /**
-   * Resolves when the current loads have finished. During a load, image names may be wrong
-   * (docker/archive-keeps-tags).
-   */
-  async untilNamesAreRight(signal: AbortSignal): Promise<void> {
-    if (this.#loadCount > 0) await unlessStopped(this.#loads.settled(), signal);
+  /** Ensures that the engine has the image under `deliveredNameOf`. */
+  async deliver(image: LocalImage, signal: AbortSignal): Promise<void> {
+    const name = deliveredNameOf(image.config.sha256);
+    await this.#share(name, () => this.#deliver(name, image), signal);
   }
 
   /**
@@ -115,113 +91,57 @@ export class ImageTransfers {
     if (!outcome.ok) throw pullFailure(image, login, outcome.error);
   }
 
-  async #provide(image: string, archive: ImageArchive, tag: string): Promise<void> {
+  async #deliver(name: string, image: LocalImage): Promise<void> {
     const { engine } = this.#components;
-    await this.#durable.recover(tag);
-    if ((await engine.images.inspect(tag)) === null)
-      await this.#durable.receive(tag, () =>
-        this.#loadInTurn(isBuiltImage(image) ? tag : image, archive, tag),
-      );
-    const loaded = await engine.images.inspect(tag);
-    if (loaded === null) return; // the start reports that it is missing
-    const needed = canonicalArchitecture(loaded.Architecture);
-    const own = canonicalArchitecture((await engine.info()).architecture);
+    this.#cleanup ??= this.#removeInterruptedPulls().catch(() => {
+      this.#cleanup = undefined;
+    });
+    await this.#cleanup;
+    await this.#durable.recover(name);
+    // The containerd image store uses the hash of the manifest as the id.
+    const isExact = async ({ Id }: InspectedImage) =>
+      deliveredNameOf(Id) === name || (await engine.info()).imageDirectory === null;
+    let found = await engine.images.inspect(name);
+    if (found === null || !(await isExact(found))) {
+      await this.#durable.receive(name, () => this.#send(image));
+      found = await engine.images.inspect(name);
+      if (found === null || !(await isExact(found)))
+        throw new CodedError(
+          'runtime_failed',
+          'the engine did not store the image that it was sent',
+        );
+    }
+    // An engine reuses any layer that the configuration names, even that of another namespace.
+    if (
+      found.RootFS?.Layers?.join() !== image.layers.map(({ sha256 }) => `sha256:${sha256}`).join()
+    )
+      throw new CodedError('runtime_failed', "the image's configuration does not match its layers");
+    const needed = canonicalArchitecture(found.Architecture);
+    this.#architecture ??= canonicalArchitecture((await engine.info()).architecture);
+    const own = this.#architecture;
     if (needed !== own && needed !== SMALLER_ARCHITECTURES[own])
-      throw new CodedError(
-        'node_unsuitable',
-        `the node is ${own}, but ${image} in artifact ${archive.name} is for ${needed}`,
-      );
+      throw new CodedError('node_unsuitable', `the node is ${own}, but the image is for ${needed}`);
   }
 
-  #loadInTurn(image: string, archive: ImageArchive, tag: string): Promise<void> {
-    this.#loadCount += 1;
-    const loaded = this.#loads.run(() => this.#load(image, archive, tag));
-    return loaded.finally(() => {
-      this.#loadCount -= 1;
-    });
+  async #send(image: LocalImage): Promise<void> {
+    const sent = await this.#watch((transfer) =>
+      sendImage(this.#components.engine, image, transfer),
+    );
+    if (sent.ok) return;
+    const code = /no space left|quota exceeded/i.test(sent.error) ? 'disk_full' : 'runtime_failed';
+    const problem = sent.error.replace(/:?\n.*/s, ''); // Podman adds a line for each format
+    throw new CodedError(code, `the engine cannot store the image (${problem})`);
   }
 
-  /** If `image` equals `tag`, the archive's only image is loaded under that name. */
-  async #load(image: string, archive: ImageArchive, tag: string): Promise<void> {
-    // An interrupted load leaves the image under its own name, which keeps its layers in use.
-    if ((await this.#components.images.unsynced.find(tag))?.isInterrupted)
-      await this.#durable.removeIfDamaged(image);
-    const before = await this.#components.engine.images.listNames();
-    let names: readonly string[] | undefined;
-    try {
-      names = await this.#send(archive, image === tag ? tag : null);
-      await this.#tagWanted(image, archive, tag, names);
-    } finally {
-      await this.#restoreNames(before, archive, tag, names);
-    }
-  }
-
-  /**
-   * Undoes the changes that loading an archive made to the engine's image names. `loaded` lists the
-   * names in the archive, and is undefined if the load failed without reporting them.
-   */
-  async #restoreNames(
-    before: ReadonlyMap<string, string>,
-    archive: ImageArchive,
-    tag: string,
-    loaded: readonly string[] | undefined,
-  ): Promise<void> {
+  /** The temporary name of a pull from loopback would keep damaged layers in use. */
+  async #removeInterruptedPulls(): Promise<void> {
     const { engine, images } = this.#components;
-    for (const [name, id] of await engine.images.listNames()) {
-      const former = before.get(name);
-      if (id === former || name === tag || loaded?.includes(name) === false) continue;
-      if (!(await engine.images.remove(name))) {
-        // The engine refuses to remove the last name of an image that a container uses, so give the
-        // image a spare name first.
-        const spare = archiveTag(id, archive);
-        await engine.images.tag(id, spare);
-        await images.add(spare, id);
+    if (!(await images.unsynced.hasInterrupted())) return;
+    for (const name of (await engine.images.listNames()).filter(isDeliveredName)) {
+      const final = deliveredNameOf(parseImageReference(name).version);
+      if (name !== final && (await images.unsynced.find(final))?.isInterrupted)
         await engine.images.remove(name);
-      }
-      if (former !== undefined) await engine.images.tag(former, name);
     }
-  }
-
-  async #tagWanted(
-    image: string,
-    archive: ImageArchive,
-    tag: string,
-    names: readonly string[],
-  ): Promise<void> {
-    const { engine } = this.#components;
-    const ids = new Set<string | undefined>();
-    for (const name of names) ids.add((await engine.images.inspect(name))?.Id);
-    // An archive does not preserve the registry's digest, but an image id is a digest too.
-    const wanted = await engine.images.inspect(parseImageReference(image).digest ?? image);
-    if (wanted === null || !ids.has(wanted.Id)) {
-      const what = `artifact ${archive.name} contains ${names.join(', ') || 'no image'}, not ${image}`;
-      const mismatch = new CodedError('image_archive_invalid', what);
-      this.#mismatches.set(tag, mismatch);
-      throw mismatch;
-    }
-    await engine.images.tag(wanted.Id, tag);
-  }
-
-  async #send({ name, source }: ImageArchive, tag: string | null): Promise<readonly string[]> {
-    const { engine } = this.#components;
-    const saved = await openArchive(source);
-    const file =
-      tag === null ? saved : Readable.from(renameArchive(saved, tag), { objectMode: false });
-    const outcome = await this.#watch(async (transfer) => {
-      const loaded = engine.images.load(file.pause().on('data', transfer.onProgress), transfer);
-      return await loaded
-        .catch((error: unknown) => {
-          if (file.errored === null) throw error;
-          return refused(file.errored.message);
-        })
-        .finally(() => {
-          file.destroy();
-          saved.destroy();
-        });
-    });
-    if (outcome.ok) return outcome.value;
-    const problem = outcome.error.replace(/:?\n.*/s, ''); // Podman adds a line for each format
-    throw new CodedError('image_archive_invalid', `artifact ${name} (${problem})`);
   }
 
   /**
@@ -259,25 +179,6 @@ async function unlessStopped(work: Promise<unknown>, signal: AbortSignal): Promi
     else signal.addEventListener('abort', abort, { once: true });
   });
   await Promise.race([work, aborted]);
-}
-
-/**
- * Returns a unique tag for an image from an archive. The image's own name is not enough, because
- * the next archive may contain a different image with that name, and a rollback needs the old one.
- */
-function archiveTag(image: string, { sha256 }: ImageArchive): string {
-  const hash = createHash('sha256').update(`${sha256} ${image}`).digest('hex');
-  return `localhost/tendril-archive:${hash.slice(0, 32)}`;
-}
-
-/**
- * Opens an archive and decompresses it if it is gzipped, because Podman 4 does not do that itself.
- */
-async function openArchive(path: string): Promise<Readable> {
-  const file = await open(path);
-  const { buffer } = await file.read(Buffer.alloc(GZIP_MAGIC.length), 0, GZIP_MAGIC.length, 0);
-  const bytes = file.createReadStream();
-  return buffer.equals(GZIP_MAGIC) ? pipeline(bytes, createGunzip(), () => undefined) : bytes;
 }
 
 function pullFailure(image: string, login: ImageLogin | null, message: string): CodedError {

@@ -18,6 +18,8 @@ export type PulledImage = z.output<typeof pulledImageSchema>;
 
 export class PulledImages {
   readonly unsynced: UnsyncedImages;
+  /** The image that staging has fetched, by container (runtime/stage-downloads). */
+  readonly staged = new Map<string, string>();
   readonly #store: Store;
   #images: Promise<Map<string, PulledImage>> | null = null;
 
