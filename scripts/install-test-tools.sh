@@ -36,6 +36,9 @@ qemu-system-x86_64:qemu-system-x86
 [ "${TENDRIL_TEST_SERIES:-}" != long ] || tools="$tools
 podman:podman
 caddy:caddy
+docker-registry:docker-registry
+skopeo:skopeo
+htpasswd:apache2-utils
 prometheus:prometheus
 debootstrap:debootstrap
 systemd-nspawn:systemd-container

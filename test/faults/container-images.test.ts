@@ -1,5 +1,5 @@
 /**
- * Images from a private registry and from an archive, and what containers use of their node:
+ * Images from a private registry and from a push, and what containers use of their node:
  * through root, cluster and node. test/conformance/container-engine.ts has the single cases.
  */
 import { writeFile } from 'node:fs/promises';
@@ -48,16 +48,15 @@ function untilReason(name: string, reason: RegExp): Promise<unknown> {
   return site.until(`${name} says ${reason}`, hasReason, 30_000);
 }
 
-test('containers come from a private registry and an archive, while others say what they lack', async () => {
-  await engine.makeBusyboxImage(SAVED, 'from the archive');
-  await engine.docker('save', '--output', join(site.directory, 'saved.tar'), SAVED);
+test('containers come from a private registry and a push, while others say what they lack', async () => {
+  await engine.makeBusyboxImage(SAVED, 'from the push');
+  expect((await cli('image', 'push', SAVED)).exitCode).toBe(0);
   await engine.docker('rmi', SAVED);
-  expect((await cli('artifact', 'put', 'saved', 'saved.tar')).exitCode).toBe(0);
   registry.requireLogin('ada:tiger');
   registry.holdLayers(true);
   const login = (password: string) =>
     resource('Secret', 'login', { data: { username: 'ada', password } });
-  const saved = { image: SAVED, imageArchive: 'saved' };
+  const saved = { image: SAVED };
   const report = [
     ...['cat /etc/release', 'wget -q -O - http://store/release', 'head -c 1 /dev/meter | wc -c'],
     ...['grep -c "tmpfs /scratch" /proc/mounts', 'grep CapEff /proc/self/status'],
@@ -67,6 +66,7 @@ test('containers come from a private registry and an archive, while others say w
     service('store', 'exec httpd -f -p $PORT -h /etc', {
       image: `${registry.repository}:1`,
       imageLogin: 'login',
+      directPull: true,
       hostNetwork: true,
       ports: [{ reach: 'services' }],
       health: { readiness: { http: { path: '/release' } } },
@@ -80,19 +80,18 @@ test('containers come from a private registry and an archive, while others say w
       capabilities: { drop: ['ALL'] },
     }),
     service('serial', 'true', { ...saved, devices: [{ source: '/dev/ttyUSB77' }] }),
-    service('other', 'true', { ...saved, image: 'other:1' }),
   );
   await untilReason('store', /The registry denied access to the image: .*check its imageLogin/);
   await untilReason('serial', /device \/dev\/ttyUSB77: no such file/);
-  await untilReason('other', /artifact saved contains tendril-test\/saved:1, not other:1/);
   await site.running('root', 'meter', 1);
-  expect((await cli('artifact', 'rm', 'saved')).stderr).toContain('meter');
+  expect((await cli('image', 'rm', SAVED)).stderr).toContain('meter');
 
   const slow = { image: `${registry.repository}:1`, imageLogin: 'login' };
   await apply(login('tiger'), service('slow', 'sleep 1000000', slow));
-  await untilReason('slow', /^pulling 127/);
+  await untilReason('slow', /^pulling image/);
   registry.holdLayers(false);
-  const expected = 'from the archive from the registry 1 1 CapEff: 0000000000000000\n';
+  const expected = 'from the push from the registry 1 1 CapEff: 0000000000000000\n';
   const hasRead = async () => (await cli('logs', 'meter')).stdout.includes(expected);
   await site.until('meter has read from store', hasRead, 30_000);
+  await site.running('root', 'slow', 1, 30_000);
 });

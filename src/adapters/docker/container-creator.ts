@@ -8,6 +8,7 @@
  */
 
 import { CodedError } from '../../core/model/errors.ts';
+import { parseImageReference } from '../../core/model/spec/image-name.ts';
 import { type ContainerConfig, fingerprintOf, type ImageRequest } from './container-config.ts';
 import type { ContainerInstance, ContainerInstances } from './container-instances.ts';
 import type { CreateOutcome } from './engine/engine-api.ts';
@@ -15,7 +16,6 @@ import type { InspectedContainer, InspectedImage } from './engine/engine-schemas
 import type { ImageVolumes } from './image-volumes.ts';
 import { deliveredNameOf, isDeliveredName } from './images/delivered-names.ts';
 import type { ImageChecker } from './images/image-checker.ts';
-import { parseImageReference } from './images/image-reference.ts';
 import type { ImageTransfers, ImageTransfersComponents } from './images/image-transfers.ts';
 
 interface ContainerCreatorComponents extends ImageTransfersComponents {

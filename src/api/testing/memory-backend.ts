@@ -455,6 +455,9 @@ export class MemoryBackend implements Backend {
       case 'confirmKey':
       case 'shareParentIdentity':
       case 'putInstallPackage':
+      case 'tagImage':
+      case 'storeImagePlatform':
+      case 'deleteImage':
       case 'cancelRun': {
         const command = { type: 'request', request } as const;
         return must(apply(this.#core.state, { atMs: 0, command }).answer, 'an answer');

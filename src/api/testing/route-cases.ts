@@ -227,6 +227,29 @@ const WORK_ROWS = [
     body: (one) => ({ objects: [{ key: keyOf(one), ...blobOfSubject(one) }] }),
   }),
   row('DELETE /v1/objects', WRITERS, { query: (one) => `pattern=${keyOf(one)}` }),
+  row('GET /v1/images', READERS),
+  row('DELETE /v1/images', WRITERS, {
+    query: (one) => `namespace=${one.namespace}&name=${one.name}`,
+  }),
+  ...['', '/missing'].map((path) =>
+    row(`POST /v1/images${path}`, WRITERS, {
+      body: (one) => ({
+        namespace: one.namespace,
+        name: one.name,
+        platforms: [{ config: blobOfSubject(one), layers: [] }],
+      }),
+    }),
+  ),
+  row('POST /v1/images/pull', WRITERS, {
+    body: ({ name, namespace }) => ({ namespace, name: `127.0.0.1:99999/${name}` }),
+  }),
+  row('POST /v1/images/download', WRITERS, {
+    body: ({ namespace }) => ({
+      namespace,
+      digest: `sha256:${'0'.repeat(64)}`,
+      architecture: 'amd64',
+    }),
+  }),
   row('GET /v1/blobs/:sha256', READERS, blob),
   row('PUT /v1/blobs/:sha256', WRITERS, { ...blob, body: '' }),
   ...['promote', 'revert', 'orphan', 'dissolve'].map((word) =>
@@ -341,6 +364,7 @@ const MACHINE_ROWS = [
     'GET /v1/children/blobs/:sha256',
     'POST /v1/children/telemetry',
     'POST /v1/children/backups',
+    'POST /v1/children/images',
     'GET /v1/children/objects/:key',
     'GET /v1/children/instances/:id/objects',
     'GET /v1/children/instances/:id/objects/:key',

@@ -2,8 +2,8 @@
 import type { Readable } from 'node:stream';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { parseImageReference } from '../../../core/model/spec/image-name.ts';
 import type { ImageLogin } from '../../../core/model/spec/secrets.ts';
-import { parseImageReference } from '../images/image-reference.ts';
 import {
   type EngineCall,
   type EngineCalls,

@@ -11,6 +11,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { type Result, refused } from '../../../core/base/result.ts';
 import { canonicalArchitecture } from '../../../core/capacity/architecture.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { parseImageReference } from '../../../core/model/spec/image-name.ts';
 import type { ImageLogin } from '../../../core/model/spec/secrets.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { LocalImage } from '../../../ports/local-image.ts';
@@ -19,7 +20,6 @@ import type { ImageTransfer } from '../engine/engine-images.ts';
 import type { InspectedImage } from '../engine/engine-schemas.ts';
 import { deliveredNameOf, isDeliveredName } from './delivered-names.ts';
 import { DurableImages } from './durable-images.ts';
-import { parseImageReference } from './image-reference.ts';
 import { sendImage } from './image-sender.ts';
 import type { PulledImages } from './pulled-images.ts';
 
