@@ -18,10 +18,11 @@ let firstContainer = '';
 const cli = (...words: string[]) => site.cli('--context', 'root', ...words);
 const containers = async () => (await engine.docker('ps', '--format', '{{.ID}} {{.Image}}')).trim();
 
-async function apply(image: string): Promise<void> {
+async function apply(image: string, directPull = false): Promise<void> {
   const spec = {
     runtime: 'container',
     image,
+    directPull,
     command: ['sh', '-c', 'echo start >> /data/starts; exec sleep 600'],
     replicas: 'per-site',
     volumes: [{ name: 'data', path: '/data' }],
@@ -56,8 +57,8 @@ afterAll(async () => {
   await engine?.stop();
 });
 
-test('an image that does not exist is rolled back without stopping the container', async () => {
-  await apply(`${registry.repository}:typo`);
+test('an image that a node cannot pull is rolled back without stopping the container', async () => {
+  await apply(`${registry.repository}:typo`, true);
   await untilShown(['history', 'db'], /^2 +failed/m);
   await untilShown(['get', 'services'], /db +RUNNING/);
   expect(await containers()).toBe(firstContainer);
@@ -77,6 +78,7 @@ test('a cordon defers an update, and the container serves until the image has ar
 
   registry.holdLayers(false);
   await untilShown(['get', 'services'], /db +RUNNING/);
-  expect(await containers()).toMatch(new RegExp(`^\\w+ ${registry.repository}:1$`));
+  expect(await containers()).toMatch(/^\w+ \S+$/);
+  expect((await cli('exec', 'db', '--', 'cat', '/etc/release')).stdout).toBe('from the registry\n');
   expect((await cli('exec', 'db', '--', 'cat', '/data/starts')).stdout).toBe('start\nstart\n');
 });

@@ -157,6 +157,7 @@ class OneBoxSite {
       runtime: this.#runtime,
       ...(isContainer && {
         image: `${this.registry.repository}:release-${RELEASE}`,
+        directPull: true,
         mounts: [{ source: this.#out(''), target: this.#out('') }],
       }),
       command: ['sh', '-c', TILL],

@@ -156,6 +156,7 @@ async function fill(site: Deployment): Promise<Showcase['views']> {
     'not-placed': '#/services/trainer',
     'self-organising': '#/services/game',
     volumes: '#/volumes',
+    images: '#/images',
     tasks: '#/tasks',
     task: '#/tasks/backup',
     run: `#/runs/${must(submitted, 'a run').id}`,

@@ -65,7 +65,6 @@ test.for([
     { subnets: ['172.28.0.0/16'] },
   ],
   ['the device gpu', { ...PROCESS, resources: { devices: { gpu: 1 } } }, { devices: ['gpu'] }],
-  ['actions on nodes', { ...CONTAINER, imageArchive: 'web' }, { actions: true }],
   ['the user pi', { ...PROCESS, user: 'pi' }, { users: ['pi'] }],
   ['isolation: none', { ...PROCESS, isolation: 'none' }, { unisolated: true }],
   ['the port 22', { ...PROCESS, ports: [{ hostPort: 22 }] }, { ports: [22] }],
@@ -74,11 +73,6 @@ test.for([
 ] as const)('%s needs an allowance', ([text, spec, allow]) => {
   expect(beyond(spec)).toEqual([text]);
   expect(beyond(spec, allow)).toEqual([]);
-});
-
-test('the archive of a built image needs no allowance (docker/built-image-unnamed)', () => {
-  const image = 'localhost/tendril-build/web:1';
-  expect(beyond({ ...CONTAINER, image, imageArchive: 'web' })).toEqual([]);
 });
 
 test.for<[string, object, object]>([

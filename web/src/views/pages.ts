@@ -7,6 +7,7 @@ export { ApplicationPage } from './applications/application-page.tsx';
 export { DecisionList } from './decisions/decision-list.tsx';
 export { DecisionPage } from './decisions/decision-page.tsx';
 export { EventList } from './events/event-list.tsx';
+export { ImageList } from './images/image-list.tsx';
 export { InstancesView } from './instances/instance-list.tsx';
 export { InstancePage } from './instances/instance-page.tsx';
 export { TopologyList } from './micro-clouds/topology-list.tsx';

@@ -90,6 +90,15 @@ export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, Dashboa
   ],
   ['events', { title: 'Events', icon: 'events', List: lazyPage((pages) => pages.EventList) }],
   [
+    'images',
+    {
+      title: 'Images',
+      icon: 'images',
+      isAdvanced: true,
+      List: lazyPage((pages) => pages.ImageList),
+    },
+  ],
+  [
     'micro-clouds',
     {
       title: 'Micro clouds',
@@ -137,6 +146,7 @@ const NEEDS: ReadonlyMap<string, readonly Permission[]> = new Map([
   ['services', ['services.read']],
   ['instances', ['services.read']],
   ['volumes', ['services.read']],
+  ['images', ['services.read']],
   ['tasks', ['tasks.read']],
   ['runs', ['tasks.read']],
   ['micro-clouds', ['topologies.read', 'nodes.read']],

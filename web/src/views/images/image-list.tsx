@@ -1,0 +1,47 @@
+/** Container images, with the sites and nodes that run or still download them. */
+import { readableBytes } from '../../../../src/cli/output/amounts.ts';
+import type { ImageView } from '../../../../src/features/images/core/schema.ts';
+import { usePolling } from '../../api/use-polling.ts';
+import { Page } from '../../components/page.tsx';
+import { Empty, ErrorNotice, Loading } from '../../components/states.tsx';
+import { Table, type TableColumn } from '../../components/table.tsx';
+import { isChosen } from '../../state/namespace.ts';
+
+const COLUMNS: readonly TableColumn<ImageView>[] = [
+  { title: 'Image', value: ({ name }) => name, wraps: true },
+  { title: 'Digest', width: '9rem', value: ({ digest }) => digest.slice(7, 19), isOptional: true },
+  {
+    title: 'Size',
+    width: '5rem',
+    value: ({ stored: [first] }) => first?.bytes ?? -1,
+    cell: ({ stored: [first] }) => (first ? readableBytes(first.bytes) : ''),
+    isOptional: true,
+  },
+  { title: 'Used by', value: ({ usedBy }) => usedBy.join(', '), isOptional: true },
+  {
+    title: 'Where',
+    wraps: true,
+    value: ({ places }) =>
+      places.map(({ name, reason }) => (reason ? `${name} (${reason})` : name)).join(', '),
+  },
+];
+
+export function ImageList() {
+  const { error, value } = usePolling<{ items: ImageView[] }>('/v1/images');
+  return (
+    <Page title="Images">
+      <ErrorNotice error={error} />
+      {value ? (
+        <Table
+          label="images"
+          rows={value.items.filter(({ namespace }) => isChosen({ namespace, level: 0 }))}
+          columns={COLUMNS}
+          keyOf={(image) => value.items.indexOf(image)}
+          empty={<Empty title="No images">Apply a container, or run tendril image push.</Empty>}
+        />
+      ) : (
+        !error && <Loading />
+      )}
+    </Page>
+  );
+}
