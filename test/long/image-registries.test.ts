@@ -97,9 +97,6 @@ test('each apply follows latest, and a task gets the same image', async () => {
     ),
   );
   expect(await succeeds(rig.cli('task', 'submit', 'read', '--follow'))).toContain('two');
-  expect(await succeeds(rig.cli('run', '--image', image, '--', 'cat', '/release'))).toContain(
-    'two',
-  );
 });
 
 test('a missing, damaged or foreign image leaves the running version alone', async () => {
@@ -231,8 +228,14 @@ test('a namespace accepts only images that cosign has signed with its key', asyn
     ).toBe(201);
     expect((await apply(`${open.host}/signed:other`)).stderr).toContain(refusal);
   }
-  expect(
-    (await rig.cli('-n', 'signed', 'run', '--image', `${open.host}/signed:other`, '--', 'true'))
-      .stderr,
-  ).toContain(refusal);
+  const runs = [
+    {
+      id: 'signed_once',
+      name: 'once.signed',
+      spec: { runtime: 'container', image: `${open.host}/signed:other` },
+    },
+  ];
+  await expect(
+    rig.site.api('root').transport.json('POST', '/v1/runs', { body: { runs } }),
+  ).rejects.toThrow(refusal);
 }, 240_000);

@@ -40,7 +40,7 @@ export class ImageSite {
       this.engine = await startDockerRig({ own: true });
       const env = { DOCKER_HOST: this.engine.dockerHost };
       this.site = await startDeployment({ clusters: { ulm: 1 }, wires: true, env });
-      await writeBusyboxTar(this.site.directory, this.path('base.tar'));
+      await writeBusyboxTar(this.path('base'), this.path('base.tar'));
     });
     afterAll(async () => {
       await this.site?.close();

@@ -2,12 +2,14 @@
  * Runs the conversions of per-site projects outside the state machine (ADR 0072). The replicated
  * state says which sites are stale, so a new leader continues where the previous one stopped.
  */
+
 import type { Permission } from '../../../core/access/permissions.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
 import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
+import type { RequestHooks } from '../../../drivers/orchestrator/request-checker.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { currentSpecOf } from '../../../services/applications/core/members.ts';
@@ -19,6 +21,8 @@ import { resourcesWith } from '../../../services/values/core/resolver.ts';
 export interface ProjectConverterComponents {
   readonly clock: Clock;
   readonly driver: Pick<OrchestratorDriver, 'core' | 'submit'>;
+  /** Pins the images in the patches of sites, as for the request of a user. */
+  readonly prepare: NonNullable<RequestHooks['prepareRequest']>;
   readonly logger: Pick<Logger, 'warn'>;
   /** Returns null while this replica does not hold the voters' key. */
   readonly cipher: () => SecretCipher | null;
@@ -116,7 +120,8 @@ export class ProjectConverter {
     const request = await this.#run(
       convertStaleSites(driver.core.state, application, this.#cipher()),
     );
-    const outcome = request && (await driver.submit(request));
+    const prepared = request && (await this.#components.prepare(request));
+    const outcome = prepared?.ok ? await driver.submit(prepared.value) : prepared;
     // After a conflict, the entry that has changed the application causes another check.
     if (outcome && !outcome.ok && outcome.error.code !== 'conflict')
       throw new CodedError(outcome.error.code, outcome.error.what);

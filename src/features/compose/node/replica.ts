@@ -1,15 +1,19 @@
 /** Compose on a replica: converts per-site projects on apply, and when values change. */
+
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
+import { imagesOnReplica } from '../../images/node/replica.ts';
 import { createComposeApi } from '../api/index.ts';
 import { ProjectConverter } from './project-converter.ts';
 
 export const composeOnReplica: ReplicaFeature = {
-  create({ clock, driver, events, identity, logger }) {
+  create({ clock, driver, events, features, identity, logger }) {
     const converter = new ProjectConverter({
       cipher: () => identity.cipher,
       clock,
       driver,
       logger,
+      // Images come later in the list, because they pin what the converter produces.
+      prepare: (request) => features.get(imagesOnReplica).prepareRequest(request),
     });
     return {
       api: createComposeApi(converter),

@@ -2,7 +2,7 @@
 import { ok, refused } from '../../../core/base/result.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
-import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
+import type { ReplicaFeature, ReplicaHooks } from '../../../server/orchestrator/replica-feature.ts';
 import { artifactsOnReplica } from '../../artifacts/node/replica.ts';
 import { createImageApi } from '../api/routes.ts';
 import { formatImageId, ImageTable } from '../core/image-table.ts';
@@ -11,7 +11,9 @@ import { mayNameImage } from '../core/pin-specs.ts';
 import { ImageIndex } from './image-index.ts';
 import type { ImageService } from './image-service.ts';
 
-export const imagesOnReplica: ReplicaFeature = {
+type ImageHooks = ReplicaHooks & Required<Pick<ReplicaHooks, 'prepareRequest'>>;
+
+export const imagesOnReplica: ReplicaFeature<ImageHooks> = {
   create(components, { machine }) {
     const { core, features } = components;
     const { api, service: blobs } = features.get(artifactsOnReplica);

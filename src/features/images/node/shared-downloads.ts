@@ -8,15 +8,22 @@ import { DOWNLOAD_ERRORS, type DownloadStatus, type ImageKey } from '../core/sch
 
 export type ReportProgress = (progress: string) => void;
 
-/** How long a poll waits for the outcome. Each new progress text costs a report on the uplink. */
+/** How long a poll waits for a change. */
 const POLL_MS = 3_000;
+/** How often progress ends a poll. Each new progress text costs a report on the uplink. */
+const PROGRESS_MS = 2_000;
 /** How long a failure is reported to further polls, before the download is tried again. */
 const FAILURE_KEPT_MS = { invalid: 60_000, other: 1_000 };
 
+interface RunningDownload {
+  status: DownloadStatus;
+  expiresAtMs: number;
+  readonly changed: Condition;
+}
+
 export class SharedDownloads {
   readonly #clock: Clock;
-  readonly #changed = new Condition();
-  readonly #downloads = new Map<string, { status: DownloadStatus; expiresAtMs: number }>();
+  readonly #downloads = new Map<string, RunningDownload>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -32,22 +39,29 @@ export class SharedDownloads {
     const key = `${namespace} ${digest} ${architecture}`;
     const download = this.#downloads.get(key) ?? this.#start(run);
     this.#downloads.set(key, download);
-    await this.#changed.waitUntil(
-      this.#clock,
-      POLL_MS,
-      () => download.status.state !== 'downloading',
-    );
+    if (download.status.state === 'downloading') await download.changed.wait(this.#clock, POLL_MS);
     return download.status;
   }
 
   #start(run: (report: ReportProgress) => Promise<BlobReference>) {
-    const first: DownloadStatus = { state: 'downloading', progress: '' };
-    const download = { status: first as DownloadStatus, expiresAtMs: Number.POSITIVE_INFINITY };
+    const download: RunningDownload = {
+      status: { state: 'downloading', progress: '' },
+      expiresAtMs: Number.POSITIVE_INFINITY,
+      changed: new Condition(),
+    };
+    let notifiedAtMs = Number.NEGATIVE_INFINITY;
+    const report = (progress: string) => {
+      if (download.status.state !== 'downloading') return;
+      download.status = { state: 'downloading', progress };
+      if (this.#clock.elapsedMs() - notifiedAtMs < PROGRESS_MS) return;
+      notifiedAtMs = this.#clock.elapsedMs();
+      download.changed.notifyAll();
+    };
     const end = (status: DownloadStatus, keptMs: number) => {
       Object.assign(download, { status, expiresAtMs: this.#clock.elapsedMs() + keptMs });
-      this.#changed.notifyAll();
+      download.changed.notifyAll();
     };
-    run((progress) => Object.assign(first, { progress })).then(
+    run(report).then(
       (contents) => end({ state: 'stored', contents }, 0),
       (error: unknown) => {
         const failure = failureOf(error);
