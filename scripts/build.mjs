@@ -178,9 +178,14 @@ async function bundleTendril(program, constants) {
     plugins: [withoutNodeCommands],
   });
   const script = commands.outputFiles.find(({ path }) => path.endsWith('.js'));
+  const zstd = await bundleZstd();
   const node = await bundleProgram(
     program,
-    { ...constants, TENDRIL_COMMANDS_SCRIPT: JSON.stringify(relative(dist, script.path)) },
+    {
+      ...constants,
+      TENDRIL_COMMANDS_SCRIPT: JSON.stringify(relative(dist, script.path)),
+      TENDRIL_ZSTD_LIBRARY: JSON.stringify('./zstd.cjs'),
+    },
     [withoutClientCommands],
   );
   // One file, because Node takes longer to find a module than to compile one of this size.
@@ -192,10 +197,23 @@ async function bundleTendril(program, constants) {
   const cache = await buildCodeCache(script);
   return {
     ...node,
-    files: [...commands.outputFiles, cache, ...node.files, ...launcher.outputFiles],
+    files: [...commands.outputFiles, cache, ...zstd.files, ...node.files, ...launcher.outputFiles],
     inputs: [CODE_CACHE_PROGRAM, ...ownInputs(commands.metafile), ...ownInputs(launcher.metafile)],
-    packages: bundledPackages(commands.metafile),
+    packages: [commands, zstd].flatMap(({ metafile }) => bundledPackages(metafile)),
   };
+}
+
+/** The library for src/adapters/zstd/wasm-thread.ts, which reads zstd.wasm from its own folder. */
+async function bundleZstd() {
+  const folder = 'node_modules/@bokuweb/zstd-wasm/dist/common';
+  const { outputFiles, metafile } = await compile({
+    entryPoints: { 'chunks/zstd': `${folder}/index.node.js` },
+    outExtension: { '.js': '.cjs' },
+    format: 'cjs',
+    sourcemap: false,
+  });
+  const contents = readFileSync(join(root, folder, 'zstd.wasm'));
+  return { files: [...outputFiles, { path: join(dist, 'chunks/zstd.wasm'), contents }], metafile };
 }
 
 /** Returns the code cache of a script as another output file. */

@@ -9,6 +9,7 @@ dockerd:docker.io
 docker:docker.io
 busybox:busybox-static
 mosquitto:mosquitto
+zstd:zstd
 prometheus-alertmanager:prometheus-alertmanager
 pg_ctlcluster:postgresql
 etcd:etcd-server

@@ -85,9 +85,13 @@ export function paddingOf(bytes: number): Buffer {
  * Yields the entries of a tar archive, and consumes the source to its end. Rejects if the archive
  * is corrupt or truncated.
  */
-export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<TarEntry> {
+export function readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<TarEntry> {
   const incomplete = () => new CodedError('runtime_failed', 'the archive is incomplete');
-  const reader = new ChunkReader(archive, incomplete);
+  return readTarEntries(new ChunkReader(archive, incomplete));
+}
+
+/** Like `readTar`. When an entry is yielded, the reader is at the start of its content. */
+export async function* readTarEntries(reader: ChunkReader): AsyncGenerator<TarEntry> {
   let extended: Partial<TarHeader> = {};
   for (let block = await reader.take(BLOCK); !isEnd(block); block = await reader.take(BLOCK)) {
     const type = textIn(block, 156, 1);

@@ -110,6 +110,7 @@ function memoryBlobs(): BlobService {
   const cache = new BlobCache({ clock: systemClock, store, sources: () => [], used: () => [] });
   return {
     checkChild: fail,
+    readDelta: fail,
     readOwn: fail,
     obtain: fail,
     obtainFrom: fail,

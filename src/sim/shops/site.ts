@@ -102,6 +102,7 @@ export class Site {
       keep: unused,
       read: unused,
       has: unused,
+      fetchPackage: unused,
       fetch: unused,
     };
   }

@@ -31,6 +31,7 @@ beforeEach(async () => {
       checkChild: () => undefined,
       receive: (...piece) => cache.receive(...piece),
       read: (blob, from) => cache.read(blob, from),
+      readDelta: (...wanted) => cache.readDelta(...wanted),
       filesOf: (blob) => cache.filesOf(blob),
       readOwn: (blob, from) => cache.read(blob, from),
       childReads: {

@@ -18,6 +18,7 @@ import {
   blobProgressSchema,
   blobQuerySchema,
   blobsBodySchema,
+  childBlobQuerySchema,
 } from './schemas.ts';
 
 const tags = ['artifacts'];
@@ -104,9 +105,10 @@ function childRoute(api: Api, context: RouteContext, components: ArtifactRouteCo
       schema: {
         operationId: 'getBlobAsChild',
         summary: 'Returns a file of an artifact to a node or a cluster whose workloads need it',
+        description: 'With `bases`, the response is a compressed delta against those files.',
         tags,
         params: blobParamsSchema,
-        querystring: blobQuerySchema,
+        querystring: childBlobQuerySchema,
         produces: [PIECE_TYPE],
       },
       config: { access: 'certificate', errors: [...errors, 'certificate_refused', 'not_a_member'] },
@@ -118,7 +120,11 @@ function childRoute(api: Api, context: RouteContext, components: ArtifactRouteCo
       // Throw the same error as for a missing blob, so that a child cannot probe for files.
       if (!(await blobs.childReads.mayRead(name, blob.sha256)))
         throw new CodedError('artifact_missing', `blob ${blob.sha256}`);
-      await send(reply, pace(name, await blobs.read(blob, from)), signal);
+      const { patch, patchFrom, verify } = request.query;
+      const bases = request.query.bases?.split(',').filter((hash) => hash !== '');
+      const delta = bases && { bases, patch, patchFrom, verify: verify !== undefined };
+      const chunks = delta ? blobs.readDelta(blob, from, delta, name) : blobs.read(blob, from);
+      await send(reply, pace(name, await chunks), signal);
     },
   );
 }

@@ -4,6 +4,7 @@ import type { ProgramObjects } from '../../../core/access/program-objects.ts';
 import type { ChildPeer } from '../../../core/model/messages/membership.ts';
 import type { ObjectView } from '../../../core/model/object.ts';
 import type { BlobReference, BlobSender, FolderFile } from '../../../core/model/spec/artifact.ts';
+import type { DeltaRequest } from '../core/delta-request.ts';
 import type { BlobAccess } from './blob-access.ts';
 import type { ObjectReader } from './readable-objects.ts';
 
@@ -32,6 +33,13 @@ export interface BlobService {
   ): Promise<number>;
   /** The blob's bytes from position `from` on. Fetches the blob if it is missing here. */
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
+  /** Like `read`, but as a delta against the bases that the child may read (ADR 0105). */
+  readDelta(
+    blob: BlobReference,
+    from: number,
+    delta: DeltaRequest,
+    child: string,
+  ): Promise<AsyncIterable<Uint8Array>>;
   /** Lists the files of a folder. The folder's file list must be stored here. */
   filesOf(folder: BlobReference): Promise<readonly FolderFile[]>;
   /** Like `read`, but only if the whole blob is stored here. */

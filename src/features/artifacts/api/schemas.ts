@@ -1,20 +1,38 @@
 /** The parameters and bodies of the routes for blobs and objects. */
 import * as z from 'zod/mini';
 import { instanceParamsSchema, integerText } from '../../../api/schemas.ts';
-import { maxItems } from '../../../core/base/length-checks.ts';
+import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import {
   keyPatternSchema,
   objectKeySchema,
   objectValueSchema,
 } from '../../../core/model/object.ts';
-import { blobReferenceSchema, hashSchema } from '../../../core/model/spec/artifact.ts';
+import {
+  blobReferenceSchema,
+  HASH_PATTERN,
+  hashSchema,
+} from '../../../core/model/spec/artifact.ts';
 import { artifactLimits } from '../core/limits.ts';
 
 export const blobParamsSchema = z.strictObject({ sha256: hashSchema });
 export const blobQuerySchema = z.strictObject({
   bytes: integerText(limits.blobBytes),
   from: integerText(limits.blobBytes),
+});
+/** With `bases`, a list of hashes that may be empty, the response is a delta (`DeltaRequest`). */
+export const childBlobQuerySchema = z.extend(blobQuerySchema, {
+  bases: z.optional(
+    boundedString(65 * artifactLimits.deltaBases).check(
+      z.refine(
+        (text) => text === '' || text.split(',').every((hash) => HASH_PATTERN.test(hash)),
+        'expected SHA-256 hashes, separated by commas',
+      ),
+    ),
+  ),
+  patch: z.optional(boundedString(64)),
+  patchFrom: z.optional(integerText(limits.blobBytes)),
+  verify: z.optional(z.literal('true')),
 });
 /** The blobs that a voter is asked to copy in one request. */
 export const blobsBodySchema = z.strictObject({

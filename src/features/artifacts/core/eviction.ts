@@ -11,9 +11,14 @@ export interface StoredBlob {
   readonly usedMs: number;
 }
 
+/** The draft name of a cached patch, which is evicted first because it can be computed again. */
+export const CACHED_PATCH = 'patch';
+
 export interface DiskSpace {
   readonly stored: readonly StoredBlob[];
   readonly isUsed: (blob: StoredBlob) => boolean;
+  /** The hashes of unused blobs that are worth more than the others. */
+  readonly lastToEvict?: readonly string[];
   readonly freeBytes: number;
   readonly nowMs: number;
 }
@@ -33,12 +38,16 @@ export interface SpaceLimits {
  */
 export function freeUpSpace(
   neededBytes: number,
-  { freeBytes, isUsed, nowMs, stored }: DiskSpace,
+  { freeBytes, isUsed, lastToEvict = [], nowMs, stored }: DiskSpace,
   { blobCacheBytes, blobKeptMs, diskReserveBytes }: SpaceLimits,
 ): readonly StoredBlob[] | null {
+  const rankOf = ({ draft, hash }: StoredBlob) =>
+    draft === CACHED_PATCH ? -1 : Number(lastToEvict.includes(hash));
   const unused = stored
-    .filter((blob) => !isUsed(blob) && blob.usedMs + blobKeptMs <= nowMs)
-    .sort((a, b) => a.usedMs - b.usedMs);
+    .filter(
+      (blob) => blob.draft === CACHED_PATCH || (!isUsed(blob) && blob.usedMs + blobKeptMs <= nowMs),
+    )
+    .sort((a, b) => rankOf(a) - rankOf(b) || a.usedMs - b.usedMs);
   let unusedBytes = unused.reduce((sum, { bytes }) => sum + bytes, 0);
   let lackingBytes = neededBytes + diskReserveBytes - freeBytes;
   const removed: StoredBlob[] = [];

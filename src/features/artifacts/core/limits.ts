@@ -43,4 +43,24 @@ export const artifactLimits = {
    * the memory of an orchestrator when all of its children fetch a file at once.
    */
   blobReadBytes: 8 * 1024 * 1024,
+  /** Blobs that a child names as the bases of one delta. Protects the CPU of its parent. */
+  deltaBases: 32,
+  /**
+   * Different lists of bases with which a child gets deltas of one blob. With further lists, the
+   * blob is only compressed. Protects the CPU and the disk of its parent.
+   */
+  deltaBaseLists: 4,
+  /**
+   * Files of an archive, and of its bases together, that are compared for a delta. Further files
+   * are only compressed. Protects the memory of an orchestrator.
+   */
+  deltaFiles: 200_000,
+  /** Downloads whose bases or failures a machine remembers. Protects its memory. */
+  rememberedDeltas: 10_000,
+  /** Downloads that get deltas while the parent's disk is full. Protects its memory. */
+  unsavedPatches: 32,
+  /** Minimum time between two checks of a blob that children report as damaged. Protects the disk. */
+  blobVerifyIntervalMs: 600_000,
+  /** Upgrade packages that a machine keeps as bases for the next ones. Protects its disk. */
+  knownPackages: 8,
 } as const;

@@ -14,26 +14,49 @@ import {
 } from '../../../core/model/spec/artifact.ts';
 import { fileAccessOf, hasFileAccess } from '../../../core/model/spec/fields.ts';
 import type { PlacedArtifact } from '../../../ports/runtime.ts';
+import type { DeltaRequest } from '../core/delta-request.ts';
 import type { ArtifactPlacer } from './artifact-loader.ts';
-import { BlobCache, type BlobCacheComponents } from './blob-cache.ts';
+import {
+  BlobCache,
+  type BlobCacheComponents,
+  type BlobSource,
+  type ObtainOptions,
+} from './blob-cache.ts';
 import { FileBlobStore } from './blob-store/blob-store.ts';
+import { KnownPackages } from './known-packages.ts';
 
-/** The URL path at which a parent serves a blob to its children. */
-export function childBlobPath({ bytes, sha256 }: BlobReference, from: number): string {
-  return `/v1/children/blobs/${sha256}?bytes=${bytes}&from=${from}`;
+/** The parent as a source of blobs. */
+export function createParentSource(parent: {
+  download(path: string): Promise<AsyncIterable<Uint8Array>>;
+}): BlobSource {
+  return {
+    hasDeltas: true,
+    read: ({ bytes, sha256 }, from, delta) =>
+      parent.download(
+        `/v1/children/blobs/${sha256}?bytes=${bytes}&from=${from}${delta ? queryOf(delta) : ''}`,
+      ),
+  };
+}
+
+function queryOf({ bases, patch, patchFrom, verify }: DeltaRequest): string {
+  const resumed = patch ? `&patch=${patch}&patchFrom=${patchFrom}` : '';
+  return `&bases=${bases.join()}${resumed}${verify ? '&verify=true' : ''}`;
 }
 
 type PlacedFiles = Omit<PlacedArtifact, 'path'>;
 
 export class ArtifactFiles implements ArtifactPlacer {
   readonly cache: BlobCache;
+  readonly packages: KnownPackages;
   readonly #store: FileBlobStore;
   readonly #placing = new Map<string, Promise<PlacedFiles>>();
 
   /** `directory` is the machine's data directory. */
   constructor(components: Omit<BlobCacheComponents, 'store'>, directory: string) {
     this.#store = new FileBlobStore(join(directory, 'blobs'));
-    this.cache = new BlobCache({ ...components, store: this.#store });
+    this.packages = new KnownPackages(join(directory, 'known-packages'));
+    const packages = () => this.packages.hashes;
+    this.cache = new BlobCache({ ...components, packages, store: this.#store });
   }
 
   async place(
@@ -75,6 +98,16 @@ export class ArtifactFiles implements ArtifactPlacer {
 
   fetch(blob: BlobReference): Promise<AsyncIterable<Uint8Array>> {
     return this.cache.read(blob, 0);
+  }
+
+  async fetchPackage(
+    blob: BlobReference,
+    options: ObtainOptions,
+  ): Promise<AsyncIterable<Uint8Array>> {
+    this.packages.add(blob.sha256);
+    await this.cache.verify(blob.sha256);
+    await this.cache.obtain(blob, options);
+    return this.fetch(blob);
   }
 
   /**

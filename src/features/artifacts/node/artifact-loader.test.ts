@@ -24,6 +24,7 @@ test('an instance that is not wanted any more does not wait for its artifacts', 
     keep: () => never,
     read: () => never,
     has: () => never,
+    fetchPackage: () => never,
     fetch: () => never,
   }));
   const hooks = new InstanceHooks(
@@ -41,7 +42,14 @@ test('the artifacts of all hooks and the retained blobs count as used', async ()
   const unused = () => Promise.reject(new Error('not called in this test'));
   const loader = new ArtifactLoader(async (given) => {
     used = given;
-    return { place: async () => [], keep: unused, read: unused, has: unused, fetch: unused };
+    return {
+      place: async () => [],
+      keep: unused,
+      read: unused,
+      has: unused,
+      fetch: unused,
+      fetchPackage: unused,
+    };
   });
   const ofTask = { ...blob, sha256: 'cd'.repeat(32) };
   const output = { ...blob, sha256: 'ef'.repeat(32) };

@@ -2,6 +2,7 @@ import type { BlobReference, FileBlob, InstanceBlob } from '../../../core/model/
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import type { PlacedArtifact } from '../../../ports/runtime.ts';
+import type { ObtainOptions } from './blob-cache.ts';
 
 export interface ArtifactPlacer {
   /**
@@ -17,6 +18,8 @@ export interface ArtifactPlacer {
   has(blob: BlobReference): Promise<boolean>;
   /** The bytes of any file, which is downloaded first if necessary. */
   fetch(blob: BlobReference): Promise<AsyncIterable<Uint8Array>>;
+  /** Like `fetch`, for an upgrade package, which arrives as a delta against earlier ones. */
+  fetchPackage(blob: BlobReference, options: ObtainOptions): Promise<AsyncIterable<Uint8Array>>;
 }
 
 /** `used` returns the blobs that must not be removed. */
@@ -69,6 +72,13 @@ export class ArtifactLoader {
   /** Fetches the contents of an object that a program reads. */
   async fetch(blob: BlobReference): Promise<AsyncIterable<Uint8Array>> {
     return (await this.#opened()).fetch(blob);
+  }
+
+  async fetchPackage(
+    blob: BlobReference,
+    options: ObtainOptions,
+  ): Promise<AsyncIterable<Uint8Array>> {
+    return (await this.#opened()).fetchPackage(blob, options);
   }
 
   #opened(): Promise<ArtifactPlacer> {

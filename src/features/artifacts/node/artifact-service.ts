@@ -18,7 +18,6 @@ import { type ObjectView, objectViewSchema } from '../../../core/model/object.ts
 import type { RequestRefusal } from '../../../core/model/requests.ts';
 import {
   type BlobReference,
-  blobOf,
   diskBytesOfFolder,
   type FolderFile,
 } from '../../../core/model/spec/artifact.ts';
@@ -33,9 +32,10 @@ import type { ReplicaEvents } from '../../../server/orchestrator/replica-events.
 import type { ReplicatedGroup } from '../../../server/replica/replicated-group.ts';
 import type { Subsystem } from '../../../server/subsystem.ts';
 import type { BlobService } from '../api/components.ts';
+import type { DeltaRequest } from '../core/delta-request.ts';
 import { objectUsesOf } from '../core/object-uses.ts';
 import { namedBlobs, usedBlobs } from '../core/used-blobs.ts';
-import { ArtifactFiles, childBlobPath } from './artifact-files.ts';
+import { ArtifactFiles, createParentSource } from './artifact-files.ts';
 import type { ArtifactPlacer } from './artifact-loader.ts';
 import type { BlobSource } from './blob-cache.ts';
 import { BlobOffer, BlobOffers } from './blob-offers.ts';
@@ -101,15 +101,23 @@ export class ArtifactService implements Subsystem, BlobService {
       ...this.#usedHere(),
       ...this.#parentObjects.blobs(),
     ];
+    const onDamaged = (hash: string) => {
+      logger.warn({ hash }, 'removed a damaged blob');
+      this.#held.clear();
+      this.#checkAfter(CHECK_DELAY_MS);
+    };
     this.#files = new ArtifactFiles(
-      { clock, used, sources: (blob) => this.#sourcesOf(blob) },
+      { clock, used, onDamaged, sources: (blob) => this.#sourcesOf(blob) },
       directory,
     );
-    const filesOf = async (folder: BlobReference) => {
-      await this.obtain(blobOf(folder)); // only the list
-      return this.filesOf(folder);
-    };
-    this.childReads = new ChildReads({ core, filesOf, parentObjects: this.#parentObjects });
+    const { cache, packages } = this.#files;
+    const filesOf = (folder: BlobReference) => cache.obtainList(folder);
+    this.childReads = new ChildReads({
+      core,
+      filesOf,
+      packages,
+      parentObjects: this.#parentObjects,
+    });
   }
 
   start(): void {
@@ -140,6 +148,22 @@ export class ArtifactService implements Subsystem, BlobService {
 
   read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
     return this.#files.cache.read(blob, from);
+  }
+
+  async readDelta(
+    blob: BlobReference,
+    from: number,
+    delta: DeltaRequest,
+    child: string,
+  ): Promise<AsyncIterable<Uint8Array>> {
+    const bases = await this.childReads.selectBases(child, blob.sha256, delta.bases);
+    return this.#files.cache.readDelta(blob, from, { ...delta, bases }, child);
+  }
+
+  fetchPackage(
+    ...wanted: Parameters<ArtifactPlacer['fetchPackage']>
+  ): Promise<AsyncIterable<Uint8Array>> {
+    return this.#files.fetchPackage(...wanted);
   }
 
   filesOf(folder: BlobReference): Promise<readonly FolderFile[]> {
@@ -242,8 +266,7 @@ export class ArtifactService implements Subsystem, BlobService {
       },
     }));
     const sources = [...this.offers.sourcesOf(wanted), ...others];
-    if (parent.url !== null)
-      sources.push({ read: (blob, from) => parent.download(childBlobPath(blob, from)) });
+    if (parent.url !== null) sources.push(createParentSource(parent));
     return sources;
   }
 

@@ -25,10 +25,16 @@ import {
 } from '../../../core/model/spec/artifact.ts';
 import { sha256 as hashOf } from '../../../drivers/sha256.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { otherVersionsOf } from '../core/artifact-versions.ts';
+import type { DeltaRequest } from '../core/delta-request.ts';
 import { freeUpSpace, type SpaceLimits, type StoredBlob } from '../core/eviction.ts';
 import { artifactLimits } from '../core/limits.ts';
+import { remember } from '../core/remember.ts';
 import type { BlobDraft, BlobStore } from '../ports/blob-store.ts';
 import { BlobFetch } from './blob-fetch.ts';
+import { DELTA_BYTES_MIN, DeltaBases } from './delta-bases.ts';
+import type { DeltaReceiver } from './deltas/delta-receiver.ts';
+import type { DeltaSender } from './deltas/delta-sender.ts';
 
 /** Another machine that may have a blob. */
 export interface BlobSource {
@@ -36,13 +42,15 @@ export interface BlobSource {
    * Streams the blob from byte `from` on. Both the call and the iteration reject with a
    * `CodedError`.
    */
-  read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>>;
+  read(blob: BlobReference, from: number, delta?: DeltaRequest): Promise<AsyncIterable<Uint8Array>>;
+  /** Whether `read` accepts `delta`, and then streams a delta instead (ADR 0105). */
+  readonly hasDeltas?: boolean;
 }
 
 export interface ObtainOptions {
   /** Earlier versions of the file or folder, the best first. They need not be stored here. */
   readonly earlier?: readonly BlobReference[];
-  /** Counts bytes on the wire. The total shrinks as the sizes of deltas become known. */
+  /** Counts bytes on the wire. The total is an estimate until the end. */
   onProgress?(receivedBytes: number, totalBytes: number): void;
 }
 
@@ -53,6 +61,10 @@ export interface BlobCacheComponents {
   readonly sources: (blob: BlobReference) => readonly BlobSource[];
   /** Returns the blobs that must not be removed (artifacts/keep-used-blobs). */
   readonly used: () => Iterable<BlobReference>;
+  /** Returns the hashes of upgrade packages. They are bases for each other, and evicted last. */
+  readonly packages?: () => readonly string[];
+  /** Called after a damaged blob was removed. */
+  readonly onDamaged?: (hash: string) => void;
 }
 
 /**
@@ -65,6 +77,9 @@ const CHECKED_SHARE = 1 / 8;
  * name.
  */
 const MACHINE: BlobSender = { name: '', maySkip: true };
+
+/** Lists blobs that may resemble a missing one. Without it, the plain bytes are fetched. */
+type ListBases = () => readonly string[];
 
 type CacheLimits = SpaceLimits & { readonly blockBytes: number };
 
@@ -80,6 +95,12 @@ export class BlobCache {
   readonly #openDrafts = new Map<string, () => number>();
   /** Serialises the checks, so that two drafts cannot claim the same free space. */
   readonly #spaceChecks = new SerialQueue();
+  readonly #bases: DeltaBases;
+  /** The blobs that running transfers need. */
+  readonly #pinned = new Set<readonly BlobReference[]>();
+  /** The blobs whose last download had the wrong hash. */
+  readonly #suspects = new Map<string, true>();
+  #sender: Promise<DeltaSender> | null = null;
   #uncheckedBytes = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -88,6 +109,10 @@ export class BlobCache {
   ) {
     this.#components = components;
     this.#limits = spaceLimits;
+    this.#bases = new DeltaBases({
+      has: (hash) => components.store.has(hash),
+      filesOf: (folder) => this.filesOf(folder),
+    });
     this.#history.read(components.clock.nowMs(), components.clock.elapsedMs());
   }
 
@@ -102,14 +127,8 @@ export class BlobCache {
 
   /** Whether a stored blob, or one of its files, differs in size from what its reference says. */
   async hasWrongSize(blob: BlobReference): Promise<boolean> {
-    for (const { bytes, sha256 } of [blob, ...(blob.folder ? await this.filesOf(blob) : [])]) {
-      let end = Math.max(0, bytes - 1);
-      for await (const rest of this.#components.store.read(sha256, end)) {
-        end += rest.length;
-        if (end > bytes) break;
-      }
-      if (end !== bytes) return true;
-    }
+    for (const { bytes, sha256 } of [blob, ...(blob.folder ? await this.filesOf(blob) : [])])
+      if ((await this.#components.store.sizeOf(sha256)) !== bytes) return true;
     return false;
   }
 
@@ -147,23 +166,67 @@ export class BlobCache {
   }
 
   /** Resolves once the blob is stored here, including all files of a folder. */
-  async obtain(blob: BlobReference, options: ObtainOptions = {}): Promise<void> {
-    if (blob.folder) await this.#obtain(blob);
-    const files = blob.folder ? (await this.filesOf(blob)).map(blobOf) : [blob];
-    const totalBytes = files.reduce((sum, { bytes }) => sum + bytes, 0);
-    let receivedBytes = 0;
-    const fetchNext = async (): Promise<void> => {
-      for (let file = files.pop(); file; file = files.pop()) {
-        await this.#obtain(file);
-        receivedBytes += file.bytes;
-        options.onProgress?.(receivedBytes, totalBytes);
-      }
-    };
-    await Promise.all(Array.from({ length: artifactLimits.blobFetches }, fetchNext));
+  async obtain(blob: BlobReference, { earlier, onProgress }: ObtainOptions = {}): Promise<void> {
+    const pinned = [blob];
+    this.#pinned.add(pinned);
+    try {
+      const listBases = () => this.#listBases(blob, earlier);
+      if (!blob.folder) return await this.#obtainAll([blob], listBases, onProgress);
+      const missing = new Map<string, BlobReference>();
+      for (const file of await this.#obtainList(blob, listBases))
+        if (!(await this.#components.store.has(file.sha256)))
+          missing.set(file.sha256, blobOf(file));
+      if (missing.size === 0) return;
+      const find = await this.#bases.compare(blob, earlier ?? this.#otherVersionsOf(blob));
+      await this.#obtainAll([...missing.values()], (hash) => find(hash) ?? [], onProgress);
+    } finally {
+      this.#pinned.delete(pinned);
+    }
+  }
+
+  /** Fetches only the list of a folder, and finds bases for the files that children will read. */
+  async obtainList(folder: BlobReference): Promise<readonly FolderFile[]> {
+    const files = await this.#obtainList(folder, () => this.#listBases(folder));
+    await this.#bases.compare(folder, this.#otherVersionsOf(folder));
+    return files;
+  }
+
+  /** Removes a stored blob if it is damaged, so that it is fetched again. True if it is intact. */
+  async verify(hash: string): Promise<boolean> {
+    const { onDamaged, store } = this.#components;
+    if (!(await store.has(hash))) return false;
+    const isIntact = await store.verify(hash);
+    if (!isIntact) onDamaged?.(hash);
+    return isIntact;
+  }
+
+  /** Like `read`, but streams a delta. The caller checks that `child` may read the bases. */
+  async readDelta(
+    blob: BlobReference,
+    from: number,
+    delta: DeltaRequest,
+    child: string,
+  ): Promise<AsyncIterable<Uint8Array>> {
+    const { clock, store } = this.#components;
+    const fetch = await this.#fetch(blob, () => [...delta.bases, ...this.#listBases(blob)]);
+    await fetch?.untilStarted(from);
+    this.#sender ??= import('./deltas/delta-sender.ts').then(
+      ({ DeltaSender }) =>
+        new DeltaSender({
+          clock,
+          store,
+          freeUpSpace: (bytes) => this.freeUpSpace(bytes),
+          verify: (hash) => this.verify(hash),
+        }),
+    );
+    const read = (at: number) => this.#follow(blob, at, fetch);
+    const chunks = (await this.#sender).send({ ...delta, blob, child, fetch, read }, from);
+    return this.#whilePinned([blob.sha256, ...delta.bases], chunks);
   }
 
   /** Streams the blob from byte `from` on, even while it is still being fetched. */
   async read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
+    // A delta arrives a segment at a time, for which a client on a slow link would not wait.
     const fetch = await this.#fetch(blob);
     if (from < blob.bytes) await fetch?.untilBeyond(from);
     return this.#follow(blob, from, fetch);
@@ -189,24 +252,95 @@ export class BlobCache {
     return this.#spaceChecks.run(() => this.#freeUpSpace(bytes, 0));
   }
 
-  async #obtain(blob: BlobReference): Promise<void> {
-    await (await this.#fetch(blob))?.ended;
+  #otherVersionsOf(blob: BlobReference): readonly BlobReference[] {
+    return otherVersionsOf(blob.sha256, this.#components.used());
+  }
+
+  #listBases(blob: BlobReference, earlier?: readonly BlobReference[]): readonly string[] {
+    const hashesOf = (blobs: readonly BlobReference[]) => blobs.map(({ sha256 }) => sha256);
+    if (earlier) return hashesOf(earlier);
+    const packages = this.#components.packages?.() ?? [];
+    if (packages.includes(blob.sha256)) return packages;
+    return this.#bases.findInFolders(blob.sha256) ?? hashesOf(this.#otherVersionsOf(blob));
+  }
+
+  async *#whilePinned(
+    hashes: readonly string[],
+    chunks: AsyncIterable<Uint8Array>,
+  ): AsyncGenerator<Uint8Array> {
+    const pinned = hashes.map((sha256) => blobOf({ sha256, bytes: 0 }));
+    this.#pinned.add(pinned);
+    try {
+      yield* chunks;
+    } finally {
+      this.#pinned.delete(pinned);
+    }
+  }
+
+  async #obtainList(folder: BlobReference, listBases: ListBases): Promise<readonly FolderFile[]> {
+    await this.#obtain(folder, listBases);
+    return this.filesOf(folder).catch(async (error: unknown) => {
+      if (!isDamage(error) || (await this.verify(folder.sha256))) throw error;
+      await this.#obtain(folder, listBases);
+      return this.filesOf(folder);
+    });
+  }
+
+  async #obtainAll(
+    files: BlobReference[],
+    listBases: (hash: string) => readonly string[],
+    onProgress: ObtainOptions['onProgress'],
+  ): Promise<void> {
+    let receivedBytes = 0;
+    let totalBytes = files.reduce((sum, { bytes }) => sum + bytes, 0);
+    const obtainFile = async (file: BlobReference) => {
+      let counted = { received: 0, total: file.bytes };
+      const count = (received: number, total: number) => {
+        receivedBytes += received - counted.received;
+        totalBytes += total - counted.total;
+        counted = { received, total };
+        if (totalBytes > 0) onProgress?.(receivedBytes, totalBytes);
+      };
+      await this.#obtain(file, () => listBases(file.sha256), count);
+      count(counted.received, counted.received);
+    };
+    const obtainNext = async (): Promise<void> => {
+      for (let file = files.pop(); file; file = files.pop()) await obtainFile(file);
+    };
+    await Promise.all(Array.from({ length: artifactLimits.blobFetches }, obtainNext));
+  }
+
+  /** Starts over once after a wrong hash, which a power cut or the parent's disk can cause. */
+  async #obtain(
+    blob: BlobReference,
+    listBases: ListBases,
+    onProgress?: ObtainOptions['onProgress'],
+  ): Promise<void> {
+    const attempt = async () => {
+      const fetch = await this.#fetch(blob, listBases);
+      fetch?.observers.add(() => onProgress?.(fetch.wireBytes, fetch.expectedWireBytes));
+      await fetch?.ended;
+    };
+    const wasSuspect = this.#suspects.has(blob.sha256);
+    await attempt().catch((error: unknown) =>
+      !wasSuspect && this.#suspects.has(blob.sha256) ? attempt() : Promise.reject(error),
+    );
   }
 
   /**
    * Returns the fetch for the blob, starting one if necessary, or null if the blob is already
    * stored.
    */
-  async #fetch(blob: BlobReference): Promise<BlobFetch | null> {
+  async #fetch(blob: BlobReference, listBases?: ListBases): Promise<BlobFetch | null> {
     const { clock, store } = this.#components;
     const { sha256 } = blob;
     if (await store.has(sha256)) return null;
     const name = draftName(blob, MACHINE);
     const present = this.#fetches.get(name);
     if (present) return present;
-    const fetch = new BlobFetch(clock, async (received) => {
+    const fetch = new BlobFetch(clock, blob.bytes, async (own) => {
       try {
-        await this.#withDraft(blob, MACHINE, (draft) => this.#fill(blob, draft, received));
+        await this.#withDraft(blob, MACHINE, (draft) => this.#fill(blob, draft, own, listBases));
       } finally {
         this.#fetches.delete(name);
       }
@@ -215,24 +349,65 @@ export class BlobCache {
     return fetch;
   }
 
-  /** Tries each source in turn, and starts over with the first as long as there is progress. */
   async #fill(
     blob: BlobReference,
     draft: BlobDraft,
-    received: (bytes: number) => void,
+    fetch: BlobFetch,
+    listBases?: ListBases,
   ): Promise<void> {
-    received(draft.bytes);
+    const { sources, store } = this.#components;
+    fetch.stored(draft.bytes);
+    const hasDeltas = sources(blob).some((source) => source.hasDeltas);
+    const verify = this.#suspects.has(blob.sha256);
+    const patchDraft = patchDraftName(blob);
+    let receiver: DeltaReceiver | null = null;
+    if (hasDeltas && (verify || (listBases && blob.bytes >= DELTA_BYTES_MIN))) {
+      const bases = await this.#bases.selectStored(blob, listBases?.() ?? []);
+      const { DeltaReceiver } = await import('./deltas/delta-receiver.ts');
+      receiver = new DeltaReceiver(
+        {
+          store,
+          verify: (hash) => this.verify(hash),
+          onReceived: (bytes) => fetch.received(bytes),
+        },
+        { bases, blob, patchDraft, verify },
+      );
+    }
+    await this.#download(blob, draft, fetch, receiver);
+    if (receiver) await store.remove(blob.sha256, patchDraft);
+    await draft.complete().catch((error: unknown) => {
+      if (hasDeltas && isDamage(error))
+        remember(this.#suspects, blob.sha256, true, artifactLimits.rememberedDeltas);
+      throw error;
+    });
+    this.#suspects.delete(blob.sha256);
+  }
+
+  /** Tries each source in turn, and starts over with the first as long as there is progress. */
+  async #download(
+    blob: BlobReference,
+    draft: BlobDraft,
+    fetch: BlobFetch,
+    receiver: DeltaReceiver | null,
+  ): Promise<void> {
     const missing = new CodedError('artifact_missing', `blob ${blob.sha256}`);
     let failure = missing;
     for (let before = -1; draft.bytes < blob.bytes; ) {
-      if (draft.bytes === before) throw failure;
-      before = draft.bytes;
+      const position = draft.bytes + (receiver?.pendingBytes ?? 0);
+      if (position <= before) throw failure;
+      before = position;
       failure = missing;
       for (const source of this.#components.sources(blob)) {
+        const open = (from: number, delta?: DeltaRequest) => source.read(blob, from, delta);
+        const rebuilt =
+          source.hasDeltas &&
+          receiver &&
+          this.#whilePinned(receiver.bases, receiver.read(open, draft.bytes));
         try {
-          for await (const chunk of await source.read(blob, draft.bytes)) {
+          for await (const chunk of rebuilt || (await open(draft.bytes))) {
             await write(draft, chunk, blob);
-            received(draft.bytes);
+            if (!rebuilt) fetch.received(chunk.length);
+            fetch.stored(draft.bytes);
           }
         } catch (error) {
           if (!(error instanceof CodedError) || error.code === 'disk_full') throw error;
@@ -243,7 +418,6 @@ export class BlobCache {
         if (draft.bytes === blob.bytes) break;
       }
     }
-    await draft.complete();
   }
 
   async *#follow(
@@ -306,9 +480,16 @@ export class BlobCache {
     const isRoomy = freeBytes >= neededBytes + diskReserveBytes;
     if (isRoomy && this.#uncheckedBytes < blobCacheBytes * CHECKED_SHARE) return;
     this.#uncheckedBytes = restBytes;
-    const used = await this.#usedHashes();
-    const isUsed = ({ draft, hash }: StoredBlob) =>
-      draft === undefined ? used.has(hash) : this.#openDrafts.has(draft);
+    const used = await this.#usedSizes();
+    const isUsed = ({ draft, hash }: StoredBlob) => {
+      if (draft === undefined) return used.has(hash);
+      // An interrupted download resumes, however long the link was down.
+      const blob = blobOf({ sha256: hash, bytes: used.get(hash) ?? -1 });
+      return (
+        this.#openDrafts.has(draft) ||
+        [draftName(blob, MACHINE), patchDraftName(blob)].includes(draft)
+      );
+    };
     const listed = await store.list();
     this.#history.read(clock.nowMs(), clock.elapsedMs());
     const stored = listed.map((blob) => ({
@@ -316,7 +497,13 @@ export class BlobCache {
       usedMs: this.#history.correct(blob.usedMs),
       bytes: diskBytesOf(blob.bytes, this.#limits.blockBytes),
     }));
-    const space = { freeBytes, isUsed, nowMs: clock.nowMs(), stored };
+    const space = {
+      freeBytes,
+      isUsed,
+      nowMs: clock.nowMs(),
+      stored,
+      lastToEvict: this.#components.packages?.() ?? [],
+    };
     const removed = freeUpSpace(neededBytes, space, this.#limits);
     if (removed === null)
       throw new CodedError(
@@ -326,27 +513,35 @@ export class BlobCache {
     for (const { draft, hash } of removed) await store.remove(hash, draft);
   }
 
-  async #usedHashes(): Promise<ReadonlySet<string>> {
-    const hashes = new Set<string>();
+  async #usedSizes(): Promise<ReadonlyMap<string, number>> {
+    const sizes = new Map<string, number>();
     // Track folders separately from hashes, because one team may use a blob as a file while another
     // uses it as a folder.
     const folders = new Map<string, BlobReference>();
-    for (const blob of this.#components.used()) {
-      hashes.add(blob.sha256);
+    for (const blob of [...this.#components.used(), ...[...this.#pinned].flat()]) {
+      sizes.set(blob.sha256, sizes.get(blob.sha256) || blob.bytes);
       if (blob.folder) folders.set(`${blob.sha256} ${blob.bytes}`, blob);
     }
     for (const folder of folders.values()) {
       if (!(await this.#components.store.has(folder.sha256))) continue;
-      for (const { sha256 } of await this.filesOf(folder).catch(noFilesIfInvalid))
-        hashes.add(sha256);
+      for (const { bytes, sha256 } of await this.filesOf(folder).catch(noFilesIfInvalid))
+        sizes.set(sha256, bytes);
     }
-    return hashes;
+    return sizes;
   }
 }
 
 /** A separate name for each sender and each claimed size (artifacts/draft-per-sender). */
 function draftName({ bytes, sha256 }: BlobReference, sender: BlobSender): string {
   return hashOf(`${sha256} ${bytes} ${sender.name}`).slice(0, 32);
+}
+
+function patchDraftName(blob: BlobReference): string {
+  return `${draftName(blob, MACHINE)}patch`;
+}
+
+function isDamage(error: unknown): boolean {
+  return error instanceof CodedError && error.code === 'artifact_damaged';
 }
 
 /**

@@ -6,32 +6,78 @@ import type { Clock } from '../../../ports/clock.ts';
 /** A blob that is being fetched. Several readers can follow it. */
 export class BlobFetch {
   readonly #clock: Clock;
+  readonly #bytes: number;
   readonly #progress = new Condition();
   /** Resolves when the blob is complete. */
   readonly ended: Promise<void>;
-  #received = 0;
+  /** Each is called whenever the counts change. */
+  readonly observers = new Set<() => void>();
+  #storedBytes = 0;
+  #wireBytes = 0;
+  #expectedBytes: number;
+  #resumedAt: number | null = null;
   #isOver = false;
 
-  /** `fetch` calls `received` with the number of bytes stored so far. */
-  constructor(clock: Clock, fetch: (received: (bytes: number) => void) => Promise<void>) {
+  /** `run` reports its progress with `stored` and `received`. */
+  constructor(clock: Clock, bytes: number, run: (fetch: BlobFetch) => Promise<void>) {
     this.#clock = clock;
-    this.ended = fetch((bytes) => {
-      this.#received = bytes;
-      this.#progress.notifyAll();
-    }).finally(() => {
+    this.#bytes = bytes;
+    this.#expectedBytes = bytes;
+    this.ended = run(this).finally(() => {
       this.#isOver = true;
       this.#progress.notifyAll();
     });
     this.ended.catch(() => undefined); // readers may have left
   }
 
+  get wireBytes(): number {
+    return this.#wireBytes;
+  }
+
+  /** Assumes that the rest of the blob shrinks as much as the part that has arrived. */
+  get expectedWireBytes(): number {
+    return Math.max(this.#wireBytes, this.#expectedBytes);
+  }
+
+  stored(totalBytes: number): void {
+    this.#storedBytes = totalBytes;
+    this.#resumedAt ??= totalBytes;
+    const newBytes = totalBytes - this.#resumedAt;
+    const ratio = newBytes > 0 ? Math.min(1, this.#wireBytes / newBytes) : 1;
+    this.#expectedBytes = this.#wireBytes + Math.ceil(ratio * (this.#bytes - totalBytes));
+    this.#notify();
+  }
+
+  received(wireBytes: number): void {
+    this.#wireBytes += wireBytes;
+    this.#notify();
+  }
+
+  /** Resolves once a source has responded, or the byte at `position` is stored. */
+  untilStarted(position: number): Promise<void> {
+    return this.#until(() => this.#wireBytes > 0 || this.#storedBytes > position);
+  }
+
   /**
    * Resolves once more than `position` bytes are stored. Rejects if the fetch fails before that.
    */
-  async untilBeyond(position: number): Promise<void> {
-    const isMet = () => this.#isOver || this.#received > position;
-    await this.#progress.waitUntil(this.#clock, limits.blobIdleMs, isMet);
+  untilBeyond(position: number): Promise<void> {
+    return this.#until(() => this.#storedBytes > position);
+  }
+
+  async #until(isMet: () => boolean): Promise<void> {
+    const isOver = () => this.#isOver || isMet();
+    while (!isOver()) {
+      const before = this.#wireBytes;
+      await this.#progress.waitUntil(this.#clock, limits.blobIdleMs, isOver);
+      if (!isOver() && this.#wireBytes === before)
+        throw new CodedError('unavailable', 'the download stalled');
+    }
     if (this.#isOver) await this.ended;
-    else if (!isMet()) throw new CodedError('unavailable', 'the download stalled');
+  }
+
+  #notify(): void {
+    this.#progress.notifyAll();
+    for (const observer of this.observers) observer();
   }
 }

@@ -19,7 +19,9 @@ beforeEach(() => {
   for (const name of ['ulm', 'graz']) root.cluster(name, [`${name}-1`]);
   parentObjects = new Map();
   const filesOf = async () => [{ path: 'a', sha256: FILE, bytes: 1 }];
-  reads = new ChildReads({ core: root.core, parentObjects, filesOf });
+  const hashes: string[] = [];
+  const packages = { hashes, add: (hash: string) => void hashes.push(hash) };
+  reads = new ChildReads({ core: root.core, packages, parentObjects, filesOf });
 });
 
 function setObject(key: string, sha256: string, sharedWith?: string[]): ObjectView {
@@ -81,4 +83,13 @@ test('child-access/read-assigned-only: the input of a task goes only to the chil
 test('child-access/read-assigned-only: an upgrade package goes only to the children that got an order', async () => {
   reads.allowPackage('n1', NEW);
   expect(await readersOf(NEW)).toEqual(['n1']);
+});
+
+test('deltas/readable-bases-only: a base is a readable blob, or a package for another package', async () => {
+  setObject('prices', FILE, ['sites']);
+  setObject('salaries', LIST);
+  reads.allowPackage('graz', OLD);
+  reads.allowPackage('ulm', NEW);
+  expect(await reads.selectBases('ulm', NEW, [OLD, LIST, FILE])).toEqual([OLD, FILE]);
+  expect(await reads.selectBases('ulm', FILE, [OLD, LIST])).toEqual([]);
 });

@@ -1,6 +1,9 @@
 /**
  * Decides which blobs a child may download (child-access/read-assigned-only). Knowing a hash is not
  * enough: hashes appear in old assignments, and anyone can compute the hash of a guessed file.
+ *
+ *  - deltas/readable-bases-only: A base that the child may not read is treated like one that the
+ *    parent lacks, so a delta reveals nothing about it.
  */
 
 import { CodedError } from '../../../core/model/errors.ts';
@@ -10,6 +13,8 @@ import { assignedBlobs, mayReadObject } from '../../../core/orchestrator/childre
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import { artifactLimits } from '../core/limits.ts';
 import { ObjectTable } from '../core/object-table.ts';
+import { remember } from '../core/remember.ts';
+import type { KnownPackages } from './known-packages.ts';
 
 /**
  * How many folders' file lists are cached. A child requests the files of a folder one by one, and
@@ -19,6 +24,7 @@ const CACHED_FOLDERS = 8;
 
 export interface ChildReadsComponents {
   readonly core: Pick<Orchestrator, 'state'>;
+  readonly packages: Pick<KnownPackages, 'add' | 'hashes'>;
   /** The last copies of the parent's objects. */
   readonly parentObjects: { values(): Iterable<ObjectView> };
   /**
@@ -63,6 +69,17 @@ export class ChildReads {
   /** Allows a package that is named in an upgrade order for the child, or for a node below it. */
   allowPackage(child: string, sha256: string): void {
     remember(this.#grants, this.#grantOf(child, sha256), null, artifactLimits.knownBlobs);
+    this.#components.packages.add(sha256);
+  }
+
+  /** Returns the bases that may be used for `sha256`. A package may build on earlier packages. */
+  async selectBases(child: string, sha256: string, named: readonly string[]): Promise<string[]> {
+    const isPackage = this.#grants.get(this.#grantOf(child, sha256)) === null;
+    const packages = isPackage ? this.#components.packages.hashes : [];
+    const bases: string[] = [];
+    for (const base of named)
+      if (packages.includes(base) || (await this.mayRead(child, base))) bases.push(base);
+    return bases;
   }
 
   async mayRead(child: string, sha256: string): Promise<boolean> {
@@ -112,11 +129,4 @@ export class ChildReads {
     const { record } = this.#components.core.state.children.get(child) ?? {};
     return `${sha256} ${child} ${record?.publicKeyFingerprint}`;
   }
-}
-
-function remember<Value>(map: Map<string, Value>, key: string, value: Value, limit: number): void {
-  map.delete(key);
-  map.set(key, value);
-  const [oldest = ''] = map.keys();
-  if (map.size > limit) map.delete(oldest);
 }

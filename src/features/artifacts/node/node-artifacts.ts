@@ -2,9 +2,8 @@
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { ParentMembership } from '../../../server/membership.ts';
-import { ArtifactFiles, childBlobPath } from './artifact-files.ts';
+import { ArtifactFiles, createParentSource } from './artifact-files.ts';
 import type { ArtifactPlacer } from './artifact-loader.ts';
-import type { BlobSource } from './blob-cache.ts';
 
 export interface NodeArtifactsComponents {
   readonly clock: Clock;
@@ -17,8 +16,6 @@ export function openNodeArtifacts(
   { clock, membership, used }: NodeArtifactsComponents,
   directory: string,
 ): ArtifactPlacer {
-  const parent: BlobSource = {
-    read: (blob, from) => membership.download(childBlobPath(blob, from)),
-  };
+  const parent = createParentSource(membership);
   return new ArtifactFiles({ clock, used, sources: () => [parent] }, directory);
 }

@@ -33,6 +33,10 @@ export interface BlobStore {
   freeBytes(): Promise<number>;
   /** Whether the complete blob exists. If it does, the call counts as a use. */
   has(hash: string): Promise<boolean>;
+  /** The size of a complete blob. */
+  sizeOf(hash: string): Promise<number>;
+  /** Whether a complete blob still has the hash of its name. If not, it is removed. */
+  verify(hash: string): Promise<boolean>;
   /** Opens the stored part of an incomplete blob. `name` may only contain letters and digits. */
   draft(hash: string, name: string): Promise<BlobDraft>;
   /** Reads from offset `from` in the complete blob, or else in the named draft. */

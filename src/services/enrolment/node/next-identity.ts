@@ -27,6 +27,7 @@ const FILES_OF_NAME = [
   'blobs',
   'cluster',
   'events.jsonl',
+  'known-packages',
   'parent-objects',
   'telemetry',
 ];

@@ -104,6 +104,22 @@ export class FileBlobStore implements BlobStore {
     }
   }
 
+  async sizeOf(hash: string): Promise<number> {
+    const file = await this.#open(hash, undefined);
+    return (await file.stat().finally(() => file.close())).size;
+  }
+
+  async verify(hash: string): Promise<boolean> {
+    try {
+      if ((await hashFile(this.pathOf(hash))) === hash) return true;
+      // Its folders stay, because running containers may have mounted them.
+      await rm(this.pathOf(hash));
+    } catch (error) {
+      if (!isMissing(error)) throw codedBlobError(error);
+    }
+    return false;
+  }
+
   async draft(hash: string, name: string): Promise<BlobDraft> {
     await this.#makeDirectory();
     const path = this.#partOf(hash, name);
@@ -258,9 +274,7 @@ export class FileBlobStore implements BlobStore {
    * (blob-store/verified-and-durable).
    */
   async #complete(hash: string, part: string, file: FileHandle): Promise<void> {
-    const sum = createHash('sha256');
-    await pipeline(createReadStream(part, { highWaterMark: READ_BYTES }), sum);
-    const found = sum.digest('hex');
+    const found = await hashFile(part);
     if (found !== hash) {
       await rm(part);
       throw new CodedError('artifact_damaged', `expected the hash ${hash}, found ${found}`);
@@ -273,6 +287,12 @@ export class FileBlobStore implements BlobStore {
     else await rename(part, this.pathOf(hash));
     await syncFolder(this.#directory);
   }
+}
+
+async function hashFile(path: string): Promise<string> {
+  const sum = createHash('sha256');
+  await pipeline(createReadStream(path, { highWaterMark: READ_BYTES }), sum);
+  return sum.digest('hex');
 }
 
 /**

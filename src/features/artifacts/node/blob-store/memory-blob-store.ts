@@ -36,6 +36,16 @@ export class MemoryBlobStore implements BlobStore {
     return true;
   }
 
+  async sizeOf(hash: string): Promise<number> {
+    const blob = this.#blobs.get(hash);
+    if (!blob) throw new CodedError('not_found', `blob ${hash}`);
+    return blob.bytes.length;
+  }
+
+  async verify(hash: string): Promise<boolean> {
+    return this.#blobs.has(hash);
+  }
+
   async draft(hash: string, draft: string): Promise<BlobDraft> {
     const usedMs = this.#clock.nowMs();
     const key = keyOf(hash, draft);
