@@ -11,6 +11,7 @@ import { dialThrough } from '../../src/adapters/streams/dial-back.ts';
 import { call } from '../../src/adapters/tls/call.ts';
 import { dialOptions } from '../../src/adapters/tls/dial.ts';
 import { download } from '../../src/adapters/tls/download.ts';
+import { splitPackage } from '../../src/adapters/versions/package-file.ts';
 import { UpgradeClient } from '../../src/features/upgrades/cli/upgrade-client.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { Group, startGroup } from '../rig/group.ts';
@@ -39,8 +40,8 @@ const changed = (changes: Partial<PackageChanges>) =>
 const upgrade = (site: Deployment, file: string, ...flags: string[]) =>
   site.cli('--context', 'root', 'upgrade', '--file', file, ...flags);
 
-function blobOfFile(file: string) {
-  const bytes = readFileSync(file);
+async function blobOfFile(file: string) {
+  const { program: bytes } = await splitPackage(readFileSync(file));
   return { sha256: createHash('sha256').update(bytes).digest('hex'), bytes: bytes.length };
 }
 
@@ -91,10 +92,10 @@ describe('a site of two nodes', () => {
     async () => {
       const file = await changed({ version: '8.0.0', cpu: 's390x' });
       await upgrade(site, file); // only the root has it
-      const { bytes, sha256 } = blobOfFile(file);
+      const { bytes, sha256 } = await blobOfFile(file);
       const request = {
         url: `https://127.0.0.1:${site.cluster('garching').port}`,
-        path: `/v1/children/blobs/${sha256}?bytes=${bytes}&from=0`,
+        path: `/v1/children/blobs/${sha256}?bytes=${bytes}&from=0&bases=`,
         trust: identityOf(site, 'a', 'member-key.pem', 'member.pem', 'parent-ca.pem'),
       };
       const wire = site.wire('garching');
@@ -113,8 +114,12 @@ describe('a site of two nodes', () => {
       }
       wire.bytesPerSecond = null;
       expect((await site.api('garching').status()).nodes.connected).toBe(2);
-      expect(new Set(await Promise.all(transfers))).toEqual(new Set([bytes]));
-      expect((wire.bytes - before) / bytes).toBeLessThan(1.1);
+      const sizes = await Promise.all(transfers);
+      const deltaBytes = await count(await download(request));
+      // A response that had to wait is a few bytes longer.
+      expect(sizes.filter((size) => size < deltaBytes || size > deltaBytes + 200)).toEqual([]);
+      expect(deltaBytes).toBeLessThan(statSync(file).size);
+      expect((wire.bytes - before) / deltaBytes).toBeLessThan(1.1);
       const status = readFileSync(`/proc/${site.cluster('garching').pid}/status`, 'utf8');
       expect(Number(/VmHWM:\s+(\d+) kB/.exec(status)?.[1])).toBeLessThan(500_000);
       await expectUntouched();
@@ -125,7 +130,7 @@ describe('a site of two nodes', () => {
   test('a node checks the hash, also of a file that its orchestrator has accepted', async () => {
     const file = await changed({ version: '8.0.1', cpu: 's390x' });
     await upgrade(site, file);
-    const blob = blobOfFile(file);
+    const blob = await blobOfFile(file);
     const find = ['-name', `*${blob.sha256}*`, '-type', 'f'];
     const stored = (await run('find', [site.root.directory, ...find])).stdout.trim();
     await writeFile(stored, Buffer.alloc(blob.bytes));
@@ -134,7 +139,8 @@ describe('a site of two nodes', () => {
       client.send([], 'root', { step, version: '8.0.1', package: blob });
     await send('prepare');
     await site.until('it fails', async () => (await send('report')).phase === 'failed', 20_000);
-    expect((await send('report')).problem).toContain('hash does not match');
+    expect((await send('report')).problem).toContain('does not have the contents');
+    expect(existsSync(stored)).toBe(false);
   });
 
   test('a full disk stops the upgrade before the node restarts', async () => {
@@ -236,7 +242,7 @@ test.each(['standing', 'on-demand'])(
     const { stdout, stderr } = await upgrade(site, good, '--max-parallel', '5');
     expect(stdout, stdout + stderr).toContain('\n4 upgraded\n');
     await expectUntouched();
-    expect(site.wire('garching').bytes / blobOfFile(good).bytes).toBeLessThan(2);
+    expect(site.wire('garching').bytes / statSync(good).size).toBeLessThan(2);
   },
   LONG_MS,
 );
@@ -253,7 +259,7 @@ test(
       method: 'POST',
       path: '/v1/replicas/upgrade',
       trust: identityOf(site, 'n4', 'replica-key.pem', 'replica.pem', 'ca.pem'),
-      body: { step: 'prepare', version: '9.0.0', package: blobOfFile(good) },
+      body: { step: 'prepare', version: '9.0.0', package: await blobOfFile(good) },
     });
     await expect(order).rejects.toThrow('n4 is not a voter');
     const { stdout, stderr } = await upgrade(site, good);

@@ -1,7 +1,7 @@
 /** Reads the tarball that `npm run package` builds. All functions fail with `invalid_package`. */
 import { pipeline, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { createGunzip, createGzip } from 'node:zlib';
+import { createGunzip } from 'node:zlib';
 import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
@@ -45,7 +45,8 @@ export async function readPackage(packed: Uint8Array): Promise<PackageContents> 
 
 /**
  * Separates Node, which is nine tenths of a package and changes less often, so that only the nodes
- * that lack it download it. Both parts have the format of a package.
+ * that lack it download it. Both parts are uncompressed packages, so that they can travel as
+ * deltas (ADR 0105).
  */
 export async function splitPackage(packed: Buffer): Promise<{ program: Buffer; nodejs?: Buffer }> {
   let hasNode = false;
@@ -57,10 +58,9 @@ export async function splitPackage(packed: Buffer): Promise<{ program: Buffer; n
       if (isNode === wantsNode) yield { ...entry, path };
     }
   }
-  const pack = (entries: AsyncIterable<TarEntry>) =>
-    buffer(pipeline(writeTar(entries), createGzip(), () => undefined));
+  const pack = (entries: AsyncIterable<TarEntry>) => buffer(Readable.from(writeTar(entries)));
   const nodejs = await pack(select(true));
-  return hasNode ? { program: await pack(select(false)), nodejs } : { program: packed };
+  return { program: await pack(select(false)), ...(hasNode ? { nodejs } : {}) };
 }
 
 /** Yields the files with their paths in the package, and keeps none of them in memory. */
@@ -76,11 +76,28 @@ export async function* readFiles(packed: PackedBytes, maxBytes: number): AsyncGe
 
 async function* decompress(packed: PackedBytes, maxBytes: number): AsyncGenerator<Uint8Array> {
   let bytes = 0;
-  for await (const chunk of pipeline(Readable.from(packed), createGunzip(), () => undefined)) {
+  for await (const chunk of gunzipUnlessTar(packed)) {
     bytes += chunk.length;
     if (bytes > maxBytes)
       throw new CodedError('invalid_package', `it unpacks to over ${maxBytes} bytes`);
     yield chunk;
+  }
+}
+
+async function* gunzipUnlessTar(packed: PackedBytes): AsyncGenerator<Uint8Array> {
+  const chunks = (async function* () {
+    yield* packed;
+  })();
+  try {
+    const first = (await chunks.next()).value ?? new Uint8Array();
+    const all = (async function* () {
+      yield first;
+      yield* chunks;
+    })();
+    const isTar = Buffer.from(first.subarray(257, 262)).toString() === 'ustar' && first[0] !== 0x1f;
+    yield* isTar ? all : pipeline(Readable.from(all), createGunzip(), () => undefined);
+  } finally {
+    await chunks.return();
   }
 }
 

@@ -111,13 +111,9 @@ export class TreeUpgrade {
   }
 }
 
-function activityOf(report: UpgradeReport, { packages, version }: SentRelease): string {
+function activityOf(report: UpgradeReport, { version }: SentRelease): string {
   const { phase, receivedBytes } = report;
-  const { nodejs, package: program } = packages.get(report.platform) ?? {};
-  if (phase === 'preparing' && program) {
-    const bytes = program.bytes + (receivedBytes > program.bytes ? (nodejs?.bytes ?? 0) : 0);
-    return `has ${readableBytes(receivedBytes)} of ${readableBytes(bytes)}`;
-  }
+  if (phase === 'preparing') return `has received ${readableBytes(receivedBytes)}`;
   if (report.version === version) return `reports ${version}`;
   return phase === 'idle' || phase === 'failed' ? `runs ${report.version}` : 'restarts';
 }

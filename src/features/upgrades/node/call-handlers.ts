@@ -5,11 +5,11 @@ import type { Upgrader } from './upgrader.ts';
 
 export function createUpgradeHandlers(
   openUpgrader: () => Promise<Upgrader>,
-  artifacts: Pick<ArtifactLoader, 'fetch'>,
+  artifacts: Pick<ArtifactLoader, 'fetchPackage'>,
 ): NodeCallHandler[] {
   return [
     handle(ORDER_UPGRADE, async (order) =>
-      (await openUpgrader()).carryOut(order, (blob) => artifacts.fetch(blob)),
+      (await openUpgrader()).carryOut(order, (...wanted) => artifacts.fetchPackage(...wanted)),
     ),
   ];
 }

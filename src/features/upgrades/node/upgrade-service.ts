@@ -3,7 +3,6 @@
 import { call } from '../../../adapters/tls/call.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import { validate } from '../../../core/model/validation.ts';
 import type { Sender } from '../../../core/model/views/audit.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
@@ -29,7 +28,7 @@ export interface UpgradeServiceComponents extends ChildDialer {
   readonly clock: Clock;
   readonly core: Pick<Orchestrator, 'state' | 'viaOf'>;
   readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'submit'>;
-  readonly artifacts: Pick<ArtifactService, 'childReads' | 'read'>;
+  readonly artifacts: Pick<ArtifactService, 'childReads' | 'fetchPackage'>;
 }
 
 type UpgradeServiceInit = Pick<NodeSettings, 'profile' | 'services' | 'software'>;
@@ -74,7 +73,7 @@ export class UpgradeService implements UpgradeRouter {
     const { artifacts, core } = this.#components;
     const { profile, services, software } = this.#init;
     const upgrader = await services.get(upgradesInProcess);
-    const fetch = (blob: BlobReference) => artifacts.read(blob, 0);
+    const fetch = artifacts.fetchPackage.bind(artifacts);
     const announced = core.state.replicas.get(profile.uid)?.software ?? '';
     if (announced === software) return upgrader.carryOut(order, fetch);
     return { ...(await upgrader.carryOut({ ...order, step: 'report' }, fetch)), phase: 'starting' };

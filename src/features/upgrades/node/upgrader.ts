@@ -16,9 +16,10 @@ import { isNewer } from '../../../core/base/versions.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import { PROTOCOL_VERSION } from '../../../core/model/protocol-version.ts';
-import { type BlobReference, blobOf, type FileBlob } from '../../../core/model/spec/artifact.ts';
+import { blobOf, type FileBlob } from '../../../core/model/spec/artifact.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
+import type { ArtifactPlacer } from '../../artifacts/node/artifact-loader.ts';
 import type { UpgradeOrder, UpgradeReport } from '../core/schema.ts';
 import type { PinnedKey } from './upgrade-keys.ts';
 
@@ -41,7 +42,7 @@ export interface UpgraderInit {
   readonly launch: LaunchVariables;
 }
 
-export type FetchBlob = (blob: BlobReference) => Promise<AsyncIterable<Uint8Array>>;
+export type FetchBlob = ArtifactPlacer['fetchPackage'];
 
 type UpgraderState =
   | { readonly phase: 'idle' | 'restarting' | 'trial' }
@@ -203,8 +204,8 @@ export class Upgrader {
 }
 
 /**
- * Call `verify` before using the chunks, because the blob store forwards bytes before it has
- * verified them. It is a separate step, since gunzip may stop reading before the end.
+ * Call `verify` before using the chunks, because the signature covers only their hash. It is a
+ * separate step, since gunzip may stop reading before the end.
  */
 function startDownload(
   file: FileBlob,
@@ -216,9 +217,12 @@ function startDownload(
     throw new CodedError('invalid_package', `it has over ${maxBytes} bytes`);
   const hash = createHash('sha256');
   async function* read(): AsyncGenerator<Uint8Array> {
-    for await (const chunk of await fetch(blobOf(file))) {
+    const before = progress.receivedBytes;
+    const onProgress = (receivedBytes: number) => {
+      progress.receivedBytes = before + receivedBytes;
+    };
+    for await (const chunk of await fetch(blobOf(file), { onProgress })) {
       hash.update(chunk);
-      progress.receivedBytes += chunk.length;
       yield chunk;
     }
   }
