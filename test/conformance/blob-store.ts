@@ -98,6 +98,14 @@ export function describeBlobStore(name: string, createPlace: () => Promise<BlobP
       await expect(read(store, HASH)).rejects.toMatchObject({ code: 'not_found' });
     });
 
+    it('measures and verifies a complete blob', async () => {
+      const store = place.store();
+      expect(await store.verify(HASH)).toBe(false);
+      await expect(store.sizeOf(HASH)).rejects.toMatchObject({ code: 'not_found' });
+      await write(store, HASH, BYTES);
+      expect([await store.verify(HASH), await store.sizeOf(HASH)]).toEqual([true, BYTES.length]);
+    });
+
     it('tells how much space there is', async () => {
       expect(await place.store().freeBytes()).toBeGreaterThan(0);
     });

@@ -1,4 +1,6 @@
 /** Encodes a segment: copies unchanged files, and compresses the rest against their old versions. */
+
+import { setImmediate } from 'node:timers/promises';
 import { deflateRawSync } from 'node:zlib';
 import { compress } from '../../../../adapters/zstd/zstd.ts';
 import type { BlobStore } from '../../ports/blob-store.ts';
@@ -90,16 +92,14 @@ async function findOldPart(
   part: Buffer,
   offset: number,
 ): Promise<OldPart | null> {
-  const read = async (position: number, margin: number): Promise<OldPart> => {
-    const from = Math.max(0, Math.floor((position - margin) / TAR_BLOCK) * TAR_BLOCK);
-    const end = Math.ceil((position + part.length + margin) / TAR_BLOCK) * TAR_BLOCK;
+  const read = async (from: number, end: number): Promise<OldPart> => {
     const length = Math.max(0, Math.min(old.bytes, end) - from);
     const range = { hash: old.hash, at: old.at + from, bytes: length };
     const data = await reader.read(range);
     extractTimes(data);
     return { range, data };
   };
-  const inPlace = await read(offset, 0);
+  const inPlace = await read(offset, offset + part.length);
   if (inPlace.data.equals(part)) return inPlace;
   // The file may have grown evenly, after this part, or before it.
   const growth = bytes - old.bytes;
@@ -107,13 +107,37 @@ async function findOldPart(
     (growth * offset) / bytes,
     ...(Math.abs(growth) > MARGIN_BYTES ? [0, growth] : []),
   ];
-  let [best, bestHits]: [OldPart | null, number] = [null, 0];
+  const margin = Math.min(MARGIN_BYTES, bytes);
+  const candidates: OldPart[] = [];
   for (const shift of shifts) {
-    const near = await read(offset - shift, Math.min(MARGIN_BYTES, bytes));
+    const from = Math.max(0, Math.floor((offset - shift - margin) / TAR_BLOCK) * TAR_BLOCK);
+    const end = Math.ceil((offset - shift + part.length + margin) / TAR_BLOCK) * TAR_BLOCK;
+    const near = await read(from, end);
     if (near.data.length === 0) continue;
     if (part.length < PROBED_BYTES) return near;
-    const hits = samplesOf(part, PROBE_BYTES).filter((probe) => near.data.includes(probe)).length;
-    if (hits > bestHits) [best, bestHits] = [near, hits];
+    // Copying a part that has only moved is much faster than compressing it.
+    const found = near.data.indexOf(part.subarray(0, 2 * PROBE_BYTES));
+    const moved = found >= 0 ? await read(from + found, from + found + part.length) : null;
+    if (moved?.data.equals(part)) return moved;
+    candidates.push(near);
+  }
+  return chooseMostSimilar(candidates, part);
+}
+
+/** Returns null if no candidate contains any of the samples. */
+async function chooseMostSimilar(
+  candidates: readonly OldPart[],
+  part: Buffer,
+): Promise<OldPart | null> {
+  let [best, bestHits]: [OldPart | null, number] = [null, 0];
+  for (const candidate of candidates) {
+    let hits = 0;
+    for (const probe of samplesOf(part, PROBE_BYTES)) {
+      if (candidate.data.includes(probe)) hits += 1;
+      if (hits > 0 && candidates.length === 1) return candidate;
+      await setImmediate();
+    }
+    if (hits > bestHits) [best, bestHits] = [candidate, hits];
   }
   return best;
 }
