@@ -9,6 +9,7 @@ import { artifactsOnNode } from './artifacts/node/agent.ts';
 import { backupsOnNode } from './backups/node/agent.ts';
 import { copiesOnNode } from './backups/node/copies/agent.ts';
 import { debugOnNode } from './debug/node/agent.ts';
+import { imagesOnNode } from './images/node/agent.ts';
 import { microCloudsOnNode } from './micro-clouds/node/agent.ts';
 import { rebootsOnNode } from './reboots/node/agent.ts';
 import { tasksOnNode } from './tasks/node/agent.ts';
@@ -17,6 +18,7 @@ import { upgradesOnNode } from './upgrades/node/agent.ts';
 export const NODE_FEATURES: readonly NodeFeature[] = [
   volumeMovesOnNode,
   artifactsOnNode,
+  imagesOnNode,
   copiesOnNode,
   debugOnNode,
   microCloudsOnNode,

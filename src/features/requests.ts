@@ -9,6 +9,7 @@ import {
 import type { ObjectRequest } from './artifacts/core/requests.ts';
 import { OBJECT_REQUESTS } from './artifacts/core/requests.ts';
 import { type AccessVolumes, BACKUP_REQUESTS } from './backups/core/requests.ts';
+import { IMAGE_REQUESTS, type ImageTableRequest } from './images/core/requests.ts';
 import { INSTALL_REQUESTS, type PutInstallPackage } from './install/core/packages.ts';
 import type { MicroCloudRequest } from './micro-clouds/core/orchestrator/requests.ts';
 import { MICRO_CLOUD_REQUESTS } from './micro-clouds/core/orchestrator/requests.ts';
@@ -20,6 +21,7 @@ export type FeatureRequest =
   | AccessVolumes
   | AuthorityRequest
   | EnrolmentRequest
+  | ImageTableRequest
   | MicroCloudRequest
   | ObjectRequest
   | PutInstallPackage
@@ -31,6 +33,7 @@ export const FEATURE_REQUESTS = {
   ...AUTHORITY_REQUESTS,
   ...BACKUP_REQUESTS,
   ...ENROLMENT_REQUESTS,
+  ...IMAGE_REQUESTS,
   ...MICRO_CLOUD_REQUESTS,
   ...INSTALL_REQUESTS,
   ...OBJECT_REQUESTS,

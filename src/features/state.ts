@@ -11,6 +11,7 @@ import { AlertTable } from './alerts/core/alerts.ts';
 import { alertQueries } from './alerts/core/queries.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
 import { artifactQueries } from './artifacts/core/queries.ts';
+import { ImageTable, imageQueries } from './images/core/image-table.ts';
 import { InstallPackages, installQueries } from './install/core/packages.ts';
 import { Formations } from './micro-clouds/core/orchestrator/formations.ts';
 import { formationQueries } from './micro-clouds/core/orchestrator/queries.ts';
@@ -27,6 +28,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   enrolment: EnrolmentTable,
   exports: InheritedExport,
   formations: Formations,
+  images: ImageTable,
   installPackages: InstallPackages,
   links: InheritedLinks,
   objects: ObjectTable,
@@ -41,6 +43,7 @@ export const FEATURE_QUERIES: readonly StateQueries[] = [
   artifactQueries,
   enrolmentQueries,
   formationQueries,
+  imageQueries,
   installQueries,
   recoveryQueries,
   taskQueries,

@@ -13,6 +13,7 @@ import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory
 import { createCopyApi } from '../../features/backups/api/copies/routes.ts';
 import { createBackupApi } from '../../features/backups/api/index.ts';
 import { createDebugApi } from '../../features/debug/api/index.ts';
+import { createImageApi, type ImageBackend } from '../../features/images/api/routes.ts';
 import { createInstallApi } from '../../features/install/api/index.ts';
 import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
 import { createRebootApi } from '../../features/reboots/api/index.ts';
@@ -40,11 +41,22 @@ export interface FeatureOptions {
   readonly upgrades?: Partial<UpgradeRouter>;
 }
 
+const NO_IMAGES: ImageBackend = {
+  pinManifest: async (resource) => resource,
+  list: async () => [],
+  listFiles: async () => new Map(),
+  assemble: fail,
+  resolve: fail,
+  download: fail,
+  downloadFor: fail,
+};
+
 export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions = {}): ApiFeature[] {
   const { blobs = memoryBlobs(), clock = systemClock } = options;
+  const artifacts = createArtifactApi({ blobs, clock, objects: () => backend.objects });
   return [
     createAlertApi(() => options.problems ?? []),
-    createArtifactApi({ blobs, clock, objects: () => backend.objects }),
+    artifacts,
     createAuthorityApi({
       view: () => ({ generation: 1, fingerprint: '', rotatedAtMs: null, pending: [] }),
       confirm: fail,
@@ -56,6 +68,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
       list: () => ({ items: [], overflowingTokens: [] }),
       self: () => ({ url: 'https://root:7443', caFingerprint: '0'.repeat(64) }),
     }),
+    createImageApi({ access: artifacts.access, blobs, load: async () => NO_IMAGES }),
     createRebootApi(fail),
     createMicroCloudApi({
       formations: { formationOf: fail, found: fail, reportProblem: fail },

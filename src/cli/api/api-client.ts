@@ -24,6 +24,7 @@ import {
   versionListSchema,
   volumeListSchema,
 } from '../../api/schemas.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { encodeResource } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -133,7 +134,10 @@ export class ApiClient {
   ): Promise<readonly ApplyResult[]> {
     const path = options.dryRun ? '/v1/apply?dryRun=true' : '/v1/apply';
     const body = { resources: resources.map(encodeResource) };
-    return (await this.#write(applyResponseSchema, 'POST', path, body)).items;
+    // The orchestrator may have to wait for a registry.
+    const waitMs = /"(?:image|source)":/.test(JSON.stringify(body)) ? limits.imageResolveMs : 0;
+    return accept(applyResponseSchema, await this.transport.json('POST', path, { body, waitMs }))
+      .items;
   }
 
   deleteService(name: string): Promise<ApplyOutcome> {

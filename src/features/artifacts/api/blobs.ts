@@ -4,12 +4,14 @@
  */
 
 import { Readable } from 'node:stream';
+import { gunzipSync } from 'node:zlib';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
 import { invalid, refusalError } from '../../../api/errors.ts';
 import { authenticatedPeer } from '../../../api/membership.ts';
 import { emptySchema } from '../../../api/schemas.ts';
 import { sendStream } from '../../../api/streams.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { ArtifactRouteComponents, BlobService } from './components.ts';
@@ -19,6 +21,7 @@ import {
   blobQuerySchema,
   blobsBodySchema,
   childBlobQuerySchema,
+  pieceQuerySchema,
 } from './schemas.ts';
 
 const tags = ['artifacts'];
@@ -54,7 +57,7 @@ function userRoutes(
         description: `The body has the type ${PIECE_TYPE}. \`bytes\` is the size of the whole file, and \`from\` the position of the chunk. A chunk that does not start at the end of the received data is ignored.`,
         tags,
         params: blobParamsSchema,
-        querystring: blobQuerySchema,
+        querystring: pieceQuerySchema,
         response: { 200: blobProgressSchema },
       },
       config: {
@@ -67,7 +70,8 @@ function userRoutes(
       const piece = request.body ?? Buffer.alloc(0);
       if (!Buffer.isBuffer(piece)) throw invalid('Content-Type', `expected ${PIECE_TYPE}`);
       const { blob, from } = wanted(request);
-      return { received: await access.receive(request.backend, blob, from, piece) };
+      const bytes = request.query.encoding ? inflate(piece) : piece;
+      return { received: await access.receive(request.backend, blob, from, bytes) };
     },
   );
 
@@ -92,6 +96,14 @@ function userRoutes(
       await send(reply, await blobs.read(blob, from), signal);
     },
   );
+}
+
+function inflate(piece: Buffer): Buffer {
+  try {
+    return gunzipSync(piece, { maxOutputLength: limits.blobPieceBytes });
+  } catch {
+    throw invalid('body', `expected gzip of at most ${limits.blobPieceBytes} bytes`);
+  }
 }
 
 function childRoute(api: Api, context: RouteContext, components: ArtifactRouteComponents): void {

@@ -34,6 +34,10 @@ export const childBlobQuerySchema = z.extend(blobQuerySchema, {
   patchFrom: z.optional(integerText(limits.blobBytes)),
   verify: z.optional(z.literal('true')),
 });
+export const pieceQuerySchema = z.extend(blobQuerySchema, {
+  /** How the body is compressed. Sizes and positions refer to the uncompressed file. */
+  encoding: z.optional(z.literal('gzip')),
+});
 /** The blobs that a voter is asked to copy in one request. */
 export const blobsBodySchema = z.strictObject({
   blobs: z.array(blobReferenceSchema).check(maxItems(artifactLimits.objectsPerRequest)),

@@ -36,7 +36,6 @@ import type { DeltaRequest } from '../core/delta-request.ts';
 import { objectUsesOf } from '../core/object-uses.ts';
 import { namedBlobs, usedBlobs } from '../core/used-blobs.ts';
 import { ArtifactFiles, createParentSource } from './artifact-files.ts';
-import type { ArtifactPlacer } from './artifact-loader.ts';
 import type { BlobSource } from './blob-cache.ts';
 import { BlobOffer, BlobOffers } from './blob-offers.ts';
 import { ChildReads } from './child-reads.ts';
@@ -72,6 +71,7 @@ export class ArtifactService implements Subsystem, BlobService {
   #usedHere: () => Iterable<BlobReference> = () => [];
   /** The artifacts that this replica holds, by `keyOf`. */
   readonly #held = new Set<string>();
+  readonly #retained: (() => readonly BlobReference[])[] = [];
   readonly #checks = new SerialQueue();
   /** The last copies of objects that clients of this cluster have read. */
   readonly #parentObjects: ObjectCopies;
@@ -99,6 +99,7 @@ export class ArtifactService implements Subsystem, BlobService {
     const used = () => [
       ...usedBlobs(core.state),
       ...this.#usedHere(),
+      ...this.#retained.flatMap((blobs) => blobs()),
       ...this.#parentObjects.blobs(),
     ];
     const onDamaged = (hash: string) => {
@@ -115,6 +116,7 @@ export class ArtifactService implements Subsystem, BlobService {
     this.childReads = new ChildReads({
       core,
       filesOf,
+      hasList: (folder) => cache.has({ ...folder, folder: false }),
       packages,
       parentObjects: this.#parentObjects,
     });
@@ -131,8 +133,17 @@ export class ArtifactService implements Subsystem, BlobService {
     this.#cancelCheck?.();
   }
 
+  get files(): ArtifactFiles {
+    return this.#files;
+  }
+
+  /** Before each eviction, `blobs` is asked for blobs that must stay. */
+  retain(blobs: () => readonly BlobReference[]): void {
+    this.#retained.push(blobs);
+  }
+
   /** The artifact placer for the node in this process. */
-  placerFor(used: () => Iterable<BlobReference>): ArtifactPlacer {
+  placerFor(used: () => Iterable<BlobReference>): ArtifactFiles {
     this.#usedHere = used;
     return this.#files;
   }
@@ -158,12 +169,6 @@ export class ArtifactService implements Subsystem, BlobService {
   ): Promise<AsyncIterable<Uint8Array>> {
     const bases = await this.childReads.selectBases(child, blob.sha256, delta.bases);
     return this.#files.cache.readDelta(blob, from, { ...delta, bases }, child);
-  }
-
-  fetchPackage(
-    ...wanted: Parameters<ArtifactPlacer['fetchPackage']>
-  ): Promise<AsyncIterable<Uint8Array>> {
-    return this.#files.fetchPackage(...wanted);
   }
 
   filesOf(folder: BlobReference): Promise<readonly FolderFile[]> {

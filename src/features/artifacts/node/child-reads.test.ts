@@ -21,7 +21,7 @@ beforeEach(() => {
   const filesOf = async () => [{ path: 'a', sha256: FILE, bytes: 1 }];
   const hashes: string[] = [];
   const packages = { hashes, add: (hash: string) => void hashes.push(hash) };
-  reads = new ChildReads({ core: root.core, packages, parentObjects, filesOf });
+  reads = new ChildReads({ core: root.core, hasList: async () => true, packages, parentObjects, filesOf });
 });
 
 function setObject(key: string, sha256: string, sharedWith?: string[]): ObjectView {
@@ -86,10 +86,12 @@ test('child-access/read-assigned-only: an upgrade package goes only to the child
 });
 
 test('deltas/readable-bases-only: a base is a readable blob, or a package for another package', async () => {
-  setObject('prices', FILE, ['sites']);
-  setObject('salaries', LIST);
-  reads.allowPackage('graz', OLD);
+  const spec = { sha256: LIST, bytes: 1, folder: true };
+  root.request({ type: 'applyResource', kind: 'Artifact', name: 'app', labels: {}, spec });
+  const artifacts = [{ name: 'app', path: 'app' }];
+  root.request(web({ replicas: 1, artifacts, placement: { cluster: 'graz' } }));
+  reads.allowPackage('n1', OLD);
   reads.allowPackage('ulm', NEW);
-  expect(await reads.selectBases('ulm', NEW, [OLD, LIST, FILE])).toEqual([OLD, FILE]);
-  expect(await reads.selectBases('ulm', FILE, [OLD, LIST])).toEqual([]);
+  expect(await reads.selectBases('graz', FILE, [OLD, LIST, FILE])).toEqual([LIST, FILE]);
+  expect(await reads.selectBases('ulm', NEW, [OLD, LIST, FILE])).toEqual([OLD]);
 });

@@ -24,6 +24,7 @@ const CACHED_FOLDERS = 8;
 
 export interface ChildReadsComponents {
   readonly core: Pick<Orchestrator, 'state'>;
+  readonly hasList: (folder: BlobReference) => Promise<boolean>;
   readonly packages: Pick<KnownPackages, 'add' | 'hashes'>;
   /** The last copies of the parent's objects. */
   readonly parentObjects: { values(): Iterable<ObjectView> };
@@ -46,6 +47,7 @@ export class ChildReads {
   readonly #grants = new Map<string, string | null>();
   /** The hashes of the files, by the hash of their folder, oldest first. */
   readonly #folders = new Map<string, ReadonlySet<string>>();
+  readonly #assigned: ((child: string) => readonly BlobReference[])[] = [];
 
   constructor(components: ChildReadsComponents) {
     this.#components = components;
@@ -76,22 +78,45 @@ export class ChildReads {
   async selectBases(child: string, sha256: string, named: readonly string[]): Promise<string[]> {
     const isPackage = this.#grants.get(this.#grantOf(child, sha256)) === null;
     const packages = isPackage ? this.#components.packages.hashes : [];
-    const bases: string[] = [];
-    for (const base of named)
-      if (packages.includes(base) || (await this.mayRead(child, base))) bases.push(base);
-    return bases;
+    const blobs = this.#assignedTo(child);
+    const folders = blobs.filter(({ folder }) => folder).reverse();
+    let unknown = named.filter(
+      (base) =>
+        !packages.includes(base) &&
+        !blobs.some((blob) => blob.sha256 === base) &&
+        !folders.some((folder) => this.#folders.get(folder.sha256)?.has(base)),
+    );
+    // Only stored lists are searched, so that an offline site does not wait for its parent.
+    for (const folder of folders)
+      if (unknown.length > 0 && (await this.#components.hasList(folder))) {
+        const hashes = await this.#hashesIn(folder);
+        unknown = unknown.filter((base) => !hashes?.has(base));
+      }
+    return named.filter((base) => !unknown.includes(base));
+  }
+
+  /** Adds blobs that a child's work needs although its specs do not list them. */
+  allowAssigned(blobsOf: (child: string) => readonly BlobReference[]): void {
+    this.#assigned.push(blobsOf);
   }
 
   async mayRead(child: string, sha256: string): Promise<boolean> {
     const key = this.#grants.get(this.#grantOf(child, sha256));
     if (key === null) return true;
-    const blobs = assignedBlobs(this.#components.core.state, child);
+    const blobs = this.#assignedTo(child);
     if (blobs.some((blob) => blob.sha256 === sha256)) return true;
     const folders = blobs.filter(({ folder }) => folder);
     if (folders.some((folder) => this.#folders.get(folder.sha256)?.has(sha256))) return true;
     if (this.#isOfReadableObject(child, sha256, key)) return true;
     for (const folder of folders) if ((await this.#hashesIn(folder))?.has(sha256)) return true;
     return false;
+  }
+
+  #assignedTo(child: string): readonly BlobReference[] {
+    return [
+      ...assignedBlobs(this.#components.core.state, child),
+      ...this.#assigned.flatMap((blobsOf) => blobsOf(child)),
+    ];
   }
 
   /**

@@ -3,7 +3,6 @@ import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { ParentMembership } from '../../../server/membership.ts';
 import { ArtifactFiles, createParentSource } from './artifact-files.ts';
-import type { ArtifactPlacer } from './artifact-loader.ts';
 
 export interface NodeArtifactsComponents {
   readonly clock: Clock;
@@ -15,7 +14,7 @@ export interface NodeArtifactsComponents {
 export function openNodeArtifacts(
   { clock, membership, used }: NodeArtifactsComponents,
   directory: string,
-): ArtifactPlacer {
+): ArtifactFiles {
   const parent = createParentSource(membership);
   return new ArtifactFiles({ clock, used, sources: () => [parent] }, directory);
 }

@@ -28,7 +28,7 @@ export interface UpgradeServiceComponents extends ChildDialer {
   readonly clock: Clock;
   readonly core: Pick<Orchestrator, 'state' | 'viaOf'>;
   readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'submit'>;
-  readonly artifacts: Pick<ArtifactService, 'childReads' | 'fetchPackage'>;
+  readonly artifacts: Pick<ArtifactService, 'childReads' | 'files'>;
 }
 
 type UpgradeServiceInit = Pick<NodeSettings, 'profile' | 'services' | 'software'>;
@@ -73,7 +73,7 @@ export class UpgradeService implements UpgradeRouter {
     const { artifacts, core } = this.#components;
     const { profile, services, software } = this.#init;
     const upgrader = await services.get(upgradesInProcess);
-    const fetch = artifacts.fetchPackage.bind(artifacts);
+    const fetch = artifacts.files.fetchPackage.bind(artifacts.files);
     const announced = core.state.replicas.get(profile.uid)?.software ?? '';
     if (announced === software) return upgrader.carryOut(order, fetch);
     return { ...(await upgrader.carryOut({ ...order, step: 'report' }, fetch)), phase: 'starting' };
