@@ -54,7 +54,7 @@ export function register(program: Command, shell: Shell): void {
     const { lines, nodeBuilds, programs, ...release } = await readRelease(shell, flags);
     await withClient(shell, called, async ({ transport }) => {
       const send = (origins: readonly BlobOrigin[]) =>
-        sendContents(new BlobClient(transport), shell, origins, async () => undefined);
+        sendContents(new BlobClient(transport, 'gzip'), shell, origins, async () => undefined);
       const uploads = new KeyedQueue();
       const supplyNodejs: SentRelease['supplyNodejs'] = ({ nodeVersion, platform }) =>
         uploads.run(platform, async () => {
