@@ -169,6 +169,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./artifacts.ts')).artifacts,
   },
   {
+    name: 'images',
+    summary: 'images: bytes on the uplink for a start and for updates, beside docker pull',
+    load: async () => (await import('./images.ts')).images,
+  },
+  {
     name: 'exec',
     summary: 'exec: time to the first prompt over three links of 20 ms; OpenSSH for comparison',
     load: async () => (await import('./exec.ts')).exec,

@@ -21,7 +21,13 @@ beforeEach(() => {
   const filesOf = async () => [{ path: 'a', sha256: FILE, bytes: 1 }];
   const hashes: string[] = [];
   const packages = { hashes, add: (hash: string) => void hashes.push(hash) };
-  reads = new ChildReads({ core: root.core, hasList: async () => true, packages, parentObjects, filesOf });
+  reads = new ChildReads({
+    core: root.core,
+    hasList: async () => true,
+    packages,
+    parentObjects,
+    filesOf,
+  });
 });
 
 function setObject(key: string, sha256: string, sharedWith?: string[]): ObjectView {
