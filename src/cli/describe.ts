@@ -3,11 +3,13 @@
 import { formatLabels, type ResourceKind } from '../core/kinds/kind.ts';
 import { describeOrigin } from '../core/kinds/service/columns.ts';
 import { describeCondition } from '../core/model/conditions.ts';
+import { engineNeedOf } from '../core/model/engine-need.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { NodeUsageView } from '../core/model/messages/node-use.ts';
 import type { Summary } from '../core/model/messages/summary.ts';
 import type { DeviceReport } from '../core/model/spec/devices.ts';
+import { containerBackendOf } from '../core/model/spec/runtime-names.ts';
 import { type EventView, type InstanceView, STOP_EVENT } from '../core/model/views/views.ts';
 import { formatScaling } from '../services/autoscaling/cli/scaling-section.ts';
 import { connectionTable, openPortTable } from '../services/connections/cli/connection-table.ts';
@@ -57,6 +59,7 @@ export async function describeService(
       ['Name', service.name],
       ['State', `${state(service.phase, context)}, ${service.running} of ${service.wanted} ready`],
       ...optional('Reason', service.reason),
+      ...optional('Needs engine', engineNeedOf(service.spec)?.purpose ?? ''),
       ...optional('Priority', String(service.spec.priority ?? '')),
       ...optional('Labels', formatLabels(service.labels)),
       ...(service.owner === 'parent'
@@ -219,6 +222,7 @@ export async function describeChild(
         formatFields([
           ['Architecture', group.architecture],
           ['Runtimes', group.runtimes.join(', ') || 'none'],
+          ...optional('Containers', containerBackendOf(group) ?? ''),
           ...optional('Labels', formatLabels(group.labels)),
           ...optional('Position', group.position ? position(group.position, group.radiusKm) : ''),
           [

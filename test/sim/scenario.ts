@@ -26,6 +26,7 @@ export class Scenario {
     knobs: Partial<DeploymentKnobs> = {},
     nodes = 3,
     runtime: RuntimeName = 'process',
+    lacksEngine: (site: string, node: number) => boolean = () => false,
   ): Promise<Scenario> {
     const world = new DeploymentWorld({
       ...CALM_DEPLOYMENT,
@@ -41,6 +42,7 @@ export class Scenario {
         world.addNode(parent, `n${n}`, {
           total,
           runtimes: [runtime],
+          lacksEngine: lacksEngine(parent.name, n),
           labels: {},
           architecture: 'amd64',
         });

@@ -132,9 +132,10 @@ export class DesiredState {
     const { architecture, runtimes } = this.#resources.platform;
     const instance = this.#instances.get(assignment.id);
     const kept = instance?.refusal === null ? instance.assignment.spec.variant : undefined;
+    const usable = this.#resources.findUnmetEngineNeed(spec)?.alternatives ?? variants;
     const variant =
       variants.find((one) => nameOfVariant(one) === kept) ??
-      chooseVariant(variants, { architecture, runtimes }) ??
+      chooseVariant(usable, { architecture, runtimes }) ??
       chooseVariant(variants, { architecture, runtimes: variants.map(({ runtime }) => runtime) }) ??
       must(variants[0], 'a variant');
     return { ...assignment, spec: plainSpecOf(spec, variant) };

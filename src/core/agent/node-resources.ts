@@ -14,11 +14,12 @@ import { summaryOfNode } from '../capacity/summaries.ts';
 import type { NodePlatform } from '../capacity/variant-choice.ts';
 import { add, fits, requirementOf, subtract, withDevices, ZERO } from '../capacity/vectors.ts';
 import type { ConditionFindings } from '../model/conditions.ts';
+import { type EngineNeed, engineNeedOf } from '../model/engine-need.ts';
 import type { Assignment } from '../model/messages/messages.ts';
 import type { NodeCondition, ResourceVector, Summary } from '../model/messages/summary.ts';
 import { isSameExceptLoad } from '../model/messages/summary.ts';
 import type { DeviceReport } from '../model/spec/devices.ts';
-import type { PortSpec, Position, RuntimeName } from '../model/spec/service.ts';
+import type { PortSpec, Position, RuntimeName, ServiceSpec } from '../model/spec/service.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 
 export interface NodeDescription {
@@ -26,6 +27,8 @@ export interface NodeDescription {
   readonly architecture: string;
   /** The runtimes that are available when the agent starts. */
   readonly runtimes: readonly RuntimeName[];
+  /** Whether containers run in the built-in backend. */
+  readonly lacksEngine?: boolean | undefined;
   readonly labels: Readonly<Record<string, string>>;
   readonly position: Position | undefined;
   readonly total: ResourceVector;
@@ -81,6 +84,11 @@ export class NodeResources {
     return { architecture: this.#node.architecture, runtimes: this.#runtimes };
   }
 
+  /** What the spec needs an engine for, if this node has none. */
+  findUnmetEngineNeed(spec: ServiceSpec): EngineNeed | null {
+    return this.#node.lacksEngine ? engineNeedOf(spec) : null;
+  }
+
   addRuntime(runtime: RuntimeName): void {
     this.#runtimes = [...new Set([...this.#runtimes, runtime])];
   }
@@ -121,6 +129,8 @@ export class NodeResources {
   lackFor(assignment: Assignment): string | null {
     if (!this.#runtimes.includes(assignment.spec.runtime))
       return `the node lacks the runtime ${assignment.spec.runtime}`;
+    const engine = this.findUnmetEngineNeed(assignment.spec);
+    if (engine) return `needs Docker or Podman for ${engine.purpose}`;
     const kind = findScarceKind(this.#needOf(assignment).devices, this.#free(assignment).devices);
     if (kind !== undefined) return `the node has no free ${kind} device`;
     return this.lackOfCapacityFor(assignment);
@@ -177,6 +187,7 @@ export class NodeResources {
       name,
       architecture,
       runtimes: [...this.#runtimes],
+      lacksEngine: this.#node.lacksEngine,
       labels,
       position: this.#position,
       total: this.#total,

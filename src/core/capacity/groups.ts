@@ -75,7 +75,7 @@ function steps(limit: number): ((members: readonly Member[]) => Member[])[] {
     cells(REGION - 1, GLOBE),
     (members) => {
       const runtimes = runtimesOf(members);
-      return change(members, GLOBE, (group) => ({ ...group, runtimes }));
+      return change(members, GLOBE, ({ lacksEngine: _, ...group }) => ({ ...group, runtimes }));
     },
     (members) => change(members, GLOBE, (group) => ({ ...group, architecture: UNCLEAR })),
   ];
@@ -177,6 +177,7 @@ function memberOf(group: SummaryGroup): Member {
     labels,
     values,
     group.unclearLabels,
+    group.lacksEngine,
   ]);
   return { group, key, nodes: group.points.reduce((nodes, { count }) => nodes + count, 0) };
 }

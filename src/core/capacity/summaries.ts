@@ -44,6 +44,7 @@ export interface NodeCapacity {
   readonly roundTripMs?: number | undefined;
   readonly architecture: string;
   readonly runtimes: readonly string[];
+  readonly lacksEngine?: boolean | undefined;
   readonly labels: Readonly<Record<string, string>>;
   readonly position?: Position | undefined;
   readonly conditions?: Summary['conditions'];
@@ -62,6 +63,7 @@ export function summaryOfNode(node: NodeCapacity): Summary {
       {
         architecture: canonicalArchitecture(node.architecture),
         runtimes: [...new Set(node.runtimes)].sort(),
+        ...(node.lacksEngine ? { lacksEngine: true } : {}),
         labels: { ...node.labels },
         unclearLabels: [],
         ...(node.position ? { position: node.position } : {}),

@@ -9,6 +9,7 @@
 
 import { distanceKm, leastDistanceKm } from '../capacity/geo.ts';
 import { chooseVariant } from '../capacity/variant-choice.ts';
+import type { EngineNeed } from '../model/engine-need.ts';
 import { isTrustedLabel } from '../model/labels.ts';
 import { type SummaryGroup, UNCLEAR } from '../model/messages/summary.ts';
 import { nameOfVariant, type Variant } from '../model/spec/variant-schema.ts';
@@ -154,12 +155,13 @@ export interface GroupConstraint {
 }
 
 export function groupConstraintsOf(
-  demand: Pick<Demand, 'architectures' | 'runtime' | 'labels' | 'location' | 'area'>,
+  demand: Pick<Demand, 'architectures' | 'runtime' | 'engine' | 'labels' | 'location' | 'area'>,
 ): readonly GroupConstraint[] {
-  const { architectures, area, labels, location, runtime } = demand;
+  const { architectures, area, engine, labels, location, runtime } = demand;
   return [
     ...(architectures.length > 0 ? [architectureConstraint(architectures)] : []),
     typeof runtime === 'string' ? runtimeConstraint(runtime) : variantConstraint(runtime),
+    ...(engine === null ? [] : [engineConstraint(engine)]),
     ...labels.map(([key, value]) => labelConstraint(key, value)),
     ...(location === null ? [] : [locationConstraint(location)]),
     ...(area === null ? [] : [areaConstraint(area)]),
@@ -194,6 +196,15 @@ function runtimeConstraint(runtime: string): GroupConstraint {
       const others = listOf(groups.flatMap(({ runtimes }) => runtimes));
       return `has no ${kind === 'node' ? '' : 'node with '}runtime ${runtime} (has ${others})`;
     },
+  };
+}
+
+function engineConstraint({ alternatives, purpose }: EngineNeed): GroupConstraint {
+  return {
+    kind: 'runtime',
+    term: `Docker or Podman for ${purpose}`,
+    check: (group) => (group.lacksEngine && !chooseVariant(alternatives, group) ? NO : YES),
+    reason: () => `needs Docker or Podman for ${purpose}`,
   };
 }
 

@@ -7,6 +7,7 @@ import { isEqual } from '../base/equal.ts';
 import { canonicalArchitecture } from '../capacity/architecture.ts';
 import type { Point } from '../capacity/geo.ts';
 import { fits, requirementOf } from '../capacity/vectors.ts';
+import { type EngineNeed, engineNeedOf } from '../model/engine-need.ts';
 import type { ResourceVector, Summary } from '../model/messages/summary.ts';
 import { sinceOfSpec } from '../model/protocol-version.ts';
 import type { RuntimeName, ServiceSpec } from '../model/spec/service.ts';
@@ -66,6 +67,7 @@ export interface Demand {
   readonly namespace: string | null;
   /** The runtime, or the runtime and the architecture of each variant. */
   readonly runtime: RuntimeName | readonly Variant[];
+  readonly engine: EngineNeed | null;
   /** The acceptable architectures, by their canonical names. Empty if any architecture will do. */
   readonly architectures: readonly string[];
   readonly labels: readonly (readonly [key: string, value: string])[];
@@ -99,6 +101,7 @@ export function demandOf(requirement: Requirement): Demand {
     need: requirementOf(spec),
     namespace: requirement.namespace ?? null,
     runtime: runtimeOf(spec),
+    engine: engineNeedOf(spec),
     architectures: placement.architecture.map(canonicalArchitecture),
     labels: Object.entries(placement.labels),
     area: area && center && { center, radiusKm: area.radiusKm },
@@ -122,6 +125,7 @@ export function needsNoMore(after: ServiceSpec, before: ServiceSpec): boolean {
   return (
     isSamePlace(before, after) &&
     isEqual(runtimeOf(before), runtimeOf(after)) &&
+    (engineNeedOf(after) === null || isEqual(engineNeedOf(before), engineNeedOf(after))) &&
     fits(requirementOf(after), requirementOf(before)) &&
     hostPortsOf(after).every((port) => freed.includes(port))
   );

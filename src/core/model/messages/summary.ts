@@ -66,6 +66,8 @@ const groupSchema = z.strictObject({
   architecture: boundedString(32),
   /** The runtimes of the nodes. If the list contains `UNCLEAR`, not every node has all of them. */
   runtimes: z.array(boundedString(32)).check(maxItems(16)),
+  /** Set if all nodes have the built-in container backend instead of an engine. */
+  lacksEngine: z.optional(z.literal(true)),
   /** The labels that all nodes have. */
   labels: labelsSchema,
   /**

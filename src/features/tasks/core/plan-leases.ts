@@ -221,6 +221,7 @@ export function meetsDemand(child: TaskChild, demand: TaskDemand): boolean {
     child.summary.groups.some(
       (group) =>
         (group.runtimes.includes(runtime) || group.runtimes.includes(UNCLEAR)) &&
+        !(group.lacksEngine && demand.enginePurpose) &&
         fits(need, group.largest) &&
         mayMatch(select, group, child),
     )

@@ -7,6 +7,7 @@
 import { scopeOfRun } from '../../../core/access/scopes.ts';
 import { Heap, type HeapItem } from '../../../core/base/collections/heap.ts';
 import { chargeOf, requirementOf } from '../../../core/capacity/vectors.ts';
+import { engineNeedOf } from '../../../core/model/engine-need.ts';
 import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import { sinceOfSpec } from '../../../core/model/protocol-version.ts';
 import { parseSelector, type Selector } from '../../../core/model/selector.ts';
@@ -25,6 +26,8 @@ export interface TaskDemand {
   /** What the part counts against a quota. */
   readonly charge: ResourceVector;
   readonly runtime: RuntimeName;
+  /** What the program needs a container engine for, if anything. */
+  readonly enginePurpose?: string | undefined;
   readonly select: Selector;
   /** The protocol version that the child needs. */
   readonly since: number;
@@ -68,6 +71,7 @@ function demandOfWork(work: TaskWork, namespace: string | null): TaskDemand {
     need: requirementOf(program),
     charge: chargeOf(program),
     runtime: program.runtime,
+    enginePurpose: engineNeedOf(program)?.purpose,
     select: select.ok ? select.value : [],
     since: sinceOfSpec(program),
   };

@@ -12,6 +12,7 @@
  */
 
 import { hasUnknownNodes } from '../../../core/capacity/summaries.ts';
+import { engineNeedOf } from '../../../core/model/engine-need.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
@@ -19,6 +20,7 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { nameOfVariant } from '../../../core/model/spec/variant-schema.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { ChildState } from '../../../core/orchestrator/state/records.ts';
+import { groupConstraintsOf } from '../../../core/placement/constraints.ts';
 import { admits } from '../../../core/placement/dedication.ts';
 import { matchesPlacement, suitsAvailableNode } from '../../../core/placement/explain.ts';
 import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
@@ -57,10 +59,13 @@ export class PlaceFinder {
 
   placesOf(
     spec: ServiceSpec,
-    demanded: PlacementDemand,
+    given: PlacementDemand,
     children: Iterable<ChildState>,
     candidateOf: (child: string) => Candidate | undefined,
   ): Places {
+    // A member that needs an engine gets a waiting instance. If it were skipped, a site would
+    // switch to the rest of the release, and stop the members that it replaces.
+    const demanded = spec.application && given.demand.engine ? withoutEngine(given) : given;
     const places = new Map<string, PlaceState>();
     for (const child of children) {
       const { cordoned, record } = child;
@@ -86,6 +91,12 @@ export class PlaceFinder {
     this.#states.set(candidate.summary, known);
     return known.get(text) ?? null;
   }
+}
+
+function withoutEngine(demanded: PlacementDemand): PlacementDemand {
+  const demand = { ...demanded.demand, engine: null };
+  const constraints = groupConstraintsOf(demand);
+  return { ...demanded, text: `any backend ${demanded.text}`, demand: { ...demand, constraints } };
 }
 
 /**
@@ -139,5 +150,7 @@ export function explainNoPlace(spec: ServiceSpec): string {
     ...devices.map(([kind, count]) => `${count} device ${kind}`),
     `runtime ${runtime}`,
   ];
-  return reportedReason(`no node has ${needs.join(' and ')} and matches its placement`);
+  const engine = engineNeedOf(spec);
+  const note = engine ? `; it needs Docker or Podman for ${engine.purpose}` : '';
+  return reportedReason(`no node has ${needs.join(' and ')} and matches its placement${note}`);
 }

@@ -56,10 +56,10 @@ export class DemandCache {
     const ownPolicy = near ? 'nearest' : spec.placement.policy;
     const policy = ownPolicy ?? this.#defaultPolicy;
     const demand = demandOf(this.requirementOf(spec, place));
-    const { constraints, exclude, namespace, ...compared } = demand;
+    const { constraints, engine, exclude, namespace, ...compared } = demand;
     // placer/deterministic-choice
     const tieBreaker = `${policy} ${JSON.stringify(compared)}`;
-    const text = `${namespace ?? ''} ${tieBreaker}`;
+    const text = `${namespace ?? ''} ${tieBreaker}${engine ? JSON.stringify(engine) : ''}`;
     const isOwnPolicy = ownPolicy !== undefined;
     const demanded = { policy, isOwnPolicy, text, demand: { ...demand, tieBreaker } };
     if (isLasting) this.#known.set(spec, { service: place.service, demanded });

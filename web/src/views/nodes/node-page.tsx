@@ -1,5 +1,7 @@
 /** The page for one of this orchestrator's nodes, showing its resources and what it runs. */
+
 import { isConnected } from '../../../../src/core/model/child-state.ts';
+import { containerBackendOf } from '../../../../src/core/model/spec/runtime-names.ts';
 import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { DrainButton } from '../../actions/drain-button.tsx';
 import { TerminalButton } from '../../actions/terminal-button.tsx';
@@ -76,6 +78,7 @@ function factsOf(node: ChildView) {
     'Disk reserved': summary && <Reserved of={[node]} resource="diskBytes" />,
     Architecture: architecture,
     Runtimes: runtimes?.join(', '),
+    Containers: summary?.groups.map(containerBackendOf)[0],
     Devices: summary?.devices
       ?.map(({ kind, path, user }) => `${kind} ${path} (${user ?? 'free'})`)
       .join(', '),

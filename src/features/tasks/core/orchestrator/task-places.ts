@@ -111,7 +111,13 @@ function reasonToWait(context: ViewContext, run: TaskRun): string | null {
   const barred = children.find((child) => isCandidate({ ...child, dedication: undefined }, demand));
   if (barred) return `${barred.name} is dedicated to namespace ${barred.dedication?.namespace}`;
   const needs = [...(rules.select ? [rules.select] : []), ...describeNeeds(demand)];
-  return `no connected node has ${[...needs, `the runtime ${demand.runtime}`].join(' and ')}`;
+  const hasBuiltin = children.some((child) =>
+    isCandidate(child, { ...demand, enginePurpose: undefined }),
+  );
+  const runtime = hasBuiltin
+    ? `Docker or Podman for ${demand.enginePurpose}`
+    : `the runtime ${demand.runtime}`;
+  return `no connected node has ${[...needs, runtime].join(' and ')}`;
 }
 
 function describeNeeds({ need, volumes = [] }: TaskDemand): string[] {

@@ -2,9 +2,9 @@
  * Finds what a spec asks for that only a container engine can do (ADR 0106). The tables are
  * complete, so a new field does not compile until someone has decided whether it needs an engine.
  */
-import type { NetworkSpec } from '../model/spec/container-networks.ts';
-import { normaliseSecurityOption } from '../model/spec/engine-options.ts';
-import type { ServiceSpec } from '../model/spec/service.ts';
+import type { NetworkSpec } from './spec/container-networks.ts';
+import { normaliseSecurityOption } from './spec/engine-options.ts';
+import type { ServiceSpec } from './spec/service.ts';
 
 /** Each field works with any backend, or has a function that names what needs an engine. */
 type FeatureTable<Fields> = Readonly<

@@ -1,0 +1,69 @@
+/** Nodes with and without an engine (placer/engine-features-need-engine), in virtual time. */
+import { describe, expect, test } from 'vitest';
+import { must } from '../../src/core/base/assert.ts';
+import { readSpec } from '../../src/core/model/spec/stored-spec.ts';
+import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
+import { serviceView } from '../../src/services/reconcile/core/service-views.ts';
+import { Scenario } from './scenario.ts';
+
+const UNPINNED = { runtime: 'container', image: 'till:1' };
+const PINNED = { ...UNPINNED, imageDigest: `sha256:${'a'.repeat(64)}` };
+const DATA = { volumes: [{ name: 'data', path: '/data' }] };
+
+test('only the node with an engine gets what needs one, and others take another variant', async () => {
+  const s = await Scenario.boot({}, 2, 'container', (site, n) => site !== 'c2' || n !== 2);
+  await s.apply('pinned', { ...PINNED, replicas: 'per-node' });
+  await s.apply('pulled', { ...UNPINNED, replicas: 3 });
+  const variants = [{ ...UNPINNED, architecture: 'amd64' }, PINNED];
+  const spec = readSpec({ variants, replicas: 'per-node' });
+  await s.world.submit(s.root, { type: 'applyService', name: 'either', labels: {}, spec });
+  await s.world.run(3_000);
+  expect(s.places('pinned')).toHaveLength(4);
+  expect(s.places('either')).toHaveLength(4);
+  expect(s.places('pulled')).toEqual(['c2/n2', 'c2/n2', 'c2/n2']);
+});
+
+describe.each([
+  { clusters: 0, replicas: 1 },
+  { clusters: 1, replicas: 1 },
+  { clusters: 1, replicas: 'per-node' },
+  { clusters: 2, replicas: 'per-site' },
+])('with $clusters sites and replicas: $replicas', ({ clusters, replicas }) => {
+  test('a release that needs an engine leaves the running version alone', async () => {
+    const s = await Scenario.boot({ clusters }, 1, 'container', (site) => site !== 'c2');
+    const release = async (program: object, VERSION: string) => {
+      const common = { replicas, env: { VERSION }, update: { deadline: '30s' } };
+      const [kept, changed] = [
+        { ...PINNED, ...common },
+        { ...program, ...common },
+      ];
+      await s.apply('db', { ...changed, ...DATA });
+      await s.apply('web', { ...changed, update: { ...common.update, strategy: 'recreate' } });
+      await s.world.submit(
+        s.root,
+        applicationRequest('shop', { db: { ...kept, ...DATA }, till: changed }),
+      );
+      await s.world.submit(
+        s.root,
+        applicationRequest('renamed', { db: kept, [`v${VERSION}`]: changed }),
+      );
+      await s.world.run(15_000);
+    };
+    await release(PINNED, '1');
+    const { host } = must(s.world.nodes[0], 'the node');
+    const before = host.running();
+    expect(before).toHaveLength(6);
+    await release(UNPINNED, '2');
+    expect(host.running()).toEqual(before);
+    const { core } = must(s.root.driver, 'the root');
+    for (const name of ['db', 'renamed-v2']) {
+      const view = serviceView(
+        must(core.state.services.get(name), name),
+        core.viewContext(s.root.clock.nowMs()),
+      );
+      expect(view.reason, name).toMatch(/needs Docker or Podman.*tendril image push/);
+    }
+    await s.world.run(60_000);
+    expect(host.running()).toEqual(before);
+  });
+});
