@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createProcessRuntime } from '../src/adapters/native/process.ts';
-import { readRecord } from '../src/adapters/native/record.ts';
+import { readRecord } from '../src/adapters/shared/supervisor/record.ts';
 import { systemClock } from '../src/adapters/system-clock/clock.ts';
 import { assert } from '../src/core/base/assert.ts';
 import { serviceSpecSchema } from '../src/core/model/spec/service.ts';

@@ -6,7 +6,7 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { signalProcess } from '../src/adapters/native/linux/proc.ts';
+import { signalProcess } from '../src/adapters/shared/linux/proc.ts';
 import { must } from '../src/core/base/assert.ts';
 import type { Deployment } from '../test/rig/deployment.ts';
 import { freePort } from '../test/rig/free-port.ts';

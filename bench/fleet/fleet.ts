@@ -4,7 +4,7 @@
  */
 import { freemem } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { signalProcess } from '../../src/adapters/native/linux/proc.ts';
+import { signalProcess } from '../../src/adapters/shared/linux/proc.ts';
 import { LimitedQueue } from '../../src/async/limited-queue.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';
 import type { Deployment } from '../../test/rig/deployment.ts';

@@ -4,7 +4,7 @@
  */
 import { readlinkSync, rmdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isEnded, readStat, signalProcess } from '../../src/adapters/native/linux/proc.ts';
+import { isEnded, readStat, signalProcess } from '../../src/adapters/shared/linux/proc.ts';
 import type { Network, NetworkHost } from '../../test/rig/network.ts';
 import { until } from '../../test/rig/until.ts';
 import { readUsage } from '../process-usage.ts';

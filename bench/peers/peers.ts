@@ -3,7 +3,7 @@
  * with the request or the failure, and ends when the kernel shows the program running.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { isEnded, readStat } from '../../src/adapters/native/linux/proc.ts';
+import { isEnded, readStat } from '../../src/adapters/shared/linux/proc.ts';
 import { must } from '../../src/core/base/assert.ts';
 import { Network } from '../../test/rig/network.ts';
 import { until } from '../../test/rig/until.ts';

@@ -1,7 +1,7 @@
 /** Snapshots and restores of a Postgres over a link of 100 Mbit/s, beside restic (ADR 0090). */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readOrNull } from '../../src/adapters/native/linux/proc.ts';
+import { readOrNull } from '../../src/adapters/shared/linux/proc.ts';
 import { assert } from '../../src/core/base/assert.ts';
 import { Network } from '../../test/rig/network.ts';
 import { type Bench, type BenchContext, type Figure, figure, timeOf } from '../bench.ts';

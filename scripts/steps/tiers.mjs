@@ -17,6 +17,7 @@ const TIERS = [
   { prefix: 'src/adapters/native/', tier: 'main' },
   { prefix: 'src/adapters/nftables/', tier: 'main' },
   { prefix: 'src/adapters/os-meter/', tier: 'main' },
+  { prefix: 'src/adapters/shared/', tier: 'main' },
   { prefix: 'src/adapters/ss/', tier: 'main' },
   { prefix: 'src/adapters/streams/', tier: 'main' },
   { prefix: 'src/adapters/tmpfs/', tier: 'main' },

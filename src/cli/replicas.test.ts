@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TcpProxy } from '../../test/rig/tcp-proxy.ts';
 import { until } from '../../test/rig/until.ts';
-import { LogFile } from '../adapters/native/logs/log-file.ts';
+import { LogFile } from '../adapters/shared/supervisor/logs/log-file.ts';
 import { must } from '../core/base/assert.ts';
 import { loadConfig, saveServers } from './context/config-file.ts';
 import type { ApiReplica } from './testing/api-replica.ts';

@@ -7,9 +7,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NATIVE_RUNTIMES } from '../adapters/native/launcher.ts';
-import { Cgroups, cgroupMembers, removeCgroups } from '../adapters/native/linux/cgroup.ts';
-import { findProcesses, signalProcess } from '../adapters/native/linux/proc.ts';
 import { claimedIds, releaseId } from '../adapters/native/linux/service-user.ts';
+import { Cgroups, cgroupMembers, removeCgroups } from '../adapters/shared/linux/cgroup.ts';
+import { findProcesses, signalProcess } from '../adapters/shared/linux/proc.ts';
 import { CodedError } from '../core/model/errors.ts';
 
 const GONE_BOUND_MS = 10_000;

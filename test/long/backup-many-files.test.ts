@@ -3,7 +3,7 @@ import { exec } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { readOrNull, readStat } from '../../src/adapters/native/linux/proc.ts';
+import { readOrNull, readStat } from '../../src/adapters/shared/linux/proc.ts';
 import { startDeployment } from '../rig/deployment.ts';
 
 const FILES = Number(process.env.TENDRIL_TEST_FILES) || 100_000;

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { findProcesses } from '../../src/adapters/native/linux/proc.ts';
+import { findProcesses } from '../../src/adapters/shared/linux/proc.ts';
 
 const START = [process.execPath, join(import.meta.dirname, '../../scripts/run-program.mjs')];
 /** Longer than the limit of `--once`, so that the demo reports its own failure. */

@@ -9,20 +9,22 @@ import { chmod, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { containerName } from '../../src/adapters/docker/container-config.ts';
-import { SUBPATHS_FOLDER, unmountSubpaths } from '../../src/adapters/docker/container-subpaths.ts';
-import { signalProcess } from '../../src/adapters/native/linux/proc.ts';
 import { claimedIds, releaseId } from '../../src/adapters/native/linux/service-user.ts';
 import { Nftables } from '../../src/adapters/nftables/nftables.ts';
-import { memoryFolders, removeFolders } from '../../src/adapters/tmpfs/memory-folders.ts';
+import { containerName } from '../../src/adapters/shared/containers/container-settings.ts';
+import {
+  SUBPATHS_FOLDER,
+  unmountSubpaths,
+} from '../../src/adapters/shared/containers/container-subpaths.ts';
+import { memoryFolders, removeFolders } from '../../src/adapters/shared/linux/memory-folders.ts';
+import { signalProcess } from '../../src/adapters/shared/linux/proc.ts';
 import { TmpfsSecretFiles } from '../../src/adapters/tmpfs/secret-files.ts';
 import { ApiTransport } from '../../src/cli/api/transport.ts';
 import { type Context, loadConfig, saveContext } from '../../src/cli/context/config-file.ts';
 import type { OrchestratorTarget } from '../../src/cli/context/target.ts';
 import { serviceKind } from '../../src/core/kinds/service/kind.ts';
 import { CodedError } from '../../src/core/model/errors.ts';
-import type { ServiceManifest } from '../../src/core/model/spec/service.ts';
-import { serviceSchema } from '../../src/core/model/spec/service.ts';
+import { type ServiceManifest, serviceSchema } from '../../src/core/model/spec/service.ts';
 import type { TokenRole } from '../../src/core/model/token.ts';
 import type { ReplicaRole } from '../../src/core/model/views/replicas.ts';
 import type { InstanceView } from '../../src/core/model/views/views.ts';

@@ -4,7 +4,7 @@
  * more time than what the test is about.
  */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { Cgroups, removeCgroups } from '../../src/adapters/native/linux/cgroup.ts';
+import { Cgroups, removeCgroups } from '../../src/adapters/shared/linux/cgroup.ts';
 
 export interface InstanceProcess {
   readonly pid: number;

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { FileStore } from '../../src/adapters/file-store/store.ts';
-import { signalProcess } from '../../src/adapters/native/linux/proc.ts';
+import { signalProcess } from '../../src/adapters/shared/linux/proc.ts';
 import { readProfile } from '../../src/server/up/profile.ts';
 import { type InstanceProcess, instanceProcesses } from './instance-processes.ts';
 import type { NetworkHost } from './network.ts';

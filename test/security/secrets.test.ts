@@ -6,7 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { memoryFolders } from '../../src/adapters/tmpfs/memory-folders.ts';
+import { memoryFolders } from '../../src/adapters/shared/linux/memory-folders.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { rawRequest } from '../rig/raw-request.ts';
 

@@ -1,5 +1,5 @@
 /** The faults of a soak run. Each lasts until it is healed. */
-import { signalProcess } from '../../src/adapters/native/linux/proc.ts';
+import { signalProcess } from '../../src/adapters/shared/linux/proc.ts';
 import { pick, type Random } from '../../src/core/base/prng.ts';
 import type { Deployment } from '../rig/deployment.ts';
 import { RESTARTED } from './tree.ts';

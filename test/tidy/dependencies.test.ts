@@ -18,7 +18,7 @@ const core = (...modules: readonly string[]): Rule => ({
 
 /** An adapter implements ports with the packages of one technology. */
 const adapter = (...packages: readonly string[]): Rule => ({
-  modules: ['core', 'ports', 'async', 'formats', 'io'],
+  modules: ['core', 'ports', 'async', 'formats', 'io', 'adapters/shared'],
   packages: ['zod/mini', ...packages],
   node: true,
 });
@@ -73,6 +73,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'adapters/os-meter': adapter(),
   'adapters/peer': adapter('ws'),
   'adapters/tmpfs': adapter(),
+  'adapters/shared': adapter(),
   'adapters/ss': adapter(),
   'adapters/streams': adapter('ws'),
   'adapters/system-clock': adapter(),
@@ -134,7 +135,16 @@ const rules: Readonly<Record<string, Rule>> = {
   },
   // The demo is a user of the program: it starts it, and calls it as the command line does.
   demo: {
-    modules: [...MODEL, 'core/capacity', 'api', 'cli', 'io', 'adapters/native', 'adapters/docker'],
+    modules: [
+      ...MODEL,
+      'core/capacity',
+      'api',
+      'cli',
+      'io',
+      'adapters/native',
+      'adapters/docker',
+      'adapters/shared',
+    ],
     packages: ['zod/mini'],
     node: true,
   },

@@ -7,7 +7,7 @@ import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { archivesOf } from '../../features/debug/node/instance-archives.ts';
 import { formatHeader, readTar, TAR_END } from '../../formats/tar.ts';
 import type { InstanceArchives } from '../../ports/runtime.ts';
-import { containerName } from './container-config.ts';
+import { containerName } from '../shared/containers/container-settings.ts';
 import { ContainerRuntime } from './container-runtime.ts';
 import { components } from './testing.ts';
 

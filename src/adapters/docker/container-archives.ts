@@ -7,10 +7,10 @@ import { posix } from 'node:path';
 import { Readable } from 'node:stream';
 import * as z from 'zod/mini';
 import { CodedError } from '../../core/model/errors.ts';
-import { readTar, type TarEntry, writeTar } from '../../formats/tar.ts';
+import { readTar, writeTar } from '../../formats/tar.ts';
 import type { InstanceArchives } from '../../ports/runtime.ts';
-import { isHere } from './container-ports.ts';
-import { ContainerUser } from './container-user.ts';
+import { ContainerUser, refuseSpecialFiles } from '../shared/containers/container-user.ts';
+import { isHere } from '../shared/containers/listening-ports.ts';
 import { type EngineCalls, parseReply, readRefusal, succeeded } from './engine/engine-http.ts';
 import { containerSchema, pathStatSchema } from './engine/engine-schemas.ts';
 
@@ -85,16 +85,4 @@ export async function openArchives(
       succeeded(await readRefusal(response));
     },
   };
-}
-
-/**
- * Passes entries through, but rejects special files. Otherwise the engine would create device files
- * for a container that may not create them itself (it lacks `MKNOD`).
- */
-async function* refuseSpecialFiles(entries: AsyncIterable<TarEntry>): AsyncGenerator<TarEntry> {
-  for await (const entry of entries) {
-    if (entry.kind === 'other')
-      throw new CodedError('copy_failed', `${entry.path} is not a file, a folder or a link`);
-    yield entry;
-  }
 }

@@ -12,8 +12,8 @@ import type {
   RuntimeExit,
   TerminalSize,
 } from '../../ports/runtime.ts';
+import { isHere } from '../shared/containers/listening-ports.ts';
 import { containerExit } from './container-exit.ts';
-import { isHere } from './container-ports.ts';
 import type { EngineExecs } from './engine/engine-execs.ts';
 import type { InspectedExec } from './engine/engine-schemas.ts';
 import { LogFrames } from './engine/log-frames.ts';

@@ -5,32 +5,38 @@
 
 import { createHash } from 'node:crypto';
 import * as z from 'zod/mini';
-import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits/limits.ts';
-import { serviceVariables } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type Endpoint, endpointOf, endpointSchema } from '../../core/model/messages/messages.ts';
 import { type ImagePullPolicy, isImageArchive } from '../../core/model/spec/container.ts';
-import { joinedNetworksOf } from '../../core/model/spec/container-networks.ts';
 import { IMAGE_NAME_HINT, isImageName } from '../../core/model/spec/image-name.ts';
-import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
+import { requirePath } from '../../core/model/spec/paths.ts';
 import { type ImageLogin, isForProgram } from '../../core/model/spec/secrets.ts';
-import type { PortSpec, ServiceSpec } from '../../core/model/spec/service.ts';
-import type { DeclaredVolume } from '../../core/model/spec/volume.ts';
 import type { SharedSubnet } from '../../ports/network-rules.ts';
 import type { FoundInstance, StageRequest, StartRequest } from '../../ports/runtime.ts';
 import type { SecretFolder } from '../../ports/secret-files.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
+import {
+  type BindMount,
+  mountsOf,
+  tmpfsOf,
+  type VolumeRequest,
+  volumeRequestOf,
+} from '../shared/containers/container-mounts.ts';
+import {
+  type ContainerSpec,
+  containerName,
+  droppedCapabilities,
+  environmentOf,
+  type PublishedPort,
+  publishedPortsOf,
+  requireValidOptions,
+  withoutForwarding,
+  wordsOf,
+} from '../shared/containers/container-settings.ts';
 import { devicesOf } from './container-devices.ts';
 import { healthcheckOf } from './container-health.ts';
-import {
-  configOptionsOf,
-  hostOptionsOf,
-  limitsOf,
-  requireValidOptions,
-  sorted,
-} from './container-options.ts';
-import { subpathSourceOf } from './container-subpaths.ts';
+import { configOptionsOf, hostOptionsOf, limitsOf, sorted } from './container-options.ts';
 import type { EngineInfo } from './engine/engine-api.ts';
 
 export const NODE_LABEL = 'tendril.node';
@@ -44,7 +50,6 @@ export const IMAGE_VOLUMES_LABEL = 'tendril.image-volumes';
 /** A container whose fingerprint has changed is replaced instead of restarted. */
 const FINGERPRINT_LABEL = 'tendril.fingerprint';
 
-export type ContainerSpec = Extract<ServiceSpec, { runtime: 'container' }>;
 export type ContainerLabels = Readonly<Record<string, string>> | null;
 
 export interface ContainerConfig {
@@ -74,23 +79,6 @@ export interface NetworkAttachment {
   readonly subnets?: readonly SharedSubnet[] | undefined;
 }
 
-interface BindMount {
-  readonly Type: string;
-  readonly Source: string;
-  readonly Target: string;
-  readonly ReadOnly: boolean;
-}
-
-type ContainerVolume = PlacedVolume &
-  Pick<DeclaredVolume, 'accessFromImage' | 'noCopy' | 'readOnly' | 'subpath'>;
-
-interface VolumeRequest extends Pick<StartRequest, 'placeImageVolumes'> {
-  readonly declared: readonly ContainerVolume[];
-  /** All paths at which the spec mounts something. */
-  readonly mountPoints: readonly string[];
-  readonly hostMounts: ContainerSpec['mounts'];
-}
-
 /** Where the image of a container comes from. */
 export interface ImageRequest extends Pick<StartRequest, 'onProgress' | 'onWarning'> {
   readonly name: string;
@@ -107,14 +95,6 @@ export interface ImageArchive {
   readonly source: string;
 }
 
-/**
- * Returns a container name for the instance that is unique on the machine. The node id is hashed
- * because node ids may be long and share a prefix.
- */
-export function containerName(node: string, id: string): string {
-  return `tendril-${createHash('sha256').update(node).digest('hex').slice(0, 10)}-${id}`;
-}
-
 export function containerConfig(
   node: string,
   request: StartRequest,
@@ -124,18 +104,16 @@ export function containerConfig(
   hasSourceFilter = false,
 ): ContainerConfig {
   requireValidOptions(spec);
-  const { assignment, secrets, hostPorts, address } = request;
+  const { assignment, secrets, address } = request;
   const image = imageRequestOf(request, spec);
   const extraHosts = (spec.extraHosts ?? []).map((host) => [host.name, host.address]);
   const hosts = [...extraHosts, ...Object.entries(request.network?.hosts ?? {})];
-  const ports = spec.ports.map((port) =>
-    published(port, must(hostPorts[port.name], `a host port for ${port.name}`)),
-  );
+  const ports = publishedPortsOf(request);
   const forwarded = spec.hostNetwork ? [] : ports;
   const endpoints = ports.map((port) =>
     endpointOf(port, { address: port.hostAddress ?? address, port: port.host }),
   );
-  const env = spec.plainEnvironment ? spec.env : { ...variablesOf(request, ports), ...spec.env };
+  const env = environmentOf(request, spec);
   const body = {
     Image: spec.image,
     // An empty string clears the image's entrypoint, but an empty list does not.
@@ -193,21 +171,6 @@ export function containerConfig(
   const whole = { ...body, Env, HostConfig, Labels: labels };
   const volumes = volumeRequestOf(request, spec, HostConfig.Mounts);
   return { body: whole, fingerprint, endpoints, image, volumes };
-}
-
-function volumeRequestOf(
-  request: StartRequest,
-  spec: ContainerSpec,
-  mounts: readonly BindMount[],
-): VolumeRequest {
-  const { mounts: hostMounts, tmpfs = [] } = spec;
-  const paths = [...mounts.map(({ Target }) => Target), ...tmpfs.map(({ path }) => path)];
-  return {
-    declared: volumesOf(request, spec),
-    mountPoints: paths.map(toAbsolutePath),
-    hostMounts,
-    placeImageVolumes: request.placeImageVolumes,
-  };
 }
 
 /**
@@ -275,107 +238,17 @@ export function imageRequestOf(request: StageRequest, spec: ContainerSpec): Imag
   };
 }
 
-export function hasSubpaths({ volumes }: ContainerSpec): boolean {
-  return volumes.some(({ subpath }) => subpath !== undefined);
-}
-
-function volumesOf({ volumes = [] }: StartRequest, spec: ContainerSpec): ContainerVolume[] {
-  return volumes.map((one) => ({ ...spec.volumes.find(({ path }) => path === one.path), ...one }));
-}
-
-function mountsOf(
-  request: StartRequest,
-  spec: ContainerSpec,
-  secretFolders: readonly SecretFolder[],
-  container: string,
-): BindMount[] {
-  const artifacts = request.artifacts?.filter((file) => !isImageArchive(file)) ?? [];
-  return [
-    ...spec.mounts.map(({ propagation, readOnly, source, target }) => ({
-      ...bindMount(requirePath(source, 'host'), target, readOnly),
-      ...(propagation && { BindOptions: { Propagation: propagation } }),
-    })),
-    ...volumesOf(request, spec).map((volume) => volumeMount(volume, container)),
-    ...[...secretFolders, ...artifacts].map(({ path, source }) =>
-      bindMount(source, path.replace(/^\/?/, '/'), true),
-    ),
-  ];
-}
-
-function bindMount(Source: string, target: string, ReadOnly: boolean): BindMount {
-  return { Type: 'bind', Source, Target: requirePath(target, 'mountPoint'), ReadOnly };
-}
-
-function volumeMount(volume: ContainerVolume, container: string): BindMount {
-  const { path, readOnly = false, source, subpath } = volume;
-  const from = subpath ? subpathSourceOf(container, { source, subpath }) : source;
-  return bindMount(from, path, readOnly);
-}
-
 /**
  * Returns the `HostConfig` fields for tmpfs mounts, capabilities and host networking. Fields that
  * the spec does not use are omitted, so that they do not change the container's fingerprint.
  */
 function hostAccessOf({ capabilities, hostNetwork, tmpfs }: ContainerSpec): object {
-  // Set the mode explicitly, or the tmpfs would inherit the mode of the image's folder. Old
-  // versions of runc inherit it regardless.
-  const folders = tmpfs?.map(({ options = [], path, size }) => {
-    const mode = options.some((option) => option.startsWith('mode=')) ? [] : ['mode=1777'];
-    const all = [...mode, ...(size ? [`size=${size}`] : []), ...options];
-    return [requirePath(path, 'mountPoint'), all.join()];
-  });
+  const folders = tmpfs?.map(tmpfsOf).map(({ options, path }) => [path, options.join()]);
   return {
     ...(folders && { Tmpfs: Object.fromEntries(folders) }),
     ...(capabilities && { CapAdd: capabilities.add, CapDrop: capabilities.drop }),
     ...(hostNetwork && { NetworkMode: 'host' }),
   };
-}
-
-/**
- * Returns the capabilities to drop: those the spec drops, plus MKNOD and NET_RAW by default. With
- * MKNOD, a container could create a device file for the node's disk in a volume, for a process to
- * open later. With NET_RAW, it could forge the frames of neighbouring containers (ADR 0055).
- */
-function droppedCapabilities(spec: ContainerSpec, hasSourceFilter: boolean): readonly string[] {
-  const { add = [], drop = [] } = spec.capabilities ?? {};
-  if (spec.privileged) return drop;
-  // Keep NET_RAW with host networking or NET_ADMIN. Both already require a permission, and images
-  // that use them expect raw sockets, for example for iptables or DHCP.
-  const managesNetwork = spec.hostNetwork || hasCapability(add, 'NET_ADMIN');
-  const unsafe = managesNetwork || hasSourceFilter ? ['MKNOD'] : ['MKNOD', 'NET_RAW'];
-  return [...drop, ...unsafe.filter((name) => !hasCapability([...add, ...drop], name))];
-}
-
-function hasCapability(list: readonly string[], name: string): boolean {
-  return list.some((one) => ['ALL', name].includes(one.replace(/^CAP_/, '')));
-}
-
-/** Whether a source filter would give the container the NET_RAW that it asks for. */
-export function wantsSourceFilter(spec: ContainerSpec): boolean {
-  const networks = joinedNetworksOf(spec);
-  return (
-    spec.allowRawSockets === true &&
-    networks.length > 0 &&
-    networks.every(
-      ({ driver = 'bridge', driverOptions = {}, external }) =>
-        driver === 'bridge' && !external && Object.keys(driverOptions).length === 0,
-    ) &&
-    droppedCapabilities(spec, true).length < droppedCapabilities(spec, false).length
-  );
-}
-
-/**
- * A container inherits IPv4 forwarding from the node, so one on several networks would carry its
- * neighbours' forged packets past the source filter.
- */
-function withoutForwarding(spec: ContainerSpec): ContainerSpec {
-  const mayRoute = spec.privileged || hasCapability(spec.capabilities?.add ?? [], 'NET_ADMIN');
-  if (mayRoute || joinedNetworksOf(spec).length < 2) return spec;
-  return { ...spec, sysctls: { 'net.ipv4.ip_forward': '0', ...spec.sysctls } };
-}
-
-function wordsOf(env: Readonly<Record<string, string>>): string[] {
-  return Object.entries(env).map(([name, value]) => `${name}=${value}`);
 }
 
 /**
@@ -410,22 +283,6 @@ export function endpointsOf(labels: ContainerLabels): readonly Endpoint[] {
   }
 }
 
-interface PublishedPort extends Pick<PortSpec, 'name' | 'reach'> {
-  readonly host: number;
-  /** Undefined if the port is open on all addresses. */
-  readonly hostAddress: string | undefined;
-  readonly container: number;
-  /** The port and protocol inside the container, such as `80/tcp`. */
-  readonly inside: string;
-}
-
-function published(port: PortSpec, host: number): PublishedPort {
-  const container = port.containerPort ?? host;
-  const { name, reach } = port;
-  const hostAddress = port.hostAddress === '0.0.0.0' ? undefined : port.hostAddress;
-  return { name, reach, host, hostAddress, container, inside: `${container}/${port.protocol}` };
-}
-
 function bindings(
   ports: readonly PublishedPort[],
   { isPodman }: EngineInfo,
@@ -442,24 +299,6 @@ function bindings(
     byInside[inside].push(...addresses.map((HostIp) => ({ HostIp, HostPort: String(host) })));
   }
   return byInside;
-}
-
-/** The variables that Tendril adds, unless the spec has `plainEnvironment`. */
-function variablesOf(
-  { assignment: { id, service } }: StartRequest,
-  ports: readonly PublishedPort[],
-): Record<string, string> {
-  return { ...portVariables(ports), TENDRIL_INSTANCE: id, ...serviceVariables(service) };
-}
-
-/** The ports to listen on inside the container: `PORT` for the first, `PORT_<NAME>` for each. */
-function portVariables(ports: readonly PublishedPort[]): Record<string, string> {
-  const variables: Record<string, string> = {};
-  for (const { name, container } of ports) {
-    variables.PORT ??= String(container);
-    variables[`PORT_${name.toUpperCase().replaceAll('-', '_')}`] = String(container);
-  }
-  return variables;
 }
 
 export function describeLabels(labels: ContainerLabels): Pick<FoundInstance, 'endpoints' | 'note'> {

@@ -6,11 +6,11 @@
  */
 
 import { CodedError } from '../../core/model/errors.ts';
+import type { ImageVolumes } from '../shared/containers/image-volumes.ts';
 import { type ContainerConfig, fingerprintOf, type ImageRequest } from './container-config.ts';
 import type { ContainerInstance, ContainerInstances } from './container-instances.ts';
 import type { CreateOutcome } from './engine/engine-api.ts';
 import type { InspectedContainer, InspectedImage } from './engine/engine-schemas.ts';
-import type { ImageVolumes } from './image-volumes.ts';
 import type { ImageChecker } from './images/image-checker.ts';
 import { parseImageReference } from './images/image-reference.ts';
 import type { ImageTransfers, ImageTransfersComponents } from './images/image-transfers.ts';
@@ -219,8 +219,8 @@ export class ContainerCreator {
     const image = await this.#components.engine.images.inspect(name);
     if (image === null) return null;
     if (declared.length === 0 && !image.Config?.Volumes) return config;
-    const { prepareVolumes } = await import('./container-volumes.ts');
-    return await prepareVolumes(this.#components, config, image, request);
+    const { withPreparedVolumes } = await import('./container-volumes.ts');
+    return await withPreparedVolumes(this.#components, config, image, request);
   }
 
   async #pullMissing(image: ImageRequest, signal: AbortSignal): Promise<void> {

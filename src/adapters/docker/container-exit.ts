@@ -1,6 +1,8 @@
 import { constants } from 'node:os';
 import { CodedError } from '../../core/model/errors.ts';
 import type { RuntimeExit } from '../../ports/runtime.ts';
+import { missingSource } from '../shared/containers/container-mounts.ts';
+import { isMissingProgram } from '../shared/containers/container-settings.ts';
 
 /** Shells and the engine report termination by signal n as exit code 128 + n. */
 const SIGNAL_BASE = 128;
@@ -51,19 +53,4 @@ export function startRefusal(message: string): CodedError {
   }
   const [, source] = /bind source path does not exist: (.+)/.exec(message) ?? [];
   return source === undefined ? new CodedError('runtime_failed', message) : missingSource(source);
-}
-
-/** The error for a mount whose host path, `source`, does not exist. */
-export function missingSource(source: string): CodedError {
-  return new CodedError(
-    'runtime_failed',
-    `${source} does not exist on the node; mount its disk, or create it if the service is new`,
-  );
-}
-
-function isMissingProgram(message: string): boolean {
-  const has = (...phrases: string[]) => phrases.every((one) => message.toLowerCase().includes(one));
-  return (
-    has('executable file ', 'not found') || has('exec: "', '": stat ', 'no such file or directory')
-  );
 }

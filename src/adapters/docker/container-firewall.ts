@@ -7,11 +7,8 @@
 import { hasOwnNetwork } from '../../core/model/spec/container.ts';
 import { NO_ADDRESS, type SharedSubnet } from '../../ports/network-rules.ts';
 import type { Runtime, StartRequest } from '../../ports/runtime.ts';
-import {
-  type ContainerSpec,
-  type NetworkAttachment,
-  wantsSourceFilter,
-} from './container-config.ts';
+import { type ContainerSpec, wantsSourceFilter } from '../shared/containers/container-settings.ts';
+import type { NetworkAttachment } from './container-config.ts';
 
 /** Resolves to whether the filter is in place, so that the container may keep NET_RAW. */
 export async function setSourceFilter(

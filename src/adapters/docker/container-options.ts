@@ -2,36 +2,18 @@
  * Translates a spec's engine options and limits to fields of POST /containers/create. An option
  * that the spec omits is undefined here, so it is not sent and does not change the fingerprint.
  */
-import { CodedError } from '../../core/model/errors.ts';
+
 import {
-  checkEngineOptions,
-  normaliseSecurityOption,
-} from '../../core/model/spec/engine-options.ts';
-import type { ServiceSpec } from '../../core/model/spec/service.ts';
-import { formatPath } from '../../core/model/validation.ts';
+  type ContainerSpec,
+  memoryLimitsOf,
+  SMALLEST_CPU_CORES,
+  securityOptionsOf,
+  UNMASK_PATHS,
+} from '../shared/containers/container-settings.ts';
 import type { EngineInfo } from './engine/engine-api.ts';
 
-type Spec = Extract<ServiceSpec, { runtime: 'container' }>;
-
-/** Below this, the CPU quota would be shorter than the kernel's minimum of 1 ms per 100 ms. */
-const SMALLEST_CPU_CORES = 0.01;
-/** Docker refuses a smaller soft limit. */
-const SMALLEST_RESERVATION_BYTES = 6 * 2 ** 20;
-/** Docker's command line implements this option itself, and its engine does not know it. */
-const UNMASK_PATHS = 'systempaths=unconfined';
-
-/** Throws `invalid_manifest` if `apply` would have refused the spec's options. */
-export function requireValidOptions(spec: Spec): void {
-  const [problem] = checkEngineOptions(spec);
-  if (problem)
-    throw new CodedError(
-      'invalid_manifest',
-      `spec.${formatPath(problem.path)}: ${problem.message}`,
-    );
-}
-
 /** The fields at the top level of the request. */
-export function configOptionsOf(spec: Spec): object {
+export function configOptionsOf(spec: ContainerSpec): object {
   return {
     Hostname: spec.hostname,
     Domainname: spec.domainname,
@@ -43,7 +25,7 @@ export function configOptionsOf(spec: Spec): object {
 }
 
 /** The fields of `HostConfig`. */
-export function hostOptionsOf(spec: Spec, { isPodman }: EngineInfo): object {
+export function hostOptionsOf(spec: ContainerSpec, { isPodman }: EngineInfo): object {
   const { shmSize, sysctls, ulimits } = spec;
   const security = securityOptionsOf(spec);
   const unmasks = !isPodman && security?.includes(UNMASK_PATHS);
@@ -72,16 +54,8 @@ export function hostOptionsOf(spec: Spec, { isPodman }: EngineInfo): object {
   };
 }
 
-/** By default, an intruder in a program that is not root cannot become root in its container. */
-function securityOptionsOf(spec: Spec): string[] | undefined {
-  const options = spec.securityOptions?.map(normaliseSecurityOption);
-  const isChosen = options?.some((option) => option.startsWith('no-new-privileges'));
-  if (isChosen || spec.allowPrivilegeEscalation || spec.privileged) return options;
-  return [...(options ?? []), 'no-new-privileges'];
-}
-
 /** The limits in `HostConfig`. The engine rejects limits that the kernel does not support. */
-export function limitsOf({ resources }: Spec, engine: EngineInfo): object {
+export function limitsOf({ resources }: ContainerSpec, engine: EngineInfo): object {
   const { cpu = resources.cpu, cpuset, cpuShares, pids } = resources.limits ?? {};
   // Docker refuses a limit above the number of cores, although such a limit restricts nothing.
   const cores = Math.min(Math.max(cpu, SMALLEST_CPU_CORES), engine.cores);
@@ -91,21 +65,6 @@ export function limitsOf({ resources }: Spec, engine: EngineInfo): object {
     CpusetCpus: cpuset,
     CpuShares: cpuShares,
     PidsLimit: pids,
-  };
-}
-
-function memoryLimitsOf({ limits = {}, memory: reserved = 0 }: Spec['resources']): object {
-  const { memory = reserved } = limits;
-  // MemorySwap is memory plus swap. If it is unset, the container may use the same amount again in
-  // swap, which is what Compose users expect of `limits.memory`, but too much for a reservation.
-  const { memorySwap = limits.memory === undefined ? memory : undefined } = limits;
-  const isSoftLimit = reserved !== memory && reserved >= SMALLEST_RESERVATION_BYTES;
-  return {
-    ...(memory > 0 && {
-      Memory: Math.ceil(memory),
-      MemorySwap: memorySwap && Math.ceil(memorySwap),
-    }),
-    ...(isSoftLimit && { MemoryReservation: Math.ceil(reserved) }),
   };
 }
 

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { closedPortsOf } from './container-ports.ts';
+import { closedPortsOf } from '../shared/containers/listening-ports.ts';
 
 const PORTS = [{ name: 'sql', containerPort: 5432, protocol: 'tcp', reach: 'network' }] as const;
 

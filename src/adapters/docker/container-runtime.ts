@@ -38,13 +38,20 @@ import type {
   StageRequest,
   StartRequest,
 } from '../../ports/runtime.ts';
+import { DEVICE_GROUP, hasSubpaths } from '../shared/containers/container-mounts.ts';
+import { type ContainerSpec, containerName } from '../shared/containers/container-settings.ts';
+import { unmountSubpaths } from '../shared/containers/container-subpaths.ts';
+import { ImageVolumes } from '../shared/containers/image-volumes.ts';
+import {
+  closedPortsOf,
+  isHere,
+  type ListeningPorts,
+  listeningProcessOf,
+} from '../shared/containers/listening-ports.ts';
 import { ContainerCommands, type EndProcesses } from './container-commands.ts';
 import {
-  type ContainerSpec,
   containerConfig,
-  containerName,
   describeLabels,
-  hasSubpaths,
   IMAGE_VOLUMES_LABEL,
   INSTANCE_LABEL,
   imageRequestOf,
@@ -53,24 +60,15 @@ import {
   withNetworks,
 } from './container-config.ts';
 import { ContainerCreator } from './container-creator.ts';
-import { DEVICE_GROUP } from './container-devices.ts';
 import { runs, startRefusal } from './container-exit.ts';
 import { ContainerFiles } from './container-files.ts';
 import { setSourceFilter, startBehindFirewall } from './container-firewall.ts';
 import { type ContainerInstance, ContainerInstances } from './container-instances.ts';
-import {
-  closedPortsOf,
-  isHere,
-  type ListeningPorts,
-  listeningProcessOf,
-  mainNetworkOf,
-} from './container-ports.ts';
-import { unmountSubpaths } from './container-subpaths.ts';
+import { mainNetworkOf } from './container-ports.ts';
 import { EngineApi, type EngineInfo } from './engine/engine-api.ts';
 import { EngineExecs } from './engine/engine-execs.ts';
 import { engineSocketPath } from './engine/engine-socket.ts';
 import { EngineWatch } from './engine/engine-watch.ts';
-import { ImageVolumes } from './image-volumes.ts';
 import type { PulledImages } from './images/pulled-images.ts';
 import { InstanceQueue } from './instance-queue.ts';
 import { ContainerNetworks } from './networks/container-networks.ts';

@@ -2,22 +2,21 @@
  * Checks that a new instance's mounts are available: while the instance that it replaces is still
  * running, and again before its container is created.
  */
-import { once } from 'node:events';
-import { access } from 'node:fs/promises';
-import { SerialQueue } from '../../async/serial-queue.ts';
-import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
-import type { ServiceSpec } from '../../core/model/spec/service.ts';
+import { requirePath } from '../../core/model/spec/paths.ts';
 import { syncFileSystem } from '../../io/sync-files.ts';
 import type { StageRequest } from '../../ports/runtime.ts';
-import { hasSubpaths, NODE_LABEL } from './container-config.ts';
-import { missingSource } from './container-exit.ts';
-import { mountSubpaths, unmountSubpaths } from './container-subpaths.ts';
+import {
+  hasSubpaths,
+  hasUncoveredVolume,
+  isVisible,
+  missingSource,
+} from '../shared/containers/container-mounts.ts';
+import type { ContainerSpec } from '../shared/containers/container-settings.ts';
+import { mountSubpaths, unmountSubpaths } from '../shared/containers/container-subpaths.ts';
+import { NODE_LABEL } from './container-config.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import type { InspectedImage } from './engine/engine-schemas.ts';
-
-type ContainerSpec = Extract<ServiceSpec, { runtime: 'container' }>;
 
 interface PathCheck {
   /** The name or id of the instance's image. */
@@ -33,14 +32,12 @@ export interface MountCheck
   readonly image: InspectedImage;
 }
 
-/** A lookup on a hanging network file system blocks an I/O thread, so only one runs at a time. */
-const lookups = new SerialQueue();
-
 /** Rejects as a start would if a host path, a device or the data of a `VOLUME` is missing. */
 export async function checkMounts(engine: EngineApi, check: MountCheck): Promise<void> {
   const { checkImageVolumes, container, image, spec } = check;
   const pathCheck = { container, image: image.Id };
-  if (hasUncoveredVolume(image, spec)) await checkImageVolumes?.();
+  if (hasUncoveredVolume(Object.keys(image.Config?.Volumes ?? {}), spec))
+    await checkImageVolumes?.();
   if (hasSubpaths(spec)) {
     await mountSubpaths(`${container}-check`, []); // rejects if the node cannot mount
     await unmountSubpaths(`${container}-check`);
@@ -73,15 +70,6 @@ export async function requireHostPaths(
     if (await isAbsent(engine, check, path)) throw missingSource(source);
     await syncFileSystem(path); // a folder that a power cut has undone would count as lost
   }
-}
-
-function hasUncoveredVolume(image: InspectedImage, spec: ContainerSpec): boolean {
-  const covered = [
-    ...spec.mounts.map(({ target }) => target),
-    ...[...spec.volumes, ...(spec.tmpfs ?? [])].map(({ path }) => path),
-  ].map(toAbsolutePath);
-  const paths = Object.keys(image.Config?.Volumes ?? {});
-  return paths.some((path) => !covered.includes(toAbsolutePath(path)));
 }
 
 /**
@@ -117,12 +105,6 @@ export async function isAbsentForEngine(
       error.message.includes(phrase),
     );
   }
-}
-
-function isVisible(path: string): Promise<boolean> {
-  const found = lookups.run(() => access(path)).then(() => true);
-  const timedOut = once(AbortSignal.timeout(limits.hostFolderTimeoutMs), 'abort').then(() => false);
-  return Promise.race([found, timedOut]).catch(() => false);
 }
 
 /** Creates and removes a container that has no program. Rejects if the engine refuses it. */

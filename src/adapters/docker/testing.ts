@@ -2,7 +2,7 @@
 import { MemoryDisk } from '../memory/disk.ts';
 import { MemoryStore } from '../memory/store.ts';
 import { Listeners } from '../native/linux/listeners.ts';
-import { endProcesses } from '../native/linux/process-tree.ts';
+import { endProcesses } from '../shared/linux/process-tree.ts';
 import { systemClock } from '../system-clock/clock.ts';
 import type { ContainerRuntimeComponents } from './container-runtime.ts';
 import { PulledImages } from './images/pulled-images.ts';

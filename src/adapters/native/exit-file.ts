@@ -4,18 +4,15 @@
  * is not running at the time.
  */
 import { chmodSync, chownSync, existsSync, rmSync, writeFileSync } from 'node:fs';
-import { constants } from 'node:os';
 import { join } from 'node:path';
 import type { RuntimeExit } from '../../ports/runtime.ts';
-import type { NativeInstance } from './instance.ts';
+import { fileFailure } from '../shared/linux/io-errors.ts';
+import type { InstanceFolders, NativeInstance } from '../shared/supervisor/instance.ts';
+import { exitOf, type InstanceRun, shellExit, unwitnessedExit } from '../shared/supervisor/run.ts';
 import { readStart } from './instance-files.ts';
-import { fileFailure } from './io-errors.ts';
-import type { InstanceFolders, RunAs } from './launcher.ts';
-import { exitOf, type InstanceRun, killReason, unwitnessedExit } from './run.ts';
+import type { RunAs } from './launcher.ts';
 
 export const EXIT_FILE = 'exit';
-/** Shells report termination by signal n as exit code 128 + n. */
-const SIGNAL_BASE = 128;
 /** More than enough for a line with an exit code. */
 const READ_BYTES = 8;
 
@@ -91,13 +88,4 @@ export function writeExitCode({ own }: InstanceFolders, exitCode: number): void 
   } catch {
     // The disk is full. After a restart the code is unknown.
   }
-}
-
-/** Explains the exit code of the shell that wrapped the program. */
-function shellExit(exitCode: number, cgroups: readonly string[]): RuntimeExit {
-  const signal = Object.entries(constants.signals).find(
-    ([, number]) => SIGNAL_BASE + number === exitCode,
-  )?.[0];
-  if (signal === undefined) return { exitCode, reason: `exited with code ${exitCode}` };
-  return { exitCode, reason: killReason(signal, cgroups) };
 }

@@ -9,7 +9,7 @@ import type {
   FolderLocation,
   HostFolderOnDisk,
 } from '../../services/volumes/core/host-folder-check.ts';
-import { ioErrorCode } from './io-errors.ts';
+import { ioErrorCode } from '../shared/linux/io-errors.ts';
 
 /**
  * File system types whose contents may not persist. An overlay is included because it is typically

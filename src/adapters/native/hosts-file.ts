@@ -6,7 +6,8 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { InstanceNetwork } from '../../ports/runtime.ts';
-import type { InstanceFolders, RunAs } from './launcher.ts';
+import type { InstanceFolders } from '../shared/supervisor/instance.ts';
+import type { RunAs } from './launcher.ts';
 
 const FILE = 'hosts';
 const OF_MACHINE = '/etc/hosts';

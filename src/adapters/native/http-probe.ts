@@ -7,7 +7,7 @@ import { ok, refused } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { NoResponse, sendRequest } from '../../io/http-client.ts';
 import type { HttpProbe } from '../../ports/http-probe.ts';
-import { ioErrorCode } from './io-errors.ts';
+import { ioErrorCode } from '../shared/linux/io-errors.ts';
 
 const HOST = '127.0.0.1';
 

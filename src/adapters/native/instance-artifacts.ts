@@ -9,8 +9,9 @@ import { chmod, copyFile, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { linkOrCopy } from '../../io/link-or-copy.ts';
 import type { PlacedArtifact } from '../../ports/runtime.ts';
+import type { InstanceFolders } from '../shared/supervisor/instance.ts';
 import { linkInWorkFolder } from './instance-files.ts';
-import type { InstanceFolders, RunAs } from './launcher.ts';
+import type { RunAs } from './launcher.ts';
 
 const FOLDER = 'artifacts';
 

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { until } from '../../../test/conformance/runtime-node.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import type { RunningCommand, Runtime } from '../../ports/runtime.ts';
-import { isEnded, readStat } from './linux/proc.ts';
+import { isEnded, readStat } from '../shared/linux/proc.ts';
 import { createProcessRuntime } from './process.ts';
 import { clock, leftovers } from './testing.ts';
 

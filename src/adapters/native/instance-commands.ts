@@ -2,28 +2,27 @@
  * Runs commands in instances, beside their programs (runtime/execute-as-program of
  * ports/runtime.ts).
  */
-import type { ChildProcess } from 'node:child_process';
-import { PassThrough, pipeline, type Readable } from 'node:stream';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
 import { explainInability } from '../../core/model/spec/runtime-abilities.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type {
-  CommandRequest,
-  CommandStreams,
-  RunningCommand,
-  RuntimeExit,
-} from '../../ports/runtime.ts';
+import type { CommandRequest, RunningCommand } from '../../ports/runtime.ts';
+import {
+  cgroupMembers,
+  createInnerGroup,
+  innerGroups,
+  removeInnerGroup,
+} from '../shared/linux/cgroup.ts';
+import { signalProcess } from '../shared/linux/proc.ts';
+import { killProcessTree, type ProcessTree } from '../shared/linux/process-tree.ts';
+import { followCommand } from '../shared/supervisor/follow-command.ts';
+import type { NativeInstance } from '../shared/supervisor/instance.ts';
+import { execute, type ProcessScope, runOf, startFailure } from '../shared/supervisor/run.ts';
 import { instanceEnvironment } from './environment.ts';
 import { hostsFileOf } from './hosts-file.ts';
-import type { NativeInstance } from './instance.ts';
-import { cgroupMembers, createInnerGroup, innerGroups, removeInnerGroup } from './linux/cgroup.ts';
 import { chainTo } from './linux/exec-chain.ts';
 import { findProgram } from './linux/executable.ts';
 import type { Isolation } from './linux/isolation.ts';
-import { signalProcess } from './linux/proc.ts';
-import { endProcessTree, killProcessTree, type ProcessTree } from './linux/process-tree.ts';
-import { execute, exitOf, type ProcessScope, runOf, startFailure } from './run.ts';
 
 /** The control groups of a stopped instance are gone. */
 const NO_SCOPE: ProcessScope = { cgroups: [], uid: null };
@@ -47,7 +46,7 @@ export class InstanceCommands {
     assignment: Assignment,
     request: CommandRequest,
   ): Promise<RunningCommand> {
-    const { command, secrets, signal, streams } = request;
+    const { command, secrets, streams } = request;
     const { id, spec } = assignment;
     if (instance === undefined) throw new CodedError('not_found', `instance ${id}`);
     const inability = explainInability(spec.runtime, 'execute');
@@ -59,7 +58,7 @@ export class InstanceCommands {
     const launch = findProgram(command, spec, runAs);
     if (streams?.terminal) {
       findProgram(['script'], spec, runAs);
-      const { startInTerminal } = await import('./linux/terminal.ts');
+      const { startInTerminal } = await import('../shared/linux/terminal.ts');
       const start = (inner: CommandRequest) => this.start(instance, assignment, inner);
       return startInTerminal(start, request, streams, streams.terminal);
     }
@@ -86,7 +85,11 @@ export class InstanceCommands {
       streams ? 'pipe' : 'ignore',
     );
     if (child.pid === undefined) throw await startFailure(child);
-    return this.#follow(child, { ...runOf(child, run), cgroup }, signal, streams);
+    const tree = { ...runOf(child, run), cgroup };
+    this.#running.add(tree);
+    const running = followCommand(this.#clock, child, tree, request);
+    void running.exit.then(() => this.#running.delete(tree));
+    return running;
   }
 
   /** Terminates the commands that were left behind by a crash of tendril. */
@@ -103,45 +106,4 @@ export class InstanceCommands {
     this.#isClosed = true;
     for (const tree of this.#running) killProcessTree(tree);
   }
-
-  #follow(
-    child: ChildProcess,
-    tree: ProcessTree & ProcessScope,
-    signal: AbortSignal,
-    streams: CommandStreams | undefined,
-  ): RunningCommand {
-    const output = new PassThrough();
-    const { stdin, stdout, stderr } = child;
-    stdout?.pipe(output, { end: false });
-    if (streams && stdin && stderr) {
-      pipeline(streams.input, stdin, () => undefined); // a command need not read its input
-      void passErrors(stderr, streams);
-    } else stderr?.pipe(output, { end: false });
-    this.#running.add(tree);
-    const exit = new Promise<RuntimeExit>((resolve) => {
-      const ended = (exit: RuntimeExit): void => {
-        signal.removeEventListener('abort', abort);
-        this.#running.delete(tree);
-        stdout?.unpipe(output);
-        output.end();
-        resolve(exit);
-      };
-      const abort = async (): Promise<void> => {
-        await endProcessTree(this.#clock, tree);
-        // Report the exit without waiting for the output to close, because a process that escaped
-        // the kill may keep it open.
-        ended({ exitCode: null, reason: 'stopped' });
-      };
-      // As in a container, the remaining processes are terminated when the first one exits.
-      child.once('exit', () => void endProcessTree(this.#clock, tree));
-      child.once('close', (code, killedBy) => ended(exitOf(code, killedBy, tree.cgroups)));
-      if (signal.aborted) void abort();
-      else signal.addEventListener('abort', abort);
-    });
-    return { output, exit };
-  }
-}
-
-async function passErrors(stderr: Readable, { writeErrors }: CommandStreams): Promise<void> {
-  for await (const bytes of stderr) await writeErrors(bytes);
 }

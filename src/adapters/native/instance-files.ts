@@ -19,7 +19,7 @@ import type { InstanceFile } from '../../core/model/spec/service.ts';
 import { replaceFileSync, replaceWithSync } from '../../io/replace-file.ts';
 import type { InstanceSecrets } from '../../ports/runtime.ts';
 import type { FileOwner } from '../../ports/secret-files.ts';
-import { fileFailure, ioErrorCode } from './io-errors.ts';
+import { fileFailure, ioErrorCode } from '../shared/linux/io-errors.ts';
 
 /**
  * Writes the files whose content has changed, including files with secrets, and makes `owner` their

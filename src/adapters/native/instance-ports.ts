@@ -1,9 +1,9 @@
 import type { PortSpec } from '../../core/model/spec/service.ts';
 import type { ListeningProcess } from '../../ports/runtime.ts';
-import type { NativeInstance } from './instance.ts';
+import type { NativeInstance } from '../shared/supervisor/instance.ts';
+import { isAlive } from '../shared/supervisor/run.ts';
 import type { Launcher } from './launcher.ts';
 import type { Listeners } from './linux/listeners.ts';
-import { isAlive } from './run.ts';
 
 /** The ports on which the instance is not listening. Empty if that cannot be determined. */
 export async function closedPortsOf(

@@ -8,20 +8,20 @@ import { SerialQueue } from '../../async/serial-queue.ts';
 import { must } from '../../core/base/assert.ts';
 import { type Endpoint, endpointOf } from '../../core/model/messages/messages.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
+import type { Cgroups } from '../shared/linux/cgroup.ts';
+import { fileFailure } from '../shared/linux/io-errors.ts';
+import type { NativeInstance } from '../shared/supervisor/instance.ts';
+import { execute, type ProcessScope, startFailure } from '../shared/supervisor/run.ts';
 import { instanceEnvironment } from './environment.ts';
 import { createExitFile } from './exit-file.ts';
 import { hostsFileOf, writeHostsFile } from './hosts-file.ts';
-import type { NativeInstance } from './instance.ts';
 import { provideArtifacts } from './instance-artifacts.ts';
 import { writeInstanceFiles } from './instance-files.ts';
 import { provideVolumes } from './instance-volumes.ts';
-import { fileFailure } from './io-errors.ts';
 import type { Launcher, RunAs } from './launcher.ts';
-import type { Cgroups } from './linux/cgroup.ts';
 import { chainTo } from './linux/exec-chain.ts';
 import { changeOwner, type Isolation } from './linux/isolation.ts';
 import type { ProcessKiller } from './linux/process-killer.ts';
-import { execute, type ProcessScope, startFailure } from './run.ts';
 
 /** Binding a lower port requires a capability: ip(7), ip_unprivileged_port_start. */
 const LOW_PORTS = 1024;

@@ -3,8 +3,9 @@
  * ports/runtime.ts).
  */
 import type { InstanceUse } from '../../ports/runtime.ts';
-import { readOrNull } from './linux/proc.ts';
-import { type InstanceRun, isAlive, membersOf } from './run.ts';
+import { readOrNull } from '../shared/linux/proc.ts';
+import { type InstanceRun, isAlive } from '../shared/supervisor/run.ts';
+import { membersOf } from './linux/process-killer.ts';
 
 /**
  * Linux reports times in hundredths of a second (USER_HZ), regardless of the kernel's tick rate.

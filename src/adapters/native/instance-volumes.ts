@@ -2,8 +2,9 @@
 import { chmodSync, chownSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
+import type { InstanceFolders } from '../shared/supervisor/instance.ts';
 import { linkInWorkFolder } from './instance-files.ts';
-import type { InstanceFolders, RunAs } from './launcher.ts';
+import type { RunAs } from './launcher.ts';
 import { changeOwner } from './linux/isolation.ts';
 
 export async function provideVolumes(

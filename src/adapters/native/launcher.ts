@@ -1,7 +1,7 @@
 import type { Assignment } from '../../core/model/messages/messages.ts';
 import type { PortSpec, RuntimeName } from '../../core/model/spec/service.ts';
 import type { Detection, RuntimeExit, StartRequest } from '../../ports/runtime.ts';
-import type { NativeInstance } from './instance.ts';
+import type { InstanceFolders, NativeInstance } from '../shared/supervisor/instance.ts';
 import type { FileView } from './linux/executable.ts';
 import type { ServiceUser } from './linux/service-user.ts';
 
@@ -16,13 +16,6 @@ export interface Launch {
   readonly groups?: readonly number[];
   /** Replaces the memory limit of the spec. */
   readonly memoryBytes?: number;
-}
-
-/** The folders of an instance, which are removed together with it. */
-export interface InstanceFolders {
-  readonly own: string;
-  /** The default working directory. */
-  readonly work: string;
 }
 
 /** The user of an instance, and the instance's folders inside its mount namespace. */

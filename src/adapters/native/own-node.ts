@@ -7,7 +7,7 @@ import { constants } from 'node:fs';
 import { chmod, copyFile, mkdir, readdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { replaceWith } from '../../io/replace-file.ts';
-import { fileFailure } from './io-errors.ts';
+import { fileFailure } from '../shared/linux/io-errors.ts';
 import type { RunAs } from './launcher.ts';
 import { findExecutable } from './linux/executable.ts';
 

@@ -1,7 +1,7 @@
 import { runtimeConformance } from '../../../test/conformance/runtime.ts';
 import type { RuntimeFixture } from '../../../test/conformance/runtime-node.ts';
 import { series } from '../../../test/rig/series.ts';
-import { Cgroups } from './linux/cgroup.ts';
+import { Cgroups } from '../shared/linux/cgroup.ts';
 import { createProcessRuntime } from './process.ts';
 import { clock, leftovers } from './testing.ts';
 

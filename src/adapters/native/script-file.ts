@@ -1,6 +1,6 @@
 import { chmodSync, chownSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileFailure } from './io-errors.ts';
+import { fileFailure } from '../shared/linux/io-errors.ts';
 import type { RunAs } from './launcher.ts';
 
 /**

@@ -10,8 +10,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { until } from '../../../test/conformance/runtime-node.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
-import { Cgroups } from './linux/cgroup.ts';
-import { isEnded, readStat } from './linux/proc.ts';
+import { Cgroups } from '../shared/linux/cgroup.ts';
+import { isEnded, readStat } from '../shared/linux/proc.ts';
 import { createProcessRuntime } from './process.ts';
 import { clock, leftovers } from './testing.ts';
 

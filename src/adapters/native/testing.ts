@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RuntimeName } from '../../core/model/spec/service.ts';
+import { findProcesses } from '../shared/linux/proc.ts';
 import { marks } from './environment.ts';
-import { findProcesses } from './linux/proc.ts';
 
 export { systemClock as clock } from '../system-clock/clock.ts';
 

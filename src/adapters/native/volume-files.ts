@@ -12,8 +12,8 @@ import type { Assignment } from '../../core/model/messages/messages.ts';
 import { DRAFTS, type VolumeFiles, type VolumeReplacement } from '../../ports/volume-folders.ts';
 import { dataUserOf } from '../../services/volumes/core/application-data.ts';
 import { isHeldBy } from '../../services/volumes/core/holds.ts';
-import { fileFailure } from './io-errors.ts';
-import { removeFolder } from './remove-folder.ts';
+import { fileFailure } from '../shared/linux/io-errors.ts';
+import { removeFolder } from '../shared/linux/remove-folder.ts';
 
 const COMMITTED = '.committed';
 

@@ -57,10 +57,10 @@ import {
   isPersistent,
 } from '../../services/volumes/core/host-folder-check.ts';
 import { checkVolume, type VolumeOnDisk } from '../../services/volumes/core/volume-check.ts';
+import { fileFailure, ioErrorCode } from '../shared/linux/io-errors.ts';
+import { emptyFolder } from '../shared/linux/remove-folder.ts';
 import { findLocation, HostFolderProbe } from './host-folder-probe.ts';
-import { fileFailure, ioErrorCode } from './io-errors.ts';
 import { VolumeKinds } from './linux/volume-kinds.ts';
-import { emptyFolder } from './remove-folder.ts';
 import { type UsedVolume, UsedVolumes, type WatchedFolder } from './used-volumes.ts';
 import { DraftedVolumeFiles } from './volume-files.ts';
 

@@ -25,10 +25,10 @@ import { IMAGE_VOLUMES } from '../../core/model/spec/volume.ts';
 import { syncFolder } from '../../io/replace-file.ts';
 import { syncFileSystem } from '../../io/sync-files.ts';
 import { DRAFTS, draftPathOf, type VolumeReplacement } from '../../ports/volume-folders.ts';
+import { ioErrorCode } from '../shared/linux/io-errors.ts';
+import { removeFolder } from '../shared/linux/remove-folder.ts';
 import { listMountPoints } from './host-folder-probe.ts';
-import { ioErrorCode } from './io-errors.ts';
 import { runInSandbox } from './linux/data-sandbox.ts';
-import { removeFolder } from './remove-folder.ts';
 
 const PLAN = 'plan.json';
 const planSchema = z.object({

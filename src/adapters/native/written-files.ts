@@ -7,7 +7,7 @@ import { closeSync, constants, createReadStream, fstatSync, openSync } from 'nod
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { partsOf, requirePath, type SafePath } from '../../core/model/spec/paths.ts';
-import type { NativeInstance } from './instance.ts';
+import type { NativeInstance } from '../shared/supervisor/instance.ts';
 import { at, openFolder } from './instance-files.ts';
 
 export async function* readWrittenFile(

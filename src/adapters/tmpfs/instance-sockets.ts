@@ -14,7 +14,12 @@ import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { FileOwner } from '../../ports/secret-files.ts';
-import { createHome, makeFolder, memoryFolders, removeFolders } from './memory-folders.ts';
+import {
+  createHome,
+  makeFolder,
+  memoryFolders,
+  removeFolders,
+} from '../shared/linux/memory-folders.ts';
 
 const SOCKET_NAME = 'tendril.sock';
 

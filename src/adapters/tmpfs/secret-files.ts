@@ -20,7 +20,13 @@ import type {
   SecretFolder,
   WrittenSecrets,
 } from '../../ports/secret-files.ts';
-import { createHome, makeFolder, memoryFolders, ownUser, removeFolders } from './memory-folders.ts';
+import {
+  createHome,
+  makeFolder,
+  memoryFolders,
+  ownUser,
+  removeFolders,
+} from '../shared/linux/memory-folders.ts';
 
 export class TmpfsSecretFiles implements SecretFiles {
   readonly #node: string;

@@ -12,7 +12,6 @@ import { FileStore } from '../../adapters/file-store/store.ts';
 import { OsHostPorts } from '../../adapters/native/host-ports.ts';
 import { httpProbe } from '../../adapters/native/http-probe.ts';
 import { Listeners } from '../../adapters/native/linux/listeners.ts';
-import { endProcesses } from '../../adapters/native/linux/process-tree.ts';
 import {
   createJavaScriptRuntime,
   createWasmRuntime,
@@ -26,8 +25,9 @@ import type { LoadFile } from '../../adapters/os-meter/load-file.ts';
 import { OsDevices } from '../../adapters/os-meter/os-devices.ts';
 import { OsMeter } from '../../adapters/os-meter/os-meter.ts';
 import type { PositionFile } from '../../adapters/os-meter/position-file.ts';
+import { createHome, memoryFolders } from '../../adapters/shared/linux/memory-folders.ts';
+import { endProcesses } from '../../adapters/shared/linux/process-tree.ts';
 import { openText } from '../../adapters/tls/child-sealer.ts';
-import { createHome, memoryFolders } from '../../adapters/tmpfs/memory-folders.ts';
 import { TmpfsSecretFiles } from '../../adapters/tmpfs/secret-files.ts';
 import { withoutBrackets } from '../../core/base/urls.ts';
 import { CodedError } from '../../core/model/errors.ts';

@@ -10,7 +10,8 @@ import { levelOf } from '../../../core/base/ids.ts';
 import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { definitionOf, type NetworkSpec } from '../../../core/model/spec/container-networks.ts';
 import type { StartRequest } from '../../../ports/runtime.ts';
-import { containerName, NODE_LABEL } from '../container-config.ts';
+import { containerName } from '../../shared/containers/container-settings.ts';
+import { NODE_LABEL } from '../container-config.ts';
 
 /** On a network: its name in the spec. */
 export const NETWORK_NAME_LABEL = 'tendril.network';

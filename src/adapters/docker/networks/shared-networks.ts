@@ -15,9 +15,9 @@ import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { RuntimeExit } from '../../../ports/runtime.ts';
+import type { ContainerSpec } from '../../shared/containers/container-settings.ts';
 import {
   type ContainerLabels,
-  type ContainerSpec,
   INSTANCE_LABEL,
   type NetworkAttachment,
   NODE_LABEL,

@@ -19,12 +19,8 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { limits } from '../../../core/base/limits/limits.ts';
+import type { Chain } from '../../shared/supervisor/run.ts';
 import type { Launch } from '../launcher.ts';
-
-export interface Chain {
-  readonly words: readonly [string, ...string[]];
-  readonly environment: Readonly<Record<string, string>>;
-}
 
 /** The commands that change from root to the instance's user. */
 export interface UserSwitch {

@@ -13,8 +13,8 @@ import { formatDuration } from '../../../core/base/duration.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { requirePipes } from '../../../io/require-pipes.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { readOrNull, readStat, signalProcess } from './proc.ts';
-import { descendantsOf } from './process-tree.ts';
+import { readOrNull, readStat, signalProcess } from '../../shared/linux/proc.ts';
+import { descendantsOf } from '../../shared/linux/process-tree.ts';
 
 /** Collects process ids until its input closes or the time is up, and then resumes them. */
 const GUARDIAN = `trap '' HUP INT TERM; kill -CONT $(timeout --foreground -s KILL "$1" cat)`;

@@ -15,10 +15,10 @@ import { freePort } from '../../../../test/rig/free-port.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import type { Runtime } from '../../../ports/runtime.ts';
+import { Cgroups } from '../../shared/linux/cgroup.ts';
+import { findProcesses, isEnded, readStat } from '../../shared/linux/proc.ts';
 import { createProcessRuntime } from '../process.ts';
 import { clock, leftovers } from '../testing.ts';
-import { Cgroups } from './cgroup.ts';
-import { findProcesses, isEnded, readStat } from './proc.ts';
 import { isInstanceId, namedUser } from './service-user.ts';
 
 const NODE_UID = `uid-isolation-${process.pid}`;

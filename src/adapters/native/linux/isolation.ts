@@ -28,8 +28,9 @@ import { assert } from '../../../core/base/assert.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { PlainSpec } from '../../../core/model/spec/service.ts';
 import { requirePipes } from '../../../io/require-pipes.ts';
+import type { InstanceFolders } from '../../shared/supervisor/instance.ts';
 import { nodePath } from '../environment.ts';
-import type { InstanceFolders, RunAs } from '../launcher.ts';
+import type { RunAs } from '../launcher.ts';
 import { NAMESPACE_FD, type UserSwitch, withoutFiles } from './exec-chain.ts';
 import { findExecutable } from './executable.ts';
 import {

@@ -1,25 +1,14 @@
 /** Terminates the processes of instances, and waits until the kernel has removed them. */
-import { sleep } from '../../../async/sleep.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { RuntimeName } from '../../../core/model/spec/service.ts';
-import type { Clock } from '../../../ports/clock.ts';
+import { cgroupMembers, removeCgroups } from '../../shared/linux/cgroup.ts';
+import { findProcesses, processesOf, signalProcess } from '../../shared/linux/proc.ts';
+import { type ExitWaiter, hasEnded, KILL_BOUND_MS } from '../../shared/supervisor/exit-waiter.ts';
+import type { NativeInstance } from '../../shared/supervisor/instance.ts';
+import { type InstanceRun, isAlive, type ProcessScope } from '../../shared/supervisor/run.ts';
 import { marks } from '../environment.ts';
-import type { NativeInstance } from '../instance.ts';
 import type { Launcher } from '../launcher.ts';
-import { type InstanceRun, isAlive, isTrusted, membersOf, type ProcessScope } from '../run.ts';
-import { cgroupMembers, removeCgroups } from './cgroup.ts';
-import { findProcesses, processesOf, signalProcess } from './proc.ts';
-
-/**
- * The longest interval between checks of whether a stopping process has exited. The first checks
- * come sooner.
- */
-const END_CHECK_MS = 20;
-/**
- * How long the kernel may take to remove a killed process. A process that is blocked on a device
- * may never exit.
- */
-const KILL_BOUND_MS = 10_000;
+import { isInstanceId } from './service-user.ts';
 
 export interface ProcessKillerInit {
   readonly nodeUid: string;
@@ -27,12 +16,11 @@ export interface ProcessKillerInit {
 }
 
 export class ProcessKiller {
-  readonly #clock: Clock;
+  readonly #waiter: ExitWaiter;
   readonly #init: ProcessKillerInit;
-  #isClosed = false;
 
-  constructor(clock: Clock, init: ProcessKillerInit) {
-    this.#clock = clock;
+  constructor(waiter: ExitWaiter, init: ProcessKillerInit) {
+    this.#waiter = waiter;
     this.#init = init;
   }
 
@@ -49,7 +37,7 @@ export class ProcessKiller {
     if (askToStop) askToStop(folders, asking.signal).catch(() => undefined);
     else for (const pid of members()) signalProcess(pid, 'SIGTERM');
     try {
-      await this.#waitUntil(graceMs, () => hasEnded(run) && members().length === 0);
+      await this.#waiter.until(graceMs, () => hasEnded(run) && members().length === 0);
     } finally {
       asking.abort();
     }
@@ -60,7 +48,7 @@ export class ProcessKiller {
    * started.
    */
   async killAll(id: string, run: InstanceRun | null, scope: ProcessScope): Promise<void> {
-    const isGone = await this.#waitUntil(KILL_BOUND_MS, () => {
+    const isGone = await this.#waiter.until(KILL_BOUND_MS, () => {
       const members = this.#members(id, run, scope);
       for (const pid of members) signalProcess(pid, 'SIGKILL');
       return (
@@ -80,7 +68,7 @@ export class ProcessKiller {
     uids: ReadonlySet<number>,
   ): Promise<void> {
     const { nodeUid, runtime } = this.#init;
-    await this.#waitUntil(KILL_BOUND_MS, () => {
+    await this.#waiter.until(KILL_BOUND_MS, () => {
       const marked = findProcesses(marks(nodeUid, runtime), null, isTrusted)
         .filter(({ environment }) => !living.has(environment.get('TENDRIL_INSTANCE') ?? ''))
         .map(({ pid }) => pid);
@@ -90,30 +78,38 @@ export class ProcessKiller {
     });
   }
 
-  /** Makes all waits reject with `unavailable`. */
-  close(): void {
-    this.#isClosed = true;
-  }
-
   #members(id: string, run: InstanceRun | null, scope: ProcessScope): number[] {
     return membersOf(run, scope, marks(this.#init.nodeUid, this.#init.runtime, id));
   }
-
-  /** Returns whether `isMet` returned true within the time limit. */
-  async #waitUntil(boundMs: number, isMet: () => boolean): Promise<boolean> {
-    let waitedMs = 0;
-    while (!isMet()) {
-      if (this.#isClosed) throw new CodedError('unavailable', 'the runtime is closed');
-      if (waitedMs >= boundMs) return false;
-      // Most processes exit within a millisecond or two.
-      const pauseMs = Math.min(Math.max(1, waitedMs), END_CHECK_MS, boundMs - waitedMs);
-      await sleep(this.#clock, pauseMs);
-      waitedMs += pauseMs;
-    }
-    return true;
-  }
 }
 
-function hasEnded(run: InstanceRun): boolean {
-  return run.exit !== null || (run.child === null && !isAlive(run));
+/** The leader and the processes that it has started, excluding those that have exited. */
+export function membersOf(
+  run: InstanceRun | null,
+  { cgroups, uid }: ProcessScope,
+  marks: Readonly<Record<string, string>>,
+): number[] {
+  // After the leader has exited, its id may belong to another process or session.
+  const leader = run !== null && isAlive(run) ? run.pid : null;
+  const inGroups = cgroupMembers(cgroups);
+  // An unprivileged process cannot leave its control groups, so their members are the complete
+  // list.
+  const isComplete = inGroups.length > 0 || (cgroups.length > 0 && uid !== null);
+  const rest = isComplete
+    ? inGroups
+    : [
+        ...findProcesses(marks, leader, isTrusted).map(({ pid }) => pid),
+        ...processesOf(new Set(uid === null ? [] : [uid])),
+      ];
+  // The leader may not have entered its control groups yet.
+  return [...new Set(leader === null ? rest : [leader, ...rest])];
+}
+
+/**
+ * Whether to trust the marker variables in the environment of this user's processes. A generated
+ * user id is not trusted: the id already identifies its instance, which could forge another
+ * instance's markers.
+ */
+export function isTrusted(uid: number): boolean {
+  return !isInstanceId(uid);
 }

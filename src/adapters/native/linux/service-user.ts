@@ -19,7 +19,7 @@ import {
 import { join } from 'node:path';
 import { must } from '../../../core/base/assert.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { ioErrorCode } from '../io-errors.ts';
+import { ioErrorCode } from '../../shared/linux/io-errors.ts';
 
 export interface ServiceUser {
   /** null for a generated id. */

@@ -10,7 +10,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { CodedError } from '../../../core/model/errors.ts';
-import { readOrNull } from './proc.ts';
+import { readOrNull } from '../../shared/linux/proc.ts';
 
 /** The errors of unshare(1) that depend only on the machine's kernel, policy and util-linux. */
 const UNSUPPORTED =

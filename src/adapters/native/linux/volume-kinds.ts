@@ -11,8 +11,8 @@ import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } f
 import { basename, dirname, join } from 'node:path';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { RuntimeName } from '../../../core/model/spec/service.ts';
-import { ioErrorCode } from '../io-errors.ts';
-import { runningUsers } from './proc.ts';
+import { ioErrorCode } from '../../shared/linux/io-errors.ts';
+import { runningUsers } from '../../shared/linux/proc.ts';
 import { isInstanceId } from './service-user.ts';
 
 type VolumeKind = 'container' | 'process';

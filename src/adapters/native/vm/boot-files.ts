@@ -12,7 +12,7 @@ import { promisify } from 'node:util';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { replaceWith } from '../../../io/replace-file.ts';
-import { fileFailure } from '../io-errors.ts';
+import { fileFailure } from '../../shared/linux/io-errors.ts';
 import type { RunAs } from '../launcher.ts';
 import { withoutFiles } from '../linux/exec-chain.ts';
 import { type DiskFormat, OVERLAY } from './qemu-arguments.ts';

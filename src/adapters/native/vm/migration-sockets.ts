@@ -6,7 +6,7 @@ import { chmodSync, chownSync, closeSync, openSync, rmSync, statSync } from 'nod
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { dial } from '../../../io/dial.ts';
-import type { InstanceFolders } from '../launcher.ts';
+import type { InstanceFolders } from '../../shared/supervisor/instance.ts';
 import { openSocket } from './qmp.ts';
 
 const CONNECT_MS = 10_000;

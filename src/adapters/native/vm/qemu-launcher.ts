@@ -16,10 +16,10 @@ import { DEFAULT_MEMORY_BYTES, type PortSpec } from '../../../core/model/spec/se
 import type { BootFile } from '../../../core/model/spec/vm.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { StartRequest } from '../../../ports/runtime.ts';
+import type { InstanceFolders, NativeInstance } from '../../shared/supervisor/instance.ts';
 import { serviceEnvironment } from '../environment.ts';
-import type { NativeInstance } from '../instance.ts';
 import { portOf } from '../instance-ports.ts';
-import type { InstanceFolders, Launch, RunAs } from '../launcher.ts';
+import type { Launch, RunAs } from '../launcher.ts';
 import { probeUser, type ServiceUser } from '../linux/service-user.ts';
 import { writeScript } from '../script-file.ts';
 import { inspectDisk, inspectKernel, provideOverlay } from './boot-files.ts';

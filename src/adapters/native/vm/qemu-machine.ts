@@ -17,7 +17,7 @@ import {
   allowedPauseMs,
   type TransferProgress,
 } from '../../../services/live-migration/core/source.ts';
-import type { InstanceFolders } from '../launcher.ts';
+import type { InstanceFolders } from '../../shared/supervisor/instance.ts';
 import { acceptFromQemu, connectToQemu } from './migration-sockets.ts';
 import { DISK_NODE, MIGRATION_QMP_SOCKET } from './qemu-arguments.ts';
 import { QmpClient } from './qmp.ts';

@@ -9,7 +9,7 @@ import { closeSync, fstatSync, openSync, readSync, statSync, truncateSync } from
 import { join } from 'node:path';
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { RuntimeExit } from '../../../ports/runtime.ts';
-import type { InstanceFolders } from '../launcher.ts';
+import type { InstanceFolders } from '../../shared/supervisor/instance.ts';
 
 /** The standard error of QEMU. */
 export const ERRORS_FILE = 'qemu-errors';

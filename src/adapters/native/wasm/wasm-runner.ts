@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { chmodSync, chownSync, closeSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { must } from '../../../core/base/assert.ts';
+import { fileFailure } from '../../shared/linux/io-errors.ts';
 import { at, openFolder } from '../instance-files.ts';
-import { fileFailure } from '../io-errors.ts';
 import type { RunAs } from '../launcher.ts';
 import type { WasmJob } from './wasm-host.ts';
 

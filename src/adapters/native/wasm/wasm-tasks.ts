@@ -19,10 +19,10 @@ import type {
   RuntimeListener,
   StartRequest,
 } from '../../../ports/runtime.ts';
+import { fileFailure } from '../../shared/linux/io-errors.ts';
+import { removeFolder } from '../../shared/linux/remove-folder.ts';
+import { LogChecks } from '../../shared/supervisor/logs/log-checks.ts';
 import { readExitCode, writeExitCode } from '../exit-file.ts';
-import { fileFailure } from '../io-errors.ts';
-import { LogChecks } from '../logs/log-checks.ts';
-import { removeFolder } from '../remove-folder.ts';
 import type { NativeComponents, NativeInit } from '../supervisor.ts';
 import { readWrittenFile } from '../written-files.ts';
 import { wasmSpecOf } from './wasm.ts';

@@ -1,7 +1,7 @@
 /** A job that an operator has started. It continues without the link, but not after a restart. */
 import { PassThrough } from 'node:stream';
 import { gunzipSync } from 'node:zlib';
-import { fileFailure } from '../../../adapters/native/io-errors.ts';
+import { fileFailure } from '../../../adapters/shared/linux/io-errors.ts';
 import { Condition } from '../../../async/condition.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';

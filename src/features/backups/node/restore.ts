@@ -9,7 +9,7 @@
 
 import { link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { emptyFolder } from '../../../adapters/native/remove-folder.ts';
+import { emptyFolder } from '../../../adapters/shared/linux/remove-folder.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';

@@ -9,7 +9,7 @@ import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { bootId } from '../../../adapters/native/linux/proc.ts';
+import { bootId } from '../../../adapters/shared/linux/proc.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';

@@ -1,6 +1,6 @@
 /** Loads the code of live migrations when this node first needs it (ADR 0038). */
 import { join } from 'node:path';
-import { NativeInstance } from '../../../adapters/native/instance.ts';
+import { NativeInstance } from '../../../adapters/shared/supervisor/instance.ts';
 import type { Runtime } from '../../../ports/runtime.ts';
 import type { NodeMigrations, NodeMigrationsComponents } from './node-migrations.ts';
 

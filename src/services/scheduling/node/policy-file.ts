@@ -4,7 +4,7 @@
  */
 import { readFile, stat } from 'node:fs/promises';
 import * as z from 'zod/mini';
-import { ioErrorCode } from '../../../adapters/native/io-errors.ts';
+import { ioErrorCode } from '../../../adapters/shared/linux/io-errors.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';

@@ -7,7 +7,7 @@ import type { ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { withoutFiles } from '../../../adapters/native/linux/exec-chain.ts';
 import { idRange } from '../../../adapters/native/linux/service-user.ts';
-import { execute } from '../../../adapters/native/run.ts';
+import { execute } from '../../../adapters/shared/supervisor/run.ts';
 import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';

@@ -1,4 +1,4 @@
-import { CodedError } from '../../core/model/errors.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 
 export function ioErrorCode(error: unknown): string {
   return error instanceof Error && 'code' in error && typeof error.code === 'string'

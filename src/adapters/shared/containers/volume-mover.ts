@@ -9,14 +9,14 @@ import { existsSync } from 'node:fs';
 import { chmod, chown, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { basename, join, relative } from 'node:path';
 import * as z from 'zod/mini';
-import { isEqual } from '../../core/base/equal.ts';
-import { parseJson } from '../../core/base/parse-json.ts';
-import { CodedError } from '../../core/model/errors.ts';
-import { toAbsolutePath } from '../../core/model/spec/paths.ts';
-import { SHARED_MARK } from '../../core/model/spec/volume.ts';
-import { hasFiles } from '../../io/has-files.ts';
-import { replaceFile, syncFolder } from '../../io/replace-file.ts';
-import type { PlacedVolume } from '../../ports/volume-folders.ts';
+import { isEqual } from '../../../core/base/equal.ts';
+import { parseJson } from '../../../core/base/parse-json.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { toAbsolutePath } from '../../../core/model/spec/paths.ts';
+import { SHARED_MARK } from '../../../core/model/spec/volume.ts';
+import { hasFiles } from '../../../io/has-files.ts';
+import { replaceFile, syncFolder } from '../../../io/replace-file.ts';
+import type { PlacedVolume } from '../../../ports/volume-folders.ts';
 
 /** Where each declared volume was mounted last, newest first. */
 const MOUNTS = 'mounts.json';

@@ -9,9 +9,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod/mini';
-import { endpointSchema } from '../../core/model/messages/messages.ts';
-import { replaceFileSync } from '../../io/replace-file.ts';
-import { ioErrorCode } from './io-errors.ts';
+import { endpointSchema } from '../../../core/model/messages/messages.ts';
+import { replaceFileSync } from '../../../io/replace-file.ts';
+import { ioErrorCode } from '../linux/io-errors.ts';
 
 const recordSchema = z.object({
   version: z.literal(1),

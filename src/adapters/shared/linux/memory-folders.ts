@@ -14,8 +14,8 @@ import {
   statfsSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { CodedError } from '../../core/model/errors.ts';
-import type { FileOwner } from '../../ports/secret-files.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { FileOwner } from '../../../ports/secret-files.ts';
 
 /** The file system type that statfs(2) reports for a tmpfs. */
 const TMPFS = 0x0102_1994;

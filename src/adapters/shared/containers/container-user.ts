@@ -5,9 +5,9 @@
 
 import { accessSync, lstatSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
-import { CodedError } from '../../core/model/errors.ts';
-import { readField } from '../../formats/proc-fields.ts';
-import { segmentsOf, type TarEntry, type TarHeader } from '../../formats/tar.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { readField } from '../../../formats/proc-fields.ts';
+import { segmentsOf, type TarEntry, type TarHeader } from '../../../formats/tar.ts';
 
 const [READ, WRITE, ENTER] = [4, 2, 1];
 
@@ -97,4 +97,18 @@ export class ContainerUser {
 
 function denied(path: string): CodedError {
   return new CodedError('copy_failed', `${path}: Permission denied`);
+}
+
+/**
+ * Passes entries through, but rejects special files. Otherwise the engine would create device files
+ * for a container that may not create them itself (it lacks `MKNOD`).
+ */
+export async function* refuseSpecialFiles(
+  entries: AsyncIterable<TarEntry>,
+): AsyncGenerator<TarEntry> {
+  for await (const entry of entries) {
+    if (entry.kind === 'other')
+      throw new CodedError('copy_failed', `${entry.path} is not a file, a folder or a link`);
+    yield entry;
+  }
 }

@@ -3,8 +3,8 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { limits } from '../../../core/base/limits/limits.ts';
-import type { LogQuery } from '../../../ports/runtime.ts';
+import { limits } from '../../../../core/base/limits/limits.ts';
+import type { LogQuery } from '../../../../ports/runtime.ts';
 import { LogFile } from './log-file.ts';
 import { LogIndex } from './log-index.ts';
 

@@ -20,9 +20,9 @@ import { constants, existsSync } from 'node:fs';
 import { chmod, type FileHandle, mkdir, open, rmdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { CodedError } from '../../core/model/errors.ts';
-import { partsOf, requirePath } from '../../core/model/spec/paths.ts';
-import { systemCode } from '../../io/system-code.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { partsOf, requirePath } from '../../../core/model/spec/paths.ts';
+import { systemCode } from '../../../io/system-code.ts';
 
 export const SUBPATHS_FOLDER = '/run/tendril-subpaths';
 /** Opens a file of any type without side effects, and with `O_NOFOLLOW` even a link (open(2)). */

@@ -29,8 +29,8 @@ import {
 } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SerialQueue } from '../../../async/serial-queue.ts';
-import type { LogQuery } from '../../../ports/runtime.ts';
+import { SerialQueue } from '../../../../async/serial-queue.ts';
+import type { LogQuery } from '../../../../ports/runtime.ts';
 import { CHUNK_BYTES, type CopyProgress, copyRange, copyRest, readRange } from './file-ranges.ts';
 import type { LogIndex, Timestamper } from './log-index.ts';
 

@@ -11,11 +11,11 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chmod, mkdir, readdir, rename, stat, utimes } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { KeyedQueue } from '../../async/keyed-queue.ts';
-import { partsOf } from '../../core/model/spec/paths.ts';
-import { syncFolder } from '../../io/replace-file.ts';
-import type { Clock } from '../../ports/clock.ts';
-import type { PlacedVolume } from '../../ports/volume-folders.ts';
+import { KeyedQueue } from '../../../async/keyed-queue.ts';
+import { partsOf } from '../../../core/model/spec/paths.ts';
+import { syncFolder } from '../../../io/replace-file.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { PlacedVolume } from '../../../ports/volume-folders.ts';
 
 /** Some file systems store times in whole seconds. */
 const MTIME_STEP_MS = 1_000;

@@ -1,14 +1,12 @@
 /** One run of an instance: starting its leader, finding its processes, explaining its exit. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
-import { must } from '../../core/base/assert.ts';
-import { CodedError } from '../../core/model/errors.ts';
-import type { RuntimeExit } from '../../ports/runtime.ts';
-import { ioErrorCode } from './io-errors.ts';
-import { cgroupMembers, ranOutOfMemory } from './linux/cgroup.ts';
-import type { Chain } from './linux/exec-chain.ts';
-import { findProcesses, isEnded, processesOf, readStat } from './linux/proc.ts';
-import { isInstanceId } from './linux/service-user.ts';
+import { must } from '../../../core/base/assert.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { RuntimeExit } from '../../../ports/runtime.ts';
+import { ranOutOfMemory } from '../linux/cgroup.ts';
+import { ioErrorCode } from '../linux/io-errors.ts';
+import { isEnded, readStat } from '../linux/proc.ts';
 
 const ENDED_MEANWHILE = 'exited while tendril was not running';
 const ENDED_ADOPTED = 'exited with an unknown code, because tendril was restarted in the meantime';
@@ -86,37 +84,6 @@ export function adoptedRun(
   return { pid, startTicks, cgroups, uid, child: null, stopRequested: false, exit: null };
 }
 
-/** The leader and the processes that it has started, excluding those that have exited. */
-export function membersOf(
-  run: InstanceRun | null,
-  { cgroups, uid }: ProcessScope,
-  marks: Readonly<Record<string, string>>,
-): number[] {
-  // After the leader has exited, its id may belong to another process or session.
-  const leader = run !== null && isAlive(run) ? run.pid : null;
-  const inGroups = cgroupMembers(cgroups);
-  // An unprivileged process cannot leave its control groups, so their members are the complete
-  // list.
-  const isComplete = inGroups.length > 0 || (cgroups.length > 0 && uid !== null);
-  const rest = isComplete
-    ? inGroups
-    : [
-        ...findProcesses(marks, leader, isTrusted).map(({ pid }) => pid),
-        ...processesOf(new Set(uid === null ? [] : [uid])),
-      ];
-  // The leader may not have entered its control groups yet.
-  return [...new Set(leader === null ? rest : [leader, ...rest])];
-}
-
-/**
- * Whether to trust the marker variables in the environment of this user's processes. A generated
- * user id is not trusted: the id already identifies its instance, which could forge another
- * instance's markers.
- */
-export function isTrusted(uid: number): boolean {
-  return !isInstanceId(uid);
-}
-
 export function isAlive({ pid, startTicks }: InstanceRun): boolean {
   const stat = readStat(pid);
   return stat !== null && stat.startTicks === startTicks && !isEnded(stat);
@@ -148,4 +115,21 @@ export function unwitnessedExit(
   if (ranOutOfMemory(cgroups))
     return { exitCode: null, reason: 'killed by SIGKILL (out of memory)' };
   return { exitCode: null, reason: when === 'while down' ? ENDED_MEANWHILE : ENDED_ADOPTED };
+}
+
+export interface Chain {
+  readonly words: readonly [string, ...string[]];
+  readonly environment: Readonly<Record<string, string>>;
+}
+
+/** Shells report termination by signal n as exit code 128 + n. */
+const SIGNAL_BASE = 128;
+
+/** Explains the exit code of the shell or monitor that wrapped the program. */
+export function shellExit(exitCode: number, cgroups: readonly string[]): RuntimeExit {
+  const signal = Object.entries(constants.signals).find(
+    ([, number]) => SIGNAL_BASE + number === exitCode,
+  )?.[0];
+  if (signal === undefined) return { exitCode, reason: `exited with code ${exitCode}` };
+  return { exitCode, reason: killReason(signal, cgroups) };
 }

@@ -1,14 +1,13 @@
 import { join } from 'node:path';
-import { limits } from '../../core/base/limits/limits.ts';
-import type { Endpoint } from '../../core/model/messages/messages.ts';
-import type { FoundInstance, LogQuery, RuntimeExit } from '../../ports/runtime.ts';
-import type { InstanceFolders } from './launcher.ts';
-import { bootId } from './linux/proc.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { Endpoint } from '../../../core/model/messages/messages.ts';
+import type { FoundInstance, LogQuery, RuntimeExit } from '../../../ports/runtime.ts';
+import { bootId } from '../linux/proc.ts';
 import { LogFile } from './logs/log-file.ts';
 import { writeRecord } from './record.ts';
 import type { InstanceRun } from './run.ts';
 
-/** An instance of a native runtime, running or not, with its folders and its record on disk. */
+/** An instance of a supervisor, running or not, with its folders and its record on disk. */
 export class NativeInstance {
   readonly id: string;
   readonly folders: InstanceFolders;
@@ -75,4 +74,11 @@ export class NativeInstance {
       exit,
     });
   }
+}
+
+/** The folders of an instance, which are removed together with it. */
+export interface InstanceFolders {
+  readonly own: string;
+  /** The default working directory. */
+  readonly work: string;
 }

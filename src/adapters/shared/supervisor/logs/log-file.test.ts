@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { LogQuery } from '../../../ports/runtime.ts';
+import type { LogQuery } from '../../../../ports/runtime.ts';
 import { LogFile, nextCheckMs } from './log-file.ts';
 
 let directory: string;

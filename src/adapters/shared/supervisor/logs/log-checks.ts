@@ -1,6 +1,6 @@
 /** Checks the output of all instances in turn, more often the faster it grows. */
-import { limits } from '../../../core/base/limits/limits.ts';
-import type { Clock } from '../../../ports/clock.ts';
+import { limits } from '../../../../core/base/limits/limits.ts';
+import type { Clock } from '../../../../ports/clock.ts';
 import { LOG_CHECK_MIN_MS, type LogFile, nextCheckMs } from './log-file.ts';
 
 export interface LogChecksInit {

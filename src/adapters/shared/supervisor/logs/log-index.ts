@@ -13,9 +13,9 @@
 import { constants } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { limits } from '../../../core/base/limits/limits.ts';
-import { formatTimestamp } from '../../../formats/timed-lines.ts';
-import { replaceFile } from '../../../io/replace-file.ts';
+import { limits } from '../../../../core/base/limits/limits.ts';
+import { formatTimestamp } from '../../../../formats/timed-lines.ts';
+import { replaceFile } from '../../../../io/replace-file.ts';
 
 const NEWLINE = 0x0a;
 const LINE = /^(\d{1,15}) (\d{1,15}|restart)\n/gm;

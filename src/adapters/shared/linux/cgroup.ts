@@ -24,7 +24,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { ioErrorCode } from '../io-errors.ts';
+import { ioErrorCode } from './io-errors.ts';
 
 export interface ResourceLimits {
   /** In cores. */
