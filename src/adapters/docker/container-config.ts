@@ -8,7 +8,7 @@ import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type Endpoint, endpointOf, endpointSchema } from '../../core/model/messages/messages.ts';
-import { type ImagePullPolicy, isImageArchive } from '../../core/model/spec/container.ts';
+import type { ImagePullPolicy } from '../../core/model/spec/container.ts';
 import { IMAGE_NAME_HINT, isImageName } from '../../core/model/spec/image-name.ts';
 import { requirePath } from '../../core/model/spec/paths.ts';
 import { type ImageLogin, isForProgram } from '../../core/model/spec/secrets.ts';
@@ -84,15 +84,8 @@ export interface ImageRequest extends Pick<StartRequest, 'onProgress' | 'onWarni
   readonly name: string;
   readonly pullPolicy: ImagePullPolicy | undefined;
   readonly login: ImageLogin | null;
-  readonly archive: ImageArchive | null;
-}
-
-/** The output of `docker save`, in an artifact. */
-export interface ImageArchive {
-  readonly name: string;
-  readonly sha256: string;
-  /** The file on this machine. */
-  readonly source: string;
+  /** If set, the name, the policy and the login have no effect. */
+  readonly delivered: StartRequest['image'];
 }
 
 export function containerConfig(
@@ -146,7 +139,7 @@ export function containerConfig(
     .update(JSON.stringify(body))
     .update(hasSourceFilter ? 'NET_RAW' : '')
     .update(digestsOfVariables(spec))
-    .update(image.archive?.sha256 ?? '')
+    .update(image.delivered?.config.sha256 ?? '')
     .digest('hex')
     .slice(0, 32);
   const labels = {
@@ -226,13 +219,13 @@ function orEmpty(words: readonly string[]): readonly string[] {
 export function imageRequestOf(request: StageRequest, spec: ContainerSpec): ImageRequest {
   if (!isImageName(spec.image))
     throw new CodedError('invalid_manifest', `spec.image: expected ${IMAGE_NAME_HINT}`);
-  const blob = spec.blobs?.find(isImageArchive);
-  const file = request.artifacts?.find(isImageArchive);
+  if (spec.imageDigest !== undefined && request.image === undefined)
+    throw new CodedError('image_unavailable', `${spec.image} has not been delivered to the node`);
   return {
     name: spec.image,
     pullPolicy: spec.imagePullPolicy,
     login: request.secrets?.imageLogin ?? null,
-    archive: blob && file ? { name: blob.name, sha256: blob.sha256, source: file.source } : null,
+    delivered: request.image,
     onProgress: request.onProgress,
     onWarning: request.onWarning,
   };

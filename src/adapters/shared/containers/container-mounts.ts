@@ -5,7 +5,6 @@ import { access } from 'node:fs/promises';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { isImageArchive } from '../../../core/model/spec/container.ts';
 import { requirePath, toAbsolutePath } from '../../../core/model/spec/paths.ts';
 import type { DeclaredVolume } from '../../../core/model/spec/volume.ts';
 import type { Device } from '../../../ports/devices.ts';
@@ -63,7 +62,7 @@ export function mountsOf(
   secretFolders: readonly SecretFolder[],
   container: string,
 ): BindMount[] {
-  const artifacts = request.artifacts?.filter((file) => !isImageArchive(file)) ?? [];
+  const artifacts = request.artifacts ?? [];
   return [
     ...spec.mounts.map(({ propagation, readOnly, source, target }) => ({
       ...bindMount(requirePath(source, 'host'), target, readOnly),
@@ -76,7 +75,7 @@ export function mountsOf(
   ];
 }
 
-function bindMount(Source: string, target: string, ReadOnly: boolean): BindMount {
+export function bindMount(Source: string, target: string, ReadOnly: boolean): BindMount {
   return { Type: 'bind', Source, Target: requirePath(target, 'mountPoint'), ReadOnly };
 }
 
