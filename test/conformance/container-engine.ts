@@ -20,63 +20,74 @@ import type { EngineRig } from '../rig/docker.ts';
 import { freePort } from '../rig/free-port.ts';
 import { type RegistryRig, startRegistryRig } from '../rig/registry.ts';
 import { containerFixture } from './container-fixture.ts';
+import type { OciRig } from './oci-fixture.ts';
 import { answers, RuntimeNode, until } from './runtime-node.ts';
 
 type Fields = Partial<Extract<z.input<typeof serviceSpecSchema>, { runtime: 'container' }>>;
+
+let image: string;
+let directory: string;
+let node: RuntimeNode;
+let warnings: string[];
+
+function requestOf(id: string, fields: Fields, more: Partial<StartRequest> = {}): StartRequest {
+  const spec = serviceSpecSchema.parse({
+    runtime: 'container',
+    image,
+    command: ['sleep', '1000000'],
+    ...fields,
+  });
+  node.started.add(id);
+  return {
+    assignment: { id, service: 'sample', spec },
+    hostPorts: {},
+    address: '127.0.0.1',
+    onWarning: (warning) => warnings.push(warning),
+    ...more,
+  };
+}
+
+/** Starts the instance, and returns the output of the script in it. */
+async function run(request: StartRequest, script = 'cat /etc/release'): Promise<string> {
+  await node.runtime.start(request);
+  return (await node.execute(request, script)).lines.join('\n');
+}
+
+const failure = (code: string, message: RegExp) => ({
+  code,
+  message: expect.stringMatching(message),
+});
+
+/** Gives each test of the current suite a node. `busybox` names an image that the rig has. */
+function useNode(rigOf: () => EngineRig | OciRig, busybox: string): void {
+  beforeEach(async () => {
+    image = busybox;
+    directory = await mkdtemp(join(tmpdir(), 'tendril-engine-'));
+    node = new RuntimeNode(containerFixture(rigOf(), image), directory, `uid-${performance.now()}`);
+    warnings = [];
+    await node.open();
+  });
+  afterEach(async () => {
+    await node.dispose();
+    await rm(directory, { recursive: true });
+  });
+}
 
 /** `image`: one with busybox, which the engine has. */
 export function engineConformance(name: string, rigOf: () => EngineRig, image: string): void {
   let rig: EngineRig;
   let registry: RegistryRig;
-  let directory: string;
-  let node: RuntimeNode;
-  let warnings: string[];
 
-  function requestOf(id: string, fields: Fields, more: Partial<StartRequest> = {}): StartRequest {
-    const spec = serviceSpecSchema.parse({
-      runtime: 'container',
-      image,
-      command: ['sleep', '1000000'],
-      ...fields,
-    });
-    node.started.add(id);
-    return {
-      assignment: { id, service: 'sample', spec },
-      hostPorts: {},
-      address: '127.0.0.1',
-      onWarning: (warning) => warnings.push(warning),
-      ...more,
-    };
-  }
-
-  /** Starts the instance, and returns the output of the script in it. */
-  async function run(request: StartRequest, script = 'cat /etc/release'): Promise<string> {
-    await node.runtime.start(request);
-    return (await node.execute(request, script)).lines.join('\n');
-  }
-
-  const failure = (code: string, message: RegExp) => ({
-    code,
-    message: expect.stringMatching(message),
-  });
-
+  optionConformance(name, rigOf, image);
   describe(`engine ${name}`, () => {
+    useNode(rigOf, image);
     beforeEach(async () => {
       rig = rigOf();
       registry = await startRegistryRig();
-      directory = await mkdtemp(join(tmpdir(), 'tendril-engine-'));
       // An engine does not fetch a layer that it has from another test.
       await registry.push(directory);
-      node = new RuntimeNode(containerFixture(rig, image), directory, `uid-${performance.now()}`);
-      warnings = [];
-      await node.open();
     });
-
-    afterEach(async () => {
-      await node.dispose();
-      await registry.stop();
-      await rm(directory, { recursive: true });
-    });
+    afterEach(() => registry.stop());
 
     it('is found by doctor', async () => {
       expect(await diagnoseEngine({ DOCKER_HOST: rig.dockerHost })).toEqual({
@@ -171,6 +182,17 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       expect(await run(requestOf('a-2', fields))).toBe(directory);
       expect(warnings).toEqual([expect.stringMatching(/^using the image.*connection refused/)]);
     });
+  });
+}
+
+/** The options of a container, with or without an engine. */
+export function optionConformance(
+  name: string,
+  rigOf: () => EngineRig | OciRig,
+  image: string,
+): void {
+  describe(`containers with ${name}`, () => {
+    useNode(rigOf, image);
 
     it('passes devices, and names a missing device', async () => {
       // Containers may not open this device by default.
@@ -264,7 +286,9 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       // The Docker API of Podman 4 drops the address.
       if (name === 'Podman') expect(warnings).toContain('Podman may ignore macAddress');
       else expect(await run(request, 'cat /sys/class/net/eth0/address')).toBe(fields.macAddress);
-      expect(await rig.docker('ps', '-q', '--filter', 'label=router.domains[0]=a')).not.toBe('');
+      const rig = rigOf();
+      if ('docker' in rig)
+        expect(await rig.docker('ps', '-q', '--filter', 'label=router.domains[0]=a')).not.toBe('');
     });
 
     it('engine options: has a terminal, a stop signal and a port on one address', async () => {
@@ -304,9 +328,11 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       const open = 'true < /dev/loop-control && echo opened';
       // Docker 20.10 starts no privileged container on a machine whose root lacks a capability.
       const causeOf = (error: unknown) => /unable to apply caps/.exec(String(error))?.[0] ?? error;
-      const plain = await rig
-        .docker('run', '--rm', '--privileged', image, 'sh', '-c', open)
-        .catch(causeOf);
+      const rig = rigOf();
+      const plain =
+        'fixture' in rig
+          ? 'opened'
+          : await rig.docker('run', '--rm', '--privileged', image, 'sh', '-c', open).catch(causeOf);
       expect(['opened', 'unable to apply caps']).toContain(plain);
       expect(await run(requestOf('a-1', { privileged: true }), open).catch(causeOf)).toBe(plain);
     });

@@ -3,17 +3,18 @@ import { execFileSync } from 'node:child_process';
 import { mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import type { StartRequest } from '../../src/ports/runtime.ts';
 import { type EngineRig, writeBusyboxTar } from '../rig/docker.ts';
 import { containerFixture } from './container-fixture.ts';
+import type { OciRig } from './oci-fixture.ts';
 import { RuntimeNode } from './runtime-node.ts';
 
 const IMAGE = 'localhost/tendril-volumes:1';
 
 /** `/state` is a `VOLUME`. `/app` belongs to user 999, and has a file, links and a device. */
-async function importImage(rig: EngineRig): Promise<void> {
+async function importImage(rig: EngineRig | OciRig): Promise<() => Promise<void>> {
   const scratch = await mkdtemp(join(tmpdir(), 'tendril-image-'));
   const tar = join(scratch, 'image.tar');
   await writeBusyboxTar(scratch, tar);
@@ -22,11 +23,15 @@ async function importImage(rig: EngineRig): Promise<void> {
     chown -hR 999:999 app
     tar --numeric-owner -rf ${tar} ./app ./state`;
   execFileSync('sh', ['-ec', script], { cwd: scratch });
-  await rig.docker('import', '--change', 'VOLUME /state', tar, IMAGE);
-  await rm(scratch, { recursive: true });
+  if ('addImage' in rig) await rig.addImage(IMAGE, [tar], { Volumes: { '/state': {} } });
+  else await rig.docker('import', '--change', 'VOLUME /state', tar, IMAGE);
+  return async () => {
+    if ('docker' in rig) await rig.docker('rmi', IMAGE);
+    await rm(scratch, { recursive: true });
+  };
 }
 
-export function volumeConformance(engine: string, rigOf: () => EngineRig): void {
+export function volumeConformance(engine: string, rigOf: () => EngineRig | OciRig): void {
   let directory: string;
   let node: RuntimeNode;
 
@@ -52,7 +57,6 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
 
   describe(`volumes with ${engine}`, () => {
     beforeAll(() => importImage(rigOf()));
-    afterAll(() => rigOf().docker('rmi', IMAGE));
 
     beforeEach(async () => {
       directory = await mkdtemp(join(tmpdir(), 'tendril-volumes-'));
@@ -88,7 +92,9 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig): void 
         },
       );
       expect(await readdir(directory)).not.toContain('typo');
-      expect(await rigOf().docker('ps', '-aq', '--filter', 'name=db-2-check')).toBe('');
+      const rig = rigOf();
+      if ('docker' in rig)
+        expect(await rig.docker('ps', '-aq', '--filter', 'name=db-2-check')).toBe('');
     });
 
     it('a start refuses a missing host path, and does not create it', async () => {

@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { FileStore } from '../../src/adapters/file-store/store.ts';
 import { FileVolumeFolders } from '../../src/adapters/native/volume-folders.ts';
@@ -14,6 +15,7 @@ import { ArtifactFiles } from '../../src/features/artifacts/node/artifact-files.
 import { NodeVolumes } from '../../src/services/volumes/node/node-volumes.ts';
 import { createVolumeHook } from '../../src/services/volumes/node/volume-hook.ts';
 import { containerFixture } from '../conformance/container-fixture.ts';
+import { useOciRig } from '../conformance/oci-fixture.ts';
 import { RuntimeNode } from '../conformance/runtime-node.ts';
 import { type EngineRig, startDockerRig } from '../rig/docker.ts';
 import { inOwnNetwork } from '../rig/own-network.ts';
@@ -21,7 +23,8 @@ import { startPodmanRig } from '../rig/podman.ts';
 
 const IMAGE = 'tendril-storage:1';
 
-let rig: EngineRig;
+/** Undefined without an engine. */
+let rig: EngineRig | undefined;
 let directory: string;
 let node: RuntimeNode;
 let artifacts: ArtifactFiles;
@@ -79,13 +82,14 @@ async function mountsSubpaths(): Promise<void> {
     expect(existsSync(join(directory, made))).toBe(false);
   // Neither the engine nor a restart of the container may follow a new link.
   await whole(`mv /all/new/deep /all/kept; ln -s ${directory} /all/new/deep`);
-  const container = await rig.docker('ps', '-q', '--filter', 'name=-a-1$');
-  expect(await rig.docker('cp', `${container}:/p/note`, '-')).toContain('hello');
+  const container = await rig?.docker('ps', '-q', '--filter', 'name=-a-1$');
+  expect(await text(node.runtime.readFile('a-1', '/p/note'))).toBe('hello\n');
+  if (rig) expect(await rig.docker('cp', `${container}:/p/note`, '-')).toContain('hello');
   await node.runtime.stop('a-1', 0);
   await expect(part('a', 'new/deep')).rejects.toThrow('is a link');
   await whole('rm /all/new/deep');
   expect(await (await part('a', 'new/deep'))('touch /p/fresh; ls /p')).toBe('fresh');
-  expect(await rig.docker('ps', '-q', '--filter', 'name=-a-1$')).toBe(container);
+  if (rig) expect(await rig.docker('ps', '-q', '--filter', 'name=-a-1$')).toBe(container);
   expect(await (await part('b', 'kept/note'))('cat /p')).toBe('hello');
   const mounts = () => readFileSync('/proc/self/mountinfo', 'utf8');
   expect(mounts()).toContain(containerName(node.uid, 'b-1'));
@@ -116,6 +120,7 @@ async function createsHostFolder(): Promise<void> {
   expect(existsSync(source)).toBe(false);
   await (await start('db', fields))('touch /d/rows');
   expect(readdirSync(source)).toEqual(['rows']);
+  if (!rig) return;
   const name = await rig.docker('ps', '-q', '--filter', 'name=db-1');
   expect(await rig.docker('inspect', name.trim())).toMatch(/"Propagation": "private"/);
 }
@@ -142,11 +147,12 @@ async function keepsModes(): Promise<void> {
   expect(statSync(join(plain.source, 'sub/f'))).toMatchObject({ uid: 0, mode: 0o100555 });
 }
 
-function defineTests(engine: string, startRig: () => Promise<EngineRig>): void {
+function defineTests(engine: string, startRig?: () => Promise<EngineRig>): void {
   describe(engine, () => {
+    const oci = startRig ? undefined : useOciRig(IMAGE);
     beforeAll(async () => {
-      rig = await startRig();
-      await rig.makeBusyboxImage(IMAGE);
+      rig = await startRig?.();
+      await rig?.makeBusyboxImage(IMAGE);
     });
     afterAll(() => rig?.stop());
 
@@ -154,7 +160,11 @@ function defineTests(engine: string, startRig: () => Promise<EngineRig>): void {
       directory = mkdtempSync(join(tmpdir(), 'tendril-storage-'));
       const components = { clock: systemClock, sources: () => [], used: () => [] };
       artifacts = new ArtifactFiles(components, directory);
-      node = new RuntimeNode(containerFixture(rig, IMAGE), directory, `uid-${performance.now()}`);
+      node = new RuntimeNode(
+        containerFixture(rig ?? oci ?? expect.fail(), IMAGE),
+        directory,
+        `uid-${performance.now()}`,
+      );
       await node.open();
     });
     afterEach(async () => {
@@ -171,6 +181,11 @@ function defineTests(engine: string, startRig: () => Promise<EngineRig>): void {
 }
 
 if (!process.env.TENDRIL_TEST_HAS_OWN_NETWORK) defineTests('Docker', startDockerRig);
-inOwnNetwork('containers get their storage with Podman', import.meta.filename, () =>
-  defineTests('Podman', startPodmanRig),
+inOwnNetwork(
+  'containers get their storage with Podman, and without an engine',
+  import.meta.filename,
+  () => {
+    defineTests('no engine');
+    defineTests('Podman', startPodmanRig);
+  },
 );

@@ -37,12 +37,9 @@ export async function openArchives(
   // Without CAP_DAC_OVERRIDE, even root is subject to file permissions.
   const isLimited = HostConfig.CapDrop?.some((name) => /ALL|DAC_OVERRIDE/i.test(name));
   const isRoot = /^(|root|0)(:|$)/.test(Config.User) && !isLimited;
-  if (pid === 0 && !isRoot)
-    throw new CodedError(
-      'copy_failed',
-      "the container is stopped and does not run as root, so this node cannot check its user's permissions; copy while it runs",
-    );
-  const user = isRoot ? null : ContainerUser.of(isHere({ containerId, pid }) ? pid : null);
+  const user = isRoot
+    ? null
+    : ContainerUser.of(pid === 0 || isHere({ containerId, pid }) ? pid : null);
   const archiveAt = (path: string) =>
     ({ path: `/containers/${containerId}/archive`, query: { path }, signal }) as const;
 

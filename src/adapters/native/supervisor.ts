@@ -175,10 +175,8 @@ export class NativeRuntime extends Supervisor implements Runtime {
     return this.#launcher.explainExit?.(exit, instance.folders) ?? exit;
   }
 
-  protected async removeStrays(
-    living: ReadonlySet<string>,
-    orphanedCgroups: readonly string[],
-  ): Promise<void> {
+  protected async removeStrays(orphanedCgroups: readonly string[]): Promise<void> {
+    const living = this.listLiving();
     this.#commands.endOrphans(this.instances.values());
     const cgroups = [...new Set([...orphanedCgroups, ...this.#limiter().leftovers(living)])];
     await this.#killer.killStrays(living, cgroups, this.#isolation.strayIds(living));

@@ -40,7 +40,7 @@ export function droppedCapabilities(
   return [...drop, ...unsafe.filter((name) => !hasCapability([...add, ...drop], name))];
 }
 
-function hasCapability(list: readonly string[], name: string): boolean {
+export function hasCapability(list: readonly string[], name: string): boolean {
   return list.some((one) => ['ALL', name].includes(one.replace(/^CAP_/, '')));
 }
 

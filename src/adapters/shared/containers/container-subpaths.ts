@@ -26,7 +26,7 @@ import { systemCode } from '../../../io/system-code.ts';
 
 export const SUBPATHS_FOLDER = '/run/tendril-subpaths';
 /** Opens a file of any type without side effects, and with `O_NOFOLLOW` even a link (open(2)). */
-const O_PATH = 0o10000000;
+export const O_PATH = 0o10000000;
 
 export interface VolumePart {
   /** The folder of the volume on the node. */

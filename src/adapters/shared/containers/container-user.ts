@@ -1,6 +1,6 @@
 /**
- * Checks the permissions of a container's non-root user, as in path_resolution(7), before the
- * engine copies a file. A symbolic link in the path is refused, because it could point anywhere.
+ * Checks the permissions of a container's non-root user, as in path_resolution(7), before
+ * root copies a file. A symbolic link in the path is refused, because it could point anywhere.
  */
 
 import { accessSync, lstatSync, readFileSync } from 'node:fs';
@@ -33,6 +33,11 @@ export class ContainerUser {
    * be inspected, or if `pid` is null because the container is on another machine.
    */
   static of(pid: number | null): ContainerUser {
+    if (pid === 0)
+      throw new CodedError(
+        'copy_failed',
+        "the container is stopped and does not run as root, so this node cannot check its user's permissions; copy while it runs",
+      );
     try {
       if (pid !== null) return new ContainerUser(pid);
     } catch {

@@ -24,7 +24,9 @@ const TMPFS = 0x0102_1994;
  * Returns the possible locations for in-memory files, in order of preference. The second is for
  * machines where /run is on a disk, as in many containers.
  */
-export function memoryFolders(content: 'secrets' | 'sockets' | 'firewall'): readonly string[] {
+export function memoryFolders(
+  content: 'containers' | 'secrets' | 'sockets' | 'firewall',
+): readonly string[] {
   const suffix = content === 'secrets' ? '' : `-${content}`;
   return [`/run/tendril/${content}`, `/dev/shm/tendril-${ownUser().uid}${suffix}`];
 }

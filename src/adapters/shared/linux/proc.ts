@@ -145,7 +145,7 @@ function splitEntry(entry: string): [string, string] {
 }
 
 /** Sends a signal. Ignores processes that have exited or belong to another user. */
-export function signalProcess(pid: number, signal: NodeJS.Signals): void {
+export function signalProcess(pid: number, signal: NodeJS.Signals | number): void {
   try {
     process.kill(pid, signal);
   } catch {

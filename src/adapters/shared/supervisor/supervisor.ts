@@ -75,10 +75,7 @@ export abstract class Supervisor {
   ): RuntimeExit;
   protected abstract removeFiles(instance: NativeInstance): Promise<void>;
   /** Removes what a crash has left behind, once `open` has read the records. */
-  protected abstract removeStrays(
-    living: ReadonlySet<string>,
-    orphanedCgroups: readonly string[],
-  ): Promise<void>;
+  protected abstract removeStrays(orphanedCgroups: readonly string[]): Promise<void>;
   /** The user id that only this instance has. */
   protected uidOf?(instance: NativeInstance): number | null;
   /** Called for each running instance whenever the size of its output is checked. */
@@ -94,8 +91,7 @@ export abstract class Supervisor {
     } catch (error) {
       throw fileFailure(error, this.#directory);
     }
-    const living = [...this.instances.values()].filter(({ run }) => run !== null);
-    await this.removeStrays(new Set(living.map(({ id }) => id)), orphanedCgroups);
+    await this.removeStrays(orphanedCgroups);
     await this.#logChecks.check();
     this.#watch();
   }
@@ -165,6 +161,11 @@ export abstract class Supervisor {
       log.close();
     }
     this.instances.clear();
+  }
+
+  /** The ids of the instances that may have processes. */
+  protected listLiving(): ReadonlySet<string> {
+    return new Set([...this.instances.values()].flatMap(({ id, run }) => (run ? id : [])));
   }
 
   /**

@@ -1,5 +1,9 @@
 /** Limits on containers and the container engine. They are part of `limits`. */
 export const containerLimits = {
+  /** How long crun or runc may take for a start, which an image can block. Protects other starts. */
+  containerStartMs: 60_000,
+  /** What a node reads of an image's configuration, users or groups. Protects its memory. */
+  imageSettingsBytes: 2 * 1024 * 1024,
   /**
    * Mounts of one container, and likewise its devices and its tmpfs mounts. Protects the log and
    * the messages to nodes.

@@ -1,0 +1,118 @@
+/**
+ * The control groups of a node's containers. The OCI runtime creates them, at the same path in each
+ * hierarchy. They are outside tendril's own group, so stopping its unit does not reach them.
+ */
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { basename, join } from 'node:path';
+import type { InstanceUse } from '../../ports/runtime.ts';
+import {
+  type ContainerSpec,
+  memoryLimitsOf,
+  SMALLEST_CPU_CORES,
+} from '../shared/containers/container-settings.ts';
+import { cgroupMembers, innerGroups, removeInnerGroup } from '../shared/linux/cgroup.ts';
+import { readOrNull, signalProcess } from '../shared/linux/proc.ts';
+import { CGROUP_ROOT, isCgroupV2 } from './machine-support.ts';
+
+const CPU_PERIOD_US = 100_000;
+
+export class ContainerCgroups {
+  readonly #name: string;
+  readonly #parents: readonly string[];
+  #enforced: Readonly<Record<'cpu' | 'memory' | 'swap', boolean>> | undefined;
+
+  constructor(node: string) {
+    this.#name = `tendril-${node}-container`;
+    const mounts = readFileSync('/proc/self/mounts', 'utf8').matchAll(
+      /^\S+ (\/sys\/fs\/cgroup\S*) cgroup2? /gm,
+    );
+    this.#parents = [...new Set([...mounts].map(([, root = '']) => join(root, this.#name)))];
+  }
+
+  pathOf(id: string): string {
+    return `/${this.#name}/${id}`;
+  }
+
+  foldersOf(id: string): string[] {
+    return this.#parents.map((parent) => join(parent, id));
+  }
+
+  listIds(): string[] {
+    return [...new Set(innerGroups(this.#parents).map((group) => basename(group)))];
+  }
+
+  /** Kills the container's processes. Returns true once they and their groups are gone. */
+  kill(id: string): boolean {
+    const remove = (group: string): boolean => {
+      if (removeInnerGroup(group)) return true;
+      for (const pid of cgroupMembers([group])) if (pid > 0) signalProcess(pid, 'SIGKILL');
+      for (const inner of innerGroups([group])) remove(inner);
+      return false;
+    };
+    return this.foldersOf(id).map(remove).every(Boolean);
+  }
+
+  /** Removes the node's groups if they are empty. Must not run during a start. */
+  removeParents(): void {
+    for (const parent of this.#parents) removeInnerGroup(parent);
+  }
+
+  /** Leaves out the limits that the kernel lacks, which would make the start fail. */
+  resourcesOf({ resources }: ContainerSpec): object {
+    this.#enforced ??= this.#findEnforced();
+    const { cpu = resources.cpu, cpuset, cpuShares, pids = 0 } = resources.limits ?? {};
+    const { Memory, MemoryReservation, MemorySwap } = memoryLimitsOf(resources);
+    const cores = Math.min(Math.max(cpu, SMALLEST_CPU_CORES), availableParallelism());
+    const quota = { quota: Math.round(cores * CPU_PERIOD_US), period: CPU_PERIOD_US };
+    const swap = this.#enforced.swap && Memory ? MemorySwap || 2 * Memory : undefined;
+    return {
+      cpu: { cpus: cpuset, shares: cpuShares, ...(cpu > 0 && this.#enforced.cpu && quota) },
+      ...(this.#enforced.memory && {
+        memory: { limit: Memory, reservation: MemoryReservation, swap },
+      }),
+      ...(pids > 0 && { pids: { limit: pids } }),
+    };
+  }
+
+  /** Like `docker stats`, excludes the cached files that the kernel can drop immediately. */
+  measure(id: string): InstanceUse {
+    const read = (controller: string, file: string, pattern = /^(\d+)/) =>
+      Number(
+        pattern.exec(readOrNull(join(CGROUP_ROOT, controller, this.pathOf(id), file)) ?? '')?.[1] ??
+          0,
+      );
+    const [cpuMs, usedBytes, cachedBytes] = isCgroupV2()
+      ? [
+          read('', 'cpu.stat', /^usage_usec (\d+)/m) / 1e3,
+          read('', 'memory.current'),
+          read('', 'memory.stat', /^inactive_file (\d+)/m),
+        ]
+      : [
+          read('cpuacct', 'cpuacct.usage') / 1e6,
+          read('memory', 'memory.usage_in_bytes'),
+          read('memory', 'memory.stat', /^total_inactive_file (\d+)/m),
+        ];
+    return { cpuMs, memoryBytes: Math.max(0, usedBytes - cachedBytes) };
+  }
+
+  #findEnforced() {
+    const has = (...path: string[]) => existsSync(join(CGROUP_ROOT, ...path));
+    if (!isCgroupV2())
+      return {
+        cpu: has('cpu/cpu.cfs_quota_us'),
+        memory: has('memory/memory.limit_in_bytes'),
+        swap: has('memory/memory.memsw.limit_in_bytes'),
+      };
+    // The root group has no files for limits.
+    const offered = readFileSync(join(CGROUP_ROOT, 'cgroup.controllers'), 'utf8').split(/\s/);
+    for (const controller of ['cpu', 'memory'].filter((one) => offered.includes(one)))
+      writeFileSync(join(CGROUP_ROOT, 'cgroup.subtree_control'), `+${controller}`);
+    mkdirSync(join(CGROUP_ROOT, this.#name), { recursive: true });
+    return {
+      cpu: has(this.#name, 'cpu.max'),
+      memory: has(this.#name, 'memory.max'),
+      swap: has(this.#name, 'memory.swap.max'),
+    };
+  }
+}

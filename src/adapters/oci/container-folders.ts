@@ -1,0 +1,150 @@
+/**
+ * Where a container is kept:
+ *
+ *   INSTANCE/container.json           what later operations need to know, without secrets
+ *   INSTANCE/writable/                the container's changes to its image
+ *   /run/tendril-roots/NAME           the mounted root, where no recursive deletion reaches it
+ *   /run/tendril/containers/NODE/     bundles and the OCI runtime's state, always on a tmpfs,
+ *                                     because both contain the environment
+ *
+ *  - oci/start-from-any-state: Nothing here is synced or locked. A start rebuilds whatever is
+ *    missing or torn, so a power cut cannot block it.
+ */
+import { execFile } from 'node:child_process';
+import { chmodSync, closeSync, existsSync, mkdirSync, openSync, rmSync, statSync } from 'node:fs';
+import { rmdir } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import * as z from 'zod/mini';
+import { parseJson } from '../../core/base/parse-json.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { replaceFileSync } from '../../io/replace-file.ts';
+import { containerName } from '../shared/containers/container-settings.ts';
+import { createHome, memoryFolders } from '../shared/linux/memory-folders.ts';
+import { readOrNull } from '../shared/linux/proc.ts';
+import { removeFolder } from '../shared/linux/remove-folder.ts';
+import { healthPlanSchema } from './health-watch.ts';
+import { hostEnvironment } from './monitor.ts';
+
+const ROOTS = '/run/tendril-roots';
+
+const stateSchema = z.object({
+  /** The OCI runtime that has started the container, whatever is installed later. */
+  program: z.string(),
+  layers: z.array(z.string()),
+  mounts: z.array(z.object({ Source: z.string(), Target: z.string(), ReadOnly: z.boolean() })),
+  imageVolumes: z.optional(z.string()),
+  health: z.nullable(healthPlanSchema),
+  stopSignal: z.int(),
+  workingDir: z.string(),
+  isReadOnly: z.boolean(),
+  /** Whether the program is exempt from file permissions. */
+  isRoot: z.boolean(),
+});
+export type StoredContainer = z.output<typeof stateSchema>;
+
+export class ContainerFolders {
+  readonly name: string;
+  readonly root: string;
+  readonly writable: string;
+  readonly bundle: string;
+  readonly #runtimeState: string;
+  readonly #stateFile: string;
+
+  /** `folder` is the folder of the instance, which is named after its id. */
+  constructor(node: string, folder: string) {
+    const id = basename(folder);
+    const memory = createHome(memoryFolders('containers'), node);
+    this.name = containerName(node, id);
+    this.root = join(ROOTS, this.name);
+    this.writable = join(folder, 'writable');
+    this.bundle = join(memory, 'bundles', id);
+    this.#runtimeState = join(memory, 'state', id);
+    this.#stateFile = join(folder, 'container.json');
+  }
+
+  /** The command of the OCI runtime. Containers share its folder, where crun caches filters. */
+  runtimeOf({ program }: StoredContainer): [string, ...string[]] {
+    return [program, '--root', dirname(this.#runtimeState)];
+  }
+
+  readState(): StoredContainer | undefined {
+    return stateSchema.safeParse(parseJson(readOrNull(this.#stateFile) ?? '')).data;
+  }
+
+  requireState(): StoredContainer {
+    const state = this.readState();
+    if (state) return state;
+    throw new CodedError('not_found', `container ${this.name}`);
+  }
+
+  writeState(state: StoredContainer): void {
+    const text = JSON.stringify(state);
+    if (readOrNull(this.#stateFile) !== text) replaceFileSync(this.#stateFile, text);
+  }
+
+  createBundle(): void {
+    for (const folder of [this.bundle, dirname(this.#runtimeState)])
+      mkdirSync(folder, { recursive: true, mode: 0o700 });
+  }
+
+  /** Together with removing the control groups, this does the work of `runc delete`. */
+  removeBundle(): void {
+    for (const folder of [this.bundle, this.#runtimeState])
+      rmSync(folder, { recursive: true, force: true });
+  }
+
+  /** Mounts the root, unless it is mounted. Changes that were made to other layers are dropped. */
+  async mount(layers: readonly string[]): Promise<void> {
+    if (this.readState()?.layers.join() !== layers.join()) {
+      rmSync(this.#stateFile, { force: true });
+      await this.unmount();
+      await removeFolder(this.writable);
+    }
+    if (this.#isMounted()) return;
+    for (const folder of [this.root, join(this.writable, 'upper'), join(this.writable, 'work')])
+      mkdirSync(folder, { recursive: true, mode: 0o700 });
+    chmodSync(join(this.writable, 'upper'), 0o755);
+    // The path of the data directory may contain commas and colons, which would end an option.
+    const writable = openSync(this.writable, 'r');
+    const at = `/proc/${process.pid}/fd/${writable}`;
+    const lower = layers
+      .map((layer) => basename(layer))
+      .reverse()
+      .join(':');
+    const options = `nodev,index=off,lowerdir=${lower},upperdir=${at}/upper,workdir=${at}/work`;
+    await runTool(
+      'mount',
+      ['-t', 'overlay', '-o', options, 'overlay', this.root],
+      dirname(layers[0] ?? '/'),
+    ).finally(() => closeSync(writable));
+  }
+
+  async unmount(): Promise<void> {
+    if (this.#isMounted()) await runTool('umount', ['--lazy', this.root]);
+    // This also detaches the copies in other mount namespaces.
+    if (existsSync(this.root)) await rmdir(this.root);
+  }
+
+  #isMounted(): boolean {
+    return existsSync(this.root) && statSync(this.root).dev !== statSync(ROOTS).dev;
+  }
+}
+
+export function runTool(program: string, words: readonly string[], cwd = '/'): Promise<void> {
+  // The newer mount API limits each option to 256 bytes, which is too little for many layers.
+  const env = { ...hostEnvironment(), LIBMOUNT_FORCE_MOUNT2: 'always' };
+  return new Promise((resolve, reject) => {
+    execFile(program, words, { cwd, env }, (error, _output, errors) => {
+      if (!error) return resolve();
+      const code = errors.includes('No space left') ? 'disk_full' : 'runtime_failed';
+      reject(
+        new CodedError(
+          code,
+          errors.split('\n', 1)[0] || `${program} failed (${error.code})`,
+          [],
+          error,
+        ),
+      );
+    });
+  });
+}
