@@ -1,13 +1,13 @@
 /**
- * Checks the permissions of a container's non-root user, as in path_resolution(7), before the
- * engine copies a file. A symbolic link in the path is refused, because it could point anywhere.
+ * Checks the permissions of a container's non-root user, as in path_resolution(7), before
+ * root copies a file. A symbolic link in the path is refused, because it could point anywhere.
  */
 
 import { accessSync, lstatSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
-import { CodedError } from '../../core/model/errors.ts';
-import { readField } from '../../formats/proc-fields.ts';
-import { segmentsOf, type TarEntry, type TarHeader } from '../../formats/tar.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { readField } from '../../../formats/proc-fields.ts';
+import { segmentsOf, type TarEntry, type TarHeader } from '../../../formats/tar.ts';
 
 const [READ, WRITE, ENTER] = [4, 2, 1];
 
@@ -33,6 +33,11 @@ export class ContainerUser {
    * be inspected, or if `pid` is null because the container is on another machine.
    */
   static of(pid: number | null): ContainerUser {
+    if (pid === 0)
+      throw new CodedError(
+        'copy_failed',
+        "the container is stopped and does not run as root, so this node cannot check its user's permissions; copy while it runs",
+      );
     try {
       if (pid !== null) return new ContainerUser(pid);
     } catch {
@@ -97,4 +102,18 @@ export class ContainerUser {
 
 function denied(path: string): CodedError {
   return new CodedError('copy_failed', `${path}: Permission denied`);
+}
+
+/**
+ * Passes entries through, but rejects special files. Otherwise the engine would create device files
+ * for a container that may not create them itself (it lacks `MKNOD`).
+ */
+export async function* refuseSpecialFiles(
+  entries: AsyncIterable<TarEntry>,
+): AsyncGenerator<TarEntry> {
+  for await (const entry of entries) {
+    if (entry.kind === 'other')
+      throw new CodedError('copy_failed', `${entry.path} is not a file, a folder or a link`);
+    yield entry;
+  }
 }
