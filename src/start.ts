@@ -18,8 +18,8 @@ export function start(words: readonly string[], software: string): Promise<numbe
     isolation: async () =>
       (await import('./adapters/native/linux/isolation.ts')).detectProtection(),
     python: async () => (await import('./adapters/native/python.ts')).detectPython(),
-    containers: async (env) =>
-      (await import('./adapters/docker/engine/diagnose-engine.ts')).diagnoseEngine(env),
+    containers: async (env, directory) =>
+      (await import('./server/up/diagnose-containers.ts')).diagnoseContainers(env, directory),
     virtualMachines: async () =>
       (await import('./adapters/native/vm/diagnose-qemu.ts')).diagnoseQemu(),
     latency: async () =>

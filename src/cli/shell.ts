@@ -50,9 +50,12 @@ export interface Shell {
    */
   python(): Promise<{ readonly available: boolean; readonly detail: string }>;
   /**
-   * Finds the container engine that a node would use. `advice` says what to do if none is usable.
+   * Finds the container backend that a node would use. `advice` says what to do if none is usable.
    */
-  containers(env: Shell['env']): Promise<{ readonly finding: string; readonly advice?: string }>;
+  containers(
+    env: Shell['env'],
+    dataDirectory: string,
+  ): Promise<{ readonly finding: string; readonly advice?: string }>;
   /**
    * Finds the QEMU that a node run by this user would use. `advice` says what to do if something is
    * missing.

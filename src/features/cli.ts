@@ -1,6 +1,5 @@
 /** What features add to the command line. Their code loads only when a command needs it. */
 
-import { imageCli } from './images/cli/feature.ts';
 import type { ApiTransport } from '../cli/api/transport.ts';
 import type { CliFeature } from '../cli/feature.ts';
 import type { Manifest } from '../cli/manifest/parse-manifests.ts';
@@ -17,6 +16,7 @@ import { alertCli } from './alerts/cli/feature.ts';
 import { artifactCli } from './artifacts/cli/feature.ts';
 import { backupCli } from './backups/cli/feature.ts';
 import { debugCli } from './debug/cli/feature.ts';
+import { imageCli } from './images/cli/feature.ts';
 import type { TokenToInstall } from './install/cli/install-command.ts';
 import { microCloudCli } from './micro-clouds/cli/feature.ts';
 import { rebootCli } from './reboots/cli/feature.ts';

@@ -1,7 +1,8 @@
 /** The error codes that only one feature raises. */
-import { IMAGE_ERRORS } from './images/core/errors.ts';
+
 import { ARTIFACT_ERRORS } from './artifacts/core/errors.ts';
 import { BACKUP_ERRORS } from './backups/core/errors.ts';
+import { IMAGE_ERRORS } from './images/core/errors.ts';
 import { MICRO_CLOUD_ERRORS } from './micro-clouds/core/errors.ts';
 import { RECOVERY_ERRORS } from './recovery/core/errors.ts';
 

@@ -3,13 +3,13 @@
  * loads every file that this list imports, so each feature loads the rest on first use.
  */
 
-import { imagesOnNode } from './images/node/agent.ts';
 import type { NodeFeature } from '../server/worker/node-feature.ts';
 import { volumeMovesOnNode } from '../services/volume-moves/node/agent.ts';
 import { artifactsOnNode } from './artifacts/node/agent.ts';
 import { backupsOnNode } from './backups/node/agent.ts';
 import { copiesOnNode } from './backups/node/copies/agent.ts';
 import { debugOnNode } from './debug/node/agent.ts';
+import { imagesOnNode } from './images/node/agent.ts';
 import { microCloudsOnNode } from './micro-clouds/node/agent.ts';
 import { rebootsOnNode } from './reboots/node/agent.ts';
 import { tasksOnNode } from './tasks/node/agent.ts';

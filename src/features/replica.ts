@@ -3,7 +3,6 @@
  * builds on, and its routes appear in the OpenAPI document in this order.
  */
 
-import { imagesOnReplica } from './images/node/replica.ts';
 import type { ReplicaFeature } from '../server/orchestrator/replica-feature.ts';
 import { authorityOnReplica } from '../services/authority/node/replica.ts';
 import { enrolmentOnReplica } from '../services/enrolment/node/replica.ts';
@@ -14,6 +13,7 @@ import { copiesOnReplica } from './backups/node/copies/replica.ts';
 import { backupsOnReplica } from './backups/node/replica.ts';
 import { composeOnReplica } from './compose/node/replica.ts';
 import { debugOnReplica } from './debug/node/replica.ts';
+import { imagesOnReplica } from './images/node/replica.ts';
 import { installOnReplica } from './install/node/replica.ts';
 import { microCloudsOnReplica } from './micro-clouds/node/replica.ts';
 import { rebootsOnReplica } from './reboots/node/replica.ts';

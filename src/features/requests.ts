@@ -1,6 +1,5 @@
 /** The requests of features. */
 
-import { IMAGE_REQUESTS, type ImageTableRequest } from './images/core/requests.ts';
 import { AUTHORITY_REQUESTS, type AuthorityRequest } from '../services/authority/core/requests.ts';
 import { ENROLMENT_REQUESTS, type EnrolmentRequest } from '../services/enrolment/core/requests.ts';
 import {
@@ -10,6 +9,7 @@ import {
 import type { ObjectRequest } from './artifacts/core/requests.ts';
 import { OBJECT_REQUESTS } from './artifacts/core/requests.ts';
 import { type AccessVolumes, BACKUP_REQUESTS } from './backups/core/requests.ts';
+import { IMAGE_REQUESTS, type ImageTableRequest } from './images/core/requests.ts';
 import { INSTALL_REQUESTS, type PutInstallPackage } from './install/core/packages.ts';
 import type { MicroCloudRequest } from './micro-clouds/core/orchestrator/requests.ts';
 import { MICRO_CLOUD_REQUESTS } from './micro-clouds/core/orchestrator/requests.ts';

@@ -1,6 +1,5 @@
 /** The replicated state of features, and their responses to the queries of the kernel. */
 
-import { ImageTable, imageQueries } from './images/core/image-table.ts';
 import type { StateQueries } from '../core/orchestrator/state/queries.ts';
 import type { StatePartClass } from '../core/orchestrator/state/state.ts';
 import { applicationQueries } from '../services/applications/core/queries.ts';
@@ -12,6 +11,7 @@ import { AlertTable } from './alerts/core/alerts.ts';
 import { alertQueries } from './alerts/core/queries.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
 import { artifactQueries } from './artifacts/core/queries.ts';
+import { ImageTable, imageQueries } from './images/core/image-table.ts';
 import { InstallPackages, installQueries } from './install/core/packages.ts';
 import { Formations } from './micro-clouds/core/orchestrator/formations.ts';
 import { formationQueries } from './micro-clouds/core/orchestrator/queries.ts';

@@ -4,6 +4,7 @@ import { must } from '../../src/core/base/assert.ts';
 import { readSpec } from '../../src/core/model/spec/stored-spec.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
 import { serviceView } from '../../src/services/reconcile/core/service-views.ts';
+import { series } from '../rig/series.ts';
 import { Scenario } from './scenario.ts';
 
 const UNPINNED = { runtime: 'container', image: 'till:1' };
@@ -23,12 +24,15 @@ test('only the node with an engine gets what needs one, and others take another 
   expect(s.places('pulled')).toEqual(['c2/n2', 'c2/n2', 'c2/n2']);
 });
 
-describe.each([
-  { clusters: 0, replicas: 1 },
-  { clusters: 1, replicas: 1 },
-  { clusters: 1, replicas: 'per-node' },
-  { clusters: 2, replicas: 'per-site' },
-])('with $clusters sites and replicas: $replicas', ({ clusters, replicas }) => {
+describe.each(
+  [
+    { clusters: 1, replicas: 'per-site' },
+    { clusters: 0, replicas: 1 },
+    { clusters: 1, replicas: 1 },
+    { clusters: 1, replicas: 'per-node' },
+    { clusters: 2, replicas: 'per-site' },
+  ].slice(0, series(1, 5)),
+)('with $clusters sites and replicas: $replicas', ({ clusters, replicas }) => {
   test('a release that needs an engine leaves the running version alone', async () => {
     const s = await Scenario.boot({ clusters }, 1, 'container', (site) => site !== 'c2');
     const release = async (program: object, VERSION: string) => {

@@ -1,6 +1,5 @@
 /** The features of the API, over a MemoryBackend and a blob store in memory. */
 
-import { createImageApi, type ImageBackend } from '../../features/images/api/routes.ts';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { OrchestratorState } from '../../core/orchestrator/state/state.ts';
@@ -14,6 +13,7 @@ import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory
 import { createCopyApi } from '../../features/backups/api/copies/routes.ts';
 import { createBackupApi } from '../../features/backups/api/index.ts';
 import { createDebugApi } from '../../features/debug/api/index.ts';
+import { createImageApi, type ImageBackend } from '../../features/images/api/routes.ts';
 import { createInstallApi } from '../../features/install/api/index.ts';
 import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
 import { createRebootApi } from '../../features/reboots/api/index.ts';
@@ -41,7 +41,15 @@ export interface FeatureOptions {
   readonly upgrades?: Partial<UpgradeRouter>;
 }
 
-const NO_IMAGES: ImageBackend = { pinManifest: async (resource) => resource, list: async () => [], listFiles: async () => new Map(), assemble: fail, resolve: fail, download: fail, downloadFor: fail };
+const NO_IMAGES: ImageBackend = {
+  pinManifest: async (resource) => resource,
+  list: async () => [],
+  listFiles: async () => new Map(),
+  assemble: fail,
+  resolve: fail,
+  download: fail,
+  downloadFor: fail,
+};
 
 export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions = {}): ApiFeature[] {
   const { blobs = memoryBlobs(), clock = systemClock } = options;

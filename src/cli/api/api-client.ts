@@ -3,7 +3,6 @@
  * CodedError. Features build their own clients on the same `transport`.
  */
 
-import { limits } from '../../core/base/limits/limits.ts';
 import type * as z from 'zod/mini';
 import {
   type ApplyOutcome,
@@ -25,6 +24,7 @@ import {
   versionListSchema,
   volumeListSchema,
 } from '../../api/schemas.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import type { Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { encodeResource } from '../../core/kinds/registry.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -136,7 +136,8 @@ export class ApiClient {
     const body = { resources: resources.map(encodeResource) };
     // The orchestrator may have to wait for a registry.
     const waitMs = /"(?:image|source)":/.test(JSON.stringify(body)) ? limits.imageResolveMs : 0;
-    return accept(applyResponseSchema, await this.transport.json('POST', path, { body, waitMs })).items;
+    return accept(applyResponseSchema, await this.transport.json('POST', path, { body, waitMs }))
+      .items;
   }
 
   deleteService(name: string): Promise<ApplyOutcome> {

@@ -21,7 +21,7 @@ export async function checkMachine(
     ...(await Promise.all([
       checkDataDirectory(dataDir),
       checkDisk(dataDir),
-      checkContainers(shell),
+      checkContainers(shell, dataDir),
       checkPython(shell),
       checkVirtualMachines(shell),
       checkCgroups(),
@@ -86,8 +86,8 @@ async function nearestExisting(path: string): Promise<string> {
   }
 }
 
-async function checkContainers(shell: Shell): Promise<Check> {
-  const { advice, finding } = await shell.containers(shell.env);
+async function checkContainers(shell: Shell, dataDir: string): Promise<Check> {
+  const { advice, finding } = await shell.containers(shell.env, dataDir);
   return { name: 'containers', result: advice === undefined ? 'ok' : 'warn', finding, advice };
 }
 

@@ -31,21 +31,21 @@ export async function withPrepared<T>(
   flags: PreparationFlags,
   send: (prepared: readonly Manifest[]) => Promise<T>,
 ): Promise<T> {
-    const prepared: Manifest[] = [];
-    for (const manifest of manifests) {
-      if (!manifest.members) {
-        prepared.push(manifest);
-        continue;
-      }
-      const current = await readCurrent(context, manifest.resource.metadata.name);
-      const preparation = { ...context, flags, current };
-      const { resource, survey } = manifest;
-      await confirmRenames(
-        preparation,
-        survey ? { ...resource, spec: { resources: survey } } : resource,
-      );
-      prepared.push(manifest.localWork ? await completeProject(preparation, manifest) : manifest);
+  const prepared: Manifest[] = [];
+  for (const manifest of manifests) {
+    if (!manifest.members) {
+      prepared.push(manifest);
+      continue;
     }
+    const current = await readCurrent(context, manifest.resource.metadata.name);
+    const preparation = { ...context, flags, current };
+    const { resource, survey } = manifest;
+    await confirmRenames(
+      preparation,
+      survey ? { ...resource, spec: { resources: survey } } : resource,
+    );
+    prepared.push(manifest.localWork ? await completeProject(preparation, manifest) : manifest);
+  }
   return send(prepared);
 }
 

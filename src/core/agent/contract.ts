@@ -80,7 +80,12 @@ export type AgentInput =
       readonly failure: StagingFailure | null;
     }
   /** Progress of a slow start or download. `step`: the current step, such as `pulling busybox`. */
-  | { readonly type: 'instanceStartProgressed'; readonly id: string; readonly step: string; readonly isDownload?: true | undefined }
+  | {
+      readonly type: 'instanceStartProgressed';
+      readonly id: string;
+      readonly step: string;
+      readonly isDownload?: true | undefined;
+    }
   /**
    * `isNodeUnable` means that this node lacks something that the instance needs, so another node
    * might succeed.

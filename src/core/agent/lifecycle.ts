@@ -299,12 +299,18 @@ export class InstanceLifecycle {
    * Reports the current step of a slow start or download. After a failure, the failure reason is
    * kept instead, because it is more informative.
    */
-  startProgressed({ id, isDownload, step }: Extract<AgentInput, { type: 'instanceStartProgressed' }>, nowMs: number): void {
+  startProgressed(
+    { id, isDownload, step }: Extract<AgentInput, { type: 'instanceStartProgressed' }>,
+    nowMs: number,
+  ): void {
     const instance = this.#instances.get(id);
     const isPreparing = instance?.state === 'STARTING' || instance?.stage?.isDone === false;
     if (isDownload) {
       if (isPreparing) instance.reportDownload(step, nowMs);
-    } else if (instance?.state === 'STARTING' && (instance.report.reason === '' || instance.report.isDownloading))
+    } else if (
+      instance?.state === 'STARTING' &&
+      (instance.report.reason === '' || instance.report.isDownloading)
+    )
       instance.setState('STARTING', nowMs, { reason: step });
     else if (instance?.stage?.isDone === false && instance.failures === 0)
       instance.setState('SCHEDULED_NODE', nowMs, { reason: step });

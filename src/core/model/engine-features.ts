@@ -80,7 +80,6 @@ const SPEC_FEATURES: FeatureTable<Extract<ServiceSpec, { runtime: 'container' }>
   hostNetwork: 'portable',
   hostname: 'portable',
   image: 'portable',
-  imageArchive: 'portable',
   imageLogin: 'portable',
   imagePullPolicy: 'portable',
   init: 'portable',

@@ -107,7 +107,14 @@ export const namespaceRequirementsSchema = z.strictObject({
   nodeLabels: z.optional(labelsSchema),
   /** Public keys in PEM form, of which one must have signed each container image. */
   imageKeys: listOf(
-    z.string().check(z.regex(/^-----BEGIN PUBLIC KEY-----[\s\w+/=]{60,2000}-----END PUBLIC KEY-----\s{0,2}$/, 'expected the contents of cosign.pub')),
+    z
+      .string()
+      .check(
+        z.regex(
+          /^-----BEGIN PUBLIC KEY-----[\s\w+/=]{60,2000}-----END PUBLIC KEY-----\s{0,2}$/,
+          'expected the contents of cosign.pub',
+        ),
+      ),
   ),
 });
 export type NamespaceRequirements = z.output<typeof namespaceRequirementsSchema>;

@@ -80,7 +80,8 @@ export class InstanceRunner {
     const { id } = assignment;
     const startedMs = clock.nowMs();
     try {
-      const report: OnProgress = (step, isDownload) => onProgress({ type: 'instanceStartProgressed', id, step, isDownload });
+      const report: OnProgress = (step, isDownload) =>
+        onProgress({ type: 'instanceStartProgressed', id, step, isDownload });
       const downloads = await hooks.download(assignment, report);
       starts.begin(id);
       const started = await this.#start(assignment, endpoints, {

@@ -17,6 +17,10 @@ import { oidcSettingsSchema } from './oidc-settings.ts';
 export const ISOLATIONS = ['required', 'optional'] as const;
 export type IsolationMode = (typeof ISOLATIONS)[number];
 
+/** The values of `--containers`. */
+export const CONTAINER_BACKENDS = ['engine', 'builtin'] as const;
+export type ContainerBackend = (typeof CONTAINER_BACKENDS)[number];
+
 const profileSchema = z.object({
   /**
    * Tags this node's instances, to distinguish them from those of other nodes on the same machine.
@@ -103,6 +107,8 @@ const profileSchema = z.object({
   memory: z.optional(z.number()),
   /** Whether a service may run with the rights of tendril. */
   isolation: z.optional(z.enum(ISOLATIONS)),
+  /** Until the node has chosen a backend, it looks for an engine. */
+  containers: z.optional(z.enum(CONTAINER_BACKENDS)),
   /** Whether `tendril node shell` is allowed. By default, only without an `upgradeKey`. */
   shell: z.optional(z.boolean()),
   upgradeKey: z.optional(z.string().check(z.regex(UPGRADE_KEY_PATTERN))),

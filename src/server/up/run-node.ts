@@ -7,7 +7,7 @@ import type { Store } from '../../ports/store.ts';
 import type { InstanceHome, RunningAgent } from '../worker/agent.ts';
 import { startWorker } from '../worker/worker.ts';
 import { isAnyAddress, parseListen } from './listen.ts';
-import type { Profile } from './profile.ts';
+import type { ContainerBackend, Profile } from './profile.ts';
 import type { ProcessServices } from './up-feature.ts';
 
 export interface NodeComponents {
@@ -28,6 +28,7 @@ export interface NodeSettings {
   readonly software: string;
   readonly protocol: number;
   readonly services: ProcessServices;
+  readonly containers: ContainerBackend;
   readonly dockerHost: string | undefined;
   readonly certificateLifetimeMs: number | undefined;
   /** Called whenever the parent accepts the uplink, or refuses it as that of no member. */

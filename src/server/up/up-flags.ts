@@ -33,7 +33,12 @@ import { type DnsFlags, parseDnsFlags } from '../../services/self-organising/nod
 import { parsePublicUrl } from './listen.ts';
 import { type LogFlags, parseLogFlags } from './log-settings.ts';
 import { addOidcFlags, type OidcFlags } from './oidc-settings.ts';
-import { ISOLATIONS, type IsolationMode } from './profile.ts';
+import {
+  CONTAINER_BACKENDS,
+  type ContainerBackend,
+  ISOLATIONS,
+  type IsolationMode,
+} from './profile.ts';
 import { DEFAULT_LISTEN, type UpOptions } from './update-profile.ts';
 
 export interface UpFlags extends LogFlags, DnsFlags, OidcFlags {
@@ -65,6 +70,7 @@ export interface UpFlags extends LogFlags, DnsFlags, OidcFlags {
   readonly device?: string[];
   readonly cpu?: string;
   readonly memory?: string;
+  readonly containers?: string;
   readonly isolation?: string;
   readonly shell?: boolean;
   readonly upgradeKey?: string;
@@ -206,6 +212,10 @@ function addMachineFlags(command: Command): void {
       'devices for services, besides the detected ones (see docs/how-to/devices.md)',
     )
     .option(
+      '--containers <BACKEND>',
+      'engine, or builtin: without Docker or Podman (default: chosen once; see docs/how-to/container-backends.md)',
+    )
+    .option(
       '--isolation <MODE>',
       "required, or optional: services may run as tendril's user (default: required; see docs/explanations/security.md)",
     );
@@ -275,6 +285,9 @@ export function parseFlags(
     memory: ifGiven(flags.memory, (text) => amount(parseBytes, text, '--memory')),
     shell: flags.shell,
     upgradeKey: ifGiven(flags.upgradeKey, parseUpgradeKey),
+    containers: ifGiven(flags.containers, (text) =>
+      oneOf<ContainerBackend>(CONTAINER_BACKENDS, text, '--containers'),
+    ),
     isolation: ifGiven(flags.isolation, (text) =>
       oneOf<IsolationMode>(ISOLATIONS, text, '--isolation'),
     ),

@@ -2,6 +2,7 @@
  * `tendril up`: starts a node from its data directory and some options. Options are stored as
  * settings, so a restart needs none.
  */
+
 import { join } from 'node:path';
 import { openDataDirectory } from '../../adapters/file-store/data-directory.ts';
 import { FileStore } from '../../adapters/file-store/store.ts';
@@ -15,6 +16,7 @@ import {
   adoptNextIdentity,
   enrolWhileRefused,
 } from '../../services/enrolment/node/next-identity.ts';
+import { settleContainerBackend } from './container-backend.ts';
 import { restoreOwnDocuments, updateOwnSpares } from './own-documents.ts';
 import { type Profile, readProfile, writeProfile } from './profile.ts';
 import { type NodeParts, runNode } from './run-node.ts';
@@ -52,7 +54,7 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
     const clock = systemClock;
     const restored = [...directory.restored, ...(await restoreOwnDocuments(store))];
     const stored = await readProfile(store);
-    const profile =
+    const updated =
       stored === null && options.enrol !== undefined
         ? await (await import('../../services/enrolment/node/enrol.ts')).enrol(
             { ...context, store, clock },
@@ -60,7 +62,9 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
             options,
           )
         : await updateProfile({ store, clock }, options, stored);
-    const logger = context.loggerOf(profile.name);
+    const logger = context.loggerOf(updated.name);
+    const own = { ...options, directory: directory.path };
+    const profile = await settleContainerBackend({ store, clock, logger }, own, updated);
     for (const document of restored) warnOfRestored(logger, document);
     await updateOwnSpares(store);
     const problem = tokenProblem(options);
@@ -86,6 +90,7 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
           shell: profile.shell,
           upgradeKey: profile.upgradeKey,
         }),
+        containers: profile.containers ?? 'engine',
         dockerHost: options.dockerHost,
         certificateLifetimeMs: options.certificateLifetimeMs,
         onRefusalChanged: enrolWhileRefused({ ...context, store, clock }, options, profile),

@@ -72,6 +72,7 @@ export interface UpOptions extends OidcFlags {
   readonly cpu?: number | undefined;
   readonly memory?: number | undefined;
   readonly isolation?: IsolationMode | undefined;
+  readonly containers?: Profile['containers'];
   readonly shell?: boolean | undefined;
   readonly upgradeKey?: string | undefined;
   readonly certificateLifetimeMs?: number | undefined;
@@ -222,6 +223,8 @@ function mergeSettings(
     ...optional('cpu', options.cpu ?? stored?.cpu),
     ...optional('memory', options.memory ?? stored?.memory),
     ...optional('isolation', options.isolation ?? stored?.isolation),
+    // A later request needs the checks of `settleContainerBackend`.
+    ...optional('containers', (stored ?? options).containers),
     ...optional('shell', options.shell ?? stored?.shell),
     ...optional('upgradeKey', options.upgradeKey ?? stored?.upgradeKey),
   };

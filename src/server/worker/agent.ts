@@ -2,7 +2,6 @@
 
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
-import { ContainerRuntime } from '../../adapters/docker/container-runtime.ts';
 import { ImageCleaner } from '../../adapters/docker/images/image-cleaner.ts';
 import { PulledImages } from '../../adapters/docker/images/pulled-images.ts';
 import { FileNodeFiles } from '../../adapters/file-store/node-files.ts';
@@ -11,7 +10,6 @@ import { FileStartNotes } from '../../adapters/file-store/start-notes.ts';
 import { FileStore } from '../../adapters/file-store/store.ts';
 import { OsHostPorts } from '../../adapters/native/host-ports.ts';
 import { httpProbe } from '../../adapters/native/http-probe.ts';
-import { Listeners } from '../../adapters/native/linux/listeners.ts';
 import {
   createJavaScriptRuntime,
   createWasmRuntime,
@@ -26,7 +24,6 @@ import { OsDevices } from '../../adapters/os-meter/os-devices.ts';
 import { OsMeter } from '../../adapters/os-meter/os-meter.ts';
 import type { PositionFile } from '../../adapters/os-meter/position-file.ts';
 import { createHome, memoryFolders } from '../../adapters/shared/linux/memory-folders.ts';
-import { endProcesses } from '../../adapters/shared/linux/process-tree.ts';
 import { openText } from '../../adapters/tls/child-sealer.ts';
 import { TmpfsSecretFiles } from '../../adapters/tmpfs/secret-files.ts';
 import { withoutBrackets } from '../../core/base/urls.ts';
@@ -61,6 +58,7 @@ import { quietLogger } from '../quiet-logger.ts';
 import { systemRandom } from '../random.ts';
 import { allAddresses, ownAddress } from '../up/own-address.ts';
 import type { Profile } from '../up/profile.ts';
+import { type ContainerBackendSettings, createContainerRuntime } from './container-runtimes.ts';
 import type { NodeFeatures } from './node-feature.ts';
 import { NodeLogs } from './node-logs.ts';
 
@@ -90,16 +88,14 @@ export interface AgentComponents {
   readonly openConnections: OpenConnections;
 }
 
-export interface AgentSettings {
+export interface AgentSettings extends ContainerBackendSettings {
   readonly profile: Profile;
-  readonly machine: InstanceHome;
   readonly software: string;
   readonly protocol: number;
   /** The private key of this node. */
   readonly keyPem: () => string;
   /** Called whenever the node's address is checked, because the parent may move. */
   readonly parentHost: () => string;
-  readonly dockerHost: string | undefined;
   readonly onStreamRequest: (id: string) => void;
   readonly onFailure: (error: Error) => void;
 }
@@ -263,7 +259,7 @@ async function createDriver(
       devices: new OsDevices(profile.devices ?? []),
       createWorkloadDriver: (host) =>
         features.createWorkloadDriver(host, (home, createWasm) =>
-          createRuntimes({ clock, images }, { ...settings, machine: home }, createWasm),
+          createRuntimes({ clock, images }, settings, home, createWasm),
         ),
       contents: {
         store: new FileStore(join(directory, 'documents')),
@@ -276,6 +272,7 @@ async function createDriver(
       protocol,
       architecture: inventory.architecture,
       runtimes: detections.flatMap(({ available, name }) => (available ? name : [])),
+      lacksEngine: settings.containers === 'builtin',
       isUnisolated: detections.some(({ isUnisolated }) => isUnisolated),
       labels: labelsOf(profile, inventory),
       position: profile.position,
@@ -363,28 +360,23 @@ interface RuntimeComponents {
 function createRuntimes(
   { clock, images }: RuntimeComponents,
   settings: AgentSettings,
+  home = settings.machine,
   createWasm = createWasmRuntime,
 ): readonly Runtime[] {
-  const { profile, machine, dockerHost } = settings;
-  const { directory, uid: nodeUid } = machine;
+  const { profile } = settings;
+  const { directory, uid: nodeUid } = home;
   const volumes = join(directory, 'volumes');
   const native = { nodeUid, volumes, isIsolationOptional: profile.isolation === 'optional' };
-  const listeners = new Listeners(clock);
   return [
     createProcessRuntime({ clock }, { directory: join(directory, 'process'), ...native }),
     createPythonRuntime({ clock }, { directory: join(directory, 'python'), ...native }),
     createJavaScriptRuntime({ clock }, { directory: join(directory, 'javascript'), ...native }),
     createVmRuntime({ clock }, { directory: join(directory, 'vm'), ...native }),
     createWasm({ clock }, { directory: join(directory, 'wasm'), ...native }),
-    new ContainerRuntime(
-      {
-        clock,
-        images,
-        listeningPorts: (pid) => listeners.portsOf(pid),
-        endProcesses: (pid) => endProcesses(clock, pid),
-        listServers: () => listServers(settings),
-      },
-      { node: nodeUid, dockerHost },
+    createContainerRuntime(
+      { clock, images, listServers: () => listServers(settings) },
+      settings,
+      home,
     ),
   ];
 }

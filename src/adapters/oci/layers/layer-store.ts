@@ -192,7 +192,8 @@ export class LayerStore {
 
   /** Runs rm(1), which needs little memory for any number of files. */
   async #emptyScratch(): Promise<void> {
-    mkdirSync(this.#scratch, { recursive: true });
+    // Not recursive, so that a late cleanup does not recreate a deleted data directory.
+    if (!existsSync(this.#scratch)) mkdirSync(this.#scratch);
     const names = readdirSync(this.#scratch);
     if (names.length > 0)
       await run('rm', ['-rf', '--one-file-system', '--', ...names], { cwd: this.#scratch });

@@ -3,15 +3,15 @@
  * and other replicas authenticate with their certificates, and any replica serves them.
  */
 
-import { gunzipSync } from 'node:zlib';
-import { limits } from '../../../core/base/limits/limits.ts';
 import { Readable } from 'node:stream';
+import { gunzipSync } from 'node:zlib';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
 import { invalid, refusalError } from '../../../api/errors.ts';
 import { authenticatedPeer } from '../../../api/membership.ts';
 import { emptySchema } from '../../../api/schemas.ts';
 import { sendStream } from '../../../api/streams.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { ArtifactRouteComponents, BlobService } from './components.ts';

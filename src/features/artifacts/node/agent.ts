@@ -1,8 +1,9 @@
 /** Artifacts and objects on a node. Everything but the hooks is loaded on first use. */
-import type { ArtifactFiles } from './artifact-files.ts';
+
 import { join, relative } from 'node:path';
 import { InstanceSockets } from '../../../adapters/tmpfs/instance-sockets.ts';
 import type { NodeFeature, NodeHooks } from '../../../server/worker/node-feature.ts';
+import type { ArtifactFiles } from './artifact-files.ts';
 import { ArtifactLoader } from './artifact-loader.ts';
 import { ObjectCopies } from './object-copies.ts';
 import { type ObjectSocketSupport, ObjectSockets } from './object-sockets.ts';

@@ -20,7 +20,9 @@ export interface ArtifactPlacer {
 }
 
 /** `used` returns the blobs that must not be removed. */
-export type OpenArtifacts<Placer = ArtifactPlacer> = (used: () => Iterable<BlobReference>) => Promise<Placer>;
+export type OpenArtifacts<Placer = ArtifactPlacer> = (
+  used: () => Iterable<BlobReference>,
+) => Promise<Placer>;
 
 /** The part of an assignment that says which blobs it uses. */
 export interface ArtifactUser {

@@ -74,7 +74,10 @@ export class ChildReads {
   async mayRead(child: string, sha256: string): Promise<boolean> {
     const key = this.#grants.get(this.#grantOf(child, sha256));
     if (key === null) return true;
-    const blobs = [...assignedBlobs(this.#components.core.state, child), ...this.#assigned.flatMap((blobsOf) => blobsOf(child))];
+    const blobs = [
+      ...assignedBlobs(this.#components.core.state, child),
+      ...this.#assigned.flatMap((blobsOf) => blobsOf(child)),
+    ];
     if (blobs.some((blob) => blob.sha256 === sha256)) return true;
     const folders = blobs.filter(({ folder }) => folder);
     if (folders.some((folder) => this.#folders.get(folder.sha256)?.has(sha256))) return true;

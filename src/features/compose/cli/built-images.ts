@@ -1,7 +1,5 @@
 /** Builds the images of a project, and pushes them to the orchestrator. */
-import { LocalEngine } from '../../images/cli/local-engine.ts';
-import { pushArchive } from '../../images/cli/push.ts';
-import { runBuild } from './run-build.ts';
+
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
 import type { Preparation } from '../../../cli/manifest/prepare-applications.ts';
@@ -13,8 +11,11 @@ import { BUILT_IMAGE_PREFIX, isBuiltImage } from '../../../core/model/spec/conta
 import type { ChildView } from '../../../core/model/views/views.ts';
 import type { BuiltImage } from '../../../services/applications/core/project-additions.ts';
 import { siteKind } from '../../../services/sites/core/kind.ts';
+import { LocalEngine } from '../../images/cli/local-engine.ts';
+import { pushArchive } from '../../images/cli/push.ts';
 import type { ImageBuild } from '../core/builds.ts';
 import type { ComposeServiceSpec, ComposeWork, ProjectMembers } from './project-members.ts';
+import { runBuild } from './run-build.ts';
 
 export async function addImages(
   preparation: Preparation,
@@ -77,7 +78,11 @@ async function buildImage(
   const engine = await LocalEngine.find(shell);
   if (!engine) throw refusal(build, 'needs a running Docker or Podman on this machine');
   shell.stderr.write(`Building ${build.service} for ${printable(platform)}.\n`);
-  const facts = await runBuild(engine, shell, build, { folder: folder.path, platform, name: repository });
+  const facts = await runBuild(engine, shell, build, {
+    folder: folder.path,
+    platform,
+    name: repository,
+  });
   if (!facts) throw refusal(build, 'the build failed; see its output above');
   // An engine without BuildKit may ignore the platform.
   if (given === undefined && facts.architecture !== architecture)
@@ -88,7 +93,11 @@ async function buildImage(
   // The name follows from the contents, so an unchanged build restarts nothing.
   const image = `${repository}:${facts.digest.slice(0, 16)}`;
   if (image !== deployed?.image)
-    await pushArchive(preparation, { name: image, namespace: members.namespace }, engine.save(facts.id));
+    await pushArchive(
+      preparation,
+      { name: image, namespace: members.namespace },
+      engine.save(facts.id),
+    );
   return { image, architecture: [architecture] };
 }
 

@@ -1,7 +1,8 @@
 /** The members of a converted project, while the command line adds images and seeds to them. */
-import { namespaceOf } from '../../../core/base/namespaces.ts';
+
 import type { LocalFolder } from '../../../cli/manifest/manifest-source.ts';
 import type { Manifest } from '../../../cli/manifest/parse-manifests.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import { API_VERSION, type ServiceSpec } from '../../../core/model/spec/service.ts';
 import {

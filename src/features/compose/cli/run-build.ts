@@ -1,10 +1,11 @@
 /** Builds images with the command line of Docker or Podman on the user's machine. */
-import type { LocalEngine } from '../../images/cli/local-engine.ts';
+
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import * as z from 'zod/mini';
 import type { Shell } from '../../../cli/shell.ts';
+import type { LocalEngine } from '../../images/cli/local-engine.ts';
 import type { ImageBuild } from '../core/builds.ts';
 
 const inspectionSchema = z.tuple([
@@ -32,7 +33,12 @@ interface ImageFacts {
 }
 
 /** Shows the engine's output on standard error. Returns null if the build fails. */
-export async function runBuild(engine: LocalEngine, { stderr }: Shell, build: ImageBuild, target: BuildTarget): Promise<ImageFacts | null> {
+export async function runBuild(
+  engine: LocalEngine,
+  { stderr }: Shell,
+  build: ImageBuild,
+  target: BuildTarget,
+): Promise<ImageFacts | null> {
   const input = 'text' in build.dockerfile ? build.dockerfile.text : '';
   const { child, succeeded } = engine.start(['build', ...wordsOf(build, target)], input);
   for (const output of [child.stdout, child.stderr]) output.pipe(stderr, { end: false });

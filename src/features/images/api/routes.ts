@@ -19,7 +19,21 @@ import type { BlobService } from '../../artifacts/api/components.ts';
 import { listImageFiles } from '../core/contents.ts';
 import type { ResolvedImage } from '../core/image-table.ts';
 import { mayNameImage } from '../core/pin-specs.ts';
-import { type DownloadStatus, downloadStatusSchema, type ImageKey, type ImagePull, type ImagePush, type ImageView, imageKeySchema, imageNameSchema, imagePullSchema, imagePushSchema, imageViewSchema, missingFilesSchema, pulledImageSchema } from '../core/schema.ts';
+import {
+  type DownloadStatus,
+  downloadStatusSchema,
+  type ImageKey,
+  type ImagePull,
+  type ImagePush,
+  type ImageView,
+  imageKeySchema,
+  imageNameSchema,
+  imagePullSchema,
+  imagePushSchema,
+  imageViewSchema,
+  missingFilesSchema,
+  pulledImageSchema,
+} from '../core/schema.ts';
 
 /** All methods reject with a `CodedError`. */
 export interface ImageBackend {
@@ -31,7 +45,9 @@ export interface ImageBackend {
   /** Makes an image of uploaded files. The caller records it. */
   assemble(push: ImagePush): Promise<ResolvedImage>;
   /** Resolves a name in its registry. The caller records the image if it `isNew`. */
-  resolve(pull: ImagePull): Promise<{ image: ResolvedImage; isNew: boolean; architectures: string[] }>;
+  resolve(
+    pull: ImagePull,
+  ): Promise<{ image: ResolvedImage; isNew: boolean; architectures: string[] }>;
   /** Starts to download an image of this orchestrator, and waits briefly for the outcome. */
   download(key: ImageKey): Promise<DownloadStatus>;
   /** Like `download`, for any image that is assigned to the child. */
@@ -133,7 +149,9 @@ function pushRoutes(api: Api, { access, load }: ImageApiComponents): void {
       },
       config: { permission },
     },
-    async ({ backend, body }) => ({ missing: (await findMissing(backend, body)).map(({ sha256 }) => sha256) }),
+    async ({ backend, body }) => ({
+      missing: (await findMissing(backend, body)).map(({ sha256 }) => sha256),
+    }),
   );
 
   api.post(
@@ -146,7 +164,10 @@ function pushRoutes(api: Api, { access, load }: ImageApiComponents): void {
         body: imagePushSchema,
         response: { 200: outcomeSchema },
       },
-      config: { permission, errors: ['artifact_missing', 'image_invalid', 'limit_reached', 'quota_exceeded'] },
+      config: {
+        permission,
+        errors: ['artifact_missing', 'image_invalid', 'limit_reached', 'quota_exceeded'],
+      },
     },
     async (request) => {
       const { backend, body } = request;
@@ -177,7 +198,13 @@ function pullRoutes(api: Api, { access, blobs, load }: ImageApiComponents): void
       },
       config: {
         permission,
-        errors: ['image_invalid', 'image_not_found', 'image_refused', 'image_unavailable', 'image_unsigned'],
+        errors: [
+          'image_invalid',
+          'image_not_found',
+          'image_refused',
+          'image_unavailable',
+          'image_unsigned',
+        ],
       },
     },
     async (request) => {
@@ -194,7 +221,8 @@ function pullRoutes(api: Api, { access, blobs, load }: ImageApiComponents): void
       schema: {
         operationId: 'downloadImage',
         summary: 'Makes the orchestrator download an image, and returns its progress or its files',
-        description: 'Waits for up to three seconds. Afterwards, the user may read the files as blobs.',
+        description:
+          'Waits for up to three seconds. Afterwards, the user may read the files as blobs.',
         tags,
         body: imageKeySchema,
         response: { 200: downloadStatusSchema },
@@ -227,6 +255,7 @@ function childRoute(api: Api, { admission }: RouteContext, { blobs, load }: Imag
       },
       config: { access: 'certificate', errors: ['certificate_refused', 'not_a_member'] },
     },
-    async (request) => (await load()).downloadFor(authenticatedPeer(request, admission).name, request.body),
+    async (request) =>
+      (await load()).downloadFor(authenticatedPeer(request, admission).name, request.body),
   );
 }

@@ -8,7 +8,13 @@ import { HintedError } from '../../../cli/hinted-error.ts';
 import { manifestsOf } from '../../../cli/manifest/command-manifests.ts';
 import type { Manifest } from '../../../cli/manifest/parse-manifests.ts';
 import { type PreparationFlags, withPrepared } from '../../../cli/manifest/prepare-applications.ts';
-import { addExamples, addUpdateWaitOptions, FILES, fileOption, type UpdateWaitFlags } from '../../../cli/options.ts';
+import {
+  addExamples,
+  addUpdateWaitOptions,
+  FILES,
+  fileOption,
+  type UpdateWaitFlags,
+} from '../../../cli/options.ts';
 import { readableBytes } from '../../../cli/output/amounts.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { canonicalArchitecture } from '../../../core/capacity/architecture.ts';
@@ -25,7 +31,9 @@ interface CreateFlags extends PreparationFlags {
 export function register(program: Command, shell: Shell): void {
   const group = program
     .command('bundle')
-    .description('Carries an application and its images to a site on a USB stick or in a disk image.');
+    .description(
+      'Carries an application and its images to a site on a USB stick or in a disk image.',
+    );
   for (const add of [registerCreate, registerApply, registerLoad]) add(group, shell);
 }
 
@@ -35,7 +43,11 @@ function registerCreate(group: Command, shell: Shell): void {
     .description('Writes manifests or a Compose project to one file, with all images and files.')
     .argument('<file>', 'the bundle to write')
     .requiredOption('-f, --filename <file>', FILES, fileOption)
-    .option('--architecture <name>', 'such as arm64; can be repeated (default: as the known nodes)', fileOption)
+    .option(
+      '--architecture <name>',
+      'such as arm64; can be repeated (default: as the known nodes)',
+      fileOption,
+    )
     .option('-p, --project-name <name>', 'Compose: name of the application')
     .option('--profile <name>', 'Compose: activate this profile; can be repeated', fileOption)
     .option('--no-build', 'Compose: pull named images, and keep the others as they are')
@@ -47,7 +59,8 @@ function registerCreate(group: Command, shell: Shell): void {
       await withClient(shell, command, (client) =>
         withPrepared({ client, command, shell }, manifests, flags, async (prepared) => {
           const writer = new BundleWriter({ client, command, shell });
-          for (const one of prepared) await writer.add(one, flags.architecture?.map(canonicalArchitecture));
+          for (const one of prepared)
+            await writer.add(one, flags.architecture?.map(canonicalArchitecture));
           const bytes = await writer.write(resolve(shell.cwd, file));
           shell.stdout.write(`Wrote ${file} (${readableBytes(bytes)}).\n`);
           for (const { name } of writer.images) shell.stdout.write(`  image/${name}\n`);
@@ -64,26 +77,33 @@ function registerApply(group: Command, shell: Shell): void {
     .description('Loads the images of a bundle and applies its manifests. Needs no uplink.')
     .argument('<file>', 'the bundle; - for standard input')
     .option('-y, --yes', 'answer yes to all questions about volumes');
-  addExamples(addUpdateWaitOptions(apply, 'all services are running'), 'tendril bundle apply /media/usb/shop.bundle --wait').action(
-    (file: string, flags: PreparationFlags & UpdateWaitFlags, command: Command) =>
-      withClient(shell, command, async (client) => {
-        const context = { client, command, shell };
-        const manifests = await loadBundle(context, file);
-        for (const manifest of manifests) await refuseSecondCopy(context, manifest);
-        await withPrepared(context, manifests, flags, (prepared) => applyAndWait(context, prepared, { ...flags, output: 'text' }));
-      }),
+  addExamples(
+    addUpdateWaitOptions(apply, 'all services are running'),
+    'tendril bundle apply /media/usb/shop.bundle --wait',
+  ).action((file: string, flags: PreparationFlags & UpdateWaitFlags, command: Command) =>
+    withClient(shell, command, async (client) => {
+      const context = { client, command, shell };
+      const manifests = await loadBundle(context, file);
+      for (const manifest of manifests) await refuseSecondCopy(context, manifest);
+      await withPrepared(context, manifests, flags, (prepared) =>
+        applyAndWait(context, prepared, { ...flags, output: 'text' }),
+      );
+    }),
   );
 }
 
 function registerLoad(group: Command, shell: Shell): void {
   const load = group
     .command('load')
-    .description('Loads only the images of a bundle, so that the site need not download them for a release.')
+    .description(
+      'Loads only the images of a bundle, so that the site need not download them for a release.',
+    )
     .argument('<file>', 'the bundle; - for standard input');
-  addExamples(load, 'tendril bundle load /media/usb/shop.bundle').action((file: string, _flags: unknown, command: Command) =>
-    withClient(shell, command, async (client) => {
-      await loadBundle({ client, command, shell }, file);
-    }),
+  addExamples(load, 'tendril bundle load /media/usb/shop.bundle').action(
+    (file: string, _flags: unknown, command: Command) =>
+      withClient(shell, command, async (client) => {
+        await loadBundle({ client, command, shell }, file);
+      }),
   );
 }
 

@@ -11,7 +11,12 @@ import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { encodeResource } from '../../../core/kinds/registry.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { type BlobReference, blobOf, type FileBlob, readFolder } from '../../../core/model/spec/artifact.ts';
+import {
+  type BlobReference,
+  blobOf,
+  type FileBlob,
+  readFolder,
+} from '../../../core/model/spec/artifact.ts';
 import { type TarEntry, writeTar } from '../../../formats/tar.ts';
 import { BlobClient } from '../../artifacts/cli/blob-client.ts';
 import { originsOf } from '../../artifacts/cli/sources.ts';
@@ -45,11 +50,19 @@ export class BundleWriter {
   async add(manifest: Manifest, architectures: readonly string[] | undefined): Promise<void> {
     const { resource } = manifest;
     if (manifest.survey)
-      throw new CodedError('invalid_request', 'a bundle is for one site; remove x-tendril.perSite, and set the variables in .env');
+      throw new CodedError(
+        'invalid_request',
+        'a bundle is for one site; remove x-tendril.perSite, and set the variables in .env',
+      );
     const namespace = namespaceOf(resource.metadata.name);
     const pulls: ImagePull[] = [];
     await pinResource(resource, async ({ image, imageLogin }) => {
-      pulls.push({ namespace, name: normaliseImage(image), login: imageLogin && shortName(imageLogin), ifMissing: true });
+      pulls.push({
+        namespace,
+        name: normaliseImage(image),
+        login: imageLogin && shortName(imageLogin),
+        ifMissing: true,
+      });
       return undefined;
     });
     for (const pull of pulls) await this.#addImage(pull, architectures);
@@ -69,13 +82,21 @@ export class BundleWriter {
       return file.bytesWritten;
     } catch (error) {
       await rm(draft, { force: true }).catch(() => undefined);
-      if (error instanceof CodedError || !(error instanceof Error) || !('syscall' in error)) throw error;
+      if (error instanceof CodedError || !(error instanceof Error) || !('syscall' in error))
+        throw error;
       throw new CodedError('invalid_request', `${path} cannot be written (${error.message})`);
     }
   }
 
   async *#entries(): AsyncGenerator<TarEntry> {
-    const header = { kind: 'file', mode: 0o600, uid: 0, gid: 0, modifiedMs: 0, target: '' } as const;
+    const header = {
+      kind: 'file',
+      mode: 0o600,
+      uid: 0,
+      gid: 0,
+      modifiedMs: 0,
+      target: '',
+    } as const;
     const resources = this.#resources.map(encodeResource);
     const index = Buffer.from(JSON.stringify({ format: 1, images: this.images, resources }));
     yield { ...header, path: BUNDLE_INDEX, bytes: index.length, content: [index] };
@@ -92,9 +113,13 @@ export class BundleWriter {
     const platforms = new Map<string, ImagePush['platforms'][number]>();
     for (const architecture of wanted ?? architectures) {
       const contents = await images.download({ namespace, digest, architecture }, shell);
-      platforms.set(contents.sha256, withoutPaths(readImageFiles(await this.#addStoredFiles(contents))));
+      platforms.set(
+        contents.sha256,
+        withoutPaths(readImageFiles(await this.#addStoredFiles(contents))),
+      );
     }
-    if (platforms.size === 0) throw new CodedError('invalid_request', `no known node can run ${name}; add --architecture`);
+    if (platforms.size === 0)
+      throw new CodedError('invalid_request', `no known node can run ${name}; add --architecture`);
     this.images.push({ namespace, name, platforms: [...platforms.values()] });
   }
 
@@ -120,7 +145,10 @@ export class BundleWriter {
   }
 
   #addStored(file: FileBlob): void {
-    this.#files.set(file.sha256, { bytes: file.bytes, read: () => this.#blobs.read(blobOf(file), 0) });
+    this.#files.set(file.sha256, {
+      bytes: file.bytes,
+      read: () => this.#blobs.read(blobOf(file), 0),
+    });
   }
 }
 
@@ -129,8 +157,15 @@ function withoutRegistry(spec: unknown): unknown {
   const { imageLogin: _, imagePullPolicy: __, ...fields } = Object(spec);
   const { directPull, image, resources, variants } = fields;
   if (Array.isArray(resources))
-    return { ...fields, resources: resources.map((one) => ({ ...one, spec: withoutRegistry(one.spec) })) };
+    return {
+      ...fields,
+      resources: resources.map((one) => ({ ...one, spec: withoutRegistry(one.spec) })),
+    };
   if (variants) return { ...fields, variants: variants.map(withoutRegistry) };
-  if (directPull) throw new CodedError('invalid_request', `${image} has directPull, so an offline site cannot start it`);
+  if (directPull)
+    throw new CodedError(
+      'invalid_request',
+      `${image} has directPull, so an offline site cannot start it`,
+    );
   return fields;
 }

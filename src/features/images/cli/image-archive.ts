@@ -11,11 +11,20 @@ import { readTar, segmentsOf } from '../../../formats/tar.ts';
 import type { ImageFile, LocalImage } from '../../../ports/local-image.ts';
 import { imageLimits } from '../core/limits.ts';
 import { hashOfDigest, normaliseImage } from '../core/names.ts';
-import { indexOrManifestSchema, listPlatforms, ociIndexSchema, parseDocument } from '../core/oci.ts';
+import {
+  indexOrManifestSchema,
+  listPlatforms,
+  ociIndexSchema,
+  parseDocument,
+} from '../core/oci.ts';
 import { decompress } from '../formats/layer.ts';
 
 const dockerManifestSchema = z.array(
-  z.object({ Config: z.string(), RepoTags: z.nullish(z.array(z.string())), Layers: z.array(z.string()) }),
+  z.object({
+    Config: z.string(),
+    RepoTags: z.nullish(z.array(z.string())),
+    Layers: z.array(z.string()),
+  }),
 );
 
 /** Indexes may refer to each other, and nothing here verifies their digests. */
@@ -34,10 +43,14 @@ export class ImageArchive {
     try {
       for await (const entry of readTar(decompress(source, 'the archive'))) {
         const name = segmentsOf(entry.path).join('/');
-        if (entry.kind === 'symlink') archive.#links.set(name, posix.join(name, '..', entry.target));
+        if (entry.kind === 'symlink')
+          archive.#links.set(name, posix.join(name, '..', entry.target));
         if (entry.kind !== 'file') continue;
         const path = join(folder, String(count++));
-        await pipeline(guard.withoutTokens('the image', decompress(entry.content, name)), createWriteStream(path));
+        await pipeline(
+          guard.withoutTokens('the image', decompress(entry.content, name)),
+          createWriteStream(path),
+        );
         archive.#files.set(name, { ...(await hashOf(path)), path });
       }
     } catch (error) {
@@ -55,7 +68,9 @@ export class ImageArchive {
       return [{ config: this.#find(Config), layers: Layers.map((path) => this.#find(path)) }];
     }
     const { manifests } = await this.#read(ociIndexSchema, 'index.json');
-    const { digest } = choose(manifests, name, ({ annotations = {} }) => Object.values(annotations));
+    const { digest } = choose(manifests, name, ({ annotations = {} }) =>
+      Object.values(annotations),
+    );
     return this.#readManifest(digest, INDEX_DEPTH);
   }
 
@@ -66,14 +81,20 @@ export class ImageArchive {
       return [{ config: this.#find(pathOfBlob(document.config.digest)), layers }];
     }
     // An engine saves the whole index, but only the platforms that it has pulled.
-    const saved = listPlatforms(document.manifests.filter((one) => this.#files.has(pathOfBlob(one.digest))));
-    if (saved.length === 0 || depth === 0) throw new CodedError('image_invalid', 'the archive has no image for Linux');
-    return (await Promise.all(saved.map(({ manifest }) => this.#readManifest(manifest, depth - 1)))).flat();
+    const saved = listPlatforms(
+      document.manifests.filter((one) => this.#files.has(pathOfBlob(one.digest))),
+    );
+    if (saved.length === 0 || depth === 0)
+      throw new CodedError('image_invalid', 'the archive has no image for Linux');
+    return (
+      await Promise.all(saved.map(({ manifest }) => this.#readManifest(manifest, depth - 1)))
+    ).flat();
   }
 
   async #read<Schema extends z.core.$ZodType>(schema: Schema, name: string) {
     const { bytes, path } = this.#find(name);
-    if (bytes > imageLimits.imageDocumentBytes) throw new CodedError('image_invalid', `${name} is too large`);
+    if (bytes > imageLimits.imageDocumentBytes)
+      throw new CodedError('image_invalid', `${name} is too large`);
     return parseDocument(schema, await readFile(path, 'utf8'), name);
   }
 
@@ -88,11 +109,19 @@ function pathOfBlob(digest: string): string {
   return `blobs/sha256/${hashOfDigest(digest)}`;
 }
 
-function choose<Image>(images: readonly Image[], name: string, namesOf: (image: Image) => readonly string[]): Image {
+function choose<Image>(
+  images: readonly Image[],
+  name: string,
+  namesOf: (image: Image) => readonly string[],
+): Image {
   // Podman puts `localhost/` before the names of local images.
   const wanted = [name, `localhost/${name}`].map(normaliseImage);
-  const isNamed = (image: Image) => namesOf(image).some((one) => wanted.includes(normaliseImage(one)));
+  const isNamed = (image: Image) =>
+    namesOf(image).some((one) => wanted.includes(normaliseImage(one)));
   const found = images.length === 1 ? images[0] : images.find(isNamed);
   if (found) return found;
-  throw new CodedError('image_invalid', `the archive has ${images.length} images, and none is named ${name}`);
+  throw new CodedError(
+    'image_invalid',
+    `the archive has ${images.length} images, and none is named ${name}`,
+  );
 }

@@ -6,7 +6,15 @@ import { showProgress } from '../../../cli/output/progress.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
-import { downloadStatusSchema, type ImageKey, type ImagePull, type ImagePush, imageViewSchema, missingFilesSchema, pulledImageSchema } from '../core/schema.ts';
+import {
+  downloadStatusSchema,
+  type ImageKey,
+  type ImagePull,
+  type ImagePush,
+  imageViewSchema,
+  missingFilesSchema,
+  pulledImageSchema,
+} from '../core/schema.ts';
 import { untilStored } from '../core/until-stored.ts';
 
 export class ImageClient {
@@ -49,6 +57,9 @@ export class ImageClient {
   }
 
   #post(path: string, body: object): Promise<unknown> {
-    return this.#transport.json('POST', `/v1/images${path}`, { body, waitMs: limits.imageResolveMs });
+    return this.#transport.json('POST', `/v1/images${path}`, {
+      body,
+      waitMs: limits.imageResolveMs,
+    });
   }
 }

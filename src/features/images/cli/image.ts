@@ -28,18 +28,24 @@ function parseName(text: string): string {
 function registerPush(group: Command, shell: Shell): void {
   const push = group
     .command('push')
-    .description('Uploads an image from Docker, Podman or an archive, without a registry. Services get it with the next apply.')
+    .description(
+      'Uploads an image from Docker, Podman or an archive, without a registry. Services get it with the next apply.',
+    )
     .argument('<image>', 'name and tag, as services will write them', parseName)
     .option('--archive <file>', 'output of docker save, or an OCI archive; - for standard input');
-  addExamples(push, 'tendril image push till:2', 'tendril image push till:2 --archive till.tar').action(
-    (name: string, { archive }: { readonly archive?: string }, command: Command) =>
-      withClient(shell, command, async (client) => {
-        const source = archive === undefined ? await saveLocalImage(shell, name) : readArgument(shell, archive);
-        const target = { name, namespace: client.transport.namespace };
-        const { effect, sentBytes } = await pushArchive({ client, command, shell }, target, source);
-        const amount = sentBytes > 0 ? ` (${readableBytes(sentBytes)} new)` : '';
-        shell.stdout.write(`image/${name} ${effect}${amount}\n`);
-      }),
+  addExamples(
+    push,
+    'tendril image push till:2',
+    'tendril image push till:2 --archive till.tar',
+  ).action((name: string, { archive }: { readonly archive?: string }, command: Command) =>
+    withClient(shell, command, async (client) => {
+      const source =
+        archive === undefined ? await saveLocalImage(shell, name) : readArgument(shell, archive);
+      const target = { name, namespace: client.transport.namespace };
+      const { effect, sentBytes } = await pushArchive({ client, command, shell }, target, source);
+      const amount = sentBytes > 0 ? ` (${readableBytes(sentBytes)} new)` : '';
+      shell.stdout.write(`image/${name} ${effect}${amount}\n`);
+    }),
   );
 }
 
@@ -47,13 +53,20 @@ async function saveLocalImage(shell: Shell, name: string) {
   const engine = await LocalEngine.find(shell, ['image', 'inspect', name]);
   if (engine) return engine.save(name);
   const hint = 'Build or pull the image first, or pass a file with --archive.';
-  throw new HintedError('image_not_found', `neither Docker nor Podman on this machine has ${name}`, [], hint);
+  throw new HintedError(
+    'image_not_found',
+    `neither Docker nor Podman on this machine has ${name}`,
+    [],
+    hint,
+  );
 }
 
 function registerPull(group: Command, shell: Shell): void {
   const pull = group
     .command('pull')
-    .description('Makes the orchestrator fetch the current image of a tag from its registry. Services get it with the next apply.')
+    .description(
+      'Makes the orchestrator fetch the current image of a tag from its registry. Services get it with the next apply.',
+    )
     .argument('<image>', 'name and tag', parseName)
     .option('--login <secret>', 'secret with the username and password for the registry');
   addExamples(pull, 'tendril image pull postgres:16').action(
@@ -61,17 +74,26 @@ function registerPull(group: Command, shell: Shell): void {
       withClient(shell, command, async ({ transport }) => {
         const { namespace } = transport;
         const images = new ImageClient(transport);
-        const { architectures, digest } = await images.pull({ namespace, name, login, ifMissing: false });
-        for (const architecture of architectures) await images.download({ namespace, digest, architecture }, shell);
+        const { architectures, digest } = await images.pull({
+          namespace,
+          name,
+          login,
+          ifMissing: false,
+        });
+        for (const architecture of architectures)
+          await images.download({ namespace, digest, architecture }, shell);
         shell.stdout.write(`image/${name} is ${shortenDigest(digest)}\n`);
       }),
   );
 }
 
 function registerList(group: Command, shell: Shell): void {
-  const list = addOutputOption(group.command('ls').alias('list')).description('Lists images, and the sites and nodes that run them.');
-  addExamples(list, 'tendril image ls', 'tendril --site ulm image ls').action((flags: GetFlags, command: Command) =>
-    withClient(shell, command, (client) => show(shell, client, 'image', [], flags)),
+  const list = addOutputOption(group.command('ls').alias('list')).description(
+    'Lists images, and the sites and nodes that run them.',
+  );
+  addExamples(list, 'tendril image ls', 'tendril --site ulm image ls').action(
+    (flags: GetFlags, command: Command) =>
+      withClient(shell, command, (client) => show(shell, client, 'image', [], flags)),
   );
 }
 
@@ -80,12 +102,13 @@ function registerRemove(group: Command, shell: Shell): void {
     .command('rm')
     .description('Deletes images that no service needs to run or to roll back.')
     .argument('<images...>', 'names or digests, as image ls shows them');
-  addExamples(remove, 'tendril image rm till:1').action((names: string[], _flags: unknown, command: Command) =>
-    withClient(shell, command, async ({ transport }) => {
-      for (const name of names) {
-        await new ImageClient(transport).delete(name);
-        shell.stdout.write(`image/${name} deleted\n`);
-      }
-    }),
+  addExamples(remove, 'tendril image rm till:1').action(
+    (names: string[], _flags: unknown, command: Command) =>
+      withClient(shell, command, async ({ transport }) => {
+        for (const name of names) {
+          await new ImageClient(transport).delete(name);
+          shell.stdout.write(`image/${name} deleted\n`);
+        }
+      }),
   );
 }

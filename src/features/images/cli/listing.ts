@@ -26,7 +26,11 @@ export const listing: KindListing<ImageView> = {
     { head: 'DIGEST', value: ({ digest }) => shortenDigest(digest) },
     { head: 'SIZE', value: ({ stored: [first] }) => (first ? { bytes: first.bytes } : '') },
     { head: 'FROM', wide: true, value: ({ origin }) => origin },
-    { head: 'ARCH', wide: true, value: ({ stored }) => stored.map((one) => one.architecture).join() },
+    {
+      head: 'ARCH',
+      wide: true,
+      value: ({ stored }) => stored.map((one) => one.architecture).join(),
+    },
     { head: 'USED BY', wide: true, value: ({ usedBy }) => usedBy.join(', ') },
     { head: 'WHERE', value: describePlaces },
   ],
@@ -34,7 +38,9 @@ export const listing: KindListing<ImageView> = {
   namespace: ({ namespace }) => namespace,
   all: ({ transport }) => new ImageClient(transport).list(),
   async one({ transport }, name) {
-    const all = (await new ImageClient(transport).list()).filter(({ namespace }) => namespace === transport.namespace);
+    const all = (await new ImageClient(transport).list()).filter(
+      ({ namespace }) => namespace === transport.namespace,
+    );
     const image =
       all.find(({ tags }) => tags.includes(normaliseImage(name))) ??
       all.find((one) => [one.name, one.digest, shortenDigest(one.digest)].includes(name));
@@ -43,7 +49,9 @@ export const listing: KindListing<ImageView> = {
   },
   describe(image) {
     const stored = image.stored.map((one) => `${one.architecture} (${readableBytes(one.bytes)})`);
-    const places = image.places.map(({ name, reason, state }) => `${`${name}  ${state}  ${reason}`.trim()}\n`);
+    const places = image.places.map(
+      ({ name, reason, state }) => `${`${name}  ${state}  ${reason}`.trim()}\n`,
+    );
     const fields = formatFields([
       ['Image', describeName(image)],
       ['Digest', image.digest],
@@ -51,6 +59,8 @@ export const listing: KindListing<ImageView> = {
       ['Stored', stored.join(', ') || 'not downloaded yet'],
       ['Used by', image.usedBy.join(', ')],
     ]);
-    return fields + (places.length > 0 ? section('Sites and nodes', printable(places.join(''))) : '');
+    return (
+      fields + (places.length > 0 ? section('Sites and nodes', printable(places.join(''))) : '')
+    );
   },
 };

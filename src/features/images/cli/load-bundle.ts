@@ -21,17 +21,25 @@ import { readArgument } from './read-file.ts';
 const DAMAGE = ['artifact_damaged', 'image_invalid', 'runtime_failed'];
 
 /** Pushes the bundle's images, and returns its manifests. A damaged bundle changes nothing. */
-export async function loadBundle({ client: { transport }, shell }: HookContext, file: string): Promise<Manifest[]> {
+export async function loadBundle(
+  { client: { transport }, shell }: HookContext,
+  file: string,
+): Promise<Manifest[]> {
   try {
     const entries = readTar(decompress(readArgument(shell, file), 'decompressing'));
     const { value: first } = await entries.next();
-    if (first?.path !== BUNDLE_INDEX || first.bytes > imageLimits.imageDocumentBytes) throw damaged(`no ${BUNDLE_INDEX}`);
-    const { images, resources } = parseDocument(bundleIndexSchema, await text(first.content), BUNDLE_INDEX);
+    if (first?.path !== BUNDLE_INDEX || first.bytes > imageLimits.imageDocumentBytes)
+      throw damaged(`no ${BUNDLE_INDEX}`);
+    const { images, resources } = parseDocument(
+      bundleIndexSchema,
+      await text(first.content),
+      BUNDLE_INDEX,
+    );
     const manifests = resources.map((one) => {
       const kind = kindNamed(one.kind);
       if (!kind) throw damaged(`unknown kind ${one.kind}`);
       const resource = parseDocument(kind.schema, JSON.stringify(one), one.kind);
- return { resource, file, line: 1, members: one.kind === 'Application' ? [] : undefined };
+      return { resource, file, line: 1, members: one.kind === 'Application' ? [] : undefined };
     });
     for await (const entry of entries) await upload(new BlobClient(transport), entry);
     for (const image of images) {
@@ -42,18 +50,30 @@ export async function loadBundle({ client: { transport }, shell }: HookContext, 
   } catch (error) {
     if (!(error instanceof CodedError) || !DAMAGE.includes(error.code)) throw error;
     const what = `${file} is not an intact bundle (${withoutTitle(error.code, error.message)})`;
-    throw new HintedError('invalid_request', what, [], 'Copy the file again, or recreate it with tendril bundle create.');
+    throw new HintedError(
+      'invalid_request',
+      what,
+      [],
+      'Copy the file again, or recreate it with tendril bundle create.',
+    );
   }
 }
 
 async function upload(client: BlobClient, { bytes, content, path }: TarEntry): Promise<void> {
   const blob = blobOf({ sha256: path.slice(BUNDLE_BLOBS.length), bytes });
   if (!HASH_PATTERN.test(blob.sha256)) throw damaged(`unexpected entry ${path}`);
-  const reader = new ChunkReader(content as AsyncIterable<Uint8Array>, () => damaged(`${path} is incomplete`));
+  const reader = new ChunkReader(content as AsyncIterable<Uint8Array>, () =>
+    damaged(`${path} is incomplete`),
+  );
   do {
     const from = reader.position;
-    const received = await client.send(blob, from, await reader.take(Math.min(limits.blobPieceBytes, bytes - from)));
-    if (received < reader.position) throw new CodedError('unavailable', 'the upload was interrupted; run the command again');
+    const received = await client.send(
+      blob,
+      from,
+      await reader.take(Math.min(limits.blobPieceBytes, bytes - from)),
+    );
+    if (received < reader.position)
+      throw new CodedError('unavailable', 'the upload was interrupted; run the command again');
     await reader.discard(received - reader.position);
   } while (reader.position < bytes);
 }

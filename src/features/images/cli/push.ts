@@ -30,7 +30,9 @@ export async function pushArchive(
       .flatMap(({ config, layers }) => [config, ...layers])
       .filter(({ sha256 }) => missing.delete(sha256))
       .map((file) => ({ blob: blobOf(file), bytes: file.path }));
-    const outcome = await sendContents(new BlobClient(transport, 'gzip'), shell, origins, () => images.push(push));
+    const outcome = await sendContents(new BlobClient(transport, 'gzip'), shell, origins, () =>
+      images.push(push),
+    );
     return { ...outcome, sentBytes: origins.reduce((sum, { blob }) => sum + blob.bytes, 0) };
   } finally {
     await rm(folder, { recursive: true, force: true });

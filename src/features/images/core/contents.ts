@@ -19,6 +19,7 @@ export function listImageFiles({ config, layers }: ImageContents): FolderFile[] 
 
 /** The inverse of `listImageFiles`. Throws `image_invalid`. */
 export function readImageFiles([config, ...layers]: readonly FolderFile[]): ImageContents {
-  if (config?.path !== CONFIG_PATH) throw new CodedError('image_invalid', 'it has no configuration');
+  if (config?.path !== CONFIG_PATH)
+    throw new CodedError('image_invalid', 'it has no configuration');
   return { config, layers };
 }

@@ -5,6 +5,7 @@
  *    its stored versions. A site keeps the images of the last two versions that have worked.
  */
 import { DEFAULT_NAMESPACE, namespaceOf } from '../../../core/base/namespaces.ts';
+import type { MemberRequest } from '../../../core/model/application-requests.ts';
 import type { PlainSpec, ServiceSpec } from '../../../core/model/spec/service.ts';
 import { patchedSpecsOf } from '../../../core/model/spec/site-table-schema.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
@@ -12,8 +13,11 @@ import { declaredPrograms, featureProgramsOn } from '../../../core/orchestrator/
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { isResourceMember } from '../../../services/applications/core/member-requests.ts';
-import { APPLICATION_KIND, historyOf, readMembers } from '../../../services/applications/core/records.ts';
-import type { MemberRequest } from '../../../core/model/application-requests.ts';
+import {
+  APPLICATION_KIND,
+  historyOf,
+  readMembers,
+} from '../../../services/applications/core/records.ts';
 import { pathOfChild, specForChild } from '../../../services/values/core/child-specs.ts';
 import { type DeclaredTask, workOf } from '../../tasks/core/task.ts';
 import { TaskQueue } from '../../tasks/core/task-queue.ts';
@@ -33,7 +37,10 @@ export function containersOf(spec: ServiceSpec): ContainerProgram[] {
     .filter((plain) => plain.runtime === 'container');
 }
 
-export function imagesOf(spec: ServiceSpec, namespace = spec.namespace ?? DEFAULT_NAMESPACE): ImageUse[] {
+export function imagesOf(
+  spec: ServiceSpec,
+  namespace = spec.namespace ?? DEFAULT_NAMESPACE,
+): ImageUse[] {
   return containersOf(spec).flatMap(({ image: name, imageDigest: digest }) =>
     digest === undefined ? [] : { namespace, digest, name },
   );
@@ -86,7 +93,10 @@ export function findAssignedImages(
     ...services.flatMap(({ owner, specs }) =>
       [...specs.values()].map((spec) => ({ spec, isOwn: owner === 'user' })),
     ),
-    ...featureProgramsOn(state, child).map(({ scope, spec }) => ({ spec, isOwn: scope.level === 0 })),
+    ...featureProgramsOn(state, child).map(({ scope, spec }) => ({
+      spec,
+      isOwn: scope.level === 0,
+    })),
   ];
   const path = pathOfChild(state, child);
   return programs.flatMap(({ isOwn, spec }) =>

@@ -52,7 +52,10 @@ export async function pinPatch(base: object, text: string, find: FindDigest): Pr
   if (!patch.fields) return text;
   const { imageDigest: _, ...changes }: PinnableFields = patch.fields;
   if (!('image' in changes))
-    return JSON.stringify({ ...patch, fields: Object.keys(changes).length > 0 ? changes : undefined });
+    return JSON.stringify({
+      ...patch,
+      fields: Object.keys(changes).length > 0 ? changes : undefined,
+    });
   const { sitePatches: __, ...site }: PinnableFields = { ...base, ...changes };
   const { imageDigest = null } = await pinSpec(site, find);
   return JSON.stringify({ ...patch, fields: { ...changes, imageDigest } });

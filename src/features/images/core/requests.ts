@@ -3,11 +3,25 @@ import { listNames } from '../../../core/base/list-names.ts';
 import { ok } from '../../../core/base/result.ts';
 import { NO_USE } from '../../../core/capacity/quota-use.ts';
 import type { RequestRefusal } from '../../../core/model/requests.ts';
-import { needsSystemWrite, notAudited, type RequestDefinitions } from '../../../core/orchestrator/requests/definition.ts';
-import { type RequestHandler, refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
+import {
+  needsSystemWrite,
+  notAudited,
+  type RequestDefinitions,
+} from '../../../core/orchestrator/requests/definition.ts';
+import {
+  type RequestHandler,
+  refuseRequest,
+} from '../../../core/orchestrator/requests/request-handler.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { checkGrowth } from '../../../core/quotas/check-growth.ts';
-import { bytesOfPlatforms, formatImageId, type ImageId, type ImagePlatform, ImageTable, type ResolvedImage } from './image-table.ts';
+import {
+  bytesOfPlatforms,
+  formatImageId,
+  type ImageId,
+  type ImagePlatform,
+  ImageTable,
+  type ResolvedImage,
+} from './image-table.ts';
 import { findImageUsers } from './image-uses.ts';
 import { imageLimits } from './limits.ts';
 import { normaliseImage, repositoryOf, shortenDigest } from './names.ts';
@@ -38,12 +52,20 @@ const tagImage: RequestHandler<'tagImage'> = (state, { image }, _changes, atMs) 
   const unused = findUnusedImages(state, atMs).filter((one) => one !== table.get(image));
   const kept = table.all(namespace).filter((one) => !unused.includes(one) && one.digest !== digest);
   if (kept.length >= imageLimits.images)
-    return refuseRequest('limit_reached', `a namespace can have at most ${imageLimits.images} images`);
+    return refuseRequest(
+      'limit_reached',
+      `a namespace can have at most ${imageLimits.images} images`,
+    );
   const former = table.findTagged(namespace, name);
   if (former) table.put({ ...former, tags: former.tags.filter((tag) => tag !== name) });
   const { platforms = image.platforms, tags = [] } = table.get(image) ?? {};
   for (const one of [...unused, image]) table.delete(one);
-  table.put({ ...image, platforms, tags: [...tags, name].slice(-imageLimits.imageTags), updatedAtMs: atMs });
+  table.put({
+    ...image,
+    platforms,
+    tags: [...tags, name].slice(-imageLimits.imageTags),
+    updatedAtMs: atMs,
+  });
   if (!former) return ok({ effect: 'created', name });
   return ok({ effect: former.digest === digest ? 'unchanged' : 'changed', name });
 };
@@ -76,7 +98,10 @@ const deleteImage: RequestHandler<'deleteImage'> = (state, { name, namespace }) 
   if (image.tags.includes(tag) && image.tags.length > 1)
     table.put({ ...image, tags: image.tags.filter((one) => one !== tag) });
   else if (users)
-    return refuseRequest('conflict', `image ${name} is needed to run or roll back ${listNames([...users])}`);
+    return refuseRequest(
+      'conflict',
+      `image ${name} is needed to run or roll back ${listNames([...users])}`,
+    );
   else table.delete(image);
   return ok({ effect: 'deleted', name });
 };

@@ -61,7 +61,9 @@ const contentsSchema = z.strictObject({
 });
 export const imagePushSchema = z.extend(imageNameSchema, {
   /** One entry for each architecture. */
-  platforms: z.array(contentsSchema).check(z.minLength(1), maxItems(imageLimits.imageArchitectures)),
+  platforms: z
+    .array(contentsSchema)
+    .check(z.minLength(1), maxItems(imageLimits.imageArchitectures)),
 });
 export type ImagePush = z.output<typeof imagePushSchema>;
 

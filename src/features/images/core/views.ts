@@ -9,21 +9,26 @@ import type { ImageView } from './schema.ts';
 export type StoredParentImage = Pick<ImageView, 'digest' | 'name' | 'namespace' | 'stored'>;
 
 /** `downloaded` are the images that this replica has from its parent. */
-export function listImages(context: ViewContext, downloaded: readonly StoredParentImage[]): ImageView[] {
+export function listImages(
+  context: ViewContext,
+  downloaded: readonly StoredParentImage[],
+): ImageView[] {
   const table = context.state.part(ImageTable);
   const users = findImageUsers(context.state);
   const places = findPlaces(context);
-  const own = table.all().map(({ digest, name, namespace, platforms, pushedWith, signedBy, tags }) => ({
-    namespace,
-    name,
-    digest,
-    tags: [...tags],
-    origin: pushedWith ? ('pushed' as const) : ('registry' as const),
-    isSigned: signedBy.length > 0,
-    stored: platforms
-      .filter(({ contents }) => contents)
-      .map((one) => ({ architecture: one.architecture, bytes: bytesOfPlatforms([one]) })),
-  }));
+  const own = table
+    .all()
+    .map(({ digest, name, namespace, platforms, pushedWith, signedBy, tags }) => ({
+      namespace,
+      name,
+      digest,
+      tags: [...tags],
+      origin: pushedWith ? ('pushed' as const) : ('registry' as const),
+      isSigned: signedBy.length > 0,
+      stored: platforms
+        .filter(({ contents }) => contents)
+        .map((one) => ({ architecture: one.architecture, bytes: bytesOfPlatforms([one]) })),
+    }));
   const inherited = downloaded
     .filter((image) => !table.get(image) && users.has(formatImageId(image)))
     .map((image) => ({ ...image, tags: [], origin: 'parent' as const, isSigned: false }));

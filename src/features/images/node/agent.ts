@@ -25,14 +25,17 @@ export const imagesOnNode: NodeFeature = {
         if (!id || spec.runtime !== 'container') return undefined;
         const key = { ...id, architecture: canonicalArchitecture(process.arch) };
         images ??= open();
-        return images.then(async (one) => ({ image: await one.provide(key, spec.image, onProgress) }));
+        return images.then(async (one) => ({
+          image: await one.provide(key, spec.image, onProgress),
+        }));
       },
     };
     return {
       createInstanceHooks({ assignments }) {
         index.retain(() => {
           const ids = [...assignments()].flatMap(({ spec }) => imageIdOf(spec) ?? []);
-          return ({ digest, namespace }) => ids.some((id) => id.digest === digest && id.namespace === namespace);
+          return ({ digest, namespace }) =>
+            ids.some((id) => id.digest === digest && id.namespace === namespace);
         });
         return [hook];
       },

@@ -56,7 +56,9 @@ export class ImageIndex {
       const former = this.find(entry).find((one) => one.architecture === entry.architecture);
       if (former?.contents.sha256 === entry.contents.sha256) return;
       const used = new Set(this.used);
-      const kept = this.entries.filter((one, at) => one !== former && (at < UNUSED_ENTRIES || used.has(one)));
+      const kept = this.entries.filter(
+        (one, at) => one !== former && (at < UNUSED_ENTRIES || used.has(one)),
+      );
       const entries = [entry, ...kept];
       await new FileStore(this.#directory).write(DOCUMENT, Buffer.from(JSON.stringify(entries)));
       this.#entries = entries;

@@ -6,20 +6,40 @@
  *    orchestrator in the request's namespace, and has the signatures that the namespace requires.
  */
 import { refusalError } from '../../../api/errors.ts';
-import { beyondAllowance, describeHostAccess, HOST_PERMISSIONS, hostAccessOf } from '../../../core/access/host-access.ts';
+import {
+  beyondAllowance,
+  describeHostAccess,
+  HOST_PERMISSIONS,
+  hostAccessOf,
+} from '../../../core/access/host-access.ts';
 import { namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import type { StoreSitePatches } from '../../../core/model/application-requests.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { readPatch, type SitePatch, type SitePatches, withPatch } from '../../../core/model/spec/site-table-schema.ts';
+import {
+  readPatch,
+  type SitePatch,
+  type SitePatches,
+  withPatch,
+} from '../../../core/model/spec/site-table-schema.ts';
 import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import { type ResourceLister, resourcesWith } from '../../../services/values/core/resolver.ts';
 import { withoutPatches } from '../../../services/values/core/site-patches.ts';
-import { formatImageId, type ImageId, ImageTable, type ResolvedImage } from '../core/image-table.ts';
-import { type ContainerProgram, containersOf, findImageUsers, programOfMember } from '../core/image-uses.ts';
+import {
+  formatImageId,
+  type ImageId,
+  ImageTable,
+  type ResolvedImage,
+} from '../core/image-table.ts';
+import {
+  type ContainerProgram,
+  containersOf,
+  findImageUsers,
+  programOfMember,
+} from '../core/image-uses.ts';
 import { imageLimits } from '../core/limits.ts';
 import { normaliseImage } from '../core/names.ts';
 import { type FindDigest, pinPatch, pinResource, pinSpec } from '../core/pin-specs.ts';
@@ -98,7 +118,9 @@ export class ImagePinner {
         return patch;
       } catch (error) {
         if (!(error instanceof CodedError) || !LASTING_ERRORS.includes(error.code)) throw error;
-        return JSON.stringify({ problem: `cannot run the project: ${error.message}` } satisfies SitePatch);
+        return JSON.stringify({
+          problem: `cannot run the project: ${error.message}`,
+        } satisfies SitePatch);
       }
     };
     const patches: Record<string, SitePatches> = {};
@@ -164,17 +186,25 @@ export class ImagePinner {
 
   #requireNoKeys(namespace: string, { image }: ContainerProgram): void {
     const index = accessIndexOf(this.#components.driver.core.state);
-    if (index.requirementsOf({ namespace, level: 0 }).some(({ require }) => require?.imageKeys?.length))
-      throw new CodedError('image_unsigned', `${image} would come from a node's engine, unverified`);
+    if (
+      index
+        .requirementsOf({ namespace, level: 0 })
+        .some(({ require }) => require?.imageKeys?.length)
+    )
+      throw new CodedError(
+        'image_unsigned',
+        `${image} would come from a node's engine, unverified`,
+      );
   }
 
   /** Otherwise a team could push its own `nginx`, and wait for a privileged service to use it. */
   #checkPusher({ name, namespace, pushedWith }: ResolvedImage, spec: ContainerProgram): void {
     if (!pushedWith) return;
     const index = accessIndexOf(this.#components.driver.core.state);
-    const lacking = beyondAllowance(hostAccessOf(spec), index.allowanceOf({ namespace, level: 0 })).find(
-      ({ kind }) => !pushedWith.includes(HOST_PERMISSIONS[kind]),
-    );
+    const lacking = beyondAllowance(
+      hostAccessOf(spec),
+      index.allowanceOf({ namespace, level: 0 }),
+    ).find(({ kind }) => !pushedWith.includes(HOST_PERMISSIONS[kind]));
     if (lacking)
       throw new CodedError(
         'forbidden',
@@ -183,7 +213,13 @@ export class ImagePinner {
   }
 }
 
-const LASTING_ERRORS = ['forbidden', 'image_invalid', 'image_not_found', 'image_refused', 'image_unsigned'];
+const LASTING_ERRORS = [
+  'forbidden',
+  'image_invalid',
+  'image_not_found',
+  'image_refused',
+  'image_unsigned',
+];
 
 function keyOf(id: ImageId, name: string): string {
   return `${formatImageId(id)} ${normaliseImage(name)}`;

@@ -10,8 +10,18 @@ import { providersOf } from '../../../services/reconcile/core/contents.ts';
 import type { ResourceLister } from '../../../services/values/core/resolver.ts';
 import { ImageTable, type ResolvedImage } from '../core/image-table.ts';
 import { locateImage, normaliseImage } from '../core/names.ts';
-import { indexOrManifestSchema, listPlatforms, ociConfigSchema, parseDocument } from '../core/oci.ts';
-import { NoRouteToRegistry, type Registries, RegistryClient, type RegistryLogin } from './registry-client.ts';
+import {
+  indexOrManifestSchema,
+  listPlatforms,
+  ociConfigSchema,
+  parseDocument,
+} from '../core/oci.ts';
+import {
+  NoRouteToRegistry,
+  type Registries,
+  RegistryClient,
+  type RegistryLogin,
+} from './registry-client.ts';
 import { findSigningKeys } from './signatures.ts';
 
 export interface ImageResolverComponents {
@@ -60,10 +70,15 @@ export class ImageResolver {
     } catch (error) {
       if (!(error instanceof CodedError) || error.code !== 'image_unavailable') throw error;
       if (known)
-        return { image: await this.#complete(known, query), warning: `using the stored ${name}. ${error.message}` };
+        return {
+          image: await this.#complete(known, query),
+          warning: `using the stored ${name}. ${error.message}`,
+        };
       // A registry that has worked before is only down, which must not make sites pull directly.
       const { host } = locateImage(name);
-      const hasWorked = table.all(namespace).some((one) => !one.pushedWith && locateImage(one.name).host === host);
+      const hasWorked = table
+        .all(namespace)
+        .some((one) => !one.pushedWith && locateImage(one.name).host === host);
       if (hasWorked || !(error instanceof NoRouteToRegistry)) throw error;
       return { warning: `${host} is unreachable, so each node's engine must provide ${name}` };
     }
@@ -79,7 +94,11 @@ export class ImageResolver {
     const platforms = 'manifests' in document ? listPlatforms(document.manifests) : [];
     if ('config' in document) {
       const config = await client.read('blobs', document.config.digest);
-      const { architecture } = parseDocument(ociConfigSchema, config.text, `the configuration of ${name}`);
+      const { architecture } = parseDocument(
+        ociConfigSchema,
+        config.text,
+        `the configuration of ${name}`,
+      );
       platforms.push({ architecture, manifest: digest });
     }
     if (platforms.length === 0) throw new CodedError('image_invalid', `${name} is not for Linux`);
@@ -125,10 +144,13 @@ export class ImageResolver {
     if (imageLogin === undefined) return null;
     const providers = providersOf(resources ?? this.#components.core.state, imageLogin);
     const secret = providers.find(({ name }) => name === imageLogin) ?? providers[0];
-    if (!secret) throw new CodedError('image_refused', `${image}: secret ${imageLogin} does not exist`);
+    if (!secret)
+      throw new CodedError('image_refused', `${image}: secret ${imageLogin} does not exist`);
     const cipher = this.#components.cipher();
     if (!cipher) throw new CodedError('unavailable', 'this replica cannot open secrets yet');
-    const [{ password = '', username = '' } = {}] = JSON.parse(cipher.open(secret.spec.text)) as SecretValues[];
+    const [{ password = '', username = '' } = {}] = JSON.parse(
+      cipher.open(secret.spec.text),
+    ) as SecretValues[];
     return { username, password };
   }
 }

@@ -11,7 +11,14 @@ import { sha256 } from '../../../drivers/sha256.ts';
 import type { ReplicaFeatureComponents } from '../../../server/orchestrator/replica-feature.ts';
 import type { ArtifactService } from '../../artifacts/node/artifact-service.ts';
 import type { ImageBackend } from '../api/routes.ts';
-import { formatImageId, type ImageId, type ImagePlatform, type ImageRecord, ImageTable, type ResolvedImage } from '../core/image-table.ts';
+import {
+  formatImageId,
+  type ImageId,
+  type ImagePlatform,
+  type ImageRecord,
+  ImageTable,
+  type ResolvedImage,
+} from '../core/image-table.ts';
 import { type ContainerProgram, findAssignedImages } from '../core/image-uses.ts';
 import { choosePlatform, normaliseImage } from '../core/names.ts';
 import type { DownloadStatus, ImageKey, ImagePull, ImagePush, ImageView } from '../core/schema.ts';
@@ -55,7 +62,12 @@ export class ImageService implements ImageBackend {
     this.#resolver = resolver;
     this.#store = new ImageStore(components, directory);
     this.#pulls = new SharedDownloads(clock);
-    this.#fromParent = new ParentImages({ clock, index, files: blobs.files, request: (...call) => parent.request(...call) });
+    this.#fromParent = new ParentImages({
+      clock,
+      index,
+      files: blobs.files,
+      request: (...call) => parent.request(...call),
+    });
   }
 
   pinManifest(resource: Resource, pending: readonly ClientRequest[]): Promise<Resource> {
@@ -67,7 +79,8 @@ export class ImageService implements ImageBackend {
     const downloaded = new Map<string, StoredParentImage>();
     for (const { architecture, contents, ...image } of index.used) {
       const stored = downloaded.get(formatImageId(image))?.stored ?? [];
-      if (await blobs.has(contents)) stored.push({ architecture, bytes: await blobs.sizeOf(contents) });
+      if (await blobs.has(contents))
+        stored.push({ architecture, bytes: await blobs.sizeOf(contents) });
       downloaded.set(formatImageId(image), { ...image, stored });
     }
     return listImages(core.viewContext(clock.nowMs()), [...downloaded.values()]);
@@ -92,18 +105,29 @@ export class ImageService implements ImageBackend {
     const table = this.#components.core.state.part(ImageTable);
     const known = table.findTagged(namespace, normaliseImage(name));
     const imageLogin = login === undefined ? known?.login : fullName(login, namespace);
-    const image = ifMissing && known ? known : await this.#resolver.pull({ namespace, image: name, imageLogin });
+    const image =
+      ifMissing && known
+        ? known
+        : await this.#resolver.pull({ namespace, image: name, imageLogin });
     return { image, isNew: image !== known, architectures: this.#listArchitectures(image) };
   }
 
   async download(key: ImageKey): Promise<DownloadStatus> {
     const image = this.#components.core.state.part(ImageTable).get(key);
     if (!image)
-      return { state: 'failed', code: 'image_not_found', what: `${key.digest}; apply the service again` };
+      return {
+        state: 'failed',
+        code: 'image_not_found',
+        what: `${key.digest}; apply the service again`,
+      };
     const platform = choosePlatform(image.platforms, key.architecture);
     if (!platform) {
       const offered = image.platforms.map(({ architecture }) => architecture).join(', ');
-      return { state: 'failed', code: 'node_unsuitable', what: `${image.name} is for ${offered}, not ${key.architecture}` };
+      return {
+        state: 'failed',
+        code: 'node_unsuitable',
+        what: `${image.name} is for ${offered}, not ${key.architecture}`,
+      };
     }
     const { architecture, contents } = platform;
     return this.#pulls.poll({ ...key, architecture }, async (report) => {
@@ -111,7 +135,8 @@ export class ImageService implements ImageBackend {
       // If no replica has the files any more, the registry may.
       return this.#components.blobs.obtain(contents).then(
         () => contents,
-        (error) => (platform.manifest ? this.#pull(image, platform, report) : Promise.reject(error)),
+        (error) =>
+          platform.manifest ? this.#pull(image, platform, report) : Promise.reject(error),
       );
     });
   }
@@ -137,7 +162,12 @@ export class ImageService implements ImageBackend {
     const manifest = must(listed.manifest, 'the manifest of an image from a registry');
     const { contents, sizes } = await this.#store.download(client, namespace, manifest, report);
     const platform = { ...listed, contents, sizes };
-    const outcome = await driver.submit({ type: 'storeImagePlatform', namespace, digest, platform });
+    const outcome = await driver.submit({
+      type: 'storeImagePlatform',
+      namespace,
+      digest,
+      platform,
+    });
     if (!outcome.ok) throw refusalError(outcome.error);
     return must(contents, 'the contents of a downloaded image');
   }

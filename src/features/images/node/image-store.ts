@@ -16,7 +16,12 @@ import { type ImageContents, listImageFiles } from '../core/contents.ts';
 import { type ImagePlatform, ImageTable } from '../core/image-table.ts';
 import { imageLimits } from '../core/limits.ts';
 import { hashOfDigest, shortenDigest } from '../core/names.ts';
-import { type OciDescriptor, ociConfigSchema, ociManifestSchema, parseDocument } from '../core/oci.ts';
+import {
+  type OciDescriptor,
+  ociConfigSchema,
+  ociManifestSchema,
+  parseDocument,
+} from '../core/oci.ts';
 import { refuseImageGrowth } from '../core/requests.ts';
 import { decompress, measureBlob } from '../formats/layer.ts';
 import type { RegistryClient } from './registry-client.ts';
@@ -74,14 +79,28 @@ export class ImageStore {
     const refusal = await blobs.copyToMajority(name, [contents]);
     if (refusal) throw refusalError(refusal);
     const json = await text(await blobs.files.read(blobOf(image.config), 0));
-    const { architecture, rootfs } = parseDocument(ociConfigSchema, json, `the configuration of ${name}`);
-    if (!isEqual(rootfs.diff_ids.map(hashOfDigest), image.layers.map(({ sha256 }) => sha256)))
+    const { architecture, rootfs } = parseDocument(
+      ociConfigSchema,
+      json,
+      `the configuration of ${name}`,
+    );
+    if (
+      !isEqual(
+        rootfs.diff_ids.map(hashOfDigest),
+        image.layers.map(({ sha256 }) => sha256),
+      )
+    )
       throw new CodedError('image_invalid', `the layers of ${name} differ from its diff_ids`);
     return { architecture, contents, sizes: sizesOf(files) };
   }
 
   /** Downloads the layers of a manifest that the namespace does not have yet. */
-  async download(client: RegistryClient, namespace: string, digest: string, report: ReportProgress): Promise<ImagePlatform> {
+  async download(
+    client: RegistryClient,
+    namespace: string,
+    digest: string,
+    report: ReportProgress,
+  ): Promise<ImagePlatform> {
     const { image: name } = client;
     const listed = await client.read('manifests', digest);
     const manifest = parseDocument(ociManifestSchema, listed.text, `the manifest of ${name}`);
@@ -92,7 +111,8 @@ export class ImageStore {
     const totalBytes = manifest.layers.reduce((sum, { size }) => sum + size, 0);
     const layers: FileBlob[] = [];
     let doneBytes = 0;
-    const onReceived = (bytes: number) => report(formatProgress('pulling', doneBytes + bytes, totalBytes));
+    const onReceived = (bytes: number) =>
+      report(formatProgress('pulling', doneBytes + bytes, totalBytes));
     const checkQuota = (file: FileBlob) => {
       const sizes = sizesOf([...layers, file]);
       const refusal = refuseImageGrowth(this.#components.core.state, namespace, [{ sizes }]);
@@ -102,7 +122,8 @@ export class ImageStore {
       const sha256 = hashOfDigest(rootfs.diff_ids[at] ?? '');
       const download = { client, namespace, layer, sha256, onReceived, checkQuota };
       layers.push(
-        known.get(sha256) ?? (await this.#layers.run(this.#pathOf(download), () => this.#provideLayer(download))),
+        known.get(sha256) ??
+          (await this.#layers.run(this.#pathOf(download), () => this.#provideLayer(download))),
       );
       doneBytes += layer.size;
     }
@@ -121,11 +142,15 @@ export class ImageStore {
     try {
       if ((await measureBlob(createReadStream(path))).sha256 !== hashOfDigest(layer.digest))
         // A power cut may have damaged the first part, in which case a retry helps.
-        throw new CodedError(wasResumed ? 'image_unavailable' : 'image_invalid', `${what} has the wrong digest`);
+        throw new CodedError(
+          wasResumed ? 'image_unavailable' : 'image_invalid',
+          `${what} has the wrong digest`,
+        );
       // Measure the layer before writing it, so that a bomb takes no disk space.
       const read = () => decompress(createReadStream(path), what);
       const file = await measureBlob(read());
-      if (file.sha256 !== sha256) throw new CodedError('image_invalid', `${what} differs from its diff_id`);
+      if (file.sha256 !== sha256)
+        throw new CodedError('image_invalid', `${what} differs from its diff_id`);
       checkQuota(file);
       await files.cache.keep(blobOf(file), read);
       if (this.#verified.size >= imageLimits.images) this.#verified.clear();

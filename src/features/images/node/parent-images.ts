@@ -43,7 +43,11 @@ export class ParentImages {
     const { files } = this.#components;
     const contents = await untilStored(() => this.poll(key, name), onProgress);
     const { config, layers } = readImageFiles(await files.cache.filesOf(contents));
-    const locate = ({ bytes, sha256 }: typeof config) => ({ sha256, bytes, path: files.pathOf(sha256) });
+    const locate = ({ bytes, sha256 }: typeof config) => ({
+      sha256,
+      bytes,
+      path: files.pathOf(sha256),
+    });
     return { config: locate(config), layers: layers.map(locate) };
   }
 
@@ -74,7 +78,8 @@ export class ParentImages {
   #findBases({ architecture, digest, namespace }: ImageKey, name: string): BlobReference[] {
     const { entries, used } = this.#components.index;
     const others = [...new Set([...used, ...entries])].filter(
-      (one) => one.namespace === namespace && one.architecture === architecture && one.digest !== digest,
+      (one) =>
+        one.namespace === namespace && one.architecture === architecture && one.digest !== digest,
     );
     const related = others.filter((one) => repositoryOf(one.name) === repositoryOf(name));
     return (related.length > 0 ? related : others).slice(0, BASES).map(({ contents }) => contents);

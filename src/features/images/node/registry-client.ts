@@ -6,11 +6,11 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import * as z from 'zod/mini';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
-import { isLoopbackUrl } from '../../../server/up/listen.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ImageLogin } from '../../../core/model/spec/secrets.ts';
 import { BodyTooLarge, readBody, sendRequest } from '../../../io/http-client.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { isLoopbackUrl } from '../../../server/up/listen.ts';
 import { imageLimits } from '../core/limits.ts';
 import { DOCKER_HUB, locateImage } from '../core/names.ts';
 import { measureBlob } from '../formats/layer.ts';
@@ -25,7 +25,10 @@ const REDIRECTS_MAX = 5;
 /** The bounds of the back-off after a response with status 429. */
 const BACK_OFF_MS = { default: 10_000, max: 600_000 };
 
-const tokenSchema = z.object({ token: z.optional(z.string()), access_token: z.optional(z.string()) });
+const tokenSchema = z.object({
+  token: z.optional(z.string()),
+  access_token: z.optional(z.string()),
+});
 
 /** No connection to the registry could be opened, so nothing is known about the image. */
 export class NoRouteToRegistry extends CodedError {}
@@ -52,7 +55,9 @@ export class Registries {
 
   /** As in Docker, a registry on loopback needs no TLS. */
   allowsPlainHttp(url: URL): boolean {
-    return isLoopbackUrl(url.href) || isListed(this.#env.TENDRIL_INSECURE_REGISTRIES ?? '', url.host);
+    return (
+      isLoopbackUrl(url.href) || isListed(this.#env.TENDRIL_INSECURE_REGISTRIES ?? '', url.host)
+    );
   }
 
   backOff(account: string, retryAfter: string | undefined): void {
@@ -106,13 +111,19 @@ export class RegistryClient {
     const bytes = await this.#readBody(await this.#get(`${kind}/${version}`, { accept: ACCEPT }));
     const digest = `sha256:${(await measureBlob([bytes])).sha256}`;
     if (kind !== 'referrers' && version.includes(':') && digest !== version)
-      throw new CodedError('image_invalid', `${this.image}: the registry sent ${digest} for ${version}`);
+      throw new CodedError(
+        'image_invalid',
+        `${this.image}: the registry sent ${digest} for ${version}`,
+      );
     return { bytes, digest, text: bytes.toString() };
   }
 
   /** Streams a blob from byte `from` on. The caller verifies it. */
   async *download(digest: string, from: number): AsyncGenerator<Buffer> {
-    const response = await this.#get(`blobs/${digest}`, from > 0 ? { range: `bytes=${from}-` } : {});
+    const response = await this.#get(
+      `blobs/${digest}`,
+      from > 0 ? { range: `bytes=${from}-` } : {},
+    );
     let skipped = response.statusCode === 206 ? from : 0; // a registry may ignore the range
     try {
       for await (const chunk of response) {
@@ -201,7 +212,9 @@ export class RegistryClient {
     response.destroy();
     if (status === 404) throw new CodedError('image_not_found', this.image);
     if (status === 401 || status === 403) {
-      const advice = this.#init.login ? 'check its imageLogin' : 'check its name, or set imageLogin';
+      const advice = this.#init.login
+        ? 'check its imageLogin'
+        : 'check its name, or set imageLogin';
       throw new CodedError('image_refused', `${this.image}: ${advice}`);
     }
     if (status === 429) this.#registries.backOff(this.#account, headers['retry-after']);
@@ -217,7 +230,10 @@ export class RegistryClient {
   #checkBackOff(): void {
     const seconds = Math.ceil(this.#registries.remainingBackOffMs(this.#account) / 1000);
     if (seconds > 0)
-      throw new CodedError('image_unavailable', `${this.image}: the registry's rate limit was reached; retry in ${seconds} s`);
+      throw new CodedError(
+        'image_unavailable',
+        `${this.image}: the registry's rate limit was reached; retry in ${seconds} s`,
+      );
   }
 
   #readBody(response: IncomingMessage): Promise<Buffer> {
@@ -231,6 +247,11 @@ export class RegistryClient {
     const problem = this.#init.signal.aborted ? 'no response in time' : message || code;
     const what = `${this.image} (${problem})`;
     if (error instanceof BodyTooLarge) return new CodedError('image_invalid', what);
-    return new (this.#hasConnected ? CodedError : NoRouteToRegistry)('image_unavailable', what, [], error);
+    return new (this.#hasConnected ? CodedError : NoRouteToRegistry)(
+      'image_unavailable',
+      what,
+      [],
+      error,
+    );
   }
 }

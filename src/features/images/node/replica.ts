@@ -31,7 +31,9 @@ export const imagesOnReplica: ReplicaFeature = {
     let service: Promise<ImageService> | undefined;
     const load = () => {
       const all = { ...components, blobs, index, stopped: stopping.signal };
-      service ??= import('./image-service.ts').then(({ ImageService }) => new ImageService(all, machine.directory));
+      service ??= import('./image-service.ts').then(
+        ({ ImageService }) => new ImageService(all, machine.directory),
+      );
       return service;
     };
     return {
@@ -51,6 +53,7 @@ export const imagesOnReplica: ReplicaFeature = {
 };
 
 function hasImages(request: ClientRequest): boolean {
-  if (request.type === 'submitRuns') return request.works.some(({ program }) => mayNameImage(program));
+  if (request.type === 'submitRuns')
+    return request.works.some(({ program }) => mayNameImage(program));
   return request.type === 'storeSitePatches' || ('spec' in request && mayNameImage(request.spec));
 }

@@ -32,7 +32,11 @@ export class SharedDownloads {
     const key = `${namespace} ${digest} ${architecture}`;
     const download = this.#downloads.get(key) ?? this.#start(run);
     this.#downloads.set(key, download);
-    await this.#changed.waitUntil(this.#clock, POLL_MS, () => download.status.state !== 'downloading');
+    await this.#changed.waitUntil(
+      this.#clock,
+      POLL_MS,
+      () => download.status.state !== 'downloading',
+    );
     return download.status;
   }
 

@@ -49,10 +49,13 @@ async function listSignatureLayers(client: RegistryClient, digest: string) {
     client.read(kind, version).then(({ text }) => parseJson(text), nullIfAbsent);
   const tag = digest.replace(':', '-');
   // A registry without the referrers API may refuse the request with any status.
-  const index = (await read('referrers', digest).catch(() => null)) ?? (await read('manifests', tag));
+  const index =
+    (await read('referrers', digest).catch(() => null)) ?? (await read('manifests', tag));
   const referrers = ociIndexSchema.safeParse(index).data?.manifests ?? [];
   const versions = referrers.slice(-imageLimits.imageSignatures).map((one) => one.digest);
-  const manifests = await Promise.all([`${tag}.sig`, ...versions].map((one) => read('manifests', one)));
+  const manifests = await Promise.all(
+    [`${tag}.sig`, ...versions].map((one) => read('manifests', one)),
+  );
   return manifests
     .flatMap((manifest) => ociManifestSchema.safeParse(manifest).data?.layers ?? [])
     .filter(({ mediaType = '' }) => /cosign\.simplesigning|sigstore\.bundle/.test(mediaType))
@@ -79,7 +82,10 @@ async function readSignature(
   if (!statement?.subject.some((one) => one.digest.sha256 === hashOfDigest(digest))) return null;
   // The pre-authentication encoding of DSSE 1.0.
   const head = `DSSEv1 ${envelope.payloadType.length} ${envelope.payloadType} ${payload.length} `;
-  return { message: Buffer.concat([Buffer.from(head), payload]), signature: envelope.signatures[0].sig };
+  return {
+    message: Buffer.concat([Buffer.from(head), payload]),
+    signature: envelope.signatures[0].sig,
+  };
 }
 
 function isValid({ message, signature }: SignedMessage, pem: string): boolean {

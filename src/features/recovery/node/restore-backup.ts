@@ -111,7 +111,12 @@ async function unpack(
   for await (const entry of entries) await writeBlob(blobs, entry);
 
   // The restored replica continues alone, with a log of its own even if the original was in etcd.
-  const { log: _, ...profile } = withoutOthers(must(await readProfile(store), 'a profile'));
+  // It chooses its container backend again, because this may be another machine.
+  const {
+    containers: __,
+    log: _,
+    ...profile
+  } = withoutOthers(must(await readProfile(store), 'a profile'));
   await writeProfile(store, profile);
   const state = OrchestratorState.fromJSON(JSON.parse(snapshot.toString()), sha256);
   const epoch = randomBytes(12).toString('hex');

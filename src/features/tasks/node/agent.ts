@@ -3,11 +3,11 @@
  * unwanted instances. A node that has never had a task does not load the driver.
  */
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { openText } from '../../../adapters/tls/child-sealer.ts';
 import { TmpfsSecretFiles } from '../../../adapters/tmpfs/secret-files.ts';
 import type { WorkloadHost } from '../../../drivers/agent/workload-driver.ts';
 import { allowOptimiser } from '../../../server/up/optimiser.ts';
+import { taskHomeOf } from '../../../server/worker/container-runtimes.ts';
 import type { CreateRuntimes, NodeFeature } from '../../../server/worker/node-feature.ts';
 import { artifactsOnNode } from '../../artifacts/node/agent.ts';
 import type { TaskDriver as Driver } from './task-driver.ts';
@@ -15,7 +15,7 @@ import { TaskLoader } from './task-loader.ts';
 
 export const tasksOnNode: NodeFeature = {
   create({ clock, features, keyPem, logger }, { machine }) {
-    const home = { directory: join(machine.directory, 'tasks'), uid: `${machine.uid}-tasks` };
+    const home = taskHomeOf(machine);
     const open = async (host: WorkloadHost, createRuntimes: CreateRuntimes) => {
       allowOptimiser();
       const { TaskDriver } = await import('./task-driver.ts');

@@ -53,10 +53,21 @@ function isDownloading(plan: ServicePlan, member: InstanceRecord): boolean {
   const { observations, state } = plan.context;
   if (member.leaving !== null || isOutdatedInstance(state, member)) return false;
   if (!isColocated(state.specOf(member)) || plan.isStoppedByOperator(member)) return false;
-  const { hasRun, isDownloading, isQueued, isStaged, exitCode = null } = observations.reportOf(member) ?? {};
+  const {
+    hasRun,
+    isDownloading,
+    isQueued,
+    isStaged,
+    exitCode = null,
+  } = observations.reportOf(member) ?? {};
   if (member.isStaging || member.displaces) return !isStaged;
   // A queued member downloads only after its dependency has started, which may be the urgent one.
-  return !(observations.isReady(member) || hasRun || (isQueued && !isDownloading) || exitCode !== null);
+  return !(
+    observations.isReady(member) ||
+    hasRun ||
+    (isQueued && !isDownloading) ||
+    exitCode !== null
+  );
 }
 
 /**

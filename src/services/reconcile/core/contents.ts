@@ -175,11 +175,7 @@ export function withContents(all: Contents, declared: ServiceSpec, namespace: st
  * The spec fields that refer to secrets or artifacts by name. A cluster that received them would
  * try to resolve the names against its own resources.
  */
-const NAMING_FIELDS = [
-  'artifacts',
-  'imageLogin',
-  ...Object.keys(WITHOUT_BOOT_FILES),
-];
+const NAMING_FIELDS = ['artifacts', 'imageLogin', ...Object.keys(WITHOUT_BOOT_FILES)];
 
 function withoutNames(variant: Variant): Variant {
   const kept = { ...variant };
