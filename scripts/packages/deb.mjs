@@ -29,8 +29,8 @@ export function buildDeb(target, work, out) {
     Maintainer: 'The Tendril authors',
     Section: 'admin',
     Priority: 'optional',
-    Depends: `libc6 (>= ${target.node.glibc}), libgcc-s1, libstdc++6, mount${needsAtomic ? ', libatomic1' : ''}`,
-    Recommends: 'iproute2, nftables, restic, rsync',
+    Depends: `libc6 (>= ${target.node.glibc}), libgcc-s1, libstdc++6, mount, crun | runc, dnsmasq-base, nftables${needsAtomic ? ', libatomic1' : ''}`,
+    Recommends: 'iproute2, restic, rsync',
     Suggests: 'docker.io, python3',
     Description: `orchestrator for the edge\n ${manifest.description}`,
   };

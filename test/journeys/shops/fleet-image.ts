@@ -12,7 +12,15 @@ import type { Journey } from './journey.ts';
 import type { BoxName } from './layout.ts';
 
 const run = promisify(execFile);
-const PACKAGES = ['systemd-sysv', 'docker.io', 'iproute2', 'nftables', 'restic', 'libatomic1'];
+const PACKAGES = [
+  'systemd-sysv',
+  'docker.io',
+  'dnsmasq-base',
+  'iproute2',
+  'nftables',
+  'restic',
+  'libatomic1',
+];
 
 export interface FleetImage {
   readonly disk: VolatileDisk;
