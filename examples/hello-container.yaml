@@ -1,4 +1,4 @@
-# A container in Garching: the web server of busybox. The node needs Docker or Podman.
+# A container in Garching: the web server of busybox.
 #
 #   tendril apply -f examples/hello-container.yaml --wait
 #   tendril describe service hello-container     # why it does not run

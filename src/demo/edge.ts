@@ -101,6 +101,7 @@ export async function startClusters(
 /** Resolves when the root shows all nodes as ready. */
 export async function startNodes(
   edge: Edge,
+  flags: readonly string[],
   report: (ready: number) => void,
   signal: AbortSignal,
 ): Promise<void> {
@@ -108,7 +109,7 @@ export async function startNodes(
   await Promise.all(
     edge.sites.flatMap((site) =>
       site.nodes.map(async (name) => {
-        await startWorker(edge, site, { name }, signal);
+        await startWorker(edge, site, { name, flags }, signal);
         report(++ready);
       }),
     ),

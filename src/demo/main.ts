@@ -8,6 +8,7 @@
  */
 import { parseArgs } from 'node:util';
 import { painter } from '../cli/output/painter.ts';
+import { pushBusybox, usesBuiltinBackend } from './containers.ts';
 import { errorsLogged, makeDirectory, startClusters, startNodes, startRoot } from './edge.ts';
 import { showExample } from './example.ts';
 import { DEMO_EXAMPLES } from './examples.ts';
@@ -142,14 +143,16 @@ async function run(
     });
     const wanted = sites.flatMap(({ nodes }) => nodes).length;
     const nodes = wanted === 1 ? '1 node' : `${wanted} nodes`;
+    const isBuiltin = !example && usesBuiltinBackend();
+    const nodeFlags = isBuiltin ? ['--containers', 'builtin'] : [];
     if (wanted > 0)
       await steps.step(`starting ${nodes}`, async (report) => {
-        await startNodes(edge, (ready) => report(`${ready} of ${wanted} ready`), signal);
+        await startNodes(edge, nodeFlags, (ready) => report(`${ready} of ${wanted} ready`), signal);
         return `${nodes}: joined and ready`;
       });
     if (example) return await showExample(example, edge, { once, signal });
     const { names: services, without } = await steps.result('deploying the examples', async () => {
-      const deployed = await deploy(edge.client);
+      const deployed = await deploy(edge.client, isBuiltin ? await pushBusybox(directory) : null);
       return [`deployed: ${deployed.names.join(', ')}`, deployed];
     });
     if (!once) return await showLive(edge, without, { output: process.stdout, paint, signal });

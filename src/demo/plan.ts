@@ -29,7 +29,7 @@ export const RUNTIME_NEEDS: Readonly<Record<string, string>> = {
   python: 'Python 3',
   javascript: 'Linux',
   wasm: 'Linux',
-  container: 'running Docker or Podman',
+  container: 'container backend (see tendril doctor)',
 };
 
 // This program is dist/demo.js in a checkout.

@@ -3,13 +3,15 @@
  * environment. So it also finds nodes that the user has restarted, and the processes of a demo that
  * has crashed.
  */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NATIVE_RUNTIMES } from '../adapters/native/launcher.ts';
+import { Listeners } from '../adapters/native/linux/listeners.ts';
 import { claimedIds, releaseId } from '../adapters/native/linux/service-user.ts';
 import { Cgroups, cgroupMembers, removeCgroups } from '../adapters/shared/linux/cgroup.ts';
 import { findProcesses, signalProcess } from '../adapters/shared/linux/proc.ts';
+import { systemClock } from '../adapters/system-clock/clock.ts';
 import { CodedError } from '../core/model/errors.ts';
 
 const GONE_BOUND_MS = 10_000;
@@ -57,6 +59,7 @@ export async function killAll(directory: string): Promise<void> {
 async function killInstances(dataDirectory: string): Promise<void> {
   const uid = uidOf(dataDirectory);
   if (uid === null) return;
+  await removeBuiltinContainers(uid, dataDirectory);
   const groups = NATIVE_RUNTIMES.flatMap((runtime) =>
     Cgroups.detect(`tendril-${uid}-${runtime}`).leftovers(new Set()),
   );
@@ -67,6 +70,24 @@ async function killInstances(dataDirectory: string): Promise<void> {
   });
   for (const [owner, id] of claimedIds(`${uid}/`)) releaseId(owner, id);
   await removeContainers(uid);
+}
+
+/** The runtime also removes their mounts, networks and firewall rules. */
+async function removeBuiltinContainers(node: string, dataDirectory: string): Promise<void> {
+  const directory = join(dataDirectory, 'container');
+  if (!existsSync(directory)) return;
+  const { createOciRuntime } = await import('../adapters/oci/oci-runtime.ts');
+  const listeners = new Listeners(systemClock);
+  const runtime = createOciRuntime(
+    { clock: systemClock, listeningPorts: (pid) => listeners.portsOf(pid) },
+    { node, directory, layers: join(dataDirectory, 'layers') },
+  );
+  try {
+    await runtime.open({ exited: () => undefined });
+    for (const { id } of await runtime.list()) await runtime.remove(id);
+  } finally {
+    await runtime.close();
+  }
 }
 
 async function removeContainers(uid: string): Promise<void> {

@@ -21,7 +21,8 @@ export interface DemoDeployment {
   readonly without: readonly string[];
 }
 
-export async function deploy(client: ApiClient): Promise<DemoDeployment> {
+/** `image` replaces the image of the container, which otherwise comes from its registry. */
+export async function deploy(client: ApiClient, image: string | null): Promise<DemoDeployment> {
   const { items } = await client.nodes();
   const offered = new Set(
     items.flatMap(({ summary }) => summary?.groups.flatMap(({ runtimes }) => runtimes) ?? []),
@@ -37,7 +38,11 @@ export async function deploy(client: ApiClient): Promise<DemoDeployment> {
     },
     files,
   );
-  const resources = manifests.map(({ resource }) => serviceSchema.parse(resource));
+  const resources = manifests
+    .map(({ resource }) => serviceSchema.parse(resource))
+    .map((one) =>
+      image && one.spec.runtime === 'container' ? { ...one, spec: { ...one.spec, image } } : one,
+    );
   const runnable = resources.filter(({ spec }) => offered.has(runtimesOf(spec)));
   if (runnable.length === 0)
     throw new Error('this machine cannot run any of the examples; see bin/tendril doctor');

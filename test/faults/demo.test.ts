@@ -51,7 +51,14 @@ function start(program: readonly string[], more: NodeJS.ProcessEnv = {}): ChildP
     // A process group: like a terminal, the test sends Ctrl-C to all of its processes.
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...environment, HOME: join(place, 'home'), TMPDIR: join(place, 'tmp'), ...more },
+    // With DOCKER_HOST, the demo creates no networks on this machine.
+    env: {
+      DOCKER_HOST: 'unix:///var/run/docker.sock',
+      ...environment,
+      HOME: join(place, 'home'),
+      TMPDIR: join(place, 'tmp'),
+      ...more,
+    },
   });
   for (const stream of [demo.stdout, demo.stderr])
     stream?.setEncoding('utf8').on('data', (text: string) => {
