@@ -168,6 +168,7 @@ export class ImageStore {
       const { size: from } = await file.stat();
       await this.#components.blobs.files.cache.freeUpSpace(layer.size - from);
       let bytes = from;
+      onReceived(bytes);
       for await (const chunk of from < layer.size ? client.download(layer.digest, from) : []) {
         await file.appendFile(chunk);
         bytes += chunk.length;
