@@ -1,6 +1,7 @@
 #!/bin/sh
 # Puts Debian's cloud kernel and a few of its modules into a folder, unless that exists: by default
 # the cache for the virtual machines of the tests. It installs nothing. Prints the folder.
+# With `all` after the folder, its subfolder `all` gets the whole of /lib/modules.
 set -eu
 
 cache=${1:-/var/cache/tendril-tests/guest-kernel}
@@ -35,6 +36,11 @@ if [ ! -d "$cache" ]; then
       *.ko) cp "$file" "found/modules/$number-$name.ko" ;;
     esac
   done
+  if [ "${2:-}" = all ]; then
+    [ -d package/lib ] || mv package/usr/lib package
+    busybox depmod -b package "$(ls package/lib/modules)"
+    mv package/lib/modules found/all
+  fi
   # Another test may have been faster.
   mv -T found "$cache" 2>/dev/null || [ -d "$cache" ]
 fi

@@ -36,6 +36,10 @@ qemu-system-x86_64:qemu-system-x86
 [ "${TENDRIL_TEST_SERIES:-}" != long ] || tools="$tools
 podman:podman
 caddy:caddy
+crun:crun
+tini-static:tini
+gcc:gcc
+/usr/include/stdio.h:libc6-dev
 prometheus:prometheus
 debootstrap:debootstrap
 systemd-nspawn:systemd-container

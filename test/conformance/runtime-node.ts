@@ -125,7 +125,10 @@ export class RuntimeNode {
     id: string,
     spec: Spec,
     secrets?: InstanceSecrets,
-    more: Pick<StartRequest, 'artifacts' | 'network' | 'note' | 'volumes'> = {},
+    more: Pick<
+      StartRequest,
+      'artifacts' | 'network' | 'note' | 'placeImageVolumes' | 'volumes'
+    > = {},
   ) {
     const parsed = serviceSpecSchema.parse(spec);
     const hostPorts: Record<string, number> = {};

@@ -39,8 +39,11 @@ export interface LinuxGuest {
 }
 
 /** Writes the initrd to the file `initrd`. The guest runs the shell script after its boot. */
-export function linuxGuest(initrd: string, script = SERVE_HTTP): LinuxGuest {
-  const cache = execFileSync('sh', [FETCH], { encoding: 'utf8' }).trim();
+export function linuxGuest(
+  initrd: string,
+  script = SERVE_HTTP,
+  cache = execFileSync('sh', [FETCH], { encoding: 'utf8' }).trim(),
+): LinuxGuest {
   const busybox = execFileSync('sh', ['-c', 'command -v busybox'], { encoding: 'utf8' }).trim();
   const modules = readdirSync(join(cache, 'modules')).map((name) => `modules/${name}`);
   const entries = [

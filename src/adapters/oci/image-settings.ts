@@ -1,4 +1,6 @@
 /** Reads an image's configuration and accounts, and combines them with a spec as Docker does. */
+
+import { closeSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { posix } from 'node:path';
@@ -107,11 +109,7 @@ export function programOf(
 
 /** Resolves `USER[:GROUP]`. With a group, the user's memberships in the image do not apply. */
 function findUser(root: ContainerRoot, wanted: string, added: readonly string[]) {
-  const read = (path: string) =>
-    (root.readText(path, limits.imageSettingsBytes) ?? '')
-      .split('\n')
-      .map((line) => line.trim().split(':'));
-  const [accounts, groups] = [read('/etc/passwd'), read('/etc/group')];
+  const [accounts, groups] = [readTable(root, '/etc/passwd'), readTable(root, '/etc/group')];
   const find = (table: string[][], kind: string, name: string) => {
     // An account that is called `1000` must not turn that user id into root.
     const row = table.find((one) => one[/^\d+$/.test(name) ? 2 : 0] === name) ?? [];
@@ -129,4 +127,14 @@ function findUser(root: ContainerRoot, wanted: string, added: readonly string[])
   const joined = name && !group ? groups.filter((row) => row[3]?.split(',').includes(name)) : [];
   const others = [...joined.map((row) => find([], 'group', row[2] ?? '').id), ...added.map(gidOf)];
   return { uid, gid, additionalGids: [...new Set([gid, ...others])], home: home || '/' };
+}
+
+function readTable(root: ContainerRoot, path: string): string[][] {
+  const text = root.readText(path, limits.imageSettingsBytes);
+  if (text !== null) return text.split('\n').map((line) => line.trim().split(':'));
+  const other = root.open(path);
+  if (other === null) return [];
+  closeSync(other.fd);
+  // runc reads the file too, and would wait for a pipe.
+  throw new CodedError('runtime_failed', `the image's ${path} is not a regular file`);
 }

@@ -1,0 +1,237 @@
+/** Hostile images, crashes, health checks and copies, for containers without an engine. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { buffer, text } from 'node:stream/consumers';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { ContainerFolders } from '../../src/adapters/oci/container-folders.ts';
+import { isEnded, readStat } from '../../src/adapters/shared/linux/proc.ts';
+import { must } from '../../src/core/base/assert.ts';
+import { type OciRig, useOciRig } from '../conformance/oci-fixture.ts';
+import { RuntimeNode, until } from '../conformance/runtime-node.ts';
+import { archiveOf } from '../rig/archives.ts';
+import { inOwnNetwork } from '../rig/own-network.ts';
+
+const BASE = {
+  runtime: 'container' as const,
+  image: 'busybox:1',
+  command: ['sleep', '1000'],
+  resources: { cpu: 1 },
+};
+const sh = (script: string) => ({ ...BASE, command: ['sh', '-c', script] });
+
+let rig: OciRig;
+let directory: string;
+let node: RuntimeNode;
+
+/** Returns a spec whose image has what the script creates, on top of busybox. */
+async function withImage(script: string, config: object = {}) {
+  const cwd = mkdtempSync(join(directory, 'layer-'));
+  execFileSync('sh', ['-ec', `${script}; tar -cf - . >"$0.tar"`, cwd], { cwd });
+  await rig.addImage('own:1', [rig.busyboxTar, `${cwd}.tar`], config);
+  return { ...BASE, image: 'own:1' };
+}
+
+async function start(...request: Parameters<RuntimeNode['start']>) {
+  const started = await node.start(...request);
+  return async (script: string) => (await node.execute(started.request, script)).lines.join(' ');
+}
+
+async function processesOf(id: string) {
+  const { pid } = must(await node.runtime.listeningProcess(id, []), 'a program');
+  return { pid, monitor: must(readStat(pid), 'a process').parent };
+}
+
+const archivesOf = async (id: string) =>
+  must(await node.runtime.archives?.(id, new AbortController().signal), 'archives');
+const folderOf = (id: string) => join(directory, 'container', id);
+
+inOwnNetwork('containers without an engine withstand faults', import.meta.filename, () => {
+  rig = useOciRig(BASE.image);
+  beforeEach(async () => {
+    directory = mkdtempSync(join(tmpdir(), 'tendril-a,b:'));
+    node = new RuntimeNode(rig.fixture, directory, `uid-${Date.now()}`);
+    await node.open();
+  });
+  afterEach(async () => {
+    await node.dispose();
+    rmSync(directory, { recursive: true });
+  });
+
+  test.each(['', '../'.repeat(12)])('oci/paths-stay-inside: links to %s/', async (up) => {
+    const [outside, source] = [join(directory, 'outside'), join(directory, 'volume')];
+    for (const folder of [outside, source]) mkdirSync(folder);
+    writeFileSync(join(outside, 'passwd'), 'spy:x:7:7::/:\n');
+    const spec = await withImage(
+      `mkdir etc; ln -s ${up}${outside} out; ln -s /out/passwd etc/passwd; ln -s loop loop`,
+      { WorkingDir: '/out/work' },
+    );
+    await expect(start('a-1', { ...spec, user: 'spy' })).rejects.toThrow('has no user spy');
+    await expect(start('a-1', { ...spec, workingDir: '/loop' })).rejects.toThrow('too many links');
+    const files = [{ path: '/out/file', text: 'text' }];
+    await start('a-1', { ...spec, files });
+    const archives = await archivesOf('a-1');
+    await archives.write('/out', archiveOf({ copied: 'text', [`${up}${outside}/dots`]: '' }));
+    expect(await text(node.runtime.readFile('a-1', `${outside}/copied`))).toBe('text');
+    await expect(text(node.runtime.readFile('a-1', '/out/passwd'))).rejects.toMatchObject({
+      code: 'not_found',
+    });
+    expect(await text(archives.read('/out'))).not.toContain('spy');
+    await start('a-2', { ...spec, files, workingDir: '/' }, undefined, {
+      volumes: [{ path: '/out', source }],
+    });
+    expect([readdirSync(outside), readdirSync(source)]).toEqual([['passwd'], ['file']]);
+  });
+
+  test('takes the user, groups, command and VOLUMEs of a task from its image', async () => {
+    const accounts =
+      'printf "1000:x:0:0::/:\\nada:x:5:6::/home:\\nbig:x:4294967296:0::/:" >etc/passwd';
+    const config = { User: 'ada', Entrypoint: ['echo', 'a'], Cmd: ['b'], Volumes: { '/v': {} } };
+    const spec = await withImage(
+      `mkdir etc; ${accounts}; echo staff:x:9:bob,ada >etc/group`,
+      config,
+    );
+    const id = {
+      entrypoint: ['sh', '-c', 'touch /v/a && echo $(id -u; id -G) $HOME $#'],
+      readOnlyRoot: true,
+    };
+    const cases = [
+      [{}, 'a b'],
+      [{ command: ['c'] }, 'a c'],
+      [id, '5 6 9 /home 0'],
+      [{ ...id, user: '1000:staff' }, '1000 9 / 0'],
+    ];
+    for (const [at, [fields, line]] of cases.entries()) {
+      await start(`a-${at}`, Object.assign({ ...spec, command: undefined }, fields));
+      expect(await node.linesUntil(`a-${at}`, () => true)).toEqual([line]);
+    }
+    await expect(start('b-1', { ...spec, user: 'big' })).rejects.toThrow('has no user big');
+  });
+
+  test('refuses what needs an engine, and an image whose user file is a pipe', async () => {
+    await expect(start('a-1', { ...BASE, engineRuntime: 'kata' })).rejects.toMatchObject({
+      code: 'node_unsuitable',
+      message: expect.stringContaining('engineRuntime kata'),
+    });
+    await expect(start('a-1', await withImage('mkdir etc; mkfifo etc/passwd'))).rejects.toThrow(
+      'not a regular file',
+    );
+  });
+
+  test('device files in the root are inert, and others are refused', async () => {
+    const run = await start('a-1', { ...BASE, capabilities: { add: ['MKNOD'] } });
+    expect(await run('mknod /null c 1 3; cat /null')).toContain('Permission denied');
+    expect(await run('mknod /dev/a c 10 237; cat /dev/a')).toContain('not permitted');
+  });
+
+  test('oci/no-host-descriptors: any user can reopen the output, which truncates nothing', async () => {
+    const run = await start('a-1', {
+      ...sh('echo a; echo b >/dev/stdout; echo c >/dev/stderr; exec cat'),
+      user: '7',
+      stdinOpen: true,
+      ulimits: { cpu: { soft: -1, hard: -1 } },
+    });
+    expect(await node.linesUntil('a-1', (line) => line === 'c')).toEqual(['a', 'b', 'c']);
+    expect(await run('for fd in /proc/1/fd/*; do readlink $fd; done >/dev/stdout')).toMatch(
+      /^(pipe:\S+ ?){3}$/,
+    );
+    expect(await run('ulimit -t')).toBe('unlimited');
+  });
+
+  test('runtime/no-secrets-on-disk: the bundle is in memory, and goes with the program', async () => {
+    const env = { PASSWORD: `tiger${Date.now()}` };
+    const secrets = { env, imageLogin: null, writeFiles: () => ({ folders: [], changed: [] }) };
+    expect(await (await start('a-1', BASE, secrets))('echo $PASSWORD')).toBe(env.PASSWORD);
+    const memory = join(new ContainerFolders(node.uid, folderOf('a-1')).bundle, '../..');
+    const search = () =>
+      `${spawnSync('grep', ['-rl', env.PASSWORD, directory, memory]).stdout}`.match(/.+/g) ?? [];
+    expect(new Set(search().map((path) => statfsSync(path).type))).toEqual(
+      new Set([statfsSync('/dev/shm').type]),
+    );
+    await node.runtime.stop('a-1', 0);
+    expect(search()).toEqual([]);
+  });
+
+  test('reports a lack of memory, a killed monitor and a shutdown as such', async () => {
+    await start('a-1', {
+      ...BASE,
+      command: ['tail', '/dev/zero'],
+      resources: { cpu: 1, memory: '16Mi' },
+    });
+    for (const signal of ['SIGKILL', 'SIGTERM']) {
+      const id = signal.toLowerCase();
+      await start(id, {
+        ...sh('trap "exit 0" INT; echo ready; sleep 1000 & wait'),
+        stopSignal: 'INT',
+      });
+      await node.linesUntil(id, () => true);
+      const { monitor, pid } = await processesOf(id);
+      process.kill(monitor, signal);
+      await until('it has exited', () => node.exitsOf(id).length > 0);
+      expect(node.exitsOf(id)).toMatchObject([{ exitCode: null, isInterrupted: true }]);
+      expect(isEnded(readStat(pid))).toBe(true);
+    }
+    await until('it has exited', () => node.exitsOf('a-1').length > 0);
+    expect(node.exitsOf('a-1')).toEqual([
+      { exitCode: 137, reason: 'killed by SIGKILL (out of memory)' },
+    ]);
+  });
+
+  test("with the node's PID namespace, the exit of the program ends its children", async () => {
+    await start('a-1', { ...sh('sleep 1000 & echo $!; exit 3'), pid: 'host' });
+    await until('it has exited', () => node.exitsOf('a-1').length > 0, 20_000);
+    expect(isEnded(readStat(Number(await node.lines('a-1'))))).toBe(true);
+  });
+
+  test.each([rmSync, (path: string) => writeFileSync(path, '')])(
+    'oci/start-from-any-state: lost or torn records leave no second copy (%#)',
+    async (damage) => {
+      await start('a-1', BASE);
+      const { pid } = await processesOf('a-1');
+      await node.restart(async () => {
+        for (const file of ['instance.json', 'container.json']) damage(join(folderOf('a-1'), file));
+      });
+      expect(isEnded(readStat(pid))).toBe(true);
+      expect(await (await start('a-1', BASE))('echo up')).toBe('up');
+    },
+  );
+
+  test("health.engine completes the image's check, and keeps its status over a restart", async () => {
+    const Test = ['CMD-SHELL', '[ ! -e /hang ] || sleep 999; cat /ok'];
+    const spec = await withImage('true', { Healthcheck: { Test, Interval: 1e8, Timeout: 3e9 } });
+    const run = await start('a-1', {
+      ...spec,
+      health: { engine: { retries: 1, startPeriod: '1h', startInterval: '1s' } },
+    });
+    const health = async () =>
+      Object.values((await node.runtime.engineHealth?.('a-1')) ?? {}).join();
+    await until('a failure is excused', async () => /^starting.*No such file/.test(await health()));
+    await run('touch /ok');
+    await until('it is healthy', async () => (await health()) === 'healthy,');
+    await node.restart();
+    expect(await health()).toBe('healthy,');
+    await run('touch /hang');
+    await until('it times out', async () => /^unhealthy,no result/.test(await health()));
+    expect(Number(await run('pidof sleep | wc -w'))).toBeLessThan(3);
+  });
+
+  test('runtime/archive-as-user: copies respect the user and read-only mounts', async () => {
+    const spec = await withImage('mkdir -m 777 open; echo x >closed; chmod 600 closed');
+    const run = await start('a-1', { ...spec, user: '7' });
+    const ofUser = await archivesOf('a-1');
+    await expect(buffer(ofUser.read('/closed'))).rejects.toThrow('Permission denied');
+    await expect(ofUser.write('/', archiveOf({ a: '' }))).rejects.toThrow('Permission denied');
+    await ofUser.write('/open', archiveOf({ in: null, 'in/a': 'text' }));
+    expect(await run('cd /open; ln -s a in/link; stat -c %u in in/a')).toBe('7 7');
+    const source = mkdtempSync(join(directory, 'artifact-'));
+    const restart = () =>
+      start('a-2', spec, undefined, { artifacts: [{ path: '/fixed', source }] });
+    await restart();
+    await node.runtime.stop('a-2', 0);
+    const ofRoot = await archivesOf('a-2');
+    await expect(ofRoot.write('/fixed', archiveOf({ a: '' }))).rejects.toThrow('not a writable');
+    await ofRoot.write('/', ofUser.read('/open/in'));
+    expect(await (await restart())('cat /in/link')).toBe('text');
+  });
+});
