@@ -31,6 +31,8 @@ export interface ContainerClient {
    * program.
    */
   readonly pid?: number | undefined;
+  /** The path of the container's network namespace, if that exists before its process. */
+  readonly namespace?: string | undefined;
   /** Set if the container has joined networks instead of the default bridge. */
   readonly subnets?: readonly SharedSubnet[] | undefined;
 }

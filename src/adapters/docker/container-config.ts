@@ -34,6 +34,7 @@ import {
   withoutForwarding,
   wordsOf,
 } from '../shared/containers/container-settings.ts';
+import { hostAddressesOf } from '../shared/networks/network-members.ts';
 import { devicesOf } from './container-devices.ts';
 import { healthcheckOf } from './container-health.ts';
 import { configOptionsOf, hostOptionsOf, limitsOf, sorted } from './container-options.ts';
@@ -285,9 +286,7 @@ function bindings(
   const anyAddress = isPodman ? '' : '0.0.0.0';
   const byInside: Record<string, { HostIp: string; HostPort: string }[]> = {};
   for (const { inside, host, hostAddress, reach } of ports) {
-    // Health checks, `port-forward` and connections from other services all arrive on loopback.
-    const restricted = new Set([hostAddress ?? '127.0.0.1', '127.0.0.1']);
-    const addresses = reach === 'network' && !hostAddress ? [anyAddress] : [...restricted];
+    const addresses = hostAddressesOf({ hostAddress, reach }, anyAddress);
     byInside[inside] ??= [];
     byInside[inside].push(...addresses.map((HostIp) => ({ HostIp, HostPort: String(host) })));
   }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { replaceFile } from '../../io/replace-file.ts';
 import { systemCode } from '../../io/system-code.ts';
 import type { ContainerBridge, DockerRules, EngineTopology } from '../../ports/network-rules.ts';
+import { run } from '../shared/networks/network-programs.ts';
 import {
   findBridgesWithoutRules,
   findDockerTables,
@@ -11,7 +12,7 @@ import {
   planCleanup,
   planRestoration,
 } from './docker-ruleset.ts';
-import { isOwnAddress, problemOf, run } from './nftables.ts';
+import { isOwnAddress, problemOf } from './nftables.ts';
 
 const PROGRAMS = ['iptables', 'ip6tables'] as const;
 type IptablesProgram = (typeof PROGRAMS)[number];

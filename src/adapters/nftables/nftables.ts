@@ -1,8 +1,7 @@
 /** Network rules in nftables, the firewall of Linux. Each node has a table of its own. */
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { promisify } from 'node:util';
 import { CodedError } from '../../core/model/errors.ts';
 import type {
   ClosedPort,
@@ -12,14 +11,9 @@ import type {
   NetworkRules,
   SourceFilter,
 } from '../../ports/network-rules.ts';
+import { ENV, run } from '../shared/networks/network-programs.ts';
 import { containerRulesetOf, type Family, type Table, tableOf } from './ruleset.ts';
 
-const TIMEOUT_MS = 10_000;
-/** Enough for 100,000 rules. */
-const LISTING_BYTES = 16 * 2 ** 20;
-/** Add the sbin folders, which are missing from some users' PATH. */
-const PATH = `${process.env.PATH ?? ''}:/usr/sbin:/sbin`;
-const ENV = { LC_ALL: 'C', PATH };
 /** One rule of each kind, to test whether the kernel accepts them. */
 const SAMPLE: readonly InstanceRules[] = [
   { uid: 0 },
@@ -115,12 +109,13 @@ export class Nftables implements NetworkRules {
   }
 
   async closeInside(
-    { address, gateway, pid, subnets }: ContainerClient,
+    client: ContainerClient,
     closed: readonly ClosedPort[],
   ): Promise<string | null> {
-    if (!address || !gateway || !pid || !(await isOwnAddress(gateway)))
+    const { address, gateway, pid, subnets } = client;
+    const namespace = pid ? `/proc/${pid}/ns/net` : client.namespace;
+    if (!address || !gateway || !namespace || !(await isOwnAddress(gateway)))
       return 'the container is not on a bridge of this machine';
-    const namespace = `/proc/${pid}/ns/net`;
     try {
       const text = containerRulesetOf({ address, gateway, subnets }, closed);
       await run('nsenter', [`--net=${namespace}`, 'nft', '-f', '-'], text);
@@ -163,13 +158,6 @@ export class Nftables implements NetworkRules {
     }
     return listing;
   }
-}
-
-export async function run(program: string, args: readonly string[], input = ''): Promise<string> {
-  const options = { env: ENV, timeout: TIMEOUT_MS, maxBuffer: LISTING_BYTES };
-  const running = promisify(execFile)(program, args, options);
-  running.child.stdin?.on('error', () => undefined).end(input);
-  return (await running).stdout;
 }
 
 /**

@@ -19,6 +19,9 @@ import {
 } from '../../../core/model/spec/container-networks.ts';
 import type { ContainerClient, SharedSubnet } from '../../../ports/network-rules.ts';
 import type { StartRequest } from '../../../ports/runtime.ts';
+import { type NetworkMember, scopeOf } from '../../shared/networks/network-members.ts';
+import { readDeviceRoutes, readNodeRoutes } from '../../shared/networks/node-routes.ts';
+import { ServerAddresses } from '../../shared/networks/server-addresses.ts';
 import { type NetworkAttachment, NODE_LABEL, SERVICE_LABEL } from '../container-config.ts';
 import { runs } from '../container-exit.ts';
 import { clientOf } from '../container-ports.ts';
@@ -30,13 +33,9 @@ import {
   engineNameOf,
   NETWORK_NAME_LABEL,
   NETWORKS_LABEL,
-  type NetworkMember,
   networkConfig,
   SCOPE_LABEL,
-  scopeOf,
 } from './network-config.ts';
-import { readBridgeRoutes, readNodeRoutes } from './node-routes.ts';
-import { ServerAddresses } from './server-addresses.ts';
 
 type NetworkStep = 'staging' | 'starting';
 
@@ -242,15 +241,16 @@ export class ContainerNetworks {
     const routes = driver === 'bridge' ? await readNodeRoutes() : [];
     if (driver === 'bridge')
       refuseOverlap(servers, 'through which the node reaches its orchestrator');
-    const stale = (driver === 'bridge' ? await readBridgeRoutes() : []).find(
-      ({ address, bridge }) =>
+    const stale = (driver === 'bridge' ? await readDeviceRoutes() : []).find(
+      ({ address, device }) =>
+        /^br-[0-9a-f]{12}$/.test(device) &&
         subnets.some(({ subnet }) => subnetContains(subnet, address)) &&
-        !all.some(({ Id }) => Id.startsWith(bridge.slice('br-'.length))),
+        !all.some(({ Id }) => Id.startsWith(device.slice('br-'.length))),
     );
     if (stale)
       throw new CodedError(
         'node_unsuitable',
-        `the subnet of network ${name} is held by ${stale.bridge}, a bridge without a network, as Docker leaves it after a crash; choose another subnet, or reset Docker's networks`,
+        `the subnet of network ${name} is held by ${stale.device}, a bridge without a network, as Docker leaves it after a crash; choose another subnet, or reset Docker's networks`,
       );
     const bridges = ofScope.filter(({ Driver }) => Driver === 'bridge').flatMap(subnetsOf);
     refuseOverlap(

@@ -9,6 +9,14 @@ import { subnetContains } from '../../../core/base/subnets.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { NetworkSpec } from '../../../core/model/spec/container-networks.ts';
 import { readNameServers } from '../../../io/name-servers.ts';
+import {
+  type AddressPool,
+  BUILT_IN_POOLS,
+  chooseMissingSubnets,
+  type SubnetSpec,
+  withGateway,
+} from '../../shared/networks/address-plans.ts';
+import { readNodeRoutes } from '../../shared/networks/node-routes.ts';
 import type { EngineApi } from '../engine/engine-api.ts';
 import {
   type EngineCalls,
@@ -18,14 +26,6 @@ import {
   succeeded,
 } from '../engine/engine-http.ts';
 import { networkSchema } from '../engine/engine-schemas.ts';
-import {
-  type AddressPool,
-  BUILT_IN_POOLS,
-  chooseMissingSubnets,
-  type SubnetSpec,
-  withGateway,
-} from './address-plans.ts';
-import { readNodeRoutes } from './node-routes.ts';
 
 /** The APIs of Docker 19.03, 20.10 and 23, which may lack the fix for moby/moby#45057. */
 const APIS_THAT_NEED_GATEWAYS = ['1.40', '1.41', '1.42'];

@@ -6,11 +6,9 @@
  *    network as an external one.
  */
 import { createHash } from 'node:crypto';
-import { levelOf } from '../../../core/base/ids.ts';
-import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { definitionOf, type NetworkSpec } from '../../../core/model/spec/container-networks.ts';
-import type { StartRequest } from '../../../ports/runtime.ts';
 import { containerName } from '../../shared/containers/container-settings.ts';
+import { aliasesOf, type NetworkMember } from '../../shared/networks/network-members.ts';
 import { NODE_LABEL } from '../container-config.ts';
 
 /** On a network: its name in the spec. */
@@ -19,20 +17,6 @@ export const NETWORK_NAME_LABEL = 'tendril.network';
 export const SCOPE_LABEL = 'tendril.scope';
 /** On a container: the engine's names of its networks, separated by commas. */
 export const NETWORKS_LABEL = 'tendril.networks';
-
-/** An instance, or a task if it has a `note`. */
-export type NetworkMember = Pick<StartRequest, 'assignment' | 'note'>;
-
-/** How many levels above the node's orchestrator the service or the task was declared. */
-export function levelOfUser({ assignment: { id }, note }: NetworkMember): number {
-  // Each orchestrator adds two numbers to the id of a task, including the one that declared it.
-  return note === undefined ? levelOf(id) : levelOf(id) / 2 - 1;
-}
-
-/** Returns the namespace and the level, such as `shop.1`. */
-export function scopeOf(user: NetworkMember): string {
-  return `${namespaceOf(user.assignment.service)}.${levelOfUser(user)}`;
-}
 
 /**
  * Returns the network's name in the engine. A changed definition gives a new name, so the new
@@ -58,12 +42,10 @@ export function networkConfig(node: string, scope: string, network: NetworkSpec)
 }
 
 /** The container's names and addresses in one network. */
-export function endpointConfig({ assignment, note }: NetworkMember, network: NetworkSpec): object {
-  const { aliases = [], ipv4Address: IPv4Address, ipv6Address: IPv6Address } = network;
-  // A task may have the same name as a service, and must not receive that service's connections.
-  const own = note === undefined ? [shortName(assignment.service)] : [];
+export function endpointConfig(user: NetworkMember, network: NetworkSpec): object {
+  const { ipv4Address: IPv4Address, ipv6Address: IPv6Address } = network;
   return {
-    Aliases: [...new Set([...own, ...aliases])],
+    Aliases: aliasesOf(user, network),
     IPAMConfig: IPv4Address || IPv6Address ? { IPv4Address, IPv6Address } : undefined,
   };
 }

@@ -16,6 +16,7 @@ import { parseJson } from '../../../core/base/parse-json.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { RuntimeExit } from '../../../ports/runtime.ts';
 import type { ContainerSpec } from '../../shared/containers/container-settings.ts';
+import { levelOfUser, type NetworkMember } from '../../shared/networks/network-members.ts';
 import {
   type ContainerLabels,
   INSTANCE_LABEL,
@@ -27,7 +28,6 @@ import type { ContainerInstances } from '../container-instances.ts';
 import type { EngineApi } from '../engine/engine-api.ts';
 import type { ListedContainer } from '../engine/engine-schemas.ts';
 import type { InstanceQueue } from '../instance-queue.ts';
-import { levelOfUser, type NetworkMember } from './network-config.ts';
 
 const SHARING_LABEL = 'tendril.network-sharing';
 const sharingSchema = z.object({

@@ -27,13 +27,11 @@ export async function readNodeRoutes(): Promise<string[]> {
   ];
 }
 
-/** The IPv4 routes through bridges that Docker has named after a network's id, with that name. */
-export async function readBridgeRoutes(): Promise<{ bridge: string; address: string }[]> {
-  return (await readRows('/proc/net/route')).flatMap(([bridge = '', target = '']) =>
-    /^br-[0-9a-f]{12}$/.test(bridge)
-      ? { bridge, address: addressText(Buffer.from(target, 'hex').reverse()) }
-      : [],
-  );
+/** The first address of each IPv4 route, with the route's interface. */
+export async function readDeviceRoutes(): Promise<{ device: string; address: string }[]> {
+  return (await readRows('/proc/net/route')).slice(1).map(([device = '', target = '']) => {
+    return { device, address: addressText(Buffer.from(target, 'hex').reverse()) };
+  });
 }
 
 /** A file in /proc is missing if the kernel lacks the protocol. */

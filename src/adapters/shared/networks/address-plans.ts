@@ -74,7 +74,7 @@ function freeIn({ Base, Size }: AddressPool, taken: readonly AddressSpan[]): str
   return undefined;
 }
 
-function spanOf(subnet: string): AddressSpan {
+export function spanOf(subnet: string): AddressSpan {
   const [address = '', length] = subnet.split('/');
   const bytes = addressBytes(address) ?? [];
   const bits = bytes.length * 8;
@@ -84,6 +84,6 @@ function spanOf(subnet: string): AddressSpan {
   return { start, end: start + size, bits };
 }
 
-function textOf(address: bigint, bits: number): string {
+export function textOf(address: bigint, bits: number): string {
   return addressText(Buffer.from(address.toString(16).padStart(bits / 4, '0'), 'hex'));
 }
