@@ -23,6 +23,7 @@ python3:python3
 redis-server:redis-server
 iptables:iptables
 nft:nftables
+dnsmasq:dnsmasq-base
 faketime:faketime
 ip:iproute2
 setpriv:util-linux

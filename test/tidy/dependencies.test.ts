@@ -69,7 +69,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'adapters/mqtt': adapter('aedes', 'mqtt', 'mqtt-packet', 'ws'),
   'adapters/native': adapter(),
   'adapters/nftables': adapter(),
-  'adapters/oci': adapter(),
+  'adapters/oci': adapter('koffi'),
   'adapters/oidc': adapter('jose'),
   'adapters/os-meter': adapter(),
   'adapters/peer': adapter('ws'),

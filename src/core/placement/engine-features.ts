@@ -26,13 +26,14 @@ const NETWORK_FEATURES: FeatureTable<NetworkSpec> = {
     Object.keys(driverOptions).length > 0 ? 'network driver options' : [],
   enableIpv6: ({ enableIpv6 }) => (enableIpv6 ? 'an IPv6 network' : []),
   external: ({ external }) => (external ? 'an external network' : []),
+  subnets: ({ enableIpv6, subnets = [] }) =>
+    subnets.length > 1 && !enableIpv6 ? 'a network with several subnets' : [],
   aliases: 'portable',
   internal: 'portable',
   ipv4Address: 'portable',
   ipv6Address: 'portable', // requires `enableIpv6` or `external`
   name: 'portable',
   priority: 'portable',
-  subnets: 'portable',
 };
 
 const SPEC_FEATURES: FeatureTable<Extract<ServiceSpec, { runtime: 'container' }>> = {
@@ -43,6 +44,8 @@ const SPEC_FEATURES: FeatureTable<Extract<ServiceSpec, { runtime: 'container' }>
       ? "the engine's socket"
       : [],
   networks: ({ networks = [] }) => networks.flatMap((one) => featuresIn(NETWORK_FEATURES, one)),
+  ports: ({ ports }) =>
+    ports.some(({ hostAddress }) => hostAddress?.includes(':')) ? 'a port on an IPv6 address' : [],
   securityOptions: ({ securityOptions = [] }) =>
     securityOptions
       .map(normaliseSecurityOption)
@@ -94,7 +97,6 @@ const SPEC_FEATURES: FeatureTable<Extract<ServiceSpec, { runtime: 'container' }>
   pid: 'portable',
   placement: 'portable',
   plainEnvironment: 'portable',
-  ports: 'portable',
   priority: 'portable',
   privileged: 'portable',
   publish: 'portable',

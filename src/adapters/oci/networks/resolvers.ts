@@ -1,0 +1,91 @@
+/**
+ * Runs one dnsmasq for each combination of networks and DNS servers that containers have. It knows
+ * the names in those networks, and forwards other queries from this machine's network namespace.
+ *
+ *  - oci/names-outlast-tendril: The name servers keep running when this program exits.
+ */
+import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { dirname, join } from 'node:path';
+import { readNameServers } from '../../../io/name-servers.ts';
+import { replaceFileSync } from '../../../io/replace-file.ts';
+import { run } from '../../shared/networks/network-programs.ts';
+import { isLoopbackServer } from './name-files.ts';
+import { type AttachedMember, hashOf, mainLinkOf, readOrEmpty } from './network-records.ts';
+import { defaultResolverOf, RESOLVER_PORT, resolverAddressOf } from './network-ruleset.ts';
+
+const OPTIONS = [
+  ...['--conf-file=/dev/null', '--no-hosts', '--no-resolv', '--bind-interfaces'],
+  ...['--cache-size=0', '--local-ttl=1', '--user=nobody'],
+  `--port=${RESOLVER_PORT}`,
+];
+
+export function chooseResolver({ dns, links }: AttachedMember): string | undefined {
+  const [first, second] = links;
+  if (!first) return undefined;
+  if (!second && dns.servers.length === 0) return defaultResolverOf(first.bridge);
+  return resolverAddressOf(hashOf(dns.servers, ...links.map(({ bridge }) => bridge.device)));
+}
+
+/** Starts the name servers that are not running, and reloads those whose data has changed. */
+export async function updateResolvers(
+  home: string,
+  members: readonly AttachedMember[],
+): Promise<void> {
+  for (const [address, client] of new Map(members.map((one) => [one.resolver, one]))) {
+    if (address === undefined) continue;
+    const folder = join(home, address);
+    // After its start, dnsmasq reads its files as nobody.
+    if (mkdirSync(folder, { recursive: true }))
+      for (const path of [folder, home, dirname(home)]) chmodSync(path, 0o711);
+    const changed = Object.entries(filesOf(client, members)).filter(
+      ([name, text]) => readOrEmpty(join(folder, name)) !== text,
+    );
+    for (const [name, text] of changed) replaceFileSync(join(folder, name), text, { mode: 0o644 });
+    if (signalResolver(folder, changed.length > 0 ? 'SIGHUP' : 0)) continue;
+    const files = [`--addn-hosts=${folder}/hosts`, `--servers-file=${folder}/servers`];
+    const own = [`--listen-address=${address}`, `--pid-file=${folder}/pid`];
+    await run('dnsmasq', [...OPTIONS, ...files, ...own]);
+  }
+}
+
+export function stopUnusedResolvers(home: string, members: readonly AttachedMember[]): void {
+  for (const address of existsSync(home) ? readdirSync(home).filter(isIP) : []) {
+    if (members.some(({ resolver }) => resolver === address)) continue;
+    signalResolver(join(home, address), 'SIGKILL');
+    rmSync(join(home, address), { recursive: true });
+  }
+}
+
+/** Returns false if the name server is not running. */
+function signalResolver(folder: string, signal: NodeJS.Signals | 0): boolean {
+  const pid = Number(readOrEmpty(`${folder}/pid`));
+  const isRunning = readOrEmpty(`/proc/${pid}/cmdline`).includes(`--pid-file=${folder}/pid`);
+  return isRunning && process.kill(pid, signal);
+}
+
+function filesOf(client: AttachedMember, members: readonly AttachedMember[]) {
+  const all = members.flatMap(({ links }) => links);
+  /** A name that exists in several networks has the addresses of the first. */
+  const networkOfName = new Map<string, string>();
+  const hosts: string[] = [];
+  for (const { device } of client.links.map(({ bridge }) => bridge))
+    for (const { address, names } of all.filter(({ bridge }) => bridge.device === device))
+      for (const name of names.filter((one) => (networkOfName.get(one) ?? device) === device)) {
+        networkOfName.set(name, device);
+        hosts.push(`${address} ${name}`);
+      }
+  // No query for a known name is forwarded, or one for its IPv6 address would wait for the uplink.
+  // The names below it are, because a service may be called `app` or `dev`.
+  const local = [...networkOfName.keys()].flatMap((name) => [`/${name}/`, `/*.${name}/#`]);
+  const servers = [...upstreamsOf(client), ...local].map((server) => `server=${server}`);
+  return { hosts: `${hosts.join('\n')}\n`, servers: `${servers.join('\n')}\n` };
+}
+
+function upstreamsOf(client: AttachedMember): string[] {
+  const bridge = mainLinkOf(client)?.bridge;
+  if (!bridge || bridge.isInternal) return [];
+  if (client.dns.servers.length === 0) return readNameServers().filter(isIP);
+  const reachable = client.dns.servers.filter((one) => isIP(one) === 4 && !isLoopbackServer(one));
+  return reachable.map((server) => `${server}@${bridge.gateway}`);
+}
