@@ -69,7 +69,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'adapters/mqtt': adapter('aedes', 'mqtt', 'mqtt-packet', 'ws'),
   'adapters/native': adapter(),
   'adapters/nftables': adapter(),
-  'adapters/oci': adapter(),
+  'adapters/oci': adapter('koffi'),
   'adapters/oidc': adapter('jose'),
   'adapters/os-meter': adapter(),
   'adapters/peer': adapter('ws'),
@@ -162,6 +162,8 @@ const rules: Readonly<Record<string, Rule>> = {
 const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   // `volume cp` packs and unpacks local files as `cp` does.
   backups: ['debug'],
+  compose: ['images'],
+  images: ['artifacts', 'tasks'],
   install: ['artifacts', 'upgrades'],
   // Operations on topologies wait in the queues that `kind: Queue` declares.
   'micro-clouds': ['tasks'],
