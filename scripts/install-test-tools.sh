@@ -23,6 +23,7 @@ python3:python3
 redis-server:redis-server
 iptables:iptables
 nft:nftables
+dnsmasq:dnsmasq-base
 faketime:faketime
 ip:iproute2
 setpriv:util-linux
@@ -39,6 +40,10 @@ caddy:caddy
 docker-registry:docker-registry
 skopeo:skopeo
 htpasswd:apache2-utils
+crun:crun
+tini-static:tini
+gcc:gcc
+/usr/include/stdio.h:libc6-dev
 prometheus:prometheus
 debootstrap:debootstrap
 systemd-nspawn:systemd-container
