@@ -41,6 +41,9 @@ crun:crun
 tini-static:tini
 gcc:gcc
 /usr/include/stdio.h:libc6-dev
+docker-registry:docker-registry
+skopeo:skopeo
+htpasswd:apache2-utils
 prometheus:prometheus
 debootstrap:debootstrap
 systemd-nspawn:systemd-container
