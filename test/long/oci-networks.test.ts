@@ -44,6 +44,7 @@ try:
   if protocol == 'udp': s.send(b'?')
   print(s.recv(99).decode())
 except OSError: print('unreachable')`;
+const DELETE_BRIDGE = 'ip link delete $(grep -o "tdl[0-9a-f]*" /proc/net/dev)';
 const APP = { networks: [{ name: 'app' }] };
 const web = (more: object = {}) => ({
   ports: [{ name: 'web', containerPort: 80, hostPort: 8080, reach: 'network', ...more }],
@@ -174,7 +175,6 @@ inOwnNetwork('the networks of daemonless containers', 'test/long/oci-networks.te
 
 function testPorts(): void {
   test('a published port is reached from everywhere, and shows the address of a LAN client', async () => {
-    expect(await networks.findObstacle()).toBeNull();
     const all = await Promise.all([
       start('web', { ...APP, ...web() }),
       start('a', APP),
@@ -191,6 +191,17 @@ function testPorts(): void {
     expect(await lan.dial(BOX, 8080)).toBe('unreachable');
     for (const host of ['10.60.0.1', '127.0.0.1'])
       expect(await box.dial(host, 8080)).toMatch(/^bound/);
+  });
+
+  test('publishing a further port leaves the table in place', async () => {
+    const listRules = () => box.sh(`nft -a --terse list table ip tendril-${node}-networks`);
+    await start('first');
+    const before = await listRules();
+    await start('second', web());
+    await start('third', { ...web({ hostPort: 8081, hostAddress: BOX }), dns: [LAN] });
+    expect(await lan.dial(BOX, 8080)).toMatch(/^second/);
+    expect(await lan.dial(BOX, 8081)).toMatch(/^third/);
+    expect(await listRules()).toBe(before);
   });
 
   test('a UDP flow from a fixed port follows the container', async () => {
@@ -310,10 +321,9 @@ function testRecovery(): void {
 
   test('after a reboot, a network has the same subnet', async () => {
     const before = await start('a', web());
-    const { bridges } = await networks.topology();
     await networks.close();
     await before.kill();
-    await box.sh(`nft flush ruleset; ip link delete ${bridges[0]}; sysctl net.ipv4.ip_forward=0`);
+    await box.sh(`nft flush ruleset; ${DELETE_BRIDGE}; sysctl net.ipv4.ip_forward=0`);
     networks = open();
     await networks.restore([]);
     expect((await start('a', web())).address).toBe(before.address);
@@ -336,7 +346,7 @@ function testRecovery(): void {
       `nft flush map ${table} ports`,
       `nft flush chain ${table} lead_received`,
       'sysctl net.ipv4.ip_forward=0',
-      `ip link delete ${(await networks.topology()).bridges[0]}`,
+      DELETE_BRIDGE,
       `kill -9 $(cat /run/tendril-networks/${node}/*/pid)`,
     ]) {
       await box.sh(damage);

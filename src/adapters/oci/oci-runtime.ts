@@ -108,14 +108,6 @@ class OciRuntime extends Supervisor implements Runtime {
     return (await this.#restore()).networks.hostAddress();
   }
 
-  async bridge() {
-    return (await this.#restore()).networks.bridge();
-  }
-
-  async topology() {
-    return (await this.#restore()).networks.topology();
-  }
-
   async networkClient(id: string) {
     return (await this.#restore()).networks.networkClient(id);
   }

@@ -2,7 +2,7 @@
  * Chooses the names, subnets and addresses of bridges.
  *
  *  - oci/no-shadowed-routes: A bridge never gets a subnet that overlaps a route of the machine, or
- *    that contains the address of the node's orchestrator, proxy or name server.
+ *    that contains the address of the node's orchestrator or proxy.
  */
 import { subnetsOverlap } from '../../../core/base/subnets.ts';
 import { CodedError } from '../../../core/model/errors.ts';

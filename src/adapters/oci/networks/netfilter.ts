@@ -1,8 +1,12 @@
-/** Requests to the kernel's firewall that nft(8) does not offer. */
-import { askKernel, findAttribute, nested, words } from './netlink.ts';
+/** Requests to the kernel's firewall that nft(8) does not offer, or not quickly. */
+
+import { askKernel, attribute, findAttribute, nested, words } from './netlink.ts';
+import { MAPS, type NetworkTable } from './network-ruleset.ts';
 
 const [GET_GENERATION, GET_FLOWS, DELETE_FLOW] = [0xa10, 0x101, 0x102];
 const [GENERATION_ID, ORIGINAL_TUPLE, TRANSPORT, PROTOCOL, DESTINATION_PORT] = [1, 1, 2, 1, 3];
+const ADD_ELEMENT = 0xa0c;
+const ELEMENT = { table: 1, map: 2, list: 3, entry: 1, key: 1, data: 2, value: 1 };
 const UDP = 17;
 /** `struct nfgenmsg`. */
 const IPV4 = words(2);
@@ -12,6 +16,29 @@ export function readRulesetGeneration(): number | undefined {
   const what = 'reading the firewall';
   const [response] = askKernel('netfilter', { what, type: GET_GENERATION, body: [IPV4] });
   return response && findAttribute(response.subarray(4), GENERATION_ID)?.readUInt32BE();
+}
+
+/** Adds the elements that `before` lacks. Spawning nft would take longer than the rest of a start. */
+export function addElements({ elements, name }: NetworkTable, before: NetworkTable): void {
+  for (const [element, map] of elements) {
+    if (before.elements.has(element)) continue;
+    const sides = [ELEMENT.key, ELEMENT.data].map((type, side) => {
+      const fieldsOf = (text: string) => text.split(' : ')[side]?.split(' . ') ?? [];
+      const fields = fieldsOf(element).map((one, at) => encodeField(one, fieldsOf(MAPS[map])[at]));
+      return nested(type, attribute(ELEMENT.value, Buffer.concat(fields)));
+    });
+    const list = nested(ELEMENT.list, nested(ELEMENT.entry, ...sides));
+    const body = [IPV4, attribute(ELEMENT.table, name), attribute(ELEMENT.map, map), list];
+    const what = `adding ${element}`;
+    askKernel('netfilter', { what, type: ADD_ELEMENT, mode: 'create', isTransaction: true, body });
+  }
+}
+
+/** Each field is in network byte order, and padded to four bytes. */
+function encodeField(text: string, type: string | undefined): Buffer {
+  const isPort = type === 'inet_service';
+  const bytes = isPort ? [Number(text) >> 8, Number(text) & 255] : text.split('.').map(Number);
+  return Buffer.concat([Buffer.from(bytes)], 4);
 }
 
 /**

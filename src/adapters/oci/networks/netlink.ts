@@ -10,6 +10,9 @@ const PROTOCOLS = { route: 0, netfilter: 12 };
 const [REQUEST_WITH_ACK, NLMSG_ERROR, NLMSG_DONE, NLA_F_NESTED] = [5, 2, 3, 0x8000];
 const MODES = { plain: 0, dump: 0x300, create: 0x600 };
 const HEADER_BYTES = 16;
+/** Headers whose `struct nfgenmsg` names the subsystem of nftables. */
+const BATCH_BEGIN = words(20, 0x1_0010, 0, 0, 0x0a00_0000);
+const BATCH_END = words(20, 0x1_0011, 2, 0, 0x0a00_0000);
 const received = Buffer.alloc(32_768);
 
 export interface NetlinkRequest {
@@ -19,6 +22,8 @@ export interface NetlinkRequest {
   readonly mode?: keyof typeof MODES;
   /** An error code that means that there is nothing to do. */
   readonly ignores?: string;
+  /** nftables accepts a change only inside a transaction. */
+  readonly isTransaction?: true;
   readonly body: readonly Buffer[];
 }
 
@@ -31,7 +36,8 @@ export function askKernel(protocol: keyof typeof PROTOCOLS, request: NetlinkRequ
   if (fd < 0) throw kernelError(what);
   try {
     const header = words(HEADER_BYTES + body.length, type | (flags << 16), 1, 0);
-    writeSync(fd, Buffer.concat([header, body]));
+    const parts = request.isTransaction ? [BATCH_BEGIN, header, body, BATCH_END] : [header, body];
+    writeSync(fd, Buffer.concat(parts));
     return readResponses(fd, what);
   } catch (error) {
     if (ignores && systemCode(error) === ignores) return [];

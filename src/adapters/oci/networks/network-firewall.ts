@@ -1,11 +1,12 @@
 /** Keeps the kernel's firewall and forwarding in line with a node's bridges and containers. */
 import { run } from '../../shared/networks/network-programs.ts';
 import { setParameter } from './namespaces.ts';
-import { forgetUdpFlows, readRulesetGeneration } from './netfilter.ts';
+import { addElements, forgetUdpFlows, readRulesetGeneration } from './netfilter.ts';
 import { type NetworkRecords, readOrEmpty } from './network-records.ts';
 import {
   BRIDGE_PREFIX,
   FORWARDING_TABLE,
+  hasOnlyGrown,
   type NetworkTable,
   networkTableOf,
   planTableChange,
@@ -67,8 +68,13 @@ export class NetworkFirewall {
   }
 
   async #apply(tables: readonly NetworkTable[]): Promise<void> {
-    const plan = tables.map((one) => planTableChange(one, this.#written.get(one.name))).join('');
     try {
+      let plan = '';
+      for (const table of tables) {
+        const before = this.#written.get(table.name);
+        if (before && hasOnlyGrown(table, before)) addElements(table, before);
+        else plan += planTableChange(table, before);
+      }
       if (plan !== '') await run('nft', ['-f', '-'], plan);
     } catch (error) {
       this.#forget();

@@ -1,10 +1,6 @@
 /** What the daemonless runtime asks of its networks (ADR 0107). */
 import type { Endpoint } from '../../../core/model/messages/messages.ts';
-import type {
-  ContainerBridge,
-  ContainerClient,
-  EngineTopology,
-} from '../../../ports/network-rules.ts';
+import type { ContainerClient } from '../../../ports/network-rules.ts';
 import type { StageRequest, StartRequest } from '../../../ports/runtime.ts';
 
 export interface AttachedNetwork {
@@ -22,8 +18,6 @@ export interface AttachedNetwork {
 }
 
 export interface NetworkProvider {
-  /** Returns why this machine cannot have container networks, or null if it can. */
-  findObstacle(): Promise<string | null>;
   /**
    * Call this once, before any `attach`. It adopts the networks of the running instances, and
    * detaches all others.
@@ -44,8 +38,6 @@ export interface NetworkProvider {
    */
   listOrphans(): readonly string[];
   hostAddress(): Promise<string>;
-  bridge(): Promise<ContainerBridge | null>;
-  topology(): Promise<EngineTopology>;
   networkClient(id: string): Promise<ContainerClient | null>;
   /** Releases this process's resources. The networks stay. */
   close(): Promise<void>;

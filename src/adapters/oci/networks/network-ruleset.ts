@@ -26,7 +26,7 @@ const ENGINE_BRIDGES = [
   ...[...'0123456789abcdef'].map((digit) => `br-${digit}*`),
 ];
 const GUEST_BRIDGES = ['virbr*', 'lxcbr*', 'lxdbr*', 'incusbr*'];
-const MAPS = {
+export const MAPS = {
   ports: 'inet_proto . inet_service : ipv4_addr . inet_service',
   bound_ports: 'ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service',
   resolvers: 'ipv4_addr : ipv4_addr . inet_service',
@@ -171,6 +171,10 @@ function composeTable(
   );
   const objects = maps.length + Object.values(chains).flat().length;
   return { name, body: [...maps, ...texts].join('\n'), objects, elements: new Map() };
+}
+
+export function hasOnlyGrown(table: NetworkTable, { body, elements }: NetworkTable): boolean {
+  return body === table.body && [...elements.keys()].every((one) => table.elements.has(one));
 }
 
 /** The commands that turn `before` into `table`. Empty if they are equal. */

@@ -4,6 +4,7 @@
  */
 import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate as yieldToEvents } from 'node:timers/promises';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { isAddress, subnetContains, subnetsOverlap } from '../../../core/base/subnets.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -128,6 +129,7 @@ export class NodeNetworks {
     use: (bridges: readonly BridgeRecord[]) => Result,
   ): Promise<Result> {
     return this.#plans.run(async () => {
+      await yieldToEvents(); // `use` blocks, and hundreds of starts may be waiting
       // Chosen subnets come first, so that they are not assigned to the other networks.
       for (const network of networks)
         if (network.subnets?.length) await this.#provide(scope, network);
@@ -200,7 +202,9 @@ export class NodeNetworks {
     network: NetworkSpec,
     contested: readonly string[] = [],
   ): Promise<BridgeRecord> {
-    const servers = [...(await this.#servers.listUnrouted()), ...readNameServers()];
+    const servers = await this.#servers.listUnrouted();
+    // The machine's name server may be a container with a fixed address.
+    if (!network.subnets?.length) servers.push(...readNameServers());
     const replaceable = (network.subnets?.length ? this.bridges : []).filter(
       (one) => one.scope === place.scope || (one.name && this.#usersOf(one).length === 0),
     );

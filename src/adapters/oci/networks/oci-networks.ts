@@ -6,7 +6,6 @@
 import { randomBytes } from 'node:crypto';
 import {
   chmodSync,
-  closeSync,
   fstatSync,
   linkSync,
   mkdirSync,
@@ -78,17 +77,6 @@ export class OciNetworks implements NetworkProvider {
     const onCheck = () => this.#followMachine();
     this.#networks = new NodeNetworks({ ...components, onCheck }, init.node);
     this.#directory = init.directory;
-  }
-
-  async findObstacle(): Promise<string | null> {
-    try {
-      closeSync(createNamespace());
-      await run('nft', ['--check', '-f', '-'], EMBEDDED_RESOLVER_RULES);
-      const minor = /version 2\.(\d+)/.exec(await run('dnsmasq', ['--version']))?.[1];
-      return Number(minor) < 86 ? 'dnsmasq is older than 2.86' : null;
-    } catch (error) {
-      return describeProblem(error);
-    }
   }
 
   async restore(runningIds: readonly string[]): Promise<void> {
@@ -167,18 +155,6 @@ export class OciNetworks implements NetworkProvider {
     } catch (error) {
       throw networkFailure(error);
     }
-  }
-
-  async bridge() {
-    const found = this.#networks.bridges.find(({ name }) => name === DEFAULT_NETWORK.name);
-    return found ? { subnet: found.subnet, gateway: found.gateway, hasDockerRules: false } : null;
-  }
-
-  async topology() {
-    const ports = this.#networks.members.flatMap((member) =>
-      member.ports.map((port) => ({ ...port, address: mainLinkOf(member)?.address ?? '' })),
-    );
-    return { bridges: this.#networks.bridges.map(({ device }) => device), ports };
   }
 
   async networkClient(id: string): Promise<ContainerClient | null> {
