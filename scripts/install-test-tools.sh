@@ -37,13 +37,13 @@ qemu-system-x86_64:qemu-system-x86
 [ "${TENDRIL_TEST_SERIES:-}" != long ] || tools="$tools
 podman:podman
 caddy:caddy
-docker-registry:docker-registry
-skopeo:skopeo
-htpasswd:apache2-utils
 crun:crun
 tini-static:tini
 gcc:gcc
 /usr/include/stdio.h:libc6-dev
+docker-registry:docker-registry
+skopeo:skopeo
+htpasswd:apache2-utils
 prometheus:prometheus
 debootstrap:debootstrap
 systemd-nspawn:systemd-container
