@@ -18,7 +18,7 @@ const core = (...modules: readonly string[]): Rule => ({
 
 /** An adapter implements ports with the packages of one technology. */
 const adapter = (...packages: readonly string[]): Rule => ({
-  modules: ['core', 'ports', 'async', 'formats', 'io'],
+  modules: ['core', 'ports', 'async', 'formats', 'io', 'adapters/shared'],
   packages: ['zod/mini', ...packages],
   node: true,
 });
@@ -69,11 +69,12 @@ const rules: Readonly<Record<string, Rule>> = {
   'adapters/mqtt': adapter('aedes', 'mqtt', 'mqtt-packet', 'ws'),
   'adapters/native': adapter(),
   'adapters/nftables': adapter(),
-  'adapters/oci': adapter(),
+  'adapters/oci': adapter('koffi'),
   'adapters/oidc': adapter('jose'),
   'adapters/os-meter': adapter(),
   'adapters/peer': adapter('ws'),
   'adapters/tmpfs': adapter(),
+  'adapters/shared': adapter(),
   'adapters/ss': adapter(),
   'adapters/streams': adapter('ws'),
   'adapters/system-clock': adapter(),
@@ -135,7 +136,18 @@ const rules: Readonly<Record<string, Rule>> = {
   },
   // The demo is a user of the program: it starts it, and calls it as the command line does.
   demo: {
-    modules: [...MODEL, 'core/capacity', 'api', 'cli', 'io', 'adapters/native', 'adapters/docker'],
+    modules: [
+      ...MODEL,
+      'core/capacity',
+      'api',
+      'cli',
+      'io',
+      'adapters/native',
+      'adapters/docker',
+      'adapters/oci',
+      'adapters/shared',
+      'adapters/system-clock',
+    ],
     packages: ['zod/mini'],
     node: true,
   },
