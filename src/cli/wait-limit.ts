@@ -2,6 +2,7 @@
  * Decides when `--wait` gives up. Without `--timeout`, the command waits for as long as an update
  * may take, so that it reports the outcome instead of a timeout shortly before it.
  */
+import { showsProgress } from '../core/model/download-progress.ts';
 import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
 
 /** The time for a rollback, and for its report to arrive, once a deadline has passed. */
@@ -29,6 +30,11 @@ export class WaitLimit {
     const key = `${id} ${generation}`;
     if (!this.#ready.has(key)) this.#progressedMs = nowMs;
     this.#ready.add(key);
+  }
+
+  /** The deadline does not run while a download advances. */
+  seeDownload({ reason }: InstanceView, nowMs: number): void {
+    if (showsProgress(reason)) this.#progressedMs = nowMs;
   }
 
   /** The time from the start of the wait to its end. */

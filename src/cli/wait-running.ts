@@ -175,8 +175,9 @@ async function watchUntilReady(
         const { name, view } = message;
         set(instances, name, view);
         proof.see(name, view, synced);
-        if (view && isReady(view) && names.includes(view.service))
-          limit.seeReady(view, performance.now());
+        if (!view || !names.includes(view.service)) continue;
+        limit.seeDownload(view, performance.now());
+        if (isReady(view)) limit.seeReady(view, performance.now());
       }
     }
   } finally {

@@ -2,6 +2,7 @@
  * Shows progress while a command waits: on a terminal by updating one line, and in a log by adding
  * lines.
  */
+import { showsProgress } from '../../core/model/download-progress.ts';
 import { printable, type Shell } from '../shell.ts';
 
 export interface WaitStatus {
@@ -95,7 +96,7 @@ export class LogLines implements ProgressDisplay {
     this.#summaries = setInterval(() => {
       this.#write(waiting().summary);
       // The numbers of a download are its progress, so repeat that line.
-      for (const key of this.#written) if (key.includes(' image: 0')) this.#written.delete(key);
+      for (const key of this.#written) if (showsProgress(key)) this.#written.delete(key);
     }, everyMs);
   }
 

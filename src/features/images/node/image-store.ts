@@ -1,4 +1,5 @@
 /** Turns downloads from a registry, and uploads of users, into the platforms of images. */
+
 import { createReadStream } from 'node:fs';
 import { mkdir, open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { text } from 'node:stream/consumers';
 import { refusalError } from '../../../api/errors.ts';
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { isEqual } from '../../../core/base/equal.ts';
+import { formatProgress } from '../../../core/model/download-progress.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { blobOf, type FileBlob, writeFolder } from '../../../core/model/spec/artifact.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
@@ -25,7 +27,7 @@ import {
 import { refuseImageGrowth } from '../core/requests.ts';
 import { decompress, measureBlob } from '../formats/layer.ts';
 import type { RegistryClient } from './registry-client.ts';
-import { formatProgress, type ReportProgress } from './shared-downloads.ts';
+import type { ReportProgress } from './shared-downloads.ts';
 
 export interface ImageStoreComponents {
   readonly clock: Clock;

@@ -1,6 +1,8 @@
 /** Downloads images from the parent. Nodes, sites and regions all do this in the same way. */
+
 import { limits } from '../../../core/base/limits/limits.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
+import { formatProgress } from '../../../core/model/download-progress.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -12,7 +14,7 @@ import { repositoryOf } from '../core/names.ts';
 import { type DownloadStatus, downloadStatusSchema, type ImageKey } from '../core/schema.ts';
 import { untilStored } from '../core/until-stored.ts';
 import type { ImageIndex } from './image-index.ts';
-import { formatProgress, type ReportProgress, SharedDownloads } from './shared-downloads.ts';
+import { type ReportProgress, SharedDownloads } from './shared-downloads.ts';
 
 export interface ParentImagesComponents {
   readonly clock: Clock;

@@ -1,6 +1,5 @@
 /** Runs each download once, however many instances or children wait for it. */
 import { Condition } from '../../../async/condition.ts';
-import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -77,8 +76,4 @@ function failureOf(error: unknown): Extract<DownloadStatus, { state: 'failed' }>
   const code = DOWNLOAD_ERRORS.find((one) => error instanceof CodedError && error.code === one);
   const what = code ? withoutTitle(code, message) : message;
   return { state: 'failed', code: code ?? 'image_unavailable', what };
-}
-
-export function formatProgress(verb: string, receivedBytes: number, totalBytes: number): string {
-  return `${verb} image: ${roundBytes(receivedBytes)} of ${roundBytes(totalBytes)}`;
 }
