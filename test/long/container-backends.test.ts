@@ -24,6 +24,15 @@ async function cli(site: Deployment, line: string): Promise<string> {
   return stdout;
 }
 
+function apply(site: Deployment, kind: string, name: string, fields: object) {
+  const spec = { runtime: 'container', image: 'db:1', ...fields };
+  writeFileSync(
+    join(site.directory, 'a.yaml'),
+    JSON.stringify({ apiVersion: 'tendril/v1', kind, metadata: { name }, spec }),
+  );
+  return cli(site, `apply -f a.yaml${kind === 'Service' ? ' --wait' : ''}`);
+}
+
 async function expectBackend(site: Deployment, backend: string): Promise<void> {
   const isShown = async () =>
     new RegExp(`Containers:? +${backend}`).test(await cli(site, 'describe node root'));
@@ -57,6 +66,11 @@ inOwnNetwork('nodes choose their container backend', fileURLToPath(import.meta.u
     await expectBackend(site, 'builtin');
     const { stdout } = await site.cli('doctor', '--local', '--data-dir', site.root.directory);
     expect(stdout).toContain('builtin: ');
+    await apply(site, 'Task', 'job', { directPull: true });
+    const [run] = /job-\w+/.exec(await cli(site, 'task submit job')) ?? [];
+    expect(await cli(site, `describe run ${run}`)).toMatch(
+      /no connected node has Docker or Podman/,
+    );
   });
 
   test('a change waits until no container runs, and keeps the data', {
@@ -69,37 +83,32 @@ inOwnNetwork('nodes choose their container backend', fileURLToPath(import.meta.u
       env: { DOCKER_HOST: engine.dockerHost },
     });
     onTestFinished(() => site.close());
-    const apply = (kind: string, name: string, fields: object) => {
-      const spec = { runtime: 'container', image: 'db:1', ...fields };
-      writeFileSync(
-        join(site.directory, 'a.yaml'),
-        JSON.stringify({ apiVersion: 'tendril/v1', kind, metadata: { name }, spec }),
-      );
-      return cli(site, `apply -f a.yaml${kind === 'Service' ? ' --wait' : ''}`);
-    };
     const db = {
-      command: ['sh', '-c', 'echo start >>/data/log; exec sleep 1000'],
+      command: ['sh', '-c', 'echo start >>/data/log; exec httpd -f -p 80 -h /data'],
+      ports: [{ containerPort: 80, hostPort: 8080 }],
       volumes: [{ name: 'data', path: '/data' }],
       stopGrace: '100ms',
     };
     await engine.makeBusyboxImage('db:1');
     await cli(site, 'image push db:1');
-    await apply('Service', 'db', { ...db, directPull: true });
+    await apply(site, 'Service', 'db', { ...db, directPull: true });
     expect(await cli(site, 'describe service db')).toMatch(/Needs engine:? +an image/);
     expect(await request(site, 'builtin')).toContain('db needs Docker or Podman');
-    await apply('Service', 'db', db);
+    await apply(site, 'Service', 'db', db);
     for (const backend of ['builtin', 'engine']) {
       expect(await request(site, backend)).toContain('still running: db-');
-      await cli(site, 'stop db --wait');
+      await cli(site, 'stop db');
       expect(await request(site, backend)).toBeUndefined();
       await expectBackend(site, backend);
       await cli(site, 'start db --wait');
+      expect(await (await fetch('http://127.0.0.1:8080/log')).text()).toContain('start');
       expect((await engine.docker('ps', '-q')) !== '').toBe(backend === 'engine');
     }
     expect(await cli(site, 'exec db -- cat /data/log')).toBe('start\n'.repeat(4));
 
-    await cli(site, 'stop db --wait');
-    await apply('Task', 'job', { command: ['sleep', '1000'] });
+    await cli(site, 'stop db');
+    await apply(site, 'Task', 'job', { command: ['sleep', '1000'] });
+    await cli(site, 'task submit job');
     await site.until('the task runs', async () => (await engine.docker('ps', '-q')) !== '', 60_000);
     expect(await request(site, 'builtin')).toMatch(/still running: .*job/);
   });
@@ -107,8 +116,8 @@ inOwnNetwork('nodes choose their container backend', fileURLToPath(import.meta.u
   test('the demo runs its container without an engine, and leaves nothing', {
     timeout: BOUND_MS,
   }, async () => {
-    const list = () =>
-      shell('ip -o link | cut -d: -f2; nft list tables; grep tendril /proc/mounts || true');
+    const list = () => shell('ip -o link | cut -d: -f2; nft list tables; ls -A /run/tendril-roots');
+    shell('mount -t tmpfs tmpfs /run; mkdir /run/tendril-roots');
     const before = list();
     const env = { ...process.env, DOCKER_HOST: '' };
     const demo = spawn(process.execPath, ['scripts/run-program.mjs', 'demo'], { env });
