@@ -19,6 +19,7 @@ import { createPythonRuntime } from '../../adapters/native/python.ts';
 import { createVmRuntime } from '../../adapters/native/vm/vm-runtime.ts';
 import { FileVolumeFolders } from '../../adapters/native/volume-folders.ts';
 import { Nftables } from '../../adapters/nftables/nftables.ts';
+import { startLayerCleanup } from '../../adapters/oci/layers/layer-cleanup.ts';
 import type { LoadFile } from '../../adapters/os-meter/load-file.ts';
 import { OsDevices } from '../../adapters/os-meter/os-devices.ts';
 import { OsMeter } from '../../adapters/os-meter/os-meter.ts';
@@ -58,7 +59,11 @@ import { quietLogger } from '../quiet-logger.ts';
 import { systemRandom } from '../random.ts';
 import { allAddresses, ownAddress } from '../up/own-address.ts';
 import type { Profile } from '../up/profile.ts';
-import { type ContainerBackendSettings, createContainerRuntime } from './container-runtimes.ts';
+import {
+  type ContainerBackendSettings,
+  createContainerRuntime,
+  layersOf,
+} from './container-runtimes.ts';
 import type { NodeFeatures } from './node-feature.ts';
 import { NodeLogs } from './node-logs.ts';
 
@@ -146,6 +151,7 @@ export async function startAgent(
     await driver.close().catch(() => undefined);
     throw error;
   }
+  const stopLayerCleanup = startLayerCleanup(clock, layersOf(settings.machine));
   const logs = new NodeLogs({ agent: driver, clock, removedOutputs });
   const loadCallHandlers = async () => [
     ...(await import('./call-handlers.ts')).createCallHandlers({ connections, driver, logs }),
@@ -169,6 +175,7 @@ export async function startAgent(
     },
     stop: async () => {
       cleaner.close();
+      stopLayerCleanup();
       logs.close();
       await migrations.close();
       await removedOutputs.close();

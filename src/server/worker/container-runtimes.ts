@@ -22,6 +22,10 @@ export function taskHomeOf({ directory, uid }: InstanceHome): InstanceHome {
   return { directory: join(directory, 'tasks'), uid: `${uid}-tasks` };
 }
 
+export function layersOf(machine: InstanceHome): string {
+  return join(machine.directory, 'layers');
+}
+
 /** `home` is the machine's own, or that of its tasks. Both use the machine's layers. */
 export function createContainerRuntime(
   given: Pick<ContainerRuntimeComponents, 'clock' | 'images' | 'listServers'>,
@@ -39,6 +43,6 @@ export function createContainerRuntime(
   return createOciRuntime(components, {
     node: home.uid,
     directory: join(home.directory, 'container'),
-    layers: join(machine.directory, 'layers'),
+    layers: layersOf(machine),
   });
 }

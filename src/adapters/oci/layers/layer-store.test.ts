@@ -14,7 +14,10 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { beforeEach, expect, test } from 'vitest';
 import { type LayerEntry, layerOf, writeImage } from '../../../../test/rig/layers.ts';
+import { until } from '../../../../test/rig/until.ts';
+import { VirtualClock } from '../../memory/clock.ts';
 import { extractConfined } from './confined-tar.ts';
+import { startLayerCleanup } from './layer-cleanup.ts';
 import { LayerStore } from './layer-store.ts';
 
 let folder: string;
@@ -135,4 +138,18 @@ test('layers/keep-leased: only unused layers make way for a new one', async () =
   expect(layers.map(existsSync)).toEqual([true, true, true]);
   await unpack(large('new', 4));
   expect(layers.map(existsSync)).toEqual([true, false, true]);
+});
+
+test('unused layers are removed when something else fills the disk', async () => {
+  const image = await writeImage(folder, large('a', 2));
+  const [layer = ''] = await new LayerStore(directory).unpack(image, null);
+  rmSync(image.config.path);
+  writeFileSync(join(directory, 'volume'), Buffer.alloc(7 * 2 ** 20));
+  const clock = new VirtualClock();
+  const stop = startLayerCleanup(clock, directory);
+  clock.advance(300_000);
+  await until('the layer is removed', () => !existsSync(layer), 10_000);
+  stop();
+  expect(clock.nextAtMs()).toBeNull();
+  await new LayerStore(directory).removeUnused(); // waits for the deletion
 });
