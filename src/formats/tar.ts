@@ -113,9 +113,13 @@ export async function* readTar(archive: AsyncIterable<Uint8Array>): AsyncGenerat
 }
 
 /** Like `readTar`, but preserves pax records, and names that are not valid UTF-8. */
-export async function* readRawTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<RawTarEntry> {
+export function readRawTar(archive: AsyncIterable<Uint8Array>): AsyncGenerator<RawTarEntry> {
   const incomplete = () => new CodedError('runtime_failed', 'the archive is incomplete');
-  const reader = new ChunkReader(archive, incomplete);
+  return readTarEntries(new ChunkReader(archive, incomplete));
+}
+
+/** Like `readRawTar`. When an entry is yielded, the reader is at the start of its content. */
+export async function* readTarEntries(reader: ChunkReader): AsyncGenerator<RawTarEntry> {
   let extended: Partial<RawTarHeader> = {};
   for (let block = await reader.take(BLOCK); !isEnd(block); block = await reader.take(BLOCK)) {
     const type = textIn(block, 156, 1);
