@@ -11,6 +11,7 @@ import { AlertTable } from './alerts/core/alerts.ts';
 import { alertQueries } from './alerts/core/queries.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
 import { artifactQueries } from './artifacts/core/queries.ts';
+import { DownloadedImages } from './images/core/downloaded-images.ts';
 import { ImageTable, imageQueries } from './images/core/image-table.ts';
 import { InstallPackages, installQueries } from './install/core/packages.ts';
 import { Formations } from './micro-clouds/core/orchestrator/formations.ts';
@@ -25,6 +26,7 @@ import { InheritedExport } from './telemetry/core/exports.ts';
 export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   alerts: AlertTable,
   authority: AuthorityState,
+  downloadedImages: DownloadedImages,
   enrolment: EnrolmentTable,
   exports: InheritedExport,
   formations: Formations,

@@ -12,4 +12,9 @@ export interface LocalImage {
   readonly config: ImageFile;
   /** Uncompressed tar archives, the lowest first. Their hashes are the image's `diff_ids`. */
   readonly layers: readonly ImageFile[];
+  /**
+   * Call this before reading layers, with the ones to unpack if they are known. It replaces damaged
+   * archives and frees disk space for their contents. Rejects with a `CodedError`.
+   */
+  prepareLayers?(missing?: readonly ImageFile[]): Promise<void>;
 }

@@ -1,7 +1,7 @@
 /** Images without a registry: from Docker, from archives and in bundles (ADR 0104). */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { hashOf } from '../../src/cli/file-hash.ts';
@@ -114,3 +114,26 @@ test("a bundle starts no second copy of a parent's service, but saves its downlo
   await rig.runs('till', '2');
   expect(rig.site.wire('ulm').bytes).toBeLessThan(bytes / 10);
 });
+
+test('a node restarts offline without its archives, and replaces a damaged one when it needs it', async () => {
+  const image = await rig.image('fragile');
+  await push('fragile:1', image);
+  await succeeds(rig.apply(containerService('fragile', 'fragile:1')));
+  const node = rig.site.node('ulm-1');
+  const layer = await hashOf(image.layers[1] ?? '');
+  const path = `${node.directory}/blobs/${layer.sha256}`;
+  const find = () => rig.engine.docker('ps', '--quiet', '--filter', 'name=fragile');
+  await Promise.all([node.kill(), rig.site.node('ulm').kill()]);
+  await rig.engine.docker('kill', await find());
+  await rm(path);
+  await node.start();
+  const container = await rig.site.until('the container runs again', find, 60_000);
+
+  await node.kill();
+  const id = await rig.engine.docker('inspect', '--format', '{{.Image}}', container);
+  await rig.engine.docker('rm', '--force', container);
+  await rig.engine.docker('rmi', '--force', id);
+  await writeFile(path, randomBytes(layer.bytes));
+  await Promise.all([node.start(), rig.site.node('ulm').start()]);
+  await rig.runs('fragile', 'fragile');
+}, 240_000);

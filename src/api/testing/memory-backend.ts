@@ -456,6 +456,8 @@ export class MemoryBackend implements Backend {
       case 'shareParentIdentity':
       case 'putInstallPackage':
       case 'tagImage':
+      case 'noteDownloadedImage':
+      case 'removeUnusedImages':
       case 'storeImagePlatform':
       case 'deleteImage':
       case 'cancelRun': {

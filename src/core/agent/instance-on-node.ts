@@ -23,6 +23,8 @@ import type { InstanceHealth } from './health.ts';
 import type { FinalExit } from './restart.ts';
 import type { Withdrawal } from './withdrawal.ts';
 
+const PROGRESS_TEXTS_MAX = 1_000;
+
 export class InstanceOnNode {
   #assignment: Assignment;
   #runtimeAssignment: Assignment | null = null;
@@ -64,7 +66,8 @@ export class InstanceOnNode {
   isVolumeMissing = false;
   /** Whether its last start has failed because its image or an artifact did not arrive. */
   isDownloadInterrupted = false;
-  #downloadProgress = '';
+  /** The progress that downloads have reported. Null until there is any. */
+  #downloadProgress: Set<string> | null = null;
   /** Why the instance was restarted. */
   restartReason = '';
   /** A warning about something that this node cannot provide for the instance. */
@@ -260,8 +263,10 @@ export class InstanceOnNode {
    * slow link says nothing about the version. A retry that gets no further does neither.
    */
   reportDownload(progress: string, nowMs: number): void {
-    if (progress === this.#downloadProgress) return;
-    this.#downloadProgress = progress;
+    this.#downloadProgress ??= new Set();
+    if (this.#downloadProgress.has(progress)) return;
+    if (this.#downloadProgress.size === PROGRESS_TEXTS_MAX) this.#downloadProgress.clear();
+    this.#downloadProgress.add(progress);
     this.failures = 0;
     this.setState(this.state, nowMs, { reason: progress });
     this.#report = { ...this.#report, isQueued: true, isDownloading: true };

@@ -103,6 +103,7 @@ export class ImageTransfers {
       deliveredNameOf(Id) === name || (await engine.info()).imageDirectory === null;
     let found = await engine.images.inspect(name);
     if (found === null || !(await isExact(found))) {
+      await image.prepareLayers?.();
       await this.#durable.receive(name, () => this.#send(image));
       found = await engine.images.inspect(name);
       if (found === null || !(await isExact(found)))

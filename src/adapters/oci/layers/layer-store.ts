@@ -91,8 +91,16 @@ export class LayerStore {
       if (layers.length === 0) mkdirSync(empty, { recursive: true });
       this.#writeLease(lease, names);
       // An image that is already unpacked does not wait for others.
-      if (!names.every((name) => existsSync(this.#pathOf(name))))
+      const missing = layers.flatMap(([name, layer]) =>
+        existsSync(this.#pathOf(name)) ? [] : layer,
+      );
+      if (missing.length > 0) {
+        // If the cache cannot free enough space, removing unused layers still may.
+        await image.prepareLayers?.(missing).catch((error: unknown) => {
+          if (!(error instanceof CodedError) || error.code !== 'disk_full') throw error;
+        });
         await changes.run(this.#directory, () => this.#addMissing(new Map(layers), lease));
+      }
       if (holder !== null) rmSync(this.#leaseOf(image.config.path), { force: true });
       return layers.length === 0 ? [empty] : names.map((name) => this.#pathOf(name));
     } catch (error) {

@@ -19,8 +19,8 @@ export interface StateQueries {
   programsOn?(state: OrchestratorState, child: string): readonly AssignedProgram[];
   /** The blobs that children or the parent may still fetch, and that must not be evicted. */
   blobsInUse?(state: OrchestratorState): Iterable<BlobReference>;
-  /** The blobs that every replica must hold. */
-  namedBlobs?(state: OrchestratorState): readonly BlobReference[];
+  /** The blobs that a backup includes while it has space, the most important first. */
+  optionalBackupBlobs?(state: OrchestratorState): readonly BlobReference[];
   /** Returns the stored objects of all namespaces. */
   objects?(state: OrchestratorState): Iterable<ObjectView>;
   /** What the feature counts against the namespace's quota. */

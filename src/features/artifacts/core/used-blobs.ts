@@ -5,7 +5,7 @@ import { type BlobReference, contentsOf } from '../../../core/model/spec/artifac
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { ObjectTable } from './object-table.ts';
 
-/** The blobs of the orchestrator's own artifacts, objects and images. Every replica holds them. */
+/** The blobs of the orchestrator's own artifacts and objects. Every replica holds them. */
 export function namedBlobs(state: OrchestratorState): readonly BlobReference[] {
   return [
     ...state.resourcesOf('Artifact').map(({ spec }) => contentsOf(spec as BlobReference)),
@@ -14,7 +14,6 @@ export function namedBlobs(state: OrchestratorState): readonly BlobReference[] {
       bytes,
       folder: false,
     })),
-    ...state.queries.flatMap((feature) => feature.namedBlobs?.(state) ?? []),
   ];
 }
 

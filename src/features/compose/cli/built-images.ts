@@ -11,6 +11,7 @@ import { BUILT_IMAGE_PREFIX, isBuiltImage } from '../../../core/model/spec/conta
 import type { ChildView } from '../../../core/model/views/views.ts';
 import type { BuiltImage } from '../../../services/applications/core/project-additions.ts';
 import { siteKind } from '../../../services/sites/core/kind.ts';
+import { ImageClient } from '../../images/cli/image-client.ts';
 import { LocalEngine } from '../../images/cli/local-engine.ts';
 import { pushArchive } from '../../images/cli/push.ts';
 import type { ImageBuild } from '../core/builds.ts';
@@ -92,7 +93,16 @@ async function buildImage(
     );
   // The name follows from the contents, so an unchanged build restarts nothing.
   const image = `${repository}:${facts.digest.slice(0, 16)}`;
-  if (image !== deployed?.image)
+  const { imageDigest: digest } = members.deployedServices.get(build.service) ?? {};
+  const isStored =
+    digest &&
+    image === deployed?.image &&
+    (await new ImageClient(preparation.client.transport).has({
+      namespace: members.namespace,
+      digest,
+      architecture: facts.architecture,
+    }));
+  if (!isStored)
     await pushArchive(
       preparation,
       { name: image, namespace: members.namespace },

@@ -27,6 +27,8 @@ const dockerManifestSchema = z.array(
   }),
 );
 
+const archiveIndexSchema = z.object({ manifests: z.nullish(ociIndexSchema.shape.manifests) });
+
 /** Indexes may refer to each other, and nothing here verifies their digests. */
 const INDEX_DEPTH = 3;
 
@@ -62,20 +64,27 @@ export class ImageArchive {
 
   /** Returns each platform of the archive's only image, or else of the image with this name. */
   async readPlatforms(name: string): Promise<LocalImage[]> {
-    if (!this.#files.has('index.json')) {
+    const index = this.#files.has('index.json')
+      ? await this.#read(archiveIndexSchema, 'index.json')
+      : null;
+    const manifests = index?.manifests ?? [];
+    if (manifests.length === 0) {
       const images = await this.#read(dockerManifestSchema, 'manifest.json');
       const { Config, Layers } = choose(images, name, ({ RepoTags }) => RepoTags ?? []);
       return [{ config: this.#find(Config), layers: Layers.map((path) => this.#find(path)) }];
     }
-    const { manifests } = await this.#read(ociIndexSchema, 'index.json');
+    // Some builders list the platforms of one image directly.
+    const names = new Set(manifests.map((one) => JSON.stringify(one.annotations)));
+    if (names.size === 1 && listPlatforms(manifests).length > 1)
+      return this.#readManifest('index.json', INDEX_DEPTH);
     const { digest } = choose(manifests, name, ({ annotations = {} }) =>
       Object.values(annotations),
     );
-    return this.#readManifest(digest, INDEX_DEPTH);
+    return this.#readManifest(pathOfBlob(digest), INDEX_DEPTH);
   }
 
-  async #readManifest(digest: string, depth: number): Promise<LocalImage[]> {
-    const document = await this.#read(indexOrManifestSchema, pathOfBlob(digest));
+  async #readManifest(path: string, depth: number): Promise<LocalImage[]> {
+    const document = await this.#read(indexOrManifestSchema, path);
     if ('config' in document) {
       const layers = document.layers.map((layer) => this.#find(pathOfBlob(layer.digest)));
       return [{ config: this.#find(pathOfBlob(document.config.digest)), layers }];
@@ -87,7 +96,9 @@ export class ImageArchive {
     if (saved.length === 0 || depth === 0)
       throw new CodedError('image_invalid', 'the archive has no image for Linux');
     return (
-      await Promise.all(saved.map(({ manifest }) => this.#readManifest(manifest, depth - 1)))
+      await Promise.all(
+        saved.map(({ manifest }) => this.#readManifest(pathOfBlob(manifest), depth - 1)),
+      )
     ).flat();
   }
 

@@ -40,6 +40,11 @@ export class ImageClient {
     return accept(pulledImageSchema, await this.#post('/pull', pull));
   }
 
+  /** False if the orchestrator has lost the files of a pushed image. */
+  async has(key: ImageKey): Promise<boolean> {
+    return accept(downloadStatusSchema, await this.#post('/download', key)).state !== 'failed';
+  }
+
   /** Waits until the orchestrator has the image, and returns the list of its files. */
   async download(key: ImageKey, { stderr }: Pick<Shell, 'stderr'>): Promise<BlobReference> {
     let summary = 'pulling image';

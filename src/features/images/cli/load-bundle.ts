@@ -1,4 +1,5 @@
 /** Uploads the contents of a bundle. It is streamed, because a small box may have no space for a copy. */
+
 import { text } from 'node:stream/consumers';
 import type { HookContext } from '../../../cli/feature.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
@@ -11,6 +12,7 @@ import { blobOf, HASH_PATTERN } from '../../../core/model/spec/artifact.ts';
 import { ChunkReader } from '../../../formats/chunk-reader.ts';
 import { readTar, type TarEntry } from '../../../formats/tar.ts';
 import { BlobClient } from '../../artifacts/cli/blob-client.ts';
+import { sendContents } from '../../artifacts/cli/send.ts';
 import { imageLimits } from '../core/limits.ts';
 import { parseDocument } from '../core/oci.ts';
 import { BUNDLE_BLOBS, BUNDLE_INDEX, bundleIndexSchema } from '../formats/bundle.ts';
@@ -43,7 +45,9 @@ export async function loadBundle(
     });
     for await (const entry of entries) await upload(new BlobClient(transport), entry);
     for (const image of images) {
-      const { effect } = await new ImageClient(transport).push(image);
+      const { effect } = await sendContents(new BlobClient(transport), shell, [], () =>
+        new ImageClient(transport).push(image),
+      );
       shell.stdout.write(`image/${printable(image.name)} ${effect}\n`);
     }
     return manifests;

@@ -4,10 +4,12 @@
  *  - images/own-namespace-only: A namespace can use an image or a layer only if it has uploaded the
  *    bytes, or downloaded them with its own login. Knowing a digest grants nothing.
  */
+
 import { NO_USE } from '../../../core/capacity/quota-use.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { StateQueries } from '../../../core/orchestrator/state/queries.ts';
 import type { StatePart } from '../../../core/orchestrator/state/state.ts';
+import { repositoryOf } from './names.ts';
 
 export interface ImagePlatform {
   readonly architecture: string;
@@ -45,6 +47,11 @@ export function formatImageId({ digest, namespace }: ImageId): string {
   return `${namespace} ${digest}`;
 }
 
+/** The same digest may be in several registries, and a login must reach only its own. */
+export function loginFor(image: ResolvedImage | undefined, name: string): string | undefined {
+  return image && repositoryOf(image.name) === repositoryOf(name) ? image.login : undefined;
+}
+
 /** The disk space of these platforms together. */
 export function bytesOfPlatforms(platforms: readonly Pick<ImagePlatform, 'sizes'>[]): number {
   const files = new Map(platforms.flatMap(({ sizes = {} }) => Object.entries(sizes)));
@@ -54,6 +61,8 @@ export function bytesOfPlatforms(platforms: readonly Pick<ImagePlatform, 'sizes'
 export class ImageTable implements StatePart {
   /** The least recently added first. */
   readonly #images = new Map<string, ImageRecord>();
+  /** Counts changes, so that a replica can tell cheaply whether it has work to do. */
+  revision = 0;
 
   all(namespace?: string): ImageRecord[] {
     const all = [...this.#images.values()];
@@ -74,6 +83,7 @@ export class ImageTable implements StatePart {
   }
 
   put(record: ImageRecord): void {
+    this.revision += 1;
     this.#images.set(formatImageId(record), record);
   }
 
@@ -96,10 +106,12 @@ export class ImageTable implements StatePart {
 }
 
 export const imageQueries: StateQueries = {
-  namedBlobs: (state) =>
+  optionalBackupBlobs: (state) =>
     state
       .part(ImageTable)
-      .platformsIn()
+      .all()
+      .reverse()
+      .flatMap(({ platforms, pushedWith }) => (pushedWith ? platforms : []))
       .flatMap(({ contents }) => contents ?? []),
   useIn: (state, namespace) => ({
     ...NO_USE,

@@ -4,6 +4,7 @@
  *  - images/keep-rollback-images: The orchestrator that declares a service keeps the images of all
  *    its stored versions. A site keeps the images of the last two versions that have worked.
  */
+
 import { DEFAULT_NAMESPACE, namespaceOf } from '../../../core/base/namespaces.ts';
 import type { MemberRequest } from '../../../core/model/application-requests.ts';
 import type { PlainSpec, ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -21,6 +22,7 @@ import {
 import { pathOfChild, specForChild } from '../../../services/values/core/child-specs.ts';
 import { type DeclaredTask, workOf } from '../../tasks/core/task.ts';
 import { TaskQueue } from '../../tasks/core/task-queue.ts';
+import { type DownloadedImage, DownloadedImages } from './downloaded-images.ts';
 import { formatImageId, type ImageId } from './image-table.ts';
 
 export type ContainerProgram = Extract<PlainSpec, { runtime: 'container' }>;
@@ -69,6 +71,12 @@ export function findImageUsers(state: OrchestratorState): Map<string, Set<string
       if (state.services.get(member.name)?.owner !== 'parent')
         add(member.name, programOfMember(member), namespaceOf(member.name));
   return users;
+}
+
+export function findUsedDownloads(state: OrchestratorState): DownloadedImage[] {
+  const { entries } = state.part(DownloadedImages);
+  const users = entries.length > 0 ? findImageUsers(state) : undefined;
+  return entries.filter((one) => users?.has(formatImageId(one)));
 }
 
 function keptSpecsOf(state: OrchestratorState, service: ServiceRecord): ServiceSpec[] {

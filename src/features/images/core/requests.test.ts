@@ -43,9 +43,11 @@ test('unused images expire, unless a stored version names them (images/keep-roll
   release(root, 2);
   tag(root, 3);
   tag(root, 4);
+  root.request({ type: 'removeUnusedImages' });
   expect(namesIn(root)).toContain('till:3');
   root.pass(imageLimits.imageKeptMs);
   tag(root, 5);
+  root.request({ type: 'removeUnusedImages' });
   expect(namesIn(root)).toEqual(['till:1', 'till:2', 'till:5']);
   root.node('idle');
   expect(findAssignedImages(root.core.state, 'idle')).toEqual([]);
@@ -58,6 +60,7 @@ test('the latest pushed images of a repository are kept', () => {
     tag(root, version, { pushedWith: [] });
   root.pass(imageLimits.imageKeptMs);
   tag(root, 101);
+  root.request({ type: 'removeUnusedImages' });
   expect(namesIn(root).slice(0, 2)).toEqual(['other:1', 'till:1']);
 });
 

@@ -1,4 +1,5 @@
 /** The requests that change the table of images. */
+
 import { listNames } from '../../../core/base/list-names.ts';
 import { ok } from '../../../core/base/result.ts';
 import { NO_USE } from '../../../core/capacity/quota-use.ts';
@@ -14,6 +15,7 @@ import {
 } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { checkGrowth } from '../../../core/quotas/check-growth.ts';
+import { type DownloadedImage, DownloadedImages, withDownloaded } from './downloaded-images.ts';
 import {
   bytesOfPlatforms,
   formatImageId,
@@ -22,7 +24,7 @@ import {
   ImageTable,
   type ResolvedImage,
 } from './image-table.ts';
-import { findImageUsers } from './image-uses.ts';
+import { findImageUsers, findUsedDownloads } from './image-uses.ts';
 import { imageLimits } from './limits.ts';
 import { normaliseImage, repositoryOf, shortenDigest } from './names.ts';
 
@@ -31,6 +33,8 @@ export type ImageTableRequest =
   | { readonly type: 'tagImage'; readonly image: ResolvedImage }
   /** Records that the leader has downloaded one platform from the registry. */
   | ({ readonly type: 'storeImagePlatform'; readonly platform: ImagePlatform } & ImageId)
+  | { readonly type: 'noteDownloadedImage'; readonly entry: DownloadedImage }
+  | { readonly type: 'removeUnusedImages' }
   /** `name` is a tag, or a digest in its full or short form. */
   | { readonly type: 'deleteImage'; readonly namespace: string; readonly name: string };
 
@@ -49,9 +53,7 @@ export function refuseImageGrowth(
 const tagImage: RequestHandler<'tagImage'> = (state, { image }, _changes, atMs) => {
   const { digest, name, namespace } = image;
   const table = state.part(ImageTable);
-  const unused = findUnusedImages(state, atMs).filter((one) => one !== table.get(image));
-  const kept = table.all(namespace).filter((one) => !unused.includes(one) && one.digest !== digest);
-  if (kept.length >= imageLimits.images)
+  if (!table.get(image) && table.all(namespace).length >= imageLimits.images)
     return refuseRequest(
       'limit_reached',
       `a namespace can have at most ${imageLimits.images} images`,
@@ -59,7 +61,7 @@ const tagImage: RequestHandler<'tagImage'> = (state, { image }, _changes, atMs) 
   const former = table.findTagged(namespace, name);
   if (former) table.put({ ...former, tags: former.tags.filter((tag) => tag !== name) });
   const { platforms = image.platforms, tags = [] } = table.get(image) ?? {};
-  for (const one of [...unused, image]) table.delete(one);
+  table.delete(image); // moves it to the end
   table.put({
     ...image,
     platforms,
@@ -71,7 +73,7 @@ const tagImage: RequestHandler<'tagImage'> = (state, { image }, _changes, atMs) 
 };
 
 /** The latest pushed images are kept even if nothing uses them, because no registry has a copy. */
-function findUnusedImages(state: OrchestratorState, nowMs: number): ImageId[] {
+export function findUnusedImages(state: OrchestratorState, nowMs: number): ImageId[] {
   const users = findImageUsers(state);
   const counts = new Map<string, number>();
   const newestFirst = state.part(ImageTable).all().reverse();
@@ -106,6 +108,14 @@ const deleteImage: RequestHandler<'deleteImage'> = (state, { name, namespace }) 
   return ok({ effect: 'deleted', name });
 };
 
+const OF_LEADER = {
+  since: 1,
+  needs: needsSystemWrite,
+  audit: notAudited,
+  quota: null,
+  createsIn: null,
+};
+
 export const IMAGE_REQUESTS: RequestDefinitions<ImageTableRequest> = {
   tagImage: {
     since: 1,
@@ -120,11 +130,8 @@ export const IMAGE_REQUESTS: RequestDefinitions<ImageTableRequest> = {
     apply: tagImage,
   },
   storeImagePlatform: {
-    since: 1,
-    needs: needsSystemWrite,
-    audit: notAudited,
+    ...OF_LEADER,
     quota: (state, { namespace, platform }) => refuseImageGrowth(state, namespace, [platform]),
-    createsIn: null,
     apply(state, { platform, ...id }) {
       const image = state.part(ImageTable).get(id);
       if (!image) return refuseRequest('not_found', `image ${id.digest}`);
@@ -133,6 +140,21 @@ export const IMAGE_REQUESTS: RequestDefinitions<ImageTableRequest> = {
       );
       state.part(ImageTable).put({ ...image, platforms });
       return ok({ effect: 'changed', name: image.name });
+    },
+  },
+  noteDownloadedImage: {
+    ...OF_LEADER,
+    apply(state, { entry }) {
+      const images = state.part(DownloadedImages);
+      images.entries = withDownloaded(images.entries, entry, findUsedDownloads(state));
+      return ok({ effect: 'changed', name: entry.name });
+    },
+  },
+  removeUnusedImages: {
+    ...OF_LEADER,
+    apply(state, _request, _changes, atMs) {
+      for (const image of findUnusedImages(state, atMs)) state.part(ImageTable).delete(image);
+      return ok({ effect: 'deleted', name: 'images' });
     },
   },
   deleteImage: {

@@ -6,13 +6,13 @@ import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import type { NodeFeature } from '../../../server/worker/node-feature.ts';
 import { artifactsOnNode } from '../../artifacts/node/agent.ts';
 import type { ImageId } from '../core/image-table.ts';
-import { ImageIndex } from './image-index.ts';
+import { FileImageIndex } from './file-index.ts';
 import type { ParentImages } from './parent-images.ts';
 
 export const imagesOnNode: NodeFeature = {
   create({ clock, features, request }, { machine }) {
     const { loader } = features.get(artifactsOnNode);
-    const index = new ImageIndex(machine.directory, 'node');
+    const index = new FileImageIndex(machine.directory);
     loader.retain(() => index.used.map(({ contents }) => contents));
     let images: Promise<ParentImages> | undefined;
     const open = async () => {
@@ -32,11 +32,7 @@ export const imagesOnNode: NodeFeature = {
     };
     return {
       createInstanceHooks({ assignments }) {
-        index.retain(() => {
-          const ids = [...assignments()].flatMap(({ spec }) => imageIdOf(spec) ?? []);
-          return ({ digest, namespace }) =>
-            ids.some((id) => id.digest === digest && id.namespace === namespace);
-        });
+        index.retain(() => [...assignments()].flatMap(({ spec }) => imageIdOf(spec) ?? []));
         return [hook];
       },
     };

@@ -48,8 +48,6 @@ import type { ImageResolution, ImageResolver } from './image-resolver.ts';
 export interface ImagePinnerComponents {
   readonly driver: Pick<OrchestratorDriver, 'core' | 'submit'>;
   readonly resolver: ImageResolver;
-  /** Called for each image that a request is about to use. */
-  readonly onPinned: (image: ImageId, spec: ContainerProgram) => void;
 }
 
 /** All methods reject with a `CodedError`. */
@@ -107,12 +105,15 @@ export class ImagePinner {
   async #preparePatches(request: StoreSitePatches): Promise<StoreSitePatches> {
     const namespace = namespaceOf(request.name);
     const find = this.#createFinder(namespace);
-    // Changing a value is not a release, so it does not look for a newer `latest`.
-    const findKnown: FindDigest = ({ imagePullPolicy: policy, ...fields }) =>
-      find({ ...fields, imagePullPolicy: policy === 'never' ? policy : 'if-missing' });
+    // Changing a value is not a release, so a tag keeps the digest that the version has for it.
+    const findIn =
+      (base: ServiceSpec): FindDigest =>
+      async ({ imagePullPolicy: policy, ...fields }) =>
+        containersOf(base).find(({ image }) => image === fields.image)?.imageDigest ??
+        find({ ...fields, imagePullPolicy: policy === 'never' ? policy : 'if-missing' });
     const pin = async (base: ServiceSpec, text: string) => {
       try {
-        const patch = await pinPatch(base, text, findKnown);
+        const patch = await pinPatch(base, text, findIn(base));
         if (readPatch(patch).fields)
           await this.#admit(namespace, withPatch(withoutPatches(base), readPatch(patch)));
         return patch;
@@ -153,7 +154,7 @@ export class ImagePinner {
 
   /** Checks the pinned images of a program, and records the new ones. */
   async #admit(namespace: string, program: ServiceSpec): Promise<void> {
-    const { driver, onPinned, resolver } = this.#components;
+    const { driver, resolver } = this.#components;
     for (const spec of containersOf(program)) {
       if (spec.imageDigest === undefined) {
         this.#requireNoKeys(namespace, spec);
@@ -162,24 +163,24 @@ export class ImagePinner {
       const id = { namespace, digest: spec.imageDigest };
       const key = keyOf(id, spec.image);
       const stored = driver.core.state.part(ImageTable).get(id);
-      const image = this.#unrecorded.get(key) ?? stored;
-      if (!image) throw new CodedError('unavailable', `${spec.image} has just been removed`);
-      resolver.requireSignature(image);
+      const known = this.#unrecorded.get(key) ?? stored;
+      if (!known) throw new CodedError('unavailable', `${spec.image} has just been removed`);
+      // The same file may have added a key to the namespace since the image was resolved.
+      const image = await resolver.complete(known, { ...spec, namespace });
       this.#checkPusher(image, spec);
-      if (this.#needsRecord(image)) {
+      if (this.#needsRecord(image, known !== stored)) {
         const outcome = await driver.submit({ type: 'tagImage', image });
         if (!outcome.ok) throw refusalError(outcome.error);
       }
       this.#unrecorded.delete(key);
-      onPinned(id, spec);
     }
   }
 
   /** An unused image is recorded again, so that it is not removed before the request commits. */
-  #needsRecord(image: ResolvedImage): boolean {
+  #needsRecord(image: ResolvedImage, mayMoveTag: boolean): boolean {
     const { state } = this.#components.driver.core;
     const stored = state.part(ImageTable).get(image);
-    if (!stored?.tags.includes(image.name)) return stored !== image;
+    if (!stored?.tags.includes(image.name)) return mayMoveTag;
     if (stored.login !== image.login || stored.signedBy.length < image.signedBy.length) return true;
     return !image.pushedWith && !findImageUsers(state).has(formatImageId(image));
   }

@@ -8,7 +8,7 @@ import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import { sha256 } from '../../../drivers/sha256.ts';
 import { providersOf } from '../../../services/reconcile/core/contents.ts';
 import type { ResourceLister } from '../../../services/values/core/resolver.ts';
-import { ImageTable, type ResolvedImage } from '../core/image-table.ts';
+import { ImageTable, loginFor, type ResolvedImage } from '../core/image-table.ts';
 import { locateImage, normaliseImage } from '../core/names.ts';
 import {
   indexOrManifestSchema,
@@ -61,25 +61,27 @@ export class ImageResolver {
     const { image: name, imagePullPolicy: policy, namespace } = query;
     const table = core.state.part(ImageTable);
     const known = table.findTagged(namespace, normaliseImage(name));
-    const isMoving = locateImage(name).version === 'latest' && !known?.pushedWith;
-    const isCurrent = known && (policy === undefined ? !isMoving : policy !== 'always');
+    const isMoving =
+      policy === undefined ? locateImage(name).version === 'latest' : policy === 'always';
+    // A stranger may own the name of a pushed image in a public registry.
+    const isCurrent = known && (known.pushedWith || !isMoving);
     if (isCurrent || policy === 'never' || !registries.allows(name))
-      return { image: known && (await this.#complete(known, query)) };
+      return { image: known && (await this.complete(known, query)) };
     try {
       return { image: await this.pull(query) };
     } catch (error) {
       if (!(error instanceof CodedError) || error.code !== 'image_unavailable') throw error;
       if (known)
         return {
-          image: await this.#complete(known, query),
+          image: await this.complete(known, query),
           warning: `using the stored ${name}. ${error.message}`,
         };
-      // A registry that has worked before is only down, which must not make sites pull directly.
+      // An outage must not make sites pull directly, or send them a login.
       const { host } = locateImage(name);
       const hasWorked = table
         .all(namespace)
         .some((one) => !one.pushedWith && locateImage(one.name).host === host);
-      if (hasWorked || !(error instanceof NoRouteToRegistry)) throw error;
+      if (hasWorked || query.imageLogin || !(error instanceof NoRouteToRegistry)) throw error;
       return { warning: `${host} is unreachable, so each node's engine must provide ${name}` };
     }
   }
@@ -103,7 +105,10 @@ export class ImageResolver {
     }
     if (platforms.length === 0) throw new CodedError('image_invalid', `${name} is not for Linux`);
     const known = this.#components.core.state.part(ImageTable).get({ namespace, digest });
-    return this.#complete({ signedBy: [], ...known, namespace, digest, name, platforms }, query);
+    return this.complete(
+      { signedBy: known?.signedBy ?? [], namespace, digest, name, platforms },
+      query,
+    );
   }
 
   /** Throws `image_unsigned` if the namespace requires a signature that the image lacks. */
@@ -121,12 +126,13 @@ export class ImageResolver {
   }
 
   /** Adds the query's name and login, and the signatures that the namespace requires. */
-  async #complete(known: ResolvedImage, query: ImageQuery): Promise<ResolvedImage> {
+  async complete(known: ResolvedImage, query: ImageQuery): Promise<ResolvedImage> {
     const { digest, namespace, platforms, pushedWith } = known;
     const keys = pushedWith ? [] : this.#lackingKeys(known);
     const found = keys.length > 0 ? await findSigningKeys(this.connect(query), digest, keys) : [];
     const signedBy = [...known.signedBy, ...found.map(sha256)];
-    const [name, login] = [normaliseImage(query.image), query.imageLogin ?? known.login];
+    const name = normaliseImage(query.image);
+    const login = query.imageLogin ?? loginFor(known, name);
     const image = { namespace, digest, name, platforms, login, pushedWith, signedBy };
     this.requireSignature(image);
     return image;

@@ -1,8 +1,8 @@
 /** The images of an orchestrator's replica: its own from registries and users, and its parent's. */
+
 import { refusalError } from '../../../api/errors.ts';
 import { must } from '../../../core/base/assert.ts';
 import { fullName } from '../../../core/base/namespaces.ts';
-import { canonicalArchitecture } from '../../../core/capacity/architecture.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
@@ -11,38 +11,39 @@ import { sha256 } from '../../../drivers/sha256.ts';
 import type { ReplicaFeatureComponents } from '../../../server/orchestrator/replica-feature.ts';
 import type { ArtifactService } from '../../artifacts/node/artifact-service.ts';
 import type { ImageBackend } from '../api/routes.ts';
+import { DownloadedImages } from '../core/downloaded-images.ts';
 import {
   formatImageId,
-  type ImageId,
   type ImagePlatform,
   type ImageRecord,
   ImageTable,
+  loginFor,
   type ResolvedImage,
 } from '../core/image-table.ts';
-import { type ContainerProgram, findAssignedImages } from '../core/image-uses.ts';
+import { findAssignedImages, findUsedDownloads } from '../core/image-uses.ts';
 import { choosePlatform, normaliseImage } from '../core/names.ts';
 import type { DownloadStatus, ImageKey, ImagePull, ImagePush, ImageView } from '../core/schema.ts';
 import { listImages, listNodeArchitectures, type StoredParentImage } from '../core/views.ts';
-import type { ImageIndex } from './image-index.ts';
 import { ImagePinner } from './image-pinner.ts';
 import { ImageResolver } from './image-resolver.ts';
 import { ImageStore } from './image-store.ts';
-import { ParentImages } from './parent-images.ts';
+import { ImageUpkeep } from './image-upkeep.ts';
+import { type ImageIndex, ParentImages } from './parent-images.ts';
 import { Registries } from './registry-client.ts';
 import { type ReportProgress, SharedDownloads } from './shared-downloads.ts';
 
 export interface ImageServiceComponents
-  extends Pick<ReplicaFeatureComponents, 'clock' | 'core' | 'driver' | 'identity' | 'parent'> {
+  extends Pick<
+    ReplicaFeatureComponents,
+    'clock' | 'core' | 'driver' | 'identity' | 'logger' | 'parent'
+  > {
   readonly blobs: ArtifactService;
-  readonly index: ImageIndex;
   /** Aborts the downloads from registries. */
   readonly stopped: AbortSignal;
 }
 
-/** Lets the request that pins an image commit first, because it may contain the login. */
-const PREFETCH_DELAY_MS = 1_000;
-
 export class ImageService implements ImageBackend {
+  readonly upkeep: ImageUpkeep;
   readonly pinner: ImagePinner;
   readonly #components: ImageServiceComponents;
   readonly #resolver: ImageResolver;
@@ -52,12 +53,17 @@ export class ImageService implements ImageBackend {
 
   /** `directory` is the machine's data directory. */
   constructor(components: ImageServiceComponents, directory: string) {
-    const { blobs, clock, core, driver, identity, index, parent } = components;
+    const { blobs, clock, core, driver, identity, parent } = components;
     const registries = new Registries(clock, process.env);
     const resolver = new ImageResolver({ core, registries, cipher: () => identity.cipher });
-    const onPinned = (image: ImageId, spec: ContainerProgram) =>
-      clock.startTimer(PREFETCH_DELAY_MS, () => this.#prefetch(image, spec));
-    this.pinner = new ImagePinner({ driver, resolver, onPinned });
+    const index = createReplicatedIndex(driver);
+    this.upkeep = new ImageUpkeep({
+      ...components,
+      removeAbandoned: () => this.#store.removeAbandoned(),
+      download: (key) => this.download(key),
+      listArchitectures: (image) => this.#listArchitectures(image),
+    });
+    this.pinner = new ImagePinner({ driver, resolver });
     this.#components = components;
     this.#resolver = resolver;
     this.#store = new ImageStore(components, directory);
@@ -75,12 +81,12 @@ export class ImageService implements ImageBackend {
   }
 
   async list(): Promise<readonly ImageView[]> {
-    const { blobs, clock, core, index } = this.#components;
+    const { blobs, clock, core } = this.#components;
     const downloaded = new Map<string, StoredParentImage>();
-    for (const { architecture, contents, ...image } of index.used) {
+    for (const { architecture, contents, isComplete, ...image } of findUsedDownloads(core.state)) {
       const stored = downloaded.get(formatImageId(image))?.stored ?? [];
-      if (await blobs.has(contents))
-        stored.push({ architecture, bytes: await blobs.sizeOf(contents) });
+      if (isComplete)
+        stored.push({ architecture, bytes: await blobs.sizeOf(contents).catch(() => 0) });
       downloaded.set(formatImageId(image), { ...image, stored });
     }
     return listImages(core.viewContext(clock.nowMs()), [...downloaded.values()]);
@@ -98,13 +104,22 @@ export class ImageService implements ImageBackend {
     // This text is not JSON, so no manifest in a registry can have the same digest.
     const hashes = platforms.map(({ contents }) => contents?.sha256).sort();
     const digest = `sha256:${sha256(`pushed ${hashes.join()}`)}`;
-    return { namespace, digest, name: normaliseImage(name), platforms, signedBy: [] };
+    const image = {
+      namespace,
+      digest,
+      name: normaliseImage(name),
+      platforms,
+      signedBy: [],
+      pushedWith: [],
+    };
+    this.#resolver.requireSignature(image);
+    return image;
   }
 
   async resolve({ ifMissing, login, name, namespace }: ImagePull) {
     const table = this.#components.core.state.part(ImageTable);
     const known = table.findTagged(namespace, normaliseImage(name));
-    const imageLogin = login === undefined ? known?.login : fullName(login, namespace);
+    const imageLogin = login === undefined ? loginFor(known, name) : fullName(login, namespace);
     const image =
       ifMissing && known
         ? known
@@ -132,12 +147,18 @@ export class ImageService implements ImageBackend {
     const { architecture, contents } = platform;
     return this.#pulls.poll({ ...key, architecture }, async (report) => {
       if (!contents) return this.#pull(image, platform, report);
-      // If no replica has the files any more, the registry may.
-      return this.#components.blobs.obtain(contents).then(
-        () => contents,
-        (error) =>
-          platform.manifest ? this.#pull(image, platform, report) : Promise.reject(error),
-      );
+      try {
+        await this.#components.blobs.obtain(contents);
+        return contents;
+      } catch (error) {
+        // The files are gone after a restore from a backup that had no space for them.
+        if (platform.manifest) return this.#pull(image, platform, report);
+        if (!(error instanceof CodedError) || error.code !== 'artifact_missing') throw error;
+        throw new CodedError(
+          'image_unavailable',
+          `the files of ${image.name} are lost; push it again`,
+        );
+      }
     });
   }
 
@@ -172,16 +193,6 @@ export class ImageService implements ImageBackend {
     return must(contents, 'the contents of a downloaded image');
   }
 
-  /** A site may be offline for a month, by when the registry may have deleted the image. */
-  #prefetch(id: ImageId, { placement }: ContainerProgram): void {
-    const { core, stopped } = this.#components;
-    const image = core.state.part(ImageTable).get(id);
-    if (!image || stopped.aborted || !core.leads) return;
-    const named = placement.architecture.map(canonicalArchitecture);
-    for (const architecture of named.length > 0 ? named : this.#listArchitectures(image))
-      void this.download({ ...id, architecture });
-  }
-
   #listArchitectures({ platforms }: ResolvedImage): string[] {
     const { clock, core } = this.#components;
     if (platforms.length === 1 || platforms.every(({ contents }) => contents))
@@ -191,4 +202,19 @@ export class ImageService implements ImageBackend {
     );
     return [...new Set(chosen)];
   }
+}
+
+function createReplicatedIndex(driver: ImageServiceComponents['driver']): ImageIndex {
+  return {
+    get entries() {
+      return driver.core.state.part(DownloadedImages).entries;
+    },
+    get used() {
+      return findUsedDownloads(driver.core.state);
+    },
+    async add(entry) {
+      const outcome = await driver.submit({ type: 'noteDownloadedImage', entry });
+      if (!outcome.ok) throw refusalError(outcome.error);
+    },
+  };
 }

@@ -66,7 +66,7 @@ export class ImageStore {
     const { blobs, core } = this.#components;
     const files = new Map<string, FileBlob>();
     for (const { contents } of core.state.part(ImageTable).platformsIn(namespace))
-      if (contents && (await blobs.files.has(contents)))
+      if (contents && (await blobs.files.has(contents).catch(() => false)))
         for (const file of await blobs.files.cache.filesOf(contents)) files.set(file.sha256, file);
     return files;
   }
@@ -109,7 +109,7 @@ export class ImageStore {
     const config = await client.read('blobs', manifest.config.digest);
     const { rootfs } = parseDocument(ociConfigSchema, config.text, `the configuration of ${name}`);
     const known = await this.listFiles(namespace);
-    await this.#removeAbandoned();
+    await mkdir(this.#directory, { recursive: true, mode: 0o700 });
     const totalBytes = manifest.layers.reduce((sum, { size }) => sum + size, 0);
     const layers: FileBlob[] = [];
     let doneBytes = 0;
@@ -157,9 +157,13 @@ export class ImageStore {
       await files.cache.keep(blobOf(file), read);
       if (this.#verified.size >= imageLimits.images) this.#verified.clear();
       this.#verified.set(`${namespace} ${sha256}`, file);
-      return file;
-    } finally {
       await rm(path, { force: true });
+      return file;
+    } catch (error) {
+      // An intact file is kept, so that a full disk or quota does not repeat the download.
+      if (error instanceof CodedError && error.code.startsWith('image_'))
+        await rm(path, { force: true });
+      throw error;
     }
   }
 
@@ -183,9 +187,9 @@ export class ImageStore {
     }
   }
 
-  async #removeAbandoned(): Promise<void> {
-    await mkdir(this.#directory, { recursive: true, mode: 0o700 });
-    for (const name of await readdir(this.#directory)) {
+  /** Deletes the partial downloads that have not advanced for a long time. */
+  async removeAbandoned(): Promise<void> {
+    for (const name of await readdir(this.#directory).catch(() => [])) {
       const path = join(this.#directory, name);
       const found = await stat(path).catch(() => null);
       if (found && this.#components.clock.nowMs() - found.mtimeMs > imageLimits.imageKeptMs)

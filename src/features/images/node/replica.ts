@@ -1,44 +1,60 @@
 /** Images on a replica. The service is loaded for the first container. */
+
 import { ok, refused } from '../../../core/base/result.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { ReplicaFeature, ReplicaHooks } from '../../../server/orchestrator/replica-feature.ts';
 import { artifactsOnReplica } from '../../artifacts/node/replica.ts';
 import { createImageApi } from '../api/routes.ts';
-import { formatImageId, ImageTable } from '../core/image-table.ts';
-import { findAssignedImages, findImageUsers } from '../core/image-uses.ts';
+import { DownloadedImages, isSameImage } from '../core/downloaded-images.ts';
+import { ImageTable } from '../core/image-table.ts';
+import { findAssignedImages, findUsedDownloads } from '../core/image-uses.ts';
 import { mayNameImage } from '../core/pin-specs.ts';
-import { ImageIndex } from './image-index.ts';
 import type { ImageService } from './image-service.ts';
 
 type ImageHooks = ReplicaHooks & Required<Pick<ReplicaHooks, 'prepareRequest'>>;
 
 export const imagesOnReplica: ReplicaFeature<ImageHooks> = {
   create(components, { machine }) {
-    const { core, features } = components;
+    const { core, events, features } = components;
     const { api, service: blobs } = features.get(artifactsOnReplica);
-    const index = new ImageIndex(machine.directory, 'replica');
-    index.retain(() => {
-      const users = findImageUsers(core.state);
-      return (image) => users.has(formatImageId(image));
-    });
-    blobs.retain(() => index.used.map(({ contents }) => contents));
+    const table = () => core.state.part(ImageTable);
+    const downloads = () => core.state.part(DownloadedImages).entries;
+    blobs.retain(() =>
+      [...table().platformsIn(), ...findUsedDownloads(core.state)].flatMap(contentsIn),
+    );
     blobs.childReads.allowAssigned((child) =>
-      findAssignedImages(core.state, child).flatMap((image) => {
-        const own = core.state.part(ImageTable).get(image)?.platforms ?? [];
-        return (image.isOwn ? own : index.find(image)).flatMap(({ contents }) => contents ?? []);
-      }),
+      findAssignedImages(core.state, child).flatMap((image) =>
+        image.isOwn
+          ? (table().get(image)?.platforms ?? []).flatMap(contentsIn)
+          : downloads()
+              .filter((one) => isSameImage(one, image))
+              .flatMap(contentsIn),
+      ),
     );
     const stopping = new AbortController();
     let service: Promise<ImageService> | undefined;
     const load = () => {
-      const all = { ...components, blobs, index, stopped: stopping.signal };
+      const all = { ...components, blobs, stopped: stopping.signal };
       service ??= import('./image-service.ts').then(
         ({ ImageService }) => new ImageService(all, machine.directory),
       );
       return service;
     };
+    let seen: readonly unknown[] = [];
+    const follow = () => {
+      const [before, now] = [seen, [table(), table().revision, downloads(), core.leads]];
+      seen = now;
+      if (table().revision + downloads().length > 0 && now.some((one, at) => one !== before[at]))
+        void load().then(({ upkeep }) => upkeep.checkSoon());
+    };
     return {
+      start() {
+        events.on('stateChanged', follow);
+        events.on('groupChanged', follow);
+        follow();
+      },
       api: createImageApi({ access: api.access, blobs, load }),
       async prepareRequest(request) {
         try {
@@ -58,4 +74,8 @@ function hasImages(request: ClientRequest): boolean {
   if (request.type === 'submitRuns')
     return request.works.some(({ program }) => mayNameImage(program));
   return request.type === 'storeSitePatches' || ('spec' in request && mayNameImage(request.spec));
+}
+
+function contentsIn({ contents }: { readonly contents?: BlobReference | undefined }) {
+  return contents ?? [];
 }

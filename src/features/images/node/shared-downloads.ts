@@ -12,7 +12,8 @@ const POLL_MS = 3_000;
 /** How often progress ends a poll. Each new progress text costs a report on the uplink. */
 const PROGRESS_MS = 2_000;
 /** How long a failure is reported to further polls, before the download is tried again. */
-const FAILURE_KEPT_MS = { invalid: 60_000, other: 1_000 };
+const FAILURE_KEPT_MS = { lasting: 30_000, other: 1_000 };
+const LASTING_ERRORS = ['disk_full', 'image_invalid', 'quota_exceeded'];
 
 interface RunningDownload {
   status: DownloadStatus;
@@ -63,8 +64,8 @@ export class SharedDownloads {
     run(report).then(
       (contents) => end({ state: 'stored', contents }, 0),
       (error: unknown) => {
-        const failure = failureOf(error);
-        end(failure, FAILURE_KEPT_MS[failure.code === 'image_invalid' ? 'invalid' : 'other']);
+        const isLasting = error instanceof CodedError && LASTING_ERRORS.includes(error.code);
+        end(failureOf(error), FAILURE_KEPT_MS[isLasting ? 'lasting' : 'other']);
       },
     );
     return download;

@@ -1,4 +1,5 @@
 /** Streams a backup of a running orchestrator. */
+
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -8,6 +9,7 @@ import { FileStore } from '../../../adapters/file-store/store.ts';
 import { must } from '../../../core/base/assert.ts';
 import { jsonTexts } from '../../../core/base/json-texts.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { readTogether } from '../../../server/documents.ts';
 import type { NodeSettings } from '../../../server/up/run-node.ts';
@@ -23,9 +25,12 @@ import {
   STATE_FILE,
 } from './backup-file.ts';
 
+/** The size up to which optional blobs may grow a backup. Each scheduled backup is complete. */
+const OPTIONAL_BLOBS_BYTES = 2 * 1024 ** 3;
+
 interface BackupSources {
   readonly state: OrchestratorState;
-  readonly blobs: Pick<ArtifactService, 'filesOf' | 'has' | 'obtain' | 'read'>;
+  readonly blobs: Pick<ArtifactService, 'files' | 'filesOf' | 'has' | 'obtain' | 'read'>;
 }
 
 export async function createBackup(
@@ -73,6 +78,7 @@ async function* verify(sha256: string, chunks: AsyncIterable<Uint8Array>) {
 async function listBlobs({ blobs, state }: BackupSources): Promise<Map<string, number>> {
   const named = namedBlobs(state);
   const used = [...usedBlobs(state, 'user')];
+  const optional = state.queries.flatMap((one) => one.optionalBackupBlobs?.(state) ?? []);
   for (const blob of named) await blobs.obtain(blob);
   const sizes = new Map<string, number>();
   for (const blob of used) {
@@ -81,7 +87,25 @@ async function listBlobs({ blobs, state }: BackupSources): Promise<Map<string, n
     const files = blob.folder ? await blobs.filesOf(blob) : [];
     for (const { bytes, sha256 } of [blob, ...files]) sizes.set(sha256, bytes);
   }
+  for (const folder of optional) await addIfItFits(blobs, sizes, folder);
   return sizes;
+}
+
+/** Leaves out a folder that is too large or damaged, so that it cannot fail the backup. */
+async function addIfItFits(
+  blobs: BackupSources['blobs'],
+  sizes: Map<string, number>,
+  folder: BlobReference,
+): Promise<void> {
+  const { cache } = blobs.files;
+  if (!(await cache.verify(folder.sha256))) return;
+  const added = [folder, ...(await blobs.filesOf(folder))].filter(
+    ({ sha256 }) => !sizes.has(sha256),
+  );
+  const total = [...sizes.values(), ...added.map(({ bytes }) => bytes)].reduce((a, b) => a + b, 0);
+  if (total > OPTIONAL_BLOBS_BYTES) return;
+  for (const { sha256 } of added) if (!(await cache.verify(sha256))) return;
+  for (const { bytes, sha256 } of added) sizes.set(sha256, bytes);
 }
 
 async function readIdentity(directory: string): Promise<Record<string, string>> {
