@@ -200,6 +200,10 @@ export class ArtifactService implements Subsystem, BlobService {
     throw parentOfflineError(key);
   }
 
+  verify(sha256: string): Promise<boolean> {
+    return this.#files.cache.verify(sha256);
+  }
+
   has(blob: BlobReference): Promise<boolean> {
     return this.#files.has(blob);
   }

@@ -166,7 +166,11 @@ export class ImagePinner {
       const known = this.#unrecorded.get(key) ?? stored;
       if (!known) throw new CodedError('unavailable', `${spec.image} has just been removed`);
       // The same file may have added a key to the namespace since the image was resolved.
-      const image = await resolver.complete(known, { ...spec, namespace });
+      const image = await resolver.complete(known, {
+        namespace,
+        image: spec.image,
+        imageLogin: spec.imageLogin,
+      });
       this.#checkPusher(image, spec);
       if (this.#needsRecord(image, known !== stored)) {
         const outcome = await driver.submit({ type: 'tagImage', image });

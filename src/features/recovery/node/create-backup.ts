@@ -30,7 +30,7 @@ const OPTIONAL_BLOBS_BYTES = 2 * 1024 ** 3;
 
 interface BackupSources {
   readonly state: OrchestratorState;
-  readonly blobs: Pick<ArtifactService, 'files' | 'filesOf' | 'has' | 'obtain' | 'read'>;
+  readonly blobs: Pick<ArtifactService, 'filesOf' | 'has' | 'obtain' | 'read' | 'verify'>;
 }
 
 export async function createBackup(
@@ -97,14 +97,13 @@ async function addIfItFits(
   sizes: Map<string, number>,
   folder: BlobReference,
 ): Promise<void> {
-  const { cache } = blobs.files;
-  if (!(await cache.verify(folder.sha256))) return;
+  if (!(await blobs.verify(folder.sha256))) return;
   const added = [folder, ...(await blobs.filesOf(folder))].filter(
     ({ sha256 }) => !sizes.has(sha256),
   );
   const total = [...sizes.values(), ...added.map(({ bytes }) => bytes)].reduce((a, b) => a + b, 0);
   if (total > OPTIONAL_BLOBS_BYTES) return;
-  for (const { sha256 } of added) if (!(await cache.verify(sha256))) return;
+  for (const { sha256 } of added) if (!(await blobs.verify(sha256))) return;
   for (const { bytes, sha256 } of added) sizes.set(sha256, bytes);
 }
 

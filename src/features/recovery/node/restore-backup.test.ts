@@ -68,6 +68,7 @@ async function backUp({ directory, endorsement, name }: typeof root, stored = te
   recoveryOf(state).settings = { recipient: key.recipient, endorsement };
   const blobs = {
     filesOf: async () => [],
+    verify: async () => true,
     has: async () => true,
     obtain: async () => undefined,
     read: async () => Readable.from([Buffer.from(stored)]),
