@@ -143,7 +143,7 @@ export class ContainerCreator {
   }
 
   /**
-   * Stores a delivered image, or refreshes an image that the node already has. Returns the image name to
+   * Stores a delivered image, or refreshes an image that the node already has. Returns the name to
    * use.
    */
   async #prepareImage(name: string, request: ImageRequest, signal: AbortSignal): Promise<string> {
