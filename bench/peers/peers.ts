@@ -2,6 +2,7 @@
  * The same work on Tendril, Docker Swarm and Nomad. Each system has two machines. A time begins
  * with the request or the failure, and ends when the kernel shows the program running.
  */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { isEnded, readStat } from '../../src/adapters/shared/linux/proc.ts';
 import { must } from '../../src/core/base/assert.ts';
@@ -13,6 +14,7 @@ import { isSwarmPossible } from '../swarm.ts';
 import { writeComparison } from './comparison.ts';
 import { PeerMachine } from './machine.ts';
 import { nomadAt } from './nomad-system.ts';
+import { startRuncLoop } from './runc-loop.ts';
 import { startSwarm } from './swarm-system.ts';
 import type { AddCleanup, PeerMachines, PeerSystem, StartPeerSystem } from './system.ts';
 import { tendrilWith } from './tendril-system.ts';
@@ -21,6 +23,10 @@ const SETTLE_MS = 20_000;
 const STARTS = 5;
 /** A system finishes its work on one step, before the next step is measured. */
 const PAUSE_MS = 1_000;
+
+const BUILTIN = 'Tendril, containers';
+const SWARM = 'Swarm, containers';
+const BARE = 'runc in a loop';
 
 interface Contender extends PeerMachines, PeerSystem {
   readonly name: string;
@@ -46,7 +52,10 @@ export const peers: Bench = {
         contenders.push({ name, figures: [], ...pair, ...(await start(pair, atEnd)) });
       }
       await measureAll(contenders, context);
-      return contenders.flatMap(({ figures }) => figures);
+      return withGoals(
+        contenders.flatMap(({ figures }) => figures),
+        context,
+      );
     } finally {
       for (const machine of machines) await machine.switchOff();
       for (const cleanup of cleanups) await cleanup();
@@ -55,23 +64,46 @@ export const peers: Bench = {
   onRecorded: writeComparison,
 };
 
+/** The goals of the built-in backend follow from Swarm and the bare loop in the same run. */
+function withGoals(figures: readonly Figure[], { instances }: BenchContext): Figure[] {
+  const bounds: Record<string, (swarm: number, bare: number) => number> = {
+    'start one': (swarm, bare) => Math.min(bare + 60, swarm / 4),
+    [`start ${instances}`]: (swarm, bare) => Math.min(1.5 * bare, swarm / 4),
+    'memory with one instance, worker': (swarm) => 0.7 * swarm,
+  };
+  return figures.map((one) => {
+    const [work = '', system] = one.name.split(': ');
+    const of = (peer: string) =>
+      figures.find(({ name }) => name === `${work}: ${peer}`)?.value ?? 0;
+    const bound = system === BUILTIN ? bounds[work]?.(of(SWARM), of(BARE)) : undefined;
+    return bound === undefined
+      ? one
+      : { ...one, goal: `≤ ${bound.toFixed(1)}`, met: one.value <= bound };
+  });
+}
+
 function systemsOf({ nomad }: BenchContext): ReadonlyMap<string, StartPeerSystem> {
   const systems = new Map([
-    ['Tendril, containers', tendrilWith('container')],
-    ['Swarm, containers', startSwarm],
+    [BUILTIN, tendrilWith('builtin')],
+    ['Tendril on Docker', tendrilWith('engine')],
+    [SWARM, startSwarm],
     ['Tendril, processes', tendrilWith('process')],
   ]);
-  return nomad === undefined ? systems : systems.set('Nomad, processes', nomadAt(nomad));
+  if (nomad !== undefined) systems.set('Nomad, processes', nomadAt(nomad));
+  return systems.set(BARE, startRuncLoop);
 }
 
 async function measureAll(all: readonly Contender[], context: BenchContext): Promise<void> {
   const { logProgress, instances } = context;
   logProgress('measures idle memory');
   await delay(SETTLE_MS);
-  for (const one of all) {
+  const orchestrators = all.filter(({ name }) => name !== BARE);
+  for (const one of orchestrators) {
     addFigure(one, 'idle memory, manager', 'MB', [one.manager.residentMb]);
     addFigure(one, 'idle memory, worker', 'MB', [one.worker.residentMb]);
   }
+  // The engines have their image already, so give both machines of the built-in backend theirs.
+  for (const one of orchestrators) await startAndRemove(one, 'warm-up', 2);
   logProgress(`starts one instance, ${STARTS} times`);
   const startsMs = new Map(all.map((one) => [one, [] as number[]]));
   for (let run = 0; run < STARTS; run++)
@@ -80,7 +112,9 @@ async function measureAll(all: readonly Contender[], context: BenchContext): Pro
   logProgress('kills a process, and then a node');
   // The systems mostly wait for their timeouts, so they do that at the same time.
   const failures = await Promise.allSettled(
-    all.toReversed().map((one, at) => delay(2 * at * PAUSE_MS).then(() => measureFailures(one))),
+    orchestrators
+      .toReversed()
+      .map((one, at) => delay(2 * at * PAUSE_MS).then(() => measureFailures(one))),
   );
   for (const failure of failures) if (failure.status === 'rejected') throw failure.reason;
   for (const one of all) {
@@ -100,8 +134,8 @@ async function start(one: Contender, name: string, replicas: number) {
   return { sleepers, tookMs: (await sleepers.untilFound(replicas)) - startMs };
 }
 
-async function startAndRemove(one: Contender, name: string): Promise<number> {
-  const { sleepers, tookMs } = await start(one, name, 1);
+async function startAndRemove(one: Contender, name: string, replicas = 1): Promise<number> {
+  const { sleepers, tookMs } = await start(one, name, replicas);
   await one.remove(name);
   await until(`${one.name} has ended ${name}`, () => countRunning(sleepers) === 0, 120_000);
   await delay(PAUSE_MS / 2);
@@ -111,7 +145,8 @@ async function startAndRemove(one: Contender, name: string): Promise<number> {
 async function measureFailures(one: Contender): Promise<void> {
   const { sleepers } = await start(one, 'pair', 2);
   // Nomad counts an instance as healthy after 10 s, and Swarm after 5 s.
-  await delay(11 * PAUSE_MS);
+  await delay(SETTLE_MS);
+  addFigure(one, 'memory with one instance, worker', 'MB', [one.worker.residentMb]);
   const instanceOn = (role: keyof PeerMachines) => {
     const pid = one[role].pids.find((each) => sleepers.pids.includes(each));
     return must(pid, `an instance on the ${role} of ${one.name}`);

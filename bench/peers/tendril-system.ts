@@ -1,14 +1,19 @@
 /** Tendril with its default settings, with processes or with containers. */
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import { serviceSchema } from '../../src/core/model/spec/service.ts';
-import { startDeployment } from '../../test/rig/deployment.ts';
+import { type Deployment, startDeployment } from '../../test/rig/deployment.ts';
+import { writeOciLayout } from '../../test/rig/distribution.ts';
+import { writeBusyboxTar } from '../../test/rig/docker.ts';
 import { removeInstanceGroups } from '../../test/rig/instance-processes.ts';
 import { CLEARED_VARIABLES } from '../with-deployment.ts';
 import { IMAGE_NAME, startEngines } from './engines.ts';
 import type { StartPeerSystem } from './system.ts';
 
-export function tendrilWith(runtime: 'process' | 'container'): StartPeerSystem {
+export function tendrilWith(backend: 'process' | 'engine' | 'builtin'): StartPeerSystem {
+  const runtime = backend === 'process' ? backend : 'container';
   return async (machines, atEnd) => {
-    const engines = runtime === 'container' ? await startEngines(machines, atEnd) : null;
+    const engines = backend === 'engine' ? await startEngines(machines, atEnd) : null;
     const add = async (name: string) => {
       const role = name === 'root' ? 'manager' : 'worker';
       const { host } = machines[role];
@@ -21,12 +26,14 @@ export function tendrilWith(runtime: 'process' | 'container'): StartPeerSystem {
       cpu: '1000',
       memory: '1000Gi',
       network: { add },
+      flags: () => (backend === 'builtin' ? ['--containers', 'builtin'] : []),
       env: CLEARED_VARIABLES,
     });
     atEnd(async () => {
       await site.abandon();
       for (const { uid } of site.processes.values()) if (uid !== null) removeInstanceGroups(uid);
     });
+    if (backend === 'builtin') await pushBusybox(site);
     const api = site.api('root');
     const { software } = await api.status();
     return {
@@ -37,7 +44,7 @@ export function tendrilWith(runtime: 'process' | 'container'): StartPeerSystem {
           command,
           replicas,
           resources: { cpu: 0.1, memory: '64Mi' },
-          ...(engines ? { image: IMAGE_NAME, stopGrace: '0s' } : {}),
+          ...(runtime === 'container' ? { image: IMAGE_NAME, stopGrace: '0s' } : {}),
         };
         const manifest = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name }, spec };
         const [result] = await api.apply([serviceSchema.parse(manifest)], { dryRun: false });
@@ -48,4 +55,19 @@ export function tendrilWith(runtime: 'process' | 'container'): StartPeerSystem {
       },
     };
   };
+}
+
+async function pushBusybox(site: Deployment): Promise<void> {
+  const pathOf = (name: string) => join(site.directory, 'image', name);
+  await writeBusyboxTar(pathOf(''), pathOf('layer.tar'));
+  await writeOciLayout(pathOf('layout'), { layers: [pathOf('layer.tar')] });
+  execFileSync('tar', ['-cf', pathOf('image.tar'), '-C', pathOf('layout'), '.']);
+  const { exitCode, stderr } = await site.cli(
+    'image',
+    'push',
+    IMAGE_NAME,
+    '--archive',
+    pathOf('image.tar'),
+  );
+  if (exitCode !== 0) throw new Error(stderr);
 }

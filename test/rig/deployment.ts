@@ -125,6 +125,7 @@ export class Deployment {
     this.#nodeEnv = {
       ...env,
       NO_COLOR: '1',
+      TENDRIL_REGISTRIES: '127.0.0.1',
       TENDRIL_CONFIG: join(directory, 'config.yaml'),
       ...options.env,
     };

@@ -45,7 +45,7 @@ test('unused images expire, unless a stored version names them (images/keep-roll
   tag(root, 4);
   root.request({ type: 'removeUnusedImages' });
   expect(namesIn(root)).toContain('till:3');
-  root.pass(imageLimits.imageKeptMs);
+  root.setClock(root.nowMs + imageLimits.imageKeptMs);
   tag(root, 5);
   root.request({ type: 'removeUnusedImages' });
   expect(namesIn(root)).toEqual(['till:1', 'till:2', 'till:5']);
@@ -58,7 +58,7 @@ test('the latest pushed images of a repository are kept', () => {
   tag(root, 100, { name: 'other:1', pushedWith: [] });
   for (let version = 0; version <= imageLimits.unusedPushedImages; version++)
     tag(root, version, { pushedWith: [] });
-  root.pass(imageLimits.imageKeptMs);
+  root.setClock(root.nowMs + imageLimits.imageKeptMs);
   tag(root, 101);
   root.request({ type: 'removeUnusedImages' });
   expect(namesIn(root).slice(0, 2)).toEqual(['other:1', 'till:1']);
