@@ -24,6 +24,7 @@ python3:python3
 redis-server:redis-server
 iptables:iptables
 nft:nftables
+dnsmasq:dnsmasq-base
 faketime:faketime
 ip:iproute2
 setpriv:util-linux
@@ -37,6 +38,10 @@ qemu-system-x86_64:qemu-system-x86
 [ "${TENDRIL_TEST_SERIES:-}" != long ] || tools="$tools
 podman:podman
 caddy:caddy
+crun:crun
+tini-static:tini
+gcc:gcc
+/usr/include/stdio.h:libc6-dev
 docker-registry:docker-registry
 skopeo:skopeo
 htpasswd:apache2-utils
