@@ -48,7 +48,7 @@ async function measure(
   { logProgress }: BenchContext,
 ): Promise<Figure[]> {
   const busybox = join(site.directory, 'busybox.tar');
-  await writeBusyboxTar(site.directory, busybox);
+  await writeBusyboxTar(join(site.directory, 'busybox'), busybox);
   const application = await buildApplicationLayers(site.directory);
   const debian = await buildDebianLayers(site.directory, logProgress);
   const release = async (name: string, layer: string, replicas = 1): Promise<ReleaseBytes> => {
