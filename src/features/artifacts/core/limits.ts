@@ -59,7 +59,7 @@ export const artifactLimits = {
   rememberedDeltas: 10_000,
   /** Downloads that get deltas while the parent's disk is full. Protects its memory. */
   unsavedPatches: 32,
-  /** Minimum time between two checks of a blob that children report as damaged. Protects the disk. */
+  /** Minimum time between checks of a blob that children report as damaged. Protects the disk. */
   blobVerifyIntervalMs: 600_000,
   /** Upgrade packages that a machine keeps as bases for the next ones. Protects its disk. */
   knownPackages: 8,

@@ -1,4 +1,4 @@
-/** Encodes a segment: copies unchanged files, and compresses the rest against their old versions. */
+/** Encodes a segment: copies unchanged files, and compresses the rest against old versions. */
 
 import { setImmediate } from 'node:timers/promises';
 import { deflateRawSync } from 'node:zlib';

@@ -11,7 +11,7 @@
  */
 import { subtle } from 'node:crypto';
 import * as z from 'zod/mini';
-import { maxItems } from '../../../../core/base/length-checks.ts';
+import { boundedString, maxItems } from '../../../../core/base/length-checks.ts';
 import { TAR_BLOCK } from './tar-times.ts';
 
 export const RECORDS = { wait: 0, plain: 1, patch: 2 } as const;
@@ -23,7 +23,7 @@ export const BASE_DIGITS = 16;
 
 const sizeSchema = z.int().check(z.minimum(1), z.maximum(DICTIONARY_BYTES));
 const rangeSchema = z.object({
-  hash: z.string().check(z.length(BASE_DIGITS)),
+  hash: boundedString(BASE_DIGITS),
   at: z.int().check(z.minimum(0)),
   bytes: sizeSchema,
 });
