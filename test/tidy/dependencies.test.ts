@@ -82,6 +82,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'adapters/udp': adapter(),
   'adapters/user-positions': adapter('mmdb-lib'),
   'adapters/versions': adapter('koffi'),
+  'adapters/zstd': adapter(),
   drivers: {
     modules: ['core', 'ports', 'async', 'io', 'node'],
     packages: ['zod/mini'],
