@@ -272,7 +272,9 @@ export function optionConformance(
         ['hostname', /^till$/],
         ['grep /dev/shm /proc/mounts', /size=8192k/],
         ['touch /a 2>&1', /Read-only/],
-        ['sort /etc/resolv.conf', /192\.0\.2\.53.*ndots:3.*shop\.example/s],
+        ['sort /etc/resolv.conf', /ndots:3.*shop\.example/s],
+        // Without an engine, the node's own resolver forwards to `dns` (oci-networks.test.ts).
+        ['grep nameserver /etc/resolv.conf', 'docker' in rigOf() ? /192\.0\.2\.53/ : /198\.19\./],
         ['grep printer /etc/hosts', /^192\.0\.2\.9\s/],
         ['cat /proc/1/status', /Groups:[^\n]*4242.*NoNewPrivs:\s1/s],
         ['cat /proc/sys/net/core/somaxconn /proc/1/oom_score_adj', /^77\n700$/],

@@ -19,12 +19,13 @@ const VIEWS = [
   `${STATUS} /proc/self/status`,
   'cut -d" " -f5,6 /proc/1/mountinfo | sort',
   'stat -c "%n %a %t:%T" / /dev/*; ls /proc/1/fd /proc/self/fd',
-  'env | grep -v HOSTNAME | sort; pwd; cat /proc/self/oom_score_adj /proc/sys/kernel/domainname',
+  'strings /proc/1/environ | grep -v HOSTNAME | sort',
+  'pwd; cat /proc/self/oom_score_adj /proc/sys/kernel/domainname',
   'cd /proc/sys/net/ipv4; cat ping_group_range ip_unprivileged_port_start',
   'cd /sys/fs/cgroup; sort devices/devices.list; cat cpu/cpu.cfs_quota_us memory/*limit_in_bytes',
 ];
-/** Mounts that are stricter than those of Docker 20.10. */
-const STRICTER = /^\/(proc\/interrupts|sys\/devices\/\S+)? /;
+/** Stricter than in Docker 20.10: the root is nodev, more is masked, and the console is denied. */
+const STRICTER = /^\/(proc\/interrupts|sys\/devices\/\S+)? |^c 5:1 /;
 /** On x86-64: obsolete calls, io_uring, and AF_VSOCK. Docker has since blocked the last two. */
 const ONLY_DOCKER = /^((212|214|215|425|426|427)\(0\)|41\(40\))$/;
 /** name_to_handle_at, memory protection keys, and what Linux 6.5 to 6.10 have added. */

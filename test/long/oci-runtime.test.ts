@@ -1,12 +1,23 @@
 /** Hostile images, crashes, health checks and copies, for containers without an engine. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { ContainerFolders } from '../../src/adapters/oci/container-folders.ts';
+import { startMonitor } from '../../src/adapters/oci/monitor.ts';
 import { isEnded, readStat } from '../../src/adapters/shared/linux/proc.ts';
+import { LogFile } from '../../src/adapters/shared/supervisor/logs/log-file.ts';
+import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { must } from '../../src/core/base/assert.ts';
 import { type OciRig, useOciRig } from '../conformance/oci-fixture.ts';
 import { RuntimeNode, until } from '../conformance/runtime-node.ts';
@@ -196,6 +207,47 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
       expect(await (await start('a-1', BASE))('echo up')).toBe('up');
     },
   );
+
+  test('keeps the changes to an image until the image is replaced, even with many layers', async () => {
+    await (await start('a-1', BASE))('touch /kept');
+    await node.runtime.stop('a-1', 0);
+    writeFileSync(join(folderOf('a-1'), 'container.json'), '');
+    expect(await (await start('a-1', BASE))('ls /kept')).toBe('/kept');
+    await node.runtime.stop('a-1', 0);
+    const tars = Array.from({ length: 20 }, (_, at) => join(directory, `${at}.tar`));
+    for (const [at, tar] of tars.entries())
+      writeFileSync(tar, await buffer(archiveOf({ top: `${at}` })));
+    await rig.addImage('deep:1', [rig.busyboxTar, ...tars]);
+    expect(
+      await (await start('a-1', { ...BASE, image: 'deep:1' }))('[ -e /kept ] || cat /top'),
+    ).toBe('19');
+  });
+
+  test('oci/no-unrecorded-container', async () => {
+    await start('a-1', {
+      ...BASE,
+      hostNetwork: true,
+      mounts: ['/etc/hosts', '/etc/resolv.conf'].map((target) => ({ source: '/dev/null', target })),
+    });
+    const folders = new ContainerFolders(node.uid, folderOf('a-1'));
+    const { bundle } = folders;
+    const config = readFileSync(join(bundle, 'config.json'));
+    await node.runtime.stop('a-1', 0);
+    folders.createBundle();
+    writeFileSync(join(bundle, 'config.json'), config);
+    await startMonitor(systemClock, {
+      id: 'a-1',
+      bundle,
+      runtime: folders.runtimeOf(folders.requireState()),
+      exitFile: join(directory, 'exit'),
+      stopSignal: 15,
+      input: 'closed',
+      log: new LogFile(directory, 1_000),
+      onStarted: (monitor) => monitor.stdio[3]?.destroy(), // as if tendril had crashed
+    });
+    const pid = Number(readFileSync(join(bundle, 'pid'), 'utf8'));
+    await until('the container is gone', () => isEnded(readStat(pid)));
+  });
 
   test("health.engine completes the image's check, and keeps its status over a restart", async () => {
     const Test = ['CMD-SHELL', '[ ! -e /hang ] || sleep 999; cat /ok'];

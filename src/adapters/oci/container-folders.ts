@@ -95,10 +95,16 @@ export class ContainerFolders {
 
   /** Mounts the root, unless it is mounted. Changes that were made to other layers are dropped. */
   async mount(layers: readonly string[]): Promise<void> {
-    if (this.readState()?.layers.join() !== layers.join()) {
-      rmSync(this.#stateFile, { force: true });
+    const optionOf = (paths: readonly string[]) =>
+      paths
+        .map((path) => basename(path))
+        .reverse()
+        .join(':');
+    const [lower, before] = [optionOf(layers), this.readState()?.layers];
+    if (!before || optionOf(before) !== lower) {
       await this.unmount();
-      await removeFolder(this.writable);
+      if (before) await removeFolder(this.writable);
+      rmSync(this.#stateFile, { force: true });
     }
     if (this.#isMounted()) return;
     for (const folder of [this.root, join(this.writable, 'upper'), join(this.writable, 'work')])
@@ -107,10 +113,6 @@ export class ContainerFolders {
     // The path of the data directory may contain commas and colons, which would end an option.
     const writable = openSync(this.writable, 'r');
     const at = `/proc/${process.pid}/fd/${writable}`;
-    const lower = layers
-      .map((layer) => basename(layer))
-      .reverse()
-      .join(':');
     const options = `nodev,index=off,lowerdir=${lower},upperdir=${at}/upper,workdir=${at}/work`;
     await runTool(
       'mount',

@@ -31,7 +31,7 @@ const ALLOWED = {
     getpgid getpgrp setpgid getsid setsid pidfd_open process_mrelease prctl arch_prctl`,
   threads: `futex futex_time64 futex_wait futex_waitv futex_wake futex_requeue get_robust_list
     set_robust_list set_tid_address get_thread_area set_thread_area set_tls modify_ldt rseq`,
-  debugging: 'ptrace process_vm_readv process_vm_writev breakpoint',
+  debugging: 'ptrace breakpoint',
   scheduling: `sched_yield sched_getaffinity sched_setaffinity sched_getattr sched_setattr
     sched_getparam sched_setparam sched_getscheduler sched_setscheduler sched_get_priority_min
     sched_get_priority_max sched_rr_get_interval sched_rr_get_interval_time64 getpriority
@@ -70,7 +70,7 @@ const BY_CAPABILITY = {
   SYS_MODULE: 'init_module finit_module delete_module',
   SYS_NICE: 'mbind get_mempolicy set_mempolicy set_mempolicy_home_node',
   SYS_PACCT: 'acct',
-  SYS_PTRACE: 'kcmp pidfd_getfd process_madvise',
+  SYS_PTRACE: 'kcmp pidfd_getfd process_madvise process_vm_readv process_vm_writev',
   SYS_RAWIO: 'ioperm iopl',
   SYS_TIME: 'stime settimeofday clock_settime clock_settime64',
   SYS_TTY_CONFIG: 'vhangup',
