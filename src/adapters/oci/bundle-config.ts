@@ -2,7 +2,7 @@
  * Builds the `config.json` of the OCI Runtime Specification 1.0, with the rights and mounts that
  * the same spec has under Docker.
  */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { release } from 'node:os';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -217,7 +217,9 @@ function fileSystem(type: string, path: string, options: readonly string[]) {
 }
 
 function bind(source: string, path: string, isReadOnly = false, propagation = 'rprivate') {
-  const access = isReadOnly ? ['ro', ...(hasRecursiveReadOnly() ? ['rro'] : [])] : [];
+  // crun 1.8 refuses `rro` for a file.
+  const isRecursive = isReadOnly && hasRecursiveReadOnly() && statSync(source).isDirectory();
+  const access = isRecursive ? ['ro', 'rro'] : isReadOnly ? ['ro'] : [];
   return {
     type: 'bind',
     source,

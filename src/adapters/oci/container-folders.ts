@@ -25,7 +25,7 @@ import { removeFolder } from '../shared/linux/remove-folder.ts';
 import { healthPlanSchema } from './health-watch.ts';
 import { hostEnvironment } from './monitor.ts';
 
-const ROOTS = '/run/tendril-roots';
+export const ROOTS = '/run/tendril-roots';
 
 const stateSchema = z.object({
   /** The OCI runtime that has started the container, whatever is installed later. */

@@ -1,11 +1,13 @@
 /** Runs commands in containers (runtime/execute-as-program of ports/runtime.ts). */
 import { randomUUID } from 'node:crypto';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import * as z from 'zod/mini';
+import { SerialQueue } from '../../async/serial-queue.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { CommandRequest, RunningCommand } from '../../ports/runtime.ts';
+import type { CommandRequest, RunningCommand, TerminalSize } from '../../ports/runtime.ts';
+import { O_PATH } from '../shared/containers/container-subpaths.ts';
 import { isHere } from '../shared/containers/listening-ports.ts';
 import { readOrNull } from '../shared/linux/proc.ts';
 import { endProcesses } from '../shared/linux/process-tree.ts';
@@ -13,7 +15,7 @@ import { startInTerminal } from '../shared/linux/terminal.ts';
 import { followCommand } from '../shared/supervisor/follow-command.ts';
 import { execute, runOf, startFailure } from '../shared/supervisor/run.ts';
 import { formatConfig } from './bundle-config.ts';
-import type { ContainerFolders } from './container-folders.ts';
+import { type ContainerFolders, runTool } from './container-folders.ts';
 import { findInstalled } from './machine-support.ts';
 import { hostEnvironment } from './monitor.ts';
 
@@ -30,6 +32,9 @@ const THROUGH_PIPES = [
   'exec 4>&1; exit $({ { { "$@" 3>&- 4>&- 5>&-; echo $? >&5; }',
   '2>&1 >&3 | cat >&2; } 3>&1 | cat >&4; } 5>&1)',
 ].join(' ');
+
+/** The file system type of pseudoterminals (statfs(2)). */
+const DEVPTS = 0x1cd1;
 
 export class OciCommands {
   readonly #clock: Clock;
@@ -58,8 +63,8 @@ export class OciCommands {
     );
     const file = join(folders.bundle, randomUUID());
     writeFileSync(file, formatConfig(processOf(config.process, request)));
-    const wrapper =
-      !terminal && basename(runtime[0]) === 'crun' ? ['sh', '-c', THROUGH_PIPES, 'sh'] : [];
+    const isCrun = basename(runtime[0]) === 'crun';
+    const wrapper = !terminal && isCrun ? ['sh', '-c', THROUGH_PIPES, 'sh'] : [];
     const command = [
       ...wrapper,
       ...runtime,
@@ -71,11 +76,13 @@ export class OciCommands {
       id,
     ];
     const outer = new AbortController();
+    const findPid = () => {
+      const pid = Number(readOrNull(`${file}.pid`));
+      return isHere({ containerId: config.linux.cgroupsPath, pid }) ? pid : 0;
+    };
     // The command has its own session, which would survive the OCI runtime.
     const abort = async () => {
-      const pid = Number(readOrNull(`${file}.pid`));
-      if (isHere({ containerId: config.linux.cgroupsPath, pid }))
-        await endProcesses(this.#clock, pid);
+      await endProcesses(this.#clock, findPid());
       outer.abort();
     };
     const cleanUp = () => {
@@ -91,7 +98,17 @@ export class OciCommands {
       ? startInTerminal((inner) => this.#spawn(inner), onNode, streams, terminal)
       : this.#spawn(onNode);
     void starting.then(({ exit }) => exit).then(cleanUp, cleanUp);
-    return await starting;
+    const running = await starting;
+    if (!terminal || !isCrun) return running;
+    const resizes = new SerialQueue();
+    let latest: TerminalSize;
+    const resize = (size: TerminalSize) => {
+      latest = size;
+      resizes
+        .run(async () => size === latest && resizeInside(findPid(), size))
+        .catch(() => undefined); // the command has exited
+    };
+    return { ...running, resize };
   }
 
   async close(): Promise<void> {
@@ -125,4 +142,17 @@ function processOf(
     terminal: true,
     consoleSize: { height: rows, width: columns },
   };
+}
+
+/** crun 1.8 does not pass a new size on to the terminal in the container. */
+async function resizeInside(pid: number, { columns, rows }: TerminalSize): Promise<void> {
+  const input = openSync(`/proc/${pid}/fd/0`, O_PATH);
+  const path = `/proc/${process.pid}/fd/${input}`;
+  try {
+    // The command may have replaced its input with a device that root must not open for it.
+    if (statfsSync(path).type === DEVPTS)
+      await runTool('stty', ['-F', path, 'rows', `${rows}`, 'cols', `${columns}`]);
+  } finally {
+    closeSync(input);
+  }
 }

@@ -20,6 +20,7 @@ import { unmountSubpaths } from '../shared/containers/container-subpaths.ts';
 import { ImageVolumes } from '../shared/containers/image-volumes.ts';
 import {
   closedPortsOf,
+  isHere,
   listeningProcessOf,
   type MainProcess,
 } from '../shared/containers/listening-ports.ts';
@@ -275,12 +276,15 @@ export class OciContainers {
     return new ContainerFolders(this.#init.node, join(this.#init.directory, id));
   }
 
-  /** Returns 0 unless the program is still a child of its monitor, because ids are reused. */
+  /** Returns 0 if the program has exited, even if another process has its id by now. */
   #pidOf(id: string): number {
     const run = this.#components.instances.get(id)?.run;
     if (!run || !isAlive(run)) return 0;
     const pid = Number(readOrNull(join(this.#foldersOf(id).bundle, 'pid')));
-    return readStat(pid)?.parent === run.pid ? pid : 0;
+    // Just after the start, a helper of crun may still be the parent.
+    const isOurs =
+      readStat(pid)?.parent === run.pid || isHere({ containerId: this.#cgroups.pathOf(id), pid });
+    return isOurs ? pid : 0;
   }
 
   #signal(id: string, signal: NodeJS.Signals | number): void {
