@@ -31,7 +31,11 @@ import type { InstanceView } from '../../src/core/model/views/views.ts';
 import { applicationKind } from '../../src/services/applications/core/kind.ts';
 import { freePort } from './free-port.ts';
 import { FullClient } from './full-client.ts';
-import { type InstanceProcess, instanceProcesses } from './instance-processes.ts';
+import {
+  type InstanceProcess,
+  instanceProcesses,
+  removeOciContainers,
+} from './instance-processes.ts';
 import { type Network, withNetworkGuard } from './network.ts';
 import { TcpProxy } from './tcp-proxy.ts';
 import {
@@ -508,6 +512,7 @@ export class Deployment {
     for (const { uid } of processes) {
       if (uid === null) continue;
       if (tables.includes(uid)) await new Nftables(uid).replace([]);
+      await removeOciContainers(uid);
       new TmpfsSecretFiles(uid).keepOnly(new Set());
       removeFolders(memoryFolders('firewall'), uid, () => true);
       for (const name of await readdir(SUBPATHS_FOLDER).catch(() => []))

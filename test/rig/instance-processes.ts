@@ -3,8 +3,13 @@
  * (proc(5)). One search serves all nodes of a deployment: on a busy machine a search per node takes
  * more time than what the test is about.
  */
-import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { ContainerCgroups } from '../../src/adapters/oci/container-cgroups.ts';
+import { ContainerFolders, ROOTS } from '../../src/adapters/oci/container-folders.ts';
+import { containerName } from '../../src/adapters/shared/containers/container-settings.ts';
 import { Cgroups, removeCgroups } from '../../src/adapters/shared/linux/cgroup.ts';
+import { memoryFolders, removeFolders } from '../../src/adapters/shared/linux/memory-folders.ts';
+import { until } from './until.ts';
 
 export interface InstanceProcess {
   readonly pid: number;
@@ -71,4 +76,19 @@ function markOf(name: string, environment: string): string | null {
   const from = start + name.length + 1;
   const end = environment.indexOf('\0', from);
   return environment.slice(from, end === -1 ? undefined : end);
+}
+
+/** Kills and unmounts the containers that a killed node without an engine has left. */
+export async function removeOciContainers(nodeId: string): Promise<void> {
+  for (const node of [nodeId, `${nodeId}-tasks`]) {
+    const cgroups = new ContainerCgroups(node);
+    for (const id of cgroups.listIds())
+      await until(`${id} has exited`, () => cgroups.kill(id), 10_000);
+    cgroups.removeParents();
+    const prefix = containerName(node, '');
+    for (const name of existsSync(ROOTS) ? readdirSync(ROOTS) : [])
+      if (name.startsWith(prefix))
+        await new ContainerFolders(node, name.slice(prefix.length)).unmount();
+    removeFolders(memoryFolders('containers'), node, () => true);
+  }
 }
