@@ -63,12 +63,20 @@ const UNORDERED = ['Env', 'ExtraHosts', 'Ulimits'];
 /** Cases publish on these ports. Any other port was chosen by the engine or by Tendril. */
 const FIXED_PORT = /^18\d{3}$/;
 
-export async function listContainers(socketPath: string): Promise<ProbeContainer[]> {
-  return JSON.parse(String(await request(socketPath, '/containers/json?all=true')));
+export interface ContainerObserver {
+  list(): Promise<ProbeContainer[]>;
+  /** `extraFields` are fields of `HostConfig` that only this container's case compares. */
+  observe(id: string, extraFields: readonly string[]): Promise<ProbeObservation>;
 }
 
-/** `extraFields` are fields of `HostConfig` that only this container's case compares. */
-export async function observeContainer(
+export function observeEngine(socketPath: string): ContainerObserver {
+  return {
+    list: async () => JSON.parse(String(await request(socketPath, '/containers/json?all=true'))),
+    observe: (id, extraFields) => observeContainer(socketPath, id, extraFields),
+  };
+}
+
+async function observeContainer(
   socketPath: string,
   id: string,
   extraFields: readonly string[],
@@ -150,7 +158,7 @@ function sorted(value: unknown): unknown {
 }
 
 /** A restarted container keeps its log and a replaced one does not, so drop the earlier runs. */
-function latestRunOf(log: string): string[] {
+export function latestRunOf(log: string): string[] {
   const lines = log === '' ? [] : log.trimEnd().split(/\r?\n/);
   return lines.slice(lines.slice(0, -1).lastIndexOf(LAST_LINE) + 1);
 }

@@ -22,6 +22,7 @@ const IMAGES: Readonly<Record<string, readonly string[]>> = {
     'WORKDIR /seed',
   ],
 };
+export const PROBE_IMAGES = Object.keys(IMAGES);
 
 /** The default address pools are enough for only 31 networks. */
 const FLAGS = ['--default-address-pool', 'base=10.128.0.0/14,size=24'];
@@ -30,7 +31,7 @@ const FLAGS = ['--default-address-pool', 'base=10.128.0.0/14,size=24'];
 export async function startProbeEngine(place: NetworkHost): Promise<DockerRig> {
   const engine = await startDockerRig({ place, flags: FLAGS });
   try {
-    await importProbeImages(engine, Object.keys(IMAGES));
+    await importProbeImages(engine, PROBE_IMAGES);
     await engine.docker('network', 'create', '--subnet', '10.99.200.0/24', 'outside');
     return engine;
   } catch (error) {

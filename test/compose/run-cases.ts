@@ -1,15 +1,14 @@
-/** Runs all cases at once on one engine, with Docker Compose or with Tendril. */
+/** Runs all cases at once on one machine, with Docker Compose or with Tendril. */
 import { execFile } from 'node:child_process';
 import { chmod, cp, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ComposeCase } from './cases.ts';
-import {
-  listContainers,
-  observeContainer,
-  type ProbeContainer,
-  type ProbeObservation,
-  type ProbeView,
+import type {
+  ContainerObserver,
+  ProbeContainer,
+  ProbeObservation,
+  ProbeView,
 } from './container-view.ts';
 
 const PARALLEL_COMMANDS = 4;
@@ -56,13 +55,13 @@ interface CaseRun {
 
 export class CaseRunner {
   readonly #tool: ComposeTool;
-  readonly #socketPath: string;
+  readonly #observer: ContainerObserver;
   readonly #directory: string;
 
   /** `directory` is scratch space, which the caller removes. */
-  constructor(tool: ComposeTool, init: { socketPath: string; directory: string }) {
+  constructor(tool: ComposeTool, init: { observer: ContainerObserver; directory: string }) {
     this.#tool = tool;
-    this.#socketPath = init.socketPath;
+    this.#observer = init.observer;
     this.#directory = init.directory;
   }
 
@@ -77,7 +76,7 @@ export class CaseRunner {
     const updates = active().filter(({ project }) => project.update);
     await this.#runPhase('updated', updates);
     // Look again, to catch a state that did not last, such as a one-shot service that runs twice.
-    const containers = await listContainers(this.#socketPath);
+    const containers = await this.#observer.list();
     for (const run of active())
       await this.#observe(run, run.project.update ? 'updated' : 'started', containers);
     return new Map(runs.map(({ project, result }) => [project.name, result]));
@@ -94,7 +93,7 @@ export class CaseRunner {
     let deadlineMs = Date.now() + STALL_MS;
     while (pending.size > 0 && Date.now() < deadlineMs) {
       await delay(POLL_MS);
-      const containers = await listContainers(this.#socketPath);
+      const containers = await this.#observer.list();
       for (const run of pending) {
         // A container may be removed between the two requests.
         const view = await this.#observe(run, phase, containers).catch(() => null);
@@ -137,7 +136,7 @@ export class CaseRunner {
     for (const container of containers) {
       const service = this.#tool.serviceOf(run.project, container);
       if (service === null) continue;
-      const one = await observeContainer(this.#socketPath, container.Id, run.project.inspect);
+      const one = await this.#observer.observe(container.Id, run.project.inspect);
       found.push({ ...one, service });
     }
     const view: Record<string, ProjectView[string]> = {};

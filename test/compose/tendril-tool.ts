@@ -2,7 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { expect } from 'vitest';
 import { parse } from 'yaml';
+import type { InstanceView } from '../../src/core/model/views/views.ts';
 import type { Deployment } from '../rig/deployment.ts';
 import { PROGRAM } from '../rig/tendril-process.ts';
 import { type ComposeCase, recordPathOf } from './cases.ts';
@@ -29,8 +31,9 @@ export function tendrilTool(
   site: Deployment,
   dockerHost: string,
   cases: readonly ComposeCase[],
+  expectedOf = expectedResultOf,
 ): ComposeTool {
-  const expected = new Map(cases.map((project) => [project, expectedResultOf(project)]));
+  const expected = new Map(cases.map((project) => [project, expectedOf(project)]));
   // A context would learn a second address, and give up on each after 2 s of a busy machine.
   const target = site.target('root');
   return {
@@ -57,4 +60,33 @@ export function tendrilTool(
     // Polling the engine for all projects is much cheaper than one `apply --wait` for each.
     isSettled: (project, phase, view) => isDeepStrictEqual(view, expected.get(project)?.[phase]),
   };
+}
+
+/** Adds a site with one box and the values of the cases. Returns the box. */
+export async function prepareSite(site: Deployment, cases: readonly ComposeCase[]) {
+  const box = await site.addOrchestrator('shop', 'root', true);
+  const hasNode = async () =>
+    (await site.api('root').nodes()).items.some(({ state }) => state === 'ready');
+  await site.until('the root knows the box', hasNode, 30_000);
+
+  const values = Object.fromEntries(cases.flatMap((one) => Object.entries(one.siteValues ?? {})));
+  const valueSet = JSON.stringify({
+    apiVersion: 'tendril/v1',
+    kind: 'ValueSet',
+    metadata: { name: 'cases' },
+    spec: { values },
+  });
+  if (Object.keys(values).length > 0) {
+    const applied = await site.cliWithInput(valueSet, '--context', 'root', 'apply', '-f', '-');
+    expect(applied).toMatchObject({ exitCode: 0 });
+  }
+  return box;
+}
+
+export async function untilAllReady(site: Deployment, at = 'root'): Promise<void> {
+  // The health check of this service fails on purpose.
+  const isReady = ({ service, state }: InstanceView) =>
+    ['RUNNING', 'COMPLETED'].includes(state) || service.endsWith('depends-started-db');
+  const areAllReady = async () => (await site.api(at).instances()).every(isReady);
+  await site.until('all instances are ready', areAllReady, 60_000);
 }

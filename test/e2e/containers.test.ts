@@ -9,6 +9,7 @@ import { FileStore } from '../../src/adapters/file-store/store.ts';
 import type { InstanceView } from '../../src/core/model/views/views.ts';
 import { readProfile } from '../../src/server/up/profile.ts';
 import { loadCases } from '../compose/cases.ts';
+import { observeEngine } from '../compose/container-view.ts';
 import { importProbeImages } from '../compose/probe-engine.ts';
 import { CaseRunner } from '../compose/run-cases.ts';
 import { expectedResultOf, tendrilTool } from '../compose/tendril-tool.ts';
@@ -352,7 +353,10 @@ test('projects behave as they did under Docker Compose', async () => {
   const names = ['depends-completed', 'net-own-name', 'path-nested-folders'];
   const cases = loadCases().filter(({ name }) => names.includes(name));
   await importProbeImages(engine, ['probe:1']);
-  const init = { socketPath: engine.socketPath, directory: join(site.directory, 'cases') };
+  const init = {
+    observer: observeEngine(engine.socketPath),
+    directory: join(site.directory, 'cases'),
+  };
   const tool = tendrilTool(site, engine.dockerHost, cases);
   const results = await new CaseRunner(tool, init).run(cases);
   expect(names.map((name) => results.get(name))).toEqual(cases.map(expectedResultOf));

@@ -6,9 +6,15 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { InstanceView } from '../../src/core/model/views/views.ts';
 import { loadCases } from '../compose/cases.ts';
+import { observeEngine } from '../compose/container-view.ts';
 import { startProbeEngine } from '../compose/probe-engine.ts';
 import { type CaseResult, CaseRunner } from '../compose/run-cases.ts';
-import { expectedResultOf, tendrilTool } from '../compose/tendril-tool.ts';
+import {
+  expectedResultOf,
+  prepareSite,
+  tendrilTool,
+  untilAllReady,
+} from '../compose/tendril-tool.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import type { DockerRig } from '../rig/docker.ts';
 import { Network, type NetworkHost } from '../rig/network.ts';
@@ -31,24 +37,11 @@ async function addHost(name: string): Promise<NetworkHost> {
 beforeAll(async () => {
   network = await Network.open();
   site = await startDeployment({ network: { add: addHost } });
-  await site.addOrchestrator('shop', 'root', true);
-  const hasNode = async () =>
-    (await site.api('root').nodes()).items.some(({ state }) => state === 'ready');
-  await site.until('the root knows the box', hasNode, 30_000);
-
-  const values = Object.fromEntries(cases.flatMap((one) => Object.entries(one.siteValues ?? {})));
-  const valueSet = JSON.stringify({
-    apiVersion: 'tendril/v1',
-    kind: 'ValueSet',
-    metadata: { name: 'cases' },
-    spec: { values },
-  });
-  if (Object.keys(values).length > 0) {
-    const applied = await site.cliWithInput(valueSet, '--context', 'root', 'apply', '-f', '-');
-    expect(applied).toMatchObject({ exitCode: 0 });
-  }
-
-  const init = { socketPath: engine.socketPath, directory: join(site.directory, 'cases') };
+  await prepareSite(site, cases);
+  const init = {
+    observer: observeEngine(engine.socketPath),
+    directory: join(site.directory, 'cases'),
+  };
   const tool = tendrilTool(site, engine.dockerHost, cases);
   results = await new CaseRunner(tool, init).run(cases);
   instances = await site.api('root').instances();
@@ -70,9 +63,5 @@ test.each(cases)('$name behaves as under Docker Compose', (project) => {
 });
 
 test('every service becomes ready, even if nothing listens on its ports', async () => {
-  // The health check of this service fails on purpose.
-  const isReady = ({ service, state }: InstanceView) =>
-    ['RUNNING', 'COMPLETED'].includes(state) || service === 'depends-started-db';
-  const areAllReady = async () => (await site.api('root').instances()).every(isReady);
-  await site.until('all instances are ready', areAllReady, 60_000);
+  await untilAllReady(site);
 });

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { loadCases, recordPathOf } from '../compose/cases.ts';
 import { findCompose } from '../compose/compose-program.ts';
-import { LAST_LINE } from '../compose/container-view.ts';
+import { LAST_LINE, observeEngine } from '../compose/container-view.ts';
 import { startProbeEngine } from '../compose/probe-engine.ts';
 import {
   type CaseResult,
@@ -50,8 +50,8 @@ beforeAll(async () => {
   const program = await findCompose(directory);
   network = await Network.open();
   engine = await startProbeEngine(await network.add('box'));
-  const { socketPath } = engine;
-  results = await new CaseRunner(dockerCompose(program), { socketPath, directory }).run(cases);
+  const observer = observeEngine(engine.socketPath);
+  results = await new CaseRunner(dockerCompose(program), { observer, directory }).run(cases);
 }, HANG_MS);
 
 afterAll(async () => {
