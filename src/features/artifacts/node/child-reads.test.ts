@@ -19,7 +19,15 @@ beforeEach(() => {
   for (const name of ['ulm', 'graz']) root.cluster(name, [`${name}-1`]);
   parentObjects = new Map();
   const filesOf = async () => [{ path: 'a', sha256: FILE, bytes: 1 }];
-  reads = new ChildReads({ core: root.core, parentObjects, filesOf });
+  const hashes: string[] = [];
+  const packages = { hashes, add: (hash: string) => void hashes.push(hash) };
+  reads = new ChildReads({
+    core: root.core,
+    hasList: async () => true,
+    packages,
+    parentObjects,
+    filesOf,
+  });
 });
 
 function setObject(key: string, sha256: string, sharedWith?: string[]): ObjectView {
@@ -81,4 +89,15 @@ test('child-access/read-assigned-only: the input of a task goes only to the chil
 test('child-access/read-assigned-only: an upgrade package goes only to the children that got an order', async () => {
   reads.allowPackage('n1', NEW);
   expect(await readersOf(NEW)).toEqual(['n1']);
+});
+
+test('deltas/readable-bases-only: a base is a readable blob, or a package for another package', async () => {
+  const spec = { sha256: LIST, bytes: 1, folder: true };
+  root.request({ type: 'applyResource', kind: 'Artifact', name: 'app', labels: {}, spec });
+  const artifacts = [{ name: 'app', path: 'app' }];
+  root.request(web({ replicas: 1, artifacts, placement: { cluster: 'graz' } }));
+  reads.allowPackage('n1', OLD);
+  reads.allowPackage('ulm', NEW);
+  expect(await reads.selectBases('graz', FILE, [OLD, LIST, FILE])).toEqual([LIST, FILE]);
+  expect(await reads.selectBases('ulm', NEW, [OLD, LIST, FILE])).toEqual([OLD]);
 });
