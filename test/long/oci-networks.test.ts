@@ -44,7 +44,7 @@ try:
   if protocol == 'udp': s.send(b'?')
   print(s.recv(99).decode())
 except OSError: print('unreachable')`;
-const DELETE_BRIDGE = 'ip link delete $(grep -o "tdl[0-9a-f]*" /proc/net/dev)';
+const DELETE_BRIDGE = 'ip link delete $(grep -o "tdn[0-9a-f]*" /proc/net/dev)';
 const APP = { networks: [{ name: 'app' }] };
 const web = (more: object = {}) => ({
   ports: [{ name: 'web', containerPort: 80, hostPort: 8080, reach: 'network', ...more }],
@@ -160,7 +160,7 @@ inOwnNetwork('the networks of daemonless containers', 'test/long/oci-networks.te
     const rest = await box.sh(
       'ip link show type bridge; nft list tables; ls /run/tendril-networks',
     );
-    expect(rest).not.toMatch(new RegExp(`tdl|${node}`));
+    expect(rest).not.toMatch(new RegExp(`tdn|${node}`));
   }, WAIT_MS);
 
   describe.each([0, 1])('with bridge-nf-call-iptables=%i', { timeout: 120_000 }, (value) => {

@@ -9,7 +9,7 @@
  */
 import { type BridgeRecord, mainLinkOf, type NetworkRecords } from './network-records.ts';
 
-export const BRIDGE_PREFIX = 'tdl';
+export const BRIDGE_PREFIX = 'tdn';
 export const ANY_ADDRESS = '0.0.0.0';
 /** Docker's address for its resolver, which many configurations of nginx contain. */
 export const EMBEDDED_RESOLVER = '127.0.0.11';
