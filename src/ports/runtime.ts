@@ -315,7 +315,7 @@ export interface Runtime {
   isInstalled?(): boolean;
   /** For a runtime that depends on a daemon: rejects, or stays pending, while that is down. */
   ping?(): Promise<void>;
-  /** Called once, before all other calls. */
+  /** Called once, before all other calls except `networkClient`. */
   open(listener: RuntimeListener): Promise<void>;
   /**
    * Lists this node's instances in the runtime, running or not, but not those of other nodes on the

@@ -23,6 +23,7 @@ import { type OciRig, useOciRig } from '../conformance/oci-fixture.ts';
 import { RuntimeNode, until } from '../conformance/runtime-node.ts';
 import { archiveOf } from '../rig/archives.ts';
 import { inOwnNetwork } from '../rig/own-network.ts';
+import { throughout } from '../rig/until.ts';
 
 const BASE = {
   runtime: 'container' as const,
@@ -68,6 +69,18 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
   afterEach(async () => {
     await node.dispose();
     rmSync(directory, { recursive: true });
+  });
+
+  test('a container survives if the agent asks for its address before it opens the runtime', async () => {
+    await start('a-1', BASE);
+    const { pid } = await processesOf('a-1');
+    const before = await node.runtime.networkClient?.('a-1');
+    await node.runtime.close();
+    node.runtime = rig.fixture.create(directory, node.uid);
+    const asked = node.runtime.networkClient?.('a-1');
+    await throughout('the container runs', () => !isEnded(readStat(pid)), 500);
+    await node.open();
+    expect(await asked).toMatchObject({ address: before?.address });
   });
 
   test.each(['', '../'.repeat(12)])('oci/paths-stay-inside: links to %s/', async (up) => {

@@ -47,6 +47,11 @@ class OciRuntime extends Supervisor implements Runtime {
   readonly #init: OciRuntimeInit;
   #loaded: Promise<OciContainers> | null = null;
   #restored: Promise<OciContainers> | null = null;
+  #markRecovered: () => void = () => undefined;
+  /** Until `open` has read the records, every container would look like a stray one. */
+  readonly #recovered = new Promise<void>((resolve) => {
+    this.#markRecovered = resolve;
+  });
 
   constructor(components: OciRuntimeComponents, init: OciRuntimeInit) {
     super(components.clock, init.directory);
@@ -139,12 +144,14 @@ class OciRuntime extends Supervisor implements Runtime {
 
   /** A failure must not keep the node from starting. The next start tries again, and reports it. */
   protected async removeStrays() {
+    this.#markRecovered();
     if (this.#loaded || this.instances.size > 0) await this.#restore().catch(() => undefined);
   }
 
   #restore(): Promise<OciContainers> {
     this.#restored ??= this.#load()
       .then(async (containers) => {
+        await this.#recovered;
         await containers.restore(this.listLiving());
         return containers;
       })
