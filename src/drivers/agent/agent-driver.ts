@@ -545,7 +545,7 @@ export class AgentDriver {
   #start(effect: Extract<AgentEffect, { type: 'startInstance' }>): void {
     const { id } = effect.assignment;
     this.#earlyExits.set(id, null);
-    this.#nameServers.noteStart(effect.assignment);
+    if (!this.#init.lacksEngine) this.#nameServers.noteStart(effect.assignment);
     this.#runner
       .start(effect, (input) => this.#handle(input))
       .then((outcome) => {
