@@ -20,7 +20,7 @@ export const RESOLVER_PORT = 1021;
 export const RESOLVER_SUBNET = '127.128.0.0/9';
 
 const TRANSPORTS = 'meta l4proto { tcp, udp }';
-/** Docker names a bridge after a hexadecimal id, whereas `br-lan` is somebody's LAN. */
+/** Docker names a bridge after a hexadecimal id, whereas `br-lan` is a LAN. */
 const ENGINE_BRIDGES = [
   ...['docker*', 'podman*', 'cni*'],
   ...[...'0123456789abcdef'].map((digit) => `br-${digit}*`),

@@ -35,7 +35,7 @@ export async function updateResolvers(
   for (const [address, client] of new Map(members.map((one) => [one.resolver, one]))) {
     if (address === undefined) continue;
     const folder = join(home, address);
-    // After its start, dnsmasq reads its files as nobody.
+    // After its start, dnsmasq reads its files without privileges.
     if (mkdirSync(folder, { recursive: true }))
       for (const path of [folder, home, dirname(home)]) chmodSync(path, 0o711);
     const changed = Object.entries(filesOf(client, members)).filter(
