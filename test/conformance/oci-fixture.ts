@@ -1,11 +1,14 @@
 /** The runtime without an engine, for the suites whose requests only name an image. */
+
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll } from 'vitest';
+import { afterAll, beforeAll, expect } from 'vitest';
 import { Listeners } from '../../src/adapters/native/linux/listeners.ts';
 import { ContainerCgroups } from '../../src/adapters/oci/container-cgroups.ts';
 import { ContainerFolders } from '../../src/adapters/oci/container-folders.ts';
+import { findOciProgram } from '../../src/adapters/oci/machine-support.ts';
 import { createOciRuntime } from '../../src/adapters/oci/oci-runtime.ts';
 import { readOrNull } from '../../src/adapters/shared/linux/proc.ts';
 import { systemClock as clock } from '../../src/adapters/system-clock/clock.ts';
@@ -74,4 +77,20 @@ async function leftovers(directory: string, node: string, id: string): Promise<s
     ...[own, bundle, root, ...new ContainerCgroups(node).foldersOf(id)].filter(existsSync),
     ...monitors,
   ];
+}
+
+/** Makes the runtime choose this program, through PATH and the test's own mount namespace. */
+export function chooseOciProgram(program: string): () => void {
+  expect(process.env.TENDRIL_TEST_HAS_OWN_NETWORK).toBeDefined();
+  const { PATH } = process.env;
+  const folder = mkdtempSync(join(tmpdir(), 'tendril-path-'));
+  const script = `cp -Psn /usr/sbin/* /usr/bin/* .; [ ${program} = crun ] || exec rm crun
+    ! mountpoint -q /sys/fs/cgroup/unified || umount /sys/fs/cgroup/unified`;
+  execFileSync('sh', ['-c', script], { cwd: folder, stdio: 'ignore' });
+  process.env.PATH = folder;
+  expect(findOciProgram()).toBe(join(folder, program));
+  return () => {
+    process.env.PATH = PATH;
+    rmSync(folder, { recursive: true });
+  };
 }

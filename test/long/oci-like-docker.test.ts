@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { containerFixture } from '../conformance/container-fixture.ts';
-import { useOciRig } from '../conformance/oci-fixture.ts';
+import { chooseOciProgram, useOciRig } from '../conformance/oci-fixture.ts';
 import { RuntimeNode, until } from '../conformance/runtime-node.ts';
 import { loadImage } from '../rig/debian-image.ts';
 import { type EngineRig, startDockerRig } from '../rig/docker.ts';
@@ -46,6 +46,7 @@ inOwnNetwork('containers without an engine are like those of Docker', import.met
     own = new RuntimeNode(oci.fixture, directory, `own-${Date.now()}`);
     for (const node of [docker, own]) await node.open();
   });
+  beforeAll(() => chooseOciProgram('runc')); // as Docker does
   afterAll(async () => {
     for (const node of [docker, own]) await node?.dispose();
     await engine?.stop();

@@ -12,14 +12,14 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { ContainerFolders } from '../../src/adapters/oci/container-folders.ts';
 import { startMonitor } from '../../src/adapters/oci/monitor.ts';
 import { isEnded, readStat } from '../../src/adapters/shared/linux/proc.ts';
 import { LogFile } from '../../src/adapters/shared/supervisor/logs/log-file.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { must } from '../../src/core/base/assert.ts';
-import { type OciRig, useOciRig } from '../conformance/oci-fixture.ts';
+import { chooseOciProgram, type OciRig, useOciRig } from '../conformance/oci-fixture.ts';
 import { RuntimeNode, until } from '../conformance/runtime-node.ts';
 import { archiveOf } from '../rig/archives.ts';
 import { inOwnNetwork } from '../rig/own-network.ts';
@@ -61,6 +61,7 @@ const folderOf = (id: string) => join(directory, 'container', id);
 
 inOwnNetwork('containers without an engine withstand faults', import.meta.filename, () => {
   rig = useOciRig(BASE.image);
+  beforeAll(() => chooseOciProgram('crun'));
   beforeEach(async () => {
     directory = mkdtempSync(join(tmpdir(), 'tendril-a,b:'));
     node = new RuntimeNode(rig.fixture, directory, `uid-${Date.now()}`);
@@ -88,7 +89,8 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     for (const folder of [outside, source]) mkdirSync(folder);
     writeFileSync(join(outside, 'passwd'), 'spy:x:7:7::/:\n');
     const spec = await withImage(
-      `mkdir etc; ln -s ${up}${outside} out; ln -s /out/passwd etc/passwd; ln -s loop loop`,
+      `mkdir etc; ln -s ${up}${outside} out; ln -s /out/passwd etc/passwd; ln -s loop loop
+        ln -s /gone/resolver etc/resolv.conf`,
       { WorkingDir: '/out/work' },
     );
     await expect(start('a-1', { ...spec, user: 'spy' })).rejects.toThrow('has no user spy');
@@ -143,9 +145,12 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     );
   });
 
-  test('device files in the root are inert, and others are refused', async () => {
-    const run = await start('a-1', { ...BASE, capabilities: { add: ['MKNOD'] } });
-    expect(await run('mknod /null c 1 3; cat /null')).toContain('Permission denied');
+  test('no device file gives access, to the container or to the node', async () => {
+    const spec = await withImage('mknod shipped c 1 3');
+    const run = await start('a-1', { ...spec, capabilities: { add: ['MKNOD'] } });
+    expect(await run('mknod /null c 1 3; cat /shipped')).toContain('No such file');
+    const { root } = new ContainerFolders(node.uid, folderOf('a-1'));
+    expect(() => readFileSync(join(root, 'null'))).toThrow('EACCES');
     expect(await run('mknod /dev/a c 10 237; cat /dev/a')).toContain('not permitted');
   });
 
@@ -160,7 +165,7 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     expect(await run('for fd in /proc/1/fd/*; do readlink $fd; done >/dev/stdout')).toMatch(
       /^(pipe:\S+ ?){3}$/,
     );
-    expect(await run('ulimit -t')).toBe('unlimited');
+    expect(await run('ulimit -t; cat /proc/self/oom_score_adj')).toBe('unlimited 500');
   });
 
   test('runtime/no-secrets-on-disk: the bundle is in memory, and goes with the program', async () => {

@@ -28,7 +28,7 @@ import {
   containerName,
   droppedCapabilities,
   environmentOf,
-  type PublishedPort,
+  type MappedPort,
   publishedPortsOf,
   requireValidOptions,
   withoutForwarding,
@@ -278,7 +278,7 @@ export function endpointsOf(labels: ContainerLabels): readonly Endpoint[] {
 }
 
 function bindings(
-  ports: readonly PublishedPort[],
+  ports: readonly MappedPort[],
   { isPodman }: EngineInfo,
 ): Record<string, { HostIp: string; HostPort: string }[]> {
   // Leave the address empty for Podman, because Podman 4 forwards only packets sent to exactly the

@@ -19,7 +19,7 @@ import {
   withoutForwarding,
 } from '../shared/containers/container-settings.ts';
 import type { findDevices } from './bundle-devices.ts';
-import { sortMounts } from './container-root.ts';
+import { ContainerRoot, sortMounts } from './container-root.ts';
 import type { programOf } from './image-settings.ts';
 import { findInstalled, isCgroupV2 } from './machine-support.ts';
 import type { AttachedNetwork } from './networks/network-provider.ts';
@@ -163,7 +163,7 @@ function sysctlsOf(spec: ContainerSpec): Record<string, string> {
   return Object.fromEntries(Object.entries(all).map(([name, value]) => [name, String(value)]));
 }
 
-function allMountsOf({ hostnameFile, mounts, network, spec }: BundleParts): object[] {
+function allMountsOf({ hostnameFile, mounts, network, root, spec }: BundleParts): object[] {
   const access = spec.privileged ? 'rw' : 'ro';
   const shm =
     spec.ipc === 'host'
@@ -201,15 +201,28 @@ function allMountsOf({ hostnameFile, mounts, network, spec }: BundleParts): obje
     ),
     ...(spec.tmpfs ?? [])
       .map(tmpfsOf)
-      .map(({ options, path }) => fileSystem('tmpfs', path, [...INERT, ...options])),
+      .map(({ options, path }) =>
+        fileSystem('tmpfs', path, [
+          ...INERT.filter((flag) => !options.includes(flag.slice(2))),
+          ...options,
+        ]),
+      ),
   ];
   const taken = new Set(declared.map(({ destination }) => destination));
   const isFree = ({ destination }: { destination: string }) =>
     !taken.has(destination) && !(taken.has('/dev') && destination.startsWith('/dev/'));
-  return [
+  const all = [
     ...standard.filter(isFree),
     ...sortMounts([...names.filter(isFree), ...declared], ({ destination }) => destination),
   ];
+  // crun refuses a dangling link, which /etc/resolv.conf often is. Links below other mounts are
+  // hidden, so they do not count.
+  const image = new ContainerRoot(root);
+  return all.map((mount) => {
+    const isNested = all.some(({ destination }) => mount.destination.startsWith(`${destination}/`));
+    if (isNested || mount.type !== 'bind') return mount;
+    return { ...mount, destination: image.resolve(mount.destination) };
+  });
 }
 
 function fileSystem(type: string, path: string, options: readonly string[]) {

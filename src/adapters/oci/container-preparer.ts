@@ -1,4 +1,4 @@
-/** Prepares everything that the OCI runtime needs for a start: root, volumes, network and bundle. */
+/** Prepares what the OCI runtime needs for a start: root, volumes, network and bundle. */
 
 import { createHash } from 'node:crypto';
 import { closeSync, writeFileSync } from 'node:fs';

@@ -16,6 +16,7 @@ import {
   readlinkSync,
   readSync,
 } from 'node:fs';
+import { posix } from 'node:path';
 import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { segmentsOf } from '../../formats/tar.ts';
@@ -41,11 +42,15 @@ export class ContainerRoot {
 
   constructor(folder: string, mounts: readonly RootMount[] = [], isReadOnly = false) {
     this.#mounts.set('/', { Source: folder, Target: '/', ReadOnly: isReadOnly });
-    for (const mount of sortMounts(mounts, ({ Target }) => Target)) {
-      const { opened, missing } = this.#walk(mount.Target, 'follow');
-      closeSync(opened.fd);
-      this.#mounts.set(`/${[...segmentsOf(opened.path), ...missing].join('/')}`, mount);
-    }
+    for (const mount of sortMounts(mounts, ({ Target }) => Target))
+      this.#mounts.set(this.resolve(mount.Target), mount);
+  }
+
+  /** Returns the path without links. Its end need not exist. */
+  resolve(path: string): string {
+    const { opened, missing } = this.#walk(path, 'follow');
+    closeSync(opened.fd);
+    return posix.join(opened.path, ...missing);
   }
 
   /** Returns null if the path does not exist. With `link`, a link at the end is not followed. */

@@ -21,7 +21,7 @@ import { hostEnvironment } from './monitor.ts';
 
 const configSchema = z.object({
   linux: z.object({ cgroupsPath: z.string() }),
-  process: z.looseObject({ env: z.array(z.string()) }),
+  process: z.looseObject({ env: z.array(z.string()), oomScoreAdj: z.int() }),
 });
 
 /**
@@ -64,7 +64,7 @@ export class OciCommands {
     const file = join(folders.bundle, randomUUID());
     writeFileSync(file, formatConfig(processOf(config.process, request)));
     const isCrun = basename(runtime[0]) === 'crun';
-    const wrapper = !terminal && isCrun ? ['sh', '-c', THROUGH_PIPES, 'sh'] : [];
+    const wrapper = isCrun ? wrapCrun(config.process.oomScoreAdj, terminal !== undefined) : [];
     const command = [
       ...wrapper,
       ...runtime,
@@ -126,6 +126,12 @@ export class OciCommands {
     const tree = { ...runOf(child, { cgroups: [], uid: null }), cgroup: null };
     return followCommand(this.#clock, child, tree, request);
   }
+}
+
+/** `crun exec` ignores the OOM score, so the command has to inherit it. */
+function wrapCrun(oomScore: number, hasTerminal: boolean): string[] {
+  const run = hasTerminal ? 'exec "$@"' : THROUGH_PIPES;
+  return ['sh', '-c', `echo ${oomScore} >/proc/self/oom_score_adj; ${run}`, 'sh'];
 }
 
 function processOf(

@@ -72,7 +72,7 @@ export function wordsOf(env: Readonly<Record<string, string>>): string[] {
   return Object.entries(env).map(([name, value]) => `${name}=${value}`);
 }
 
-export interface PublishedPort extends Pick<PortSpec, 'name' | 'reach'> {
+export interface MappedPort extends Pick<PortSpec, 'name' | 'reach'> {
   readonly host: number;
   /** Undefined if the port is open on all addresses. */
   readonly hostAddress: string | undefined;
@@ -81,14 +81,14 @@ export interface PublishedPort extends Pick<PortSpec, 'name' | 'reach'> {
   readonly inside: string;
 }
 
-function published(port: PortSpec, host: number): PublishedPort {
+function published(port: PortSpec, host: number): MappedPort {
   const container = port.containerPort ?? host;
   const { name, reach } = port;
   const hostAddress = port.hostAddress === '0.0.0.0' ? undefined : port.hostAddress;
   return { name, reach, host, hostAddress, container, inside: `${container}/${port.protocol}` };
 }
 
-export function publishedPortsOf({ assignment, hostPorts }: StartRequest): PublishedPort[] {
+export function publishedPortsOf({ assignment, hostPorts }: StartRequest): MappedPort[] {
   return assignment.spec.ports.map((port) =>
     published(port, must(hostPorts[port.name], `a host port for ${port.name}`)),
   );
@@ -103,7 +103,7 @@ export function environmentOf(request: StartRequest, spec: ContainerSpec): Recor
 }
 
 /** The ports to listen on inside the container: `PORT` for the first, `PORT_<NAME>` for each. */
-function portVariables(ports: readonly PublishedPort[]): Record<string, string> {
+function portVariables(ports: readonly MappedPort[]): Record<string, string> {
   const variables: Record<string, string> = {};
   for (const { name, container } of ports) {
     variables.PORT ??= String(container);

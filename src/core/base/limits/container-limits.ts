@@ -1,6 +1,6 @@
 /** Limits on containers and the container engine. They are part of `limits`. */
 export const containerLimits = {
-  /** How long crun or runc may take for a start, which an image can block. Protects other starts. */
+  /** How long crun or runc may take to start, which an image can block. Protects other starts. */
   containerStartMs: 60_000,
   /** What a node reads of an image's configuration, users or groups. Protects its memory. */
   imageSettingsBytes: 2 * 1024 * 1024,
