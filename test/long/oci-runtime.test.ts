@@ -1,17 +1,29 @@
 /** Hostile images, crashes, health checks and copies, for containers without an engine. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { ContainerFolders } from '../../src/adapters/oci/container-folders.ts';
+import { startMonitor } from '../../src/adapters/oci/monitor.ts';
 import { isEnded, readStat } from '../../src/adapters/shared/linux/proc.ts';
+import { LogFile } from '../../src/adapters/shared/supervisor/logs/log-file.ts';
+import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { must } from '../../src/core/base/assert.ts';
-import { type OciRig, useOciRig } from '../conformance/oci-fixture.ts';
+import { chooseOciProgram, type OciRig, useOciRig } from '../conformance/oci-fixture.ts';
 import { RuntimeNode, until } from '../conformance/runtime-node.ts';
 import { archiveOf } from '../rig/archives.ts';
 import { inOwnNetwork } from '../rig/own-network.ts';
+import { throughout } from '../rig/until.ts';
 
 const BASE = {
   runtime: 'container' as const,
@@ -49,6 +61,7 @@ const folderOf = (id: string) => join(directory, 'container', id);
 
 inOwnNetwork('containers without an engine withstand faults', import.meta.filename, () => {
   rig = useOciRig(BASE.image);
+  beforeAll(() => chooseOciProgram('crun'));
   beforeEach(async () => {
     directory = mkdtempSync(join(tmpdir(), 'tendril-a,b:'));
     node = new RuntimeNode(rig.fixture, directory, `uid-${Date.now()}`);
@@ -59,12 +72,25 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     rmSync(directory, { recursive: true });
   });
 
+  test('a container survives if the agent asks for its address before it opens the runtime', async () => {
+    await start('a-1', BASE);
+    const { pid } = await processesOf('a-1');
+    const before = await node.runtime.networkClient?.('a-1');
+    await node.runtime.close();
+    node.runtime = rig.fixture.create(directory, node.uid);
+    const asked = node.runtime.networkClient?.('a-1');
+    await throughout('the container runs', () => !isEnded(readStat(pid)), 500);
+    await node.open();
+    expect(await asked).toMatchObject({ address: before?.address });
+  });
+
   test.each(['', '../'.repeat(12)])('oci/paths-stay-inside: links to %s/', async (up) => {
     const [outside, source] = [join(directory, 'outside'), join(directory, 'volume')];
     for (const folder of [outside, source]) mkdirSync(folder);
     writeFileSync(join(outside, 'passwd'), 'spy:x:7:7::/:\n');
     const spec = await withImage(
-      `mkdir etc; ln -s ${up}${outside} out; ln -s /out/passwd etc/passwd; ln -s loop loop`,
+      `mkdir etc; ln -s ${up}${outside} out; ln -s /out/passwd etc/passwd; ln -s loop loop
+        ln -s /gone/resolver etc/resolv.conf`,
       { WorkingDir: '/out/work' },
     );
     await expect(start('a-1', { ...spec, user: 'spy' })).rejects.toThrow('has no user spy');
@@ -119,9 +145,12 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     );
   });
 
-  test('device files in the root are inert, and others are refused', async () => {
-    const run = await start('a-1', { ...BASE, capabilities: { add: ['MKNOD'] } });
-    expect(await run('mknod /null c 1 3; cat /null')).toContain('Permission denied');
+  test('no device file gives access, to the container or to the node', async () => {
+    const spec = await withImage('mknod shipped c 1 3');
+    const run = await start('a-1', { ...spec, capabilities: { add: ['MKNOD'] } });
+    expect(await run('mknod /null c 1 3; cat /shipped')).toContain('No such file');
+    const { root } = new ContainerFolders(node.uid, folderOf('a-1'));
+    expect(() => readFileSync(join(root, 'null'))).toThrow('EACCES');
     expect(await run('mknod /dev/a c 10 237; cat /dev/a')).toContain('not permitted');
   });
 
@@ -136,7 +165,7 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     expect(await run('for fd in /proc/1/fd/*; do readlink $fd; done >/dev/stdout')).toMatch(
       /^(pipe:\S+ ?){3}$/,
     );
-    expect(await run('ulimit -t')).toBe('unlimited');
+    expect(await run('ulimit -t; cat /proc/self/oom_score_adj')).toBe('unlimited 500');
   });
 
   test('runtime/no-secrets-on-disk: the bundle is in memory, and goes with the program', async () => {
@@ -196,6 +225,47 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
       expect(await (await start('a-1', BASE))('echo up')).toBe('up');
     },
   );
+
+  test('keeps the changes to an image until the image is replaced, even with many layers', async () => {
+    await (await start('a-1', BASE))('touch /kept');
+    await node.runtime.stop('a-1', 0);
+    writeFileSync(join(folderOf('a-1'), 'container.json'), '');
+    expect(await (await start('a-1', BASE))('ls /kept')).toBe('/kept');
+    await node.runtime.stop('a-1', 0);
+    const tars = Array.from({ length: 20 }, (_, at) => join(directory, `${at}.tar`));
+    for (const [at, tar] of tars.entries())
+      writeFileSync(tar, await buffer(archiveOf({ top: `${at}` })));
+    await rig.addImage('deep:1', [rig.busyboxTar, ...tars]);
+    expect(
+      await (await start('a-1', { ...BASE, image: 'deep:1' }))('[ -e /kept ] || cat /top'),
+    ).toBe('19');
+  });
+
+  test('oci/no-unrecorded-container', async () => {
+    await start('a-1', {
+      ...BASE,
+      hostNetwork: true,
+      mounts: ['/etc/hosts', '/etc/resolv.conf'].map((target) => ({ source: '/dev/null', target })),
+    });
+    const folders = new ContainerFolders(node.uid, folderOf('a-1'));
+    const { bundle } = folders;
+    const config = readFileSync(join(bundle, 'config.json'));
+    await node.runtime.stop('a-1', 0);
+    folders.createBundle();
+    writeFileSync(join(bundle, 'config.json'), config);
+    await startMonitor(systemClock, {
+      id: 'a-1',
+      bundle,
+      runtime: folders.runtimeOf(folders.requireState()),
+      exitFile: join(directory, 'exit'),
+      stopSignal: 15,
+      input: 'closed',
+      log: new LogFile(directory, 1_000),
+      onStarted: (monitor) => monitor.stdio[3]?.destroy(), // as if tendril had crashed
+    });
+    const pid = Number(readFileSync(join(bundle, 'pid'), 'utf8'));
+    await until('the container is gone', () => isEnded(readStat(pid)));
+  });
 
   test("health.engine completes the image's check, and keeps its status over a restart", async () => {
     const Test = ['CMD-SHELL', '[ ! -e /hang ] || sleep 999; cat /ok'];
