@@ -34,6 +34,9 @@ let observer: ContainerObserver;
 let results: ReadonlyMap<string, CaseResult>;
 let instances: readonly InstanceView[];
 
+const observeAll = async () =>
+  Promise.all((await observer.list()).map(({ Id }) => observer.observe(Id, [])));
+
 beforeAll(async () => {
   network = await Network.open();
   const add = async (name: string) => {
@@ -65,6 +68,8 @@ afterAll(async () => {
     const api = site.api('root');
     for (const { name } of await api.resources(applicationKind, true))
       await api.deleteResource(applicationKind, name);
+    for (const name of ['till', 'stock'])
+      await site.cli('--context', 'root', 'delete', 'service', name);
     const isEmpty = async () => (await observer.list()).length === 0;
     await site.until('the box has removed all containers', isEmpty, 180_000);
     await box.stop();
@@ -84,9 +89,31 @@ test.each(cases)('$name behaves as under Docker Compose', (project) => {
 test('every service becomes ready, even if nothing listens on its ports', () =>
   untilAllReady(site));
 
+test('a container reaches a closed port of a service that it uses', {
+  timeout: 180_000,
+}, async () => {
+  const ports = [{ name: 'http', containerPort: 80, reach: 'services' }];
+  const specs = {
+    stock: { command: ['probe', 'serve 80 apples'], ports },
+    till: { command: ['probe', 'fetch stock'], uses: ['stock'], networks: [{ name: 'front' }] },
+  };
+  for (const [name, fields] of Object.entries(specs)) {
+    const spec = { runtime: 'container', image: 'probe:1', ...fields };
+    const text = JSON.stringify({
+      apiVersion: 'tendril/v1',
+      kind: 'Service',
+      metadata: { name },
+      spec,
+    });
+    const applied = await site.cliWithInput(text, '--context', 'root', 'apply', '-f', '-');
+    expect(applied, applied.stderr).toMatchObject({ exitCode: 0 });
+  }
+  const hasResponse = async () =>
+    (await observeAll()).some(({ view }) => view.output.join() === 'stock: apples,done');
+  await site.until('the till has a response', hasResponse, 120_000);
+});
+
 test('no container is restarted after a crash of Tendril', { timeout: 180_000 }, async () => {
-  const observeAll = async () =>
-    Promise.all((await observer.list()).map(({ Id }) => observer.observe(Id, [])));
   const before = await observeAll();
   await box.kill();
   await box.start();
