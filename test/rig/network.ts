@@ -275,6 +275,12 @@ export class Network {
     return () => this.#runAt(router, 'tc', 'qdisc', 'delete', 'dev', 'lan', 'root');
   }
 
+  /** The bytes that a router has sent to its hosts so far, including packet headers. */
+  async readDownlinkBytes(router: string): Promise<number> {
+    const { stdout } = await run('nsenter', [`--net=${this.pathOf(router)}`, 'cat', '/proc/net/dev']);
+    return Number(/ lan:(?: *\d+ ){8} *(\d+)/.exec(stdout)?.[1]);
+  }
+
   /** Cuts or restores the link between two hosts, in both directions. */
   async setCut(one: string, other: string, isCut: boolean): Promise<void> {
     await this.#change([this.#link(one, other), this.#link(other, one)], { isCut });

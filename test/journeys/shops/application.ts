@@ -19,6 +19,7 @@ import {
   type StorageKind,
 } from './layout.ts';
 import { HOST_FOLDERS } from './machine.ts';
+import { TillImage } from './till-image.ts';
 
 const METERED = { link: 'metered', downloadRate: '20Mi', monthlyBudget: '1Gi' };
 
@@ -52,6 +53,8 @@ export class Application {
   serialOf: ((site: ShopName) => string) | undefined;
   readonly format: ShopFormat;
   readonly project: ComposeProject;
+  /** Holds the till's program if it runs in a container on boxes without Docker. */
+  readonly tillImage: TillImage;
   readonly #editions: Record<ShopName, number> = { ulm: 1, graz: 1, jena: 1 };
   readonly #chain: ShopChain;
   readonly #init: ShopSettings & { readonly folder: string; readonly evidence: string };
@@ -65,6 +68,7 @@ export class Application {
     this.#init = init;
     this.format = init.format;
     this.project = new ComposeProject(chain, init);
+    this.tillImage = new TillImage(join(init.folder, 'till-image'));
   }
 
   /** Applies a new release. It becomes the wanted one unless it has a defect. */
@@ -72,8 +76,12 @@ export class Application {
     const release = ++this.#releases;
     const folder = this.#pathOf(service, release);
     await mkdir(folder, { recursive: true });
-    await writeFile(join(folder, 'payload'), randomBytes(PAYLOAD_BYTES));
-    if (service === 'till')
+    const isImage = service === 'till' && this.format === 'compose' && !this.#chain.hasDocker;
+    await writeFile(join(folder, 'payload'), randomBytes(isImage ? 0 : PAYLOAD_BYTES));
+    if (isImage) {
+      const archive = await this.tillImage.build(release, defect === 'crashes');
+      await this.#chain.tendril('image', 'push', `till:${release}`, '--archive', archive);
+    } else if (service === 'till')
       await copyFile(join(import.meta.dirname, 'till.py'), join(folder, 'till.py'));
     if (defect) this.rolledBack.add(service);
     if (isMember(service, this.format)) {

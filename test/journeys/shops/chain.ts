@@ -2,11 +2,11 @@
 
 import { join } from 'node:path';
 import { must } from '../../../src/core/base/assert.ts';
+import type { ContainerBackend } from '../../../src/server/up/profile.ts';
 import { buildDataRoot } from '../../rig/debian-image.ts';
 import { buildMosquittoImage } from '../../rig/mosquitto-image.ts';
 import type { Network, NetworkHost } from '../../rig/network.ts';
 import { buildPostgresImage } from '../../rig/postgres-image.ts';
-import { buildPythonImage } from '../../rig/python-image.ts';
 import { rawRequest } from '../../rig/raw-request.ts';
 import {
   BOXES,
@@ -19,6 +19,7 @@ import {
   SITES,
 } from './layout.ts';
 import { ShopMachine } from './machine.ts';
+import { buildTillBase } from './till-image.ts';
 import type { Timeline } from './timeline.ts';
 
 export const PORT = 7443;
@@ -30,11 +31,9 @@ export const BROKER_LABEL = 'radio';
 /** Shared by seeds that run side by side. */
 const dockerDataRoots = new Map<ShopFormat, Promise<string>>();
 
-const TILL_MODULES = ['re', 'socket', 'struct', 'uuid', 'encodings.idna', 'encodings.latin_1'];
-
 async function buildImages(format: ShopFormat): Promise<string> {
   const images = [buildPostgresImage(), buildMosquittoImage()];
-  if (format === 'compose') images.push(buildPythonImage(TILL_MODULES));
+  if (format === 'compose') images.push(buildTillBase());
   return buildDataRoot(await Promise.all(images));
 }
 
@@ -59,6 +58,7 @@ interface ShopChainInit {
   readonly logs: string;
   /** The `tendril` that the machines and the operator run. */
   readonly program: string;
+  readonly containers: ContainerBackend;
   /** See `ShopMachineInit`. The root has no limit. */
   readonly cores: number | undefined;
 }
@@ -105,13 +105,25 @@ export class ShopChain {
 
   /** Boots all machines, and joins the sites to the root. */
   async open(format: ShopFormat): Promise<void> {
-    const dataRoot = await dockerDataRootOf(format);
+    const dataRoot = await this.#dataRootOf(format);
     const boxes: ShopMachine[] = [];
     for (const site of SITES)
       for (const name of BOXES[site])
         boxes.push(this.#add(name, await this.network.addBehind(routerOf(site), name)));
     await settleAll([this.openRoot(), ...boxes.map((box) => box.powerOn(dataRoot))]);
     await settleAll(SITES.map((site) => this.#joinSite(site)));
+    if (this.hasDocker) return;
+    for (const { archive, name } of [await buildPostgresImage(), await buildMosquittoImage()])
+      await this.tendril('image', 'push', name, '--archive', archive);
+  }
+
+  /** Without Docker, a box starts with no images, and can get them only from its parent. */
+  get hasDocker(): boolean {
+    return this.#init.containers === 'engine';
+  }
+
+  async #dataRootOf(format: ShopFormat): Promise<string | undefined> {
+    return this.hasDocker ? await dockerDataRootOf(format) : undefined;
   }
 
   async openRoot(): Promise<void> {
@@ -140,7 +152,7 @@ export class ShopChain {
   /** Boots new boxes in place of the destroyed ones, and joins them under the site's name. */
   async replaceSite(site: ShopName, format: ShopFormat): Promise<void> {
     for (const name of BOXES[site])
-      await this.machine(name).powerOn(await dockerDataRootOf(format));
+      await this.machine(name).powerOn(await this.#dataRootOf(format));
     await this.#joinSite(site);
   }
 
@@ -149,6 +161,7 @@ export class ShopChain {
     const start = (name: BoxName, token: string, ...flags: string[]) =>
       this.machine(name).startTendril(
         ...['--name', name, '--cpu', '8', '--memory', '4Gi', '--token', token.trim(), ...flags],
+        ...(this.hasDocker ? [] : ['--containers', 'builtin']),
         ...(listSuitableBoxes(site, 'mqtt').includes(name)
           ? ['--label', `${BROKER_LABEL}=yes`]
           : []),
@@ -170,6 +183,7 @@ export class ShopChain {
       program: this.#init.program,
       folder: join(this.#init.disks, name),
       logPath: join(this.#init.logs, `${name}.log`),
+      hasDocker: name !== HQ && this.hasDocker,
       cores: name === HQ ? undefined : this.#init.cores,
       onCrash: (status) => this.#timeline.reportViolation(`tendril exited on ${name} (${status})`),
     });

@@ -43,6 +43,7 @@ export class ComposeProject {
       DB_DATA: this.#mountOf('db', POSTGRES_DATA),
       MQTT_DATA: this.#mountOf('mqtt', MOSQUITTO_DATA),
       EVIDENCE: evidence,
+      ...(!this.#chain.hasDocker && { TILL_IMAGE: `till:${releases.till}` }),
       ...(bad?.defect === 'crashes' && CRASHES[bad.service]),
     };
     const labelsOf = (service: ShopService) => ({

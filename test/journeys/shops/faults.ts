@@ -120,7 +120,10 @@ export const FAULTS = {
     };
   },
 
-  /** Docker is stopped, and its containers with it, or it hangs while they keep running. */
+  /**
+   * Docker is stopped, and its containers with it, or it hangs while they keep running. A box
+   * without Docker loses the name servers of its containers instead, and has to restart them.
+   */
   'engine failure'(random, site) {
     const name = pick(random, BOXES[site]);
     const isHang = chance(random, 0.5);
@@ -131,10 +134,14 @@ export const FAULTS = {
       target: `${isHang ? 'hang' : 'stop'} on ${name}`,
       async strike(journey) {
         journey.impaired.add(site);
-        if (isHang) thaw = journey.chain.machine(name).freezeDocker();
+        if (!journey.chain.hasDocker)
+          await journey.chain.machine(name).run('sh', '-c', 'pidof dnsmasq | xargs -r kill -KILL');
+        else if (isHang) thaw = journey.chain.machine(name).freezeDocker();
         else await stopDocker(journey, name);
       },
-      heal: async ({ chain }) => (isHang ? thaw() : chain.machine(name).startDocker()),
+      async heal({ chain }) {
+        if (chain.hasDocker) await (isHang ? thaw() : chain.machine(name).startDocker());
+      },
     };
   },
 

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { EventView } from '../../../src/core/model/views/views.ts';
+import type { ContainerBackend } from '../../../src/server/up/profile.ts';
 import { Network } from '../../rig/network.ts';
 import { ensureBuilt, PROGRAM } from '../../rig/tendril-process.ts';
 import { Application, type ShopSettings } from './application.ts';
@@ -55,6 +56,8 @@ export interface JourneyOptions {
   readonly program?: string;
   /** The CPU of each box. By default there is no limit. */
   readonly cores?: number | undefined;
+  /** How the boxes run containers. By default, each has Docker with all images. */
+  readonly containers?: ContainerBackend;
   /** Boots the machines and deploys the shops. By default, each box joins with its own token. */
   readonly opening?: (journey: Journey) => Promise<void>;
   /** Runs after the rounds. The properties have to hold afterwards. */
@@ -63,6 +66,7 @@ export interface JourneyOptions {
 
 export async function runJourney(seed: number, options: JourneyOptions = {}): Promise<void> {
   const { cores, ending, onlyRounds, opening = deploy, program = PROGRAM } = options;
+  const { containers = 'engine' } = options;
   if (program === PROGRAM) await ensureBuilt();
   const { rounds, settings } = planJourney(seed);
   const folder = await mkdtemp(join(tmpdir(), `tendril-shops-${seed}-`));
@@ -72,7 +76,7 @@ export async function runJourney(seed: number, options: JourneyOptions = {}): Pr
   const timeline = new Timeline(join(logs, 'timeline'));
   const chain = new ShopChain(
     { network: await Network.open(), timeline },
-    { disks, logs, program, cores },
+    { disks, logs, program, cores, containers },
   );
   let journey: Journey | undefined;
   const play = async () => {
@@ -199,6 +203,7 @@ async function explainFailure(
       lines.push(`${timeline.formatTime(atMs)}  ${subject}: ${message}`);
   }
   const failure = `Seed ${seed} failed: ${error instanceof Error ? error.message : error}`.trim();
-  const replay = `TENDRIL_JOURNEY_SEEDS=${seed} npx vitest run test/journeys/shops`;
+  const file = chain.hasDocker ? 'test/journeys/shops' : 'test/long/shop-images.test.ts';
+  const replay = `TENDRIL_JOURNEY_SEEDS=${seed} npx vitest run ${file}`;
   return [failure, '', ...lines, '', failure, `Logs: ${logs}`, `Replay: ${replay}`].join('\n');
 }

@@ -46,6 +46,8 @@ export interface ShopMachineInit {
   /** Contains the image of its disk, and the mount point `disk`. */
   readonly folder: string;
   readonly logPath: string;
+  /** By default, every machine but the root has Docker. */
+  readonly hasDocker?: boolean;
   /** Limits the CPU of `tendril`, Docker and the containers together. */
   readonly cores?: number | undefined;
   /** Called if `tendril` exits although the journey did not stop it. */
@@ -113,7 +115,7 @@ export class ShopMachine {
     if (images) await this.run('cp', '--archive', images, this.dockerDataRoot);
     if (images) await this.run('sync', '--file-system', this.#mountPoint);
     if (this.#init.cores !== undefined) await limitCpu(this.#cgroup, this.#init.cores);
-    if (this.name !== HQ) await this.startDocker();
+    if (this.#init.hasDocker ?? this.name !== HQ) await this.startDocker();
   }
 
   get dockerDataRoot(): string {
@@ -181,7 +183,9 @@ export class ShopMachine {
     await ended;
     await this.#disk.untilUnmounted();
     if (this.#uid !== null) removeInstanceGroups(this.#uid);
-    const groups = `/sys/fs/cgroup/${this.#cgroup} /sys/fs/cgroup/*/${this.#cgroup}`;
+    const groups = [this.#cgroup, `tendril-${this.#uid}-container`]
+      .map((name) => `/sys/fs/cgroup/${name} /sys/fs/cgroup/*/${name}`)
+      .join(' ');
     await run('sh', ['-c', `find ${groups} -depth -type d -delete || true`]);
   }
 

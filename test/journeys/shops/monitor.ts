@@ -149,15 +149,17 @@ function identify(
   if (service === 'db' && !/^NSpid:.*\t1$/m.test(readProcess(root, pid, 'status'))) return null;
   const variables = readProcess(root, pid, 'environ').split('\0');
   const env = new Map(variables.map((one) => [one.split('=')[0], one.split('=')[1]]));
-  const instance = env.get('TENDRIL_INSTANCE') ?? readInstanceLabel(root, pid, dockerDataRoot);
+  const instance = env.get('TENDRIL_INSTANCE') ?? readInstanceId(root, pid, dockerDataRoot);
   if (instance === undefined || !env.has('RELEASE') || env.get('BROKEN')) return null;
   const settings = ['PAYMENT_KEY', 'VAT'].flatMap((name) => env.get(name) ?? []);
   return { service, release: Number(env.get('RELEASE')), instance, settings };
 }
 
-/** A container from a Compose file gets no variables from Tendril, so read Docker's own record. */
-function readInstanceLabel(root: string, pid: number, dockerDataRoot: string): string | undefined {
-  const [, id] = /\/containers\/([0-9a-f]{64})\//.exec(readProcess(root, pid, 'mountinfo')) ?? [];
+/** A container from a Compose file gets no variables from Tendril, but its mounts identify it. */
+function readInstanceId(root: string, pid: number, dockerDataRoot: string): string | undefined {
+  const mounts = readProcess(root, pid, 'mountinfo');
+  const [, id] = /\/containers\/([0-9a-f]{64})\//.exec(mounts) ?? [];
+  if (!id) return /\/container\/([^/]+)\/writable\//.exec(mounts)?.[1];
   try {
     const path = `${root}${dockerDataRoot}/containers/${id}/config.v2.json`;
     return JSON.parse(readFileSync(path, 'utf8')).Config.Labels[INSTANCE_LABEL];

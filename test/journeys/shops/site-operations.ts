@@ -267,7 +267,7 @@ export function interruptUpdate(
   };
 }
 
-function waitForRelease(
+export function waitForRelease(
   { monitor, timeline }: Journey,
   site: ShopName,
   service: ShopService,

@@ -28,7 +28,7 @@ services:
     restart: unless-stopped
 
   till:
-    image: localhost/python:test
+    image: ${TILL_IMAGE:-localhost/python:test}
     command: /usr/bin/python3 release/till.py
     stop_signal: SIGINT
     depends_on: [db, mqtt]
