@@ -6,6 +6,7 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { findExcuse, isSuspect } from '../../conditions/core/excuses.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { hasReceivedUpdate } from './site-progress.ts';
+import { isJudgedAtSite } from './site-versions.ts';
 
 /** Why the instance does not work where it is. Null if it works or still has time to start. */
 export function failureOf(plan: ServicePlan, instance: InstanceRecord): string | null {
@@ -39,10 +40,22 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
   return problem === '' ? said : `${said}: ${problem}`;
 }
 
-/** Starts the deadline of an instance anew for as long as a fault excuses it. */
-export function pauseDeadlines({ context, kept }: ServicePlan): void {
+/** Starts the deadline of an instance anew for as long as a fault or a download excuses it. */
+export function pauseDeadlines(plan: ServicePlan): void {
+  const { context, kept } = plan;
   for (const instance of kept)
-    if (findExcuse(context, instance)) context.observations.restartDeadline(instance.id);
+    if (findExcuse(context, instance) || isPreparingAtSite(plan, instance))
+      context.observations.restartDeadline(instance.id);
+}
+
+/**
+ * A site's own deadline begins after the downloads (site-versions/offline-is-no-failure). A move is
+ * the exception, because no parent limits its time.
+ */
+function isPreparingAtSite(plan: ServicePlan, instance: InstanceRecord): boolean {
+  if (plan.service.owner !== 'parent' || instance.child === null || plan.isReady(instance))
+    return false;
+  return !isJudgedAtSite(plan, instance) && !plan.find(instance.replaces ?? '')?.move;
 }
 
 /** Why the current version is blamed for faults (conditions/stop-harmful-versions), or null. */
