@@ -369,6 +369,7 @@ export class BlobCache {
           store,
           verify: (hash) => this.verify(hash),
           onReceived: (bytes) => fetch.received(bytes),
+          onSaved: () => fetch.advanced(),
         },
         { bases, blob, patchDraft, verify },
       );
