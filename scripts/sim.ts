@@ -13,6 +13,7 @@ import { runRaftSeed } from '../src/sim/raft/raft-run.ts';
 import {
   BACKUP_KNOBS,
   FLEET_KNOBS,
+  IMAGE_KNOBS,
   MACHINE_KNOBS,
   MOVE_KNOBS,
   type ShopKnobs,
@@ -29,6 +30,7 @@ WHAT
   shop-machines  the same shops, with broken engines, disks and clocks
   shop-backups  the same shops, whose databases are frozen and stopped for backups
   shop-moves   the same shops, with databases that move between boxes
+  shop-images  the same shops, with slow and stalled downloads of images
   shop-fleet   the same shops, with boxes that are rebooted, revoked and replaced
   tasks        tasks in whole deployments
   users        self-organising services and their users
@@ -213,6 +215,7 @@ function simulationsOf(what: string): readonly Simulation[] | null {
   if (what === 'shop-backups') return [shops(what, BACKUP_KNOBS)];
   if (what === 'shop-machines') return [shops(what, MACHINE_KNOBS)];
   if (what === 'shop-fleet') return [shops(what, FLEET_KNOBS)];
+  if (what === 'shop-images') return [shops(what, IMAGE_KNOBS)];
   if (what === 'shop-moves') return [shops(what, MOVE_KNOBS)];
   if (what === 'tasks') return [tasks];
   if (what === 'formations') return [formations];

@@ -46,6 +46,7 @@ const TIERS = [
   { prefix: 'test/broken/', tier: 'faults' },
   { prefix: 'test/long/broken-journeys.test.ts', tier: 'long', runsAlone: true },
   { prefix: 'test/long/shop-fleet.test.ts', tier: 'long', runsAlone: true },
+  { prefix: 'test/long/shop-images.test.ts', tier: 'long', runsAlone: true },
   { prefix: 'test/long/formation-experiment', tier: 'long', isRetried: true, runsAlone: true },
   { prefix: 'test/long/', tier: 'long', isRetried: true },
 ];

@@ -113,7 +113,7 @@ export function newAgent(
   lifetime: ProcessLifetime,
   clock: Clock,
   parent: ParentLinkComponents,
-  { openArtifacts = noArtifacts, ...own }: OwnComponents = {},
+  { openArtifacts = noArtifacts, featureHooks = [], ...own }: OwnComponents = {},
 ): AgentDriver {
   const { host, init } = machine;
   const store = own.store ?? new MemoryStore(machine.disk);
@@ -168,7 +168,7 @@ export function newAgent(
       devices: noDevices,
       httpProbe: new SimulatedHttpProbe(host),
       parent,
-      featureHooks: [artifacts.createHook(() => driver.core.assignments)],
+      featureHooks: [artifacts.createHook(() => driver.core.assignments), ...featureHooks],
       createWorkloadDriver: (agent) =>
         new TaskLoader({ hasTasks: () => host.tasks.isUsed, open: () => openTasks(agent) }, agent),
       contents: { store, files: host.files },

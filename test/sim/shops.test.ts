@@ -4,6 +4,7 @@ import { Prng } from '../../src/core/base/prng.ts';
 import {
   BACKUP_KNOBS,
   FLEET_KNOBS,
+  IMAGE_KNOBS,
   MACHINE_KNOBS,
   MOVE_KNOBS,
 } from '../../src/sim/shops/shop-knobs.ts';
@@ -13,6 +14,7 @@ import {
   planBackupRound,
   planCapacityRound,
   planFleetRound,
+  planImageRound,
   planMachineRound,
   planMoveRound,
   planRound,
@@ -85,6 +87,15 @@ it.each(BACKUP_SEEDS)(
   },
 );
 
+it.each(BACKUP_SEEDS)(
+  'slow images are kept and stalled ones rolled back, despite faults, with seed %i',
+  { timeout: SEED_TIMEOUT_MS },
+  async (seed) => {
+    const { sales } = await runShopSeed(seed, null, IMAGE_KNOBS);
+    expect(sales).toBeGreaterThan(0);
+  },
+);
+
 it('an urgent service preempts only the autoscaled one that fills a shop', async () => {
   const rounds = [{ steps: ['alarmInRushHour'], site: 'jena' }] as const;
   expect(await runShopSeed(1, null, { rounds })).toMatchObject({ refusedSales: 0 });
@@ -140,6 +151,7 @@ it('random rounds use every step', () => {
     planBackupRound,
     planCapacityRound,
     planFleetRound,
+    planImageRound,
     planMachineRound,
     planMoveRound,
   ]).flat();

@@ -180,6 +180,7 @@ export class BoxProcess {
     const agent = newAgent(box, this.#lifetime, this.#clock, link, {
       store,
       volumes: box.volumes,
+      featureHooks: [box.images.start(this.#clock, must(box.site, 'a site'))],
       openArtifacts: async () => must(box.site, 'a site').artifactPlacer(this.#clock),
     });
     this.agent = agent;

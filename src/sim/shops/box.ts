@@ -11,6 +11,7 @@ import type { NodeMoves } from '../../services/volume-moves/node/node-moves.ts';
 import { Machine } from '../kernel/machine.ts';
 import type { ProcessLifetime } from '../kernel/machine-clock.ts';
 import { type BoxPart, BoxProcess } from './box-process.ts';
+import { BoxImages } from './image-delivery.ts';
 import { SOFTWARE } from './joining.ts';
 import { ShopHost } from './shop-host.ts';
 import type { ShopWorld } from './shop-world.ts';
@@ -33,6 +34,7 @@ export class Box extends Machine {
   readonly host: ShopHost;
   readonly init: AgentInit;
   readonly volumes: VolumeDisk;
+  readonly images: BoxImages;
   /** To the orchestrator of its site. */
   readonly lan: Cable;
   readonly url: string;
@@ -52,6 +54,7 @@ export class Box extends Machine {
     this.key = sha256(name);
     this.host = new ShopHost(world, this);
     this.volumes = new VolumeDisk(() => sha256(world.newId('volume')).slice(0, 16));
+    this.images = new BoxImages(world, this);
     this.lan = new Cable(world);
     this.disk.syncMs = world.knobs.syncMs;
     this.part = { disk: this.disk, orchestrates, parent };

@@ -38,6 +38,14 @@ const SPECS: Readonly<Record<MemberName, object>> = {
   printer: {},
 };
 
+const DATABASE_CONTAINER = {
+  runtime: 'container',
+  image: 'db:1',
+  artifacts: [],
+  volumes: [{ name: 'data', path: '/data' }],
+  ports: [{ name: 'sql', containerPort: 5432 }],
+};
+
 export function serviceOf(member: MemberName): MemberService {
   return `${APPLICATION}-${member}`;
 }
@@ -85,6 +93,7 @@ export function applyRequestOf(release: ApplicationRelease): ClientRequest {
       env: { VERSION: own.version, CRASHES_AT: own.crashesAt ?? '' },
       artifacts: hasArtifact ? [{ name: member, path: 'program' }] : [],
       placement: { labels: own.hasMisspeltLabel ? { shop: 'yse' } : SHOP_LABELS },
+      ...(own.imageDigest && { ...DATABASE_CONTAINER, imageDigest: own.imageDigest }),
     };
   }
   return applicationRequest(APPLICATION, members);

@@ -22,6 +22,8 @@ export interface ShopKnobs extends NodeWorldKnobs {
   readonly backupRounds: number;
   /** The number of rounds in which a database moves to another box. */
   readonly moveRounds: number;
+  /** The number of rounds with slow or stalled downloads of images. */
+  readonly imageRounds: number;
   /** The number of rounds in which a box is rebooted, revoked or replaced. They come last. */
   readonly fleetRounds: number;
   /** The runtime of the databases. Other services are always processes. */
@@ -47,6 +49,9 @@ export const MOVE_KNOBS = {
 /** The knobs of `npm run sim -- shop-fleet`. */
 export const FLEET_KNOBS = { rounds: 0, fleetRounds: 4 } as const;
 
+/** The knobs of `npm run sim -- shop-images`. */
+export const IMAGE_KNOBS = { rounds: 0, imageRounds: 2, databaseRuntime: 'container' } as const;
+
 export function shopKnobsOf(seed: number): ShopKnobs {
   const random = new Prng(seed);
   return {
@@ -68,6 +73,7 @@ export function shopKnobsOf(seed: number): ShopKnobs {
     machineRounds: 0,
     backupRounds: 0,
     moveRounds: 0,
+    imageRounds: 0,
     fleetRounds: 0,
     databaseRuntime: 'process',
     ticksThroughDays: false,

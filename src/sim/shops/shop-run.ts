@@ -21,6 +21,7 @@ import {
   planApplicationRound,
   planBackupRound,
   planFleetRound,
+  planImageRound,
   planMachineRound,
   planMoveRound,
   planRound,
@@ -92,6 +93,7 @@ function planRounds(knobs: ShopKnobs, random: Random): readonly RoundPlan[] {
     ...Array.from({ length: knobs.machineRounds }, () => planMachineRound(own)),
     ...Array.from({ length: knobs.backupRounds }, () => planBackupRound(own)),
     ...Array.from({ length: knobs.moveRounds }, () => planMoveRound(own)),
+    ...Array.from({ length: knobs.imageRounds }, () => planImageRound(own)),
     ...Array.from({ length: knobs.fleetRounds }, () => planFleetRound(own)),
   ];
 }

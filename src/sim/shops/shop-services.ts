@@ -30,6 +30,8 @@ export interface ReleaseDefect {
   readonly crashesAt?: string;
   readonly hasMisspeltLabel?: true;
   readonly hasMissingArtifact?: true;
+  /** A slow or missing image, which a database in a container has instead of its artifact. */
+  readonly imageDigest?: string;
 }
 
 /** The hash of a release's artifact. */
@@ -75,6 +77,7 @@ export function releaseRequests(
       runtime: 'container',
       image: 'db:1',
       artifacts: [{ name: artifact, path: '/program' }],
+      ...(defect.imageDigest && { imageDigest: defect.imageDigest, artifacts: [] }),
       volumes: [{ name: 'data', path: '/data' }],
       ports: [{ name: 'sql', containerPort: 5432 }],
     },

@@ -15,6 +15,7 @@ import { NodeWorld } from '../node-world.ts';
 import { ApplicationWatch } from './application-watch.ts';
 import { Box } from './box.ts';
 import { FleetView } from './fleet-view.ts';
+import { RootImages } from './image-delivery.ts';
 import { joinRequests } from './joining.ts';
 import { PoolBox } from './pool-box.ts';
 import { Sales } from './sales.ts';
@@ -31,6 +32,7 @@ export class ShopWorld extends NodeWorld<ShopKnobs> {
   readonly uptime = new Uptime(this);
   readonly fleetView = new FleetView(this);
   readonly application = new ApplicationWatch(this);
+  readonly images = new RootImages();
   readonly root: Box;
   readonly sites: readonly Site[];
   protected readonly command: string;
@@ -160,9 +162,11 @@ function simulationOf({
   applicationRounds,
   backupRounds,
   fleetRounds,
+  imageRounds,
   machineRounds,
   moveRounds,
 }: ShopKnobs): string {
+  if (imageRounds > 0) return 'shop-images';
   if (fleetRounds > 0) return 'shop-fleet';
   if (moveRounds > 0) return 'shop-moves';
   if (backupRounds > 0) return 'shop-backups';

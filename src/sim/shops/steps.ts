@@ -9,6 +9,7 @@ import { holdDatabase } from './backup-steps.ts';
 import { alarmInRushHour } from './capacity-steps.ts';
 import * as faults from './fault-steps.ts';
 import * as fleet from './fleet-steps.ts';
+import { releaseImage, releaseMemberImage } from './image-steps.ts';
 import * as operator from './operator-steps.ts';
 import type { Round } from './round.ts';
 import { SITE_NAMES, type SiteName } from './shop-services.ts';
@@ -119,7 +120,19 @@ const FLEET_STEPS = {
   replaceBox: step([], fleet.replaceBox),
 };
 
+const MEMBER_IMAGE_STEPS = {
+  slowMemberImage: step(RELEASE, (r) => releaseMemberImage(r, 'slow')),
+  stalledMemberImage: step(RELEASE, (r) => releaseMemberImage(r, 'stalled')),
+};
+
+const IMAGE_STEPS = {
+  slowImage: step(RELEASE, (r) => releaseImage(r, 'slow')),
+  stalledImage: step(RELEASE, (r) => releaseImage(r, 'stalled')),
+  ...MEMBER_IMAGE_STEPS,
+};
+
 export const STEPS = {
+  ...IMAGE_STEPS,
   ...FLEET_STEPS,
   ...MOVE_STEPS,
   ...OPERATOR_STEPS,
@@ -221,8 +234,16 @@ export function planFleetRound(random: Random): RoundPlan {
   ]);
 }
 
+/** One release of an image, whose outcome no fault may change. */
+export function planImageRound(random: Random): RoundPlan {
+  return planFrom(random, [
+    [IMAGE_STEPS, 1, 1],
+    [FAULT_STEPS, 1, 2],
+  ]);
+}
+
 export function needsApplication({ steps }: RoundPlan): boolean {
-  return steps.some((name) => name in APPLICATION_STEPS);
+  return steps.some((name) => name in APPLICATION_STEPS || name in MEMBER_IMAGE_STEPS);
 }
 
 function planFrom(

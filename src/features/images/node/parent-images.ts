@@ -18,7 +18,7 @@ import { type ReportProgress, SharedDownloads } from './shared-downloads.ts';
 
 export interface ParentImagesComponents {
   readonly clock: Clock;
-  readonly index: ImageIndex;
+  readonly index: Pick<ImageIndex, 'add' | 'entries' | 'find' | 'used'>;
   readonly files: Pick<ArtifactFiles, 'cache' | 'pathOf'>;
   readonly request: RequestParent;
 }
