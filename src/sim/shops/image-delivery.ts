@@ -18,7 +18,7 @@ import {
   imageKeySchema,
 } from '../../features/images/core/schema.ts';
 import { createImageHook } from '../../features/images/node/image-hook.ts';
-import type { IndexedImage } from '../../features/images/node/image-index.ts';
+import type { DownloadedImage } from '../../features/images/core/downloaded-images.ts';
 import { ParentImages } from '../../features/images/node/parent-images.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Box } from './box.ts';
@@ -83,7 +83,7 @@ export class BoxImages {
   readonly #world: ShopWorld;
   readonly #box: Box;
   readonly #store: MemoryBlobStore;
-  readonly #entries: IndexedImage[] = [];
+  readonly #entries: DownloadedImage[] = [];
   /** What the latest process offers to the nodes of its site, if it is the orchestrator. */
   #served: { readonly cache: BlobCache; readonly images: ParentImages } | undefined;
 
@@ -131,8 +131,7 @@ export class BoxImages {
       index: {
         entries,
         used: entries,
-        find: ({ digest }) => entries.filter((one) => one.digest === digest),
-        add: async (entry) => void entries.push(entry),
+        add: async (entry) => void entries.unshift(entry),
       },
     });
   }

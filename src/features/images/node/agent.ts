@@ -3,12 +3,12 @@ import { canonicalArchitecture } from '../../../core/capacity/architecture.ts';
 import type { NodeFeature } from '../../../server/worker/node-feature.ts';
 import { artifactsOnNode } from '../../artifacts/node/agent.ts';
 import { createImageHook, imageIdOf } from './image-hook.ts';
-import { ImageIndex } from './image-index.ts';
+import { FileImageIndex } from './file-index.ts';
 
 export const imagesOnNode: NodeFeature = {
   create({ clock, features, request }, { machine }) {
     const { loader } = features.get(artifactsOnNode);
-    const index = new ImageIndex(machine.directory, 'node');
+    const index = new FileImageIndex(machine.directory);
     loader.retain(() => index.used.map(({ contents }) => contents));
     const open = async () => {
       const { ParentImages } = await import('./parent-images.ts');
@@ -17,11 +17,7 @@ export const imagesOnNode: NodeFeature = {
     const hook = createImageHook(open, canonicalArchitecture(process.arch));
     return {
       createInstanceHooks({ assignments }) {
-        index.retain(() => {
-          const ids = [...assignments()].flatMap(({ spec }) => imageIdOf(spec) ?? []);
-          return ({ digest, namespace }) =>
-            ids.some((id) => id.digest === digest && id.namespace === namespace);
-        });
+        index.retain(() => [...assignments()].flatMap(({ spec }) => imageIdOf(spec) ?? []));
         return [hook];
       },
     };
