@@ -11,7 +11,7 @@ import { Application, type ShopSettings } from './application.ts';
 import { ShopChain, settleAll } from './chain.ts';
 import type { ShopFault } from './faults.ts';
 import { BOXES, SERVICES, type ShopName, SITES } from './layout.ts';
-import { HOST_FOLDERS } from './machine.ts';
+import { HOST_FOLDERS, WAIT_LIMIT_MS } from './machine.ts';
 import { Monitor } from './monitor.ts';
 import { describeRound, type JourneyRound, type PlannedFault, planJourney } from './plan.ts';
 import {
@@ -67,13 +67,15 @@ export interface JourneyOptions {
 export async function runJourney(seed: number, options: JourneyOptions = {}): Promise<void> {
   const { cores, ending, onlyRounds, opening = deploy, program = PROGRAM } = options;
   const { containers = 'engine' } = options;
+  // Without an engine, four boxes also have to download and unpack all images.
+  const limitFactor = containers === 'engine' ? 1 : 3;
   if (program === PROGRAM) await ensureBuilt();
   const { rounds, settings } = planJourney(seed);
   const folder = await mkdtemp(join(tmpdir(), `tendril-shops-${seed}-`));
   const [disks, logs] = [join(folder, 'disks'), join(folder, 'logs')];
   await chmod(folder, 0o755);
   await mkdir(logs);
-  const timeline = new Timeline(join(logs, 'timeline'));
+  const timeline = new Timeline(join(logs, 'timeline'), limitFactor * WAIT_LIMIT_MS);
   const chain = new ShopChain(
     { network: await Network.open(), timeline },
     { disks, logs, program, cores, containers },
@@ -95,7 +97,7 @@ export async function runJourney(seed: number, options: JourneyOptions = {}): Pr
     timeline.note('passed');
   };
   try {
-    await Promise.race([play(), failAfter(JOURNEY_LIMIT_MS)]);
+    await Promise.race([play(), failAfter(limitFactor * JOURNEY_LIMIT_MS)]);
   } catch (error) {
     throw new Error(await explainFailure({ chain, timeline }, { seed, logs, error }));
   } finally {
@@ -134,7 +136,7 @@ async function createJourney(
   };
 }
 
-async function deploy(journey: Journey): Promise<void> {
+export async function deploy(journey: Journey): Promise<void> {
   const { application, chain } = journey;
   await chain.open(application.format);
   for (const box of Object.values(BOXES).flat())

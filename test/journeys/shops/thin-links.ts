@@ -12,6 +12,8 @@ import { waitForRelease } from './site-operations.ts';
 
 const KILOBITS = 256;
 const CUT_MS = 8_000;
+/** Early enough to interrupt even the smallest release. */
+const FIRST_CUT_BYTES = 2_000;
 /** More than a link carries between two cuts, so the download finishes only if it resumes. */
 const NEW_DATA_BYTES = 400_000;
 /** Also loses its power during a download. */
@@ -27,22 +29,32 @@ interface LinkTrouble {
 
 /** Needs the Compose project on boxes without Docker. */
 export async function releaseOverThinLinks(journey: Journey): Promise<void> {
-  const { chain, monitor, timeline } = journey;
-  for (const router of SITES.map(routerOf)) {
-    await chain.network.setDelay(router, HQ, 100);
-    await chain.network.limitDownlink(router, KILOBITS);
-    await chain.network.limitRate(router, KILOBITS / 1000);
-  }
+  const { monitor, timeline } = journey;
+  const repairs = await Promise.all(SITES.map((site) => slowDown(journey, site)));
   for (const step of [changeOneLine, addData, rollBackOffline]) {
     timeline.note(`STEP ${step.name}`);
     await step(journey);
     await checkProperties(journey);
     monitor.revokePermits();
   }
+  await settleAll(repairs.map((repair) => repair()));
+}
+
+/** Limits the link in both directions, until the result is called. */
+async function slowDown({ chain: { network } }: Journey, site: ShopName) {
+  const router = routerOf(site);
+  await network.setDelay(router, HQ, 100);
+  await network.limitRate(router, KILOBITS / 1000);
+  const removeLimit = await network.limitDownlink(router, KILOBITS);
+  return async () => {
+    await network.setDelay(router, HQ, 0);
+    await network.limitRate(router, 1000);
+    await removeLimit();
+  };
 }
 
 function changeOneLine(journey: Journey): Promise<void> {
-  return releaseWithCuts(journey, { bytesBetweenCuts: 12_000, cutsMin: 1, bytesMax: 150_000 });
+  return releaseWithCuts(journey, { bytesBetweenCuts: 20_000, bytesMax: 200_000, cutsMin: 1 });
 }
 
 async function addData(journey: Journey): Promise<void> {
@@ -52,8 +64,16 @@ async function addData(journey: Journey): Promise<void> {
 }
 
 async function releaseWithCuts(journey: Journey, trouble: LinkTrouble): Promise<void> {
-  await update(journey, 'till');
-  await settleAll(SITES.map((site) => cutUntilUpdated(journey, site, trouble)));
+  const released = update(journey, 'till');
+  const wanted = journey.application.wanted.till;
+  // The release becomes the wanted one after its push, right before it is applied.
+  await Promise.race([
+    released,
+    journey.timeline.waitFor('the image is pushed', () =>
+      journey.application.wanted.till === wanted ? ['it is not'] : [],
+    ),
+  ]);
+  await settleAll([released, ...SITES.map((site) => cutUntilUpdated(journey, site, trouble))]);
 }
 
 async function cutUntilUpdated(journey: Journey, site: ShopName, trouble: LinkTrouble) {
@@ -64,7 +84,7 @@ async function cutUntilUpdated(journey: Journey, site: ShopName, trouble: LinkTr
   const before = await chain.network.readDownlinkBytes(router);
   let [bytes, cuts] = [0, 0];
   for (;;) {
-    const next = bytes + trouble.bytesBetweenCuts;
+    const next = cuts === 0 ? FIRST_CUT_BYTES : bytes + trouble.bytesBetweenCuts;
     await timeline.waitFor(`the download at ${site} advances`, async () => {
       bytes = (await chain.network.readDownlinkBytes(router)) - before;
       return isUpdated() || bytes >= next ? [] : [`it has received ${bytes} bytes`];
@@ -74,7 +94,7 @@ async function cutUntilUpdated(journey: Journey, site: ShopName, trouble: LinkTr
     // The router forgets its connections when its interface goes down.
     await chain.network.unplug(router);
     timeline.note(`FAULT cut ${++cuts} of the link (${site}), after ${bytes} bytes`);
-    if (site === UNLUCKY_SITE && cuts === 2) await cyclePower(journey, site);
+    if (site === UNLUCKY_SITE && cuts === 3) await cyclePower(journey, site);
     await delay(CUT_MS);
     await waitForSales(journey, [site]);
     timeline.note(`HEAL link (${site})`);

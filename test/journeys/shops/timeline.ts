@@ -10,11 +10,13 @@ const POLL_MS = 250;
 export class Timeline {
   readonly lines: string[] = [];
   readonly #path: string;
+  readonly #waitLimitMs: number;
   readonly #startMs = Date.now();
   #violation: Error | null = null;
 
   /** The lines also go to the file at `path`, for `tail -f`. */
-  constructor(path: string) {
+  constructor(path: string, waitLimitMs = WAIT_LIMIT_MS) {
+    this.#waitLimitMs = waitLimitMs;
     this.#path = path;
   }
 
@@ -50,7 +52,7 @@ export class Timeline {
         throw error;
       }
     };
-    const outcome = await until(goal, tryOnce, WAIT_LIMIT_MS);
+    const outcome = await until(goal, tryOnce, this.#waitLimitMs);
     if (outcome.violation) throw outcome.violation;
     return outcome.result;
   }
