@@ -369,7 +369,6 @@ export class BlobCache {
           store,
           verify: (hash) => this.verify(hash),
           onReceived: (bytes) => fetch.received(bytes),
-          onSaved: () => fetch.advanced(),
         },
         { bases, blob, patchDraft, verify },
       );

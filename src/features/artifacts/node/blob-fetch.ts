@@ -10,16 +10,12 @@ export class BlobFetch {
   readonly #progress = new Condition();
   /** Resolves when the blob is complete. */
   readonly ended: Promise<void>;
-  /**
-   * Each is called whenever the counts change, but only once this fetch has got further than the
-   * previous one. Otherwise, the retries of a stalled download would pass for progress.
-   */
+  /** Each is called whenever the counts change. */
   readonly observers = new Set<() => void>();
   #storedBytes = 0;
   #wireBytes = 0;
   #expectedBytes: number;
   #resumedAt: number | null = null;
-  #hasAdvanced = false;
   #isOver = false;
 
   /** `run` reports its progress with `stored` and `received`. */
@@ -47,15 +43,8 @@ export class BlobFetch {
     this.#storedBytes = totalBytes;
     this.#resumedAt ??= totalBytes;
     const newBytes = totalBytes - this.#resumedAt;
-    this.#hasAdvanced ||= newBytes > 0;
     const ratio = newBytes > 0 ? Math.min(1, this.#wireBytes / newBytes) : 1;
     this.#expectedBytes = this.#wireBytes + Math.ceil(ratio * (this.#bytes - totalBytes));
-    this.#notify();
-  }
-
-  /** Notes that a further piece of a patch is saved. */
-  advanced(): void {
-    this.#hasAdvanced = true;
     this.#notify();
   }
 
@@ -89,6 +78,6 @@ export class BlobFetch {
 
   #notify(): void {
     this.#progress.notifyAll();
-    if (this.#hasAdvanced) for (const observer of this.observers) observer();
+    for (const observer of this.observers) observer();
   }
 }

@@ -17,8 +17,6 @@ export interface DeltaReceiverComponents {
   readonly verify: (hash: string) => Promise<boolean>;
   /** Reports bytes on the wire. */
   readonly onReceived: (bytes: number) => void;
-  /** Reports that a further piece of a patch is saved. */
-  readonly onSaved: () => void;
 }
 
 export interface IncomingDelta extends Pick<DeltaRequest, 'bases' | 'verify'> {
@@ -124,7 +122,6 @@ export class DeltaReceiver {
       for await (const piece of reader.pieces(bytes - from)) {
         await draft.write(piece);
         this.pendingBytes += piece.length;
-        this.#components.onSaved();
       }
     } finally {
       await draft.close();
