@@ -25,6 +25,7 @@ test.each([
   ['both families', { eth0: ['fd21::2', '10.0.0.2'], docker0: ['172.17.0.1'] }, '10.0.0.2'],
   ['only IPv6', { eth0: ['fd21::2', 'fe80::2'], docker0: ['172.17.0.1'] }, 'fd21::2'],
   ['no lease yet', { eth0: ['169.254.3.4', 'fe80::2'], docker0: ['172.17.0.1'] }, undefined],
+  ['no cable and no engine', { tdn0123456789ab: ['172.27.4.1'] }, undefined],
   ['a bridged LAN', { docker0: ['172.17.0.1'], br0: ['10.0.0.2'] }, '10.0.0.2'],
 ])('a machine with %s and no route', (_, devices, expected) => {
   const all = Object.entries(devices).flatMap(([device, addresses]) =>

@@ -12,8 +12,8 @@ interface DeviceAddress {
   readonly address: string;
 }
 
-/** Docker's and Podman's bridges, whose addresses no other machine can reach. */
-const CONTAINER_BRIDGE = /^(docker\d|br-[0-9a-f]{12}$|podman\d|cni)/;
+/** The bridges of Docker, Podman and the built-in backend, which no other machine can reach. */
+const CONTAINER_BRIDGE = /^(docker\d|(br-|tdn)[0-9a-f]{12}$|podman\d|cni)/;
 /** A machine assigns these to itself, for example while it waits for DHCP. */
 const LINK_LOCAL = /^(fe[89ab]|169\.254\.)/;
 
