@@ -96,6 +96,15 @@ it.each(BACKUP_SEEDS)(
   },
 );
 
+it('a slow image outlasts the deadline, and a stalled one is rolled back', async () => {
+  const rounds = [
+    { steps: ['slowImage'], site: 'jena' },
+    { steps: ['stalledImage'], site: 'jena' },
+  ] as const;
+  const { refusedSales, sales } = await runShopSeed(1, null, { ...IMAGE_KNOBS, rounds });
+  expect(refusedSales).toBeLessThan(sales / 100);
+});
+
 it('an urgent service preempts only the autoscaled one that fills a shop', async () => {
   const rounds = [{ steps: ['alarmInRushHour'], site: 'jena' }] as const;
   expect(await runShopSeed(1, null, { rounds })).toMatchObject({ refusedSales: 0 });
