@@ -277,7 +277,11 @@ export class Network {
 
   /** The bytes that a router has sent to its hosts so far, including packet headers. */
   async readDownlinkBytes(router: string): Promise<number> {
-    const { stdout } = await run('nsenter', [`--net=${this.pathOf(router)}`, 'cat', '/proc/net/dev']);
+    const { stdout } = await run('nsenter', [
+      `--net=${this.pathOf(router)}`,
+      'cat',
+      '/proc/net/dev',
+    ]);
     return Number(/ lan:(?: *\d+ ){8} *(\d+)/.exec(stdout)?.[1]);
   }
 

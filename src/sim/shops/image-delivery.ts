@@ -12,13 +12,13 @@ import { sha256 } from '../../drivers/sha256.ts';
 import { BlobCache, type BlobSource } from '../../features/artifacts/node/blob-cache.ts';
 import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory-blob-store.ts';
 import { listImageFiles } from '../../features/images/core/contents.ts';
+import type { DownloadedImage } from '../../features/images/core/downloaded-images.ts';
 import {
   type DownloadStatus,
   type ImageKey,
   imageKeySchema,
 } from '../../features/images/core/schema.ts';
 import { createImageHook } from '../../features/images/node/image-hook.ts';
-import type { DownloadedImage } from '../../features/images/core/downloaded-images.ts';
 import { ParentImages } from '../../features/images/node/parent-images.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Box } from './box.ts';
@@ -119,7 +119,7 @@ export class BoxImages {
   async #reachLeader(clock: Clock, site: Site) {
     await sleep(clock, 1);
     const images = this.#box.lan.isCut ? undefined : site.leader?.images;
-    return (images && images.#served) ?? timeOut(clock);
+    return (images ? images.#served : undefined) ?? timeOut(clock);
   }
 
   #open(clock: Clock, cache: BlobCache, ask: (key: ImageKey) => Promise<DownloadStatus>) {

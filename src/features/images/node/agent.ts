@@ -2,8 +2,8 @@
 import { canonicalArchitecture } from '../../../core/capacity/architecture.ts';
 import type { NodeFeature } from '../../../server/worker/node-feature.ts';
 import { artifactsOnNode } from '../../artifacts/node/agent.ts';
-import { createImageHook, imageIdOf } from './image-hook.ts';
 import { FileImageIndex } from './file-index.ts';
+import { createImageHook, imageIdOf } from './image-hook.ts';
 
 export const imagesOnNode: NodeFeature = {
   create({ clock, features, request }, { machine }) {
