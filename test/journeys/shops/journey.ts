@@ -4,13 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { EventView } from '../../../src/core/model/views/views.ts';
+import type { ContainerBackend } from '../../../src/server/up/profile.ts';
 import { Network } from '../../rig/network.ts';
 import { ensureBuilt, PROGRAM } from '../../rig/tendril-process.ts';
 import { Application, type ShopSettings } from './application.ts';
 import { ShopChain, settleAll } from './chain.ts';
 import type { ShopFault } from './faults.ts';
 import { BOXES, SERVICES, type ShopName, SITES } from './layout.ts';
-import { HOST_FOLDERS } from './machine.ts';
+import { HOST_FOLDERS, WAIT_LIMIT_MS } from './machine.ts';
 import { Monitor } from './monitor.ts';
 import { describeRound, type JourneyRound, type PlannedFault, planJourney } from './plan.ts';
 import {
@@ -55,6 +56,8 @@ export interface JourneyOptions {
   readonly program?: string;
   /** The CPU of each box. By default there is no limit. */
   readonly cores?: number | undefined;
+  /** How the boxes run containers. By default, each has Docker with all images. */
+  readonly containers?: ContainerBackend;
   /** Boots the machines and deploys the shops. By default, each box joins with its own token. */
   readonly opening?: (journey: Journey) => Promise<void>;
   /** Runs after the rounds. The properties have to hold afterwards. */
@@ -63,16 +66,19 @@ export interface JourneyOptions {
 
 export async function runJourney(seed: number, options: JourneyOptions = {}): Promise<void> {
   const { cores, ending, onlyRounds, opening = deploy, program = PROGRAM } = options;
+  const { containers = 'engine' } = options;
+  // Without an engine, four boxes also have to download and unpack all images.
+  const limitFactor = containers === 'engine' ? 1 : 3;
   if (program === PROGRAM) await ensureBuilt();
   const { rounds, settings } = planJourney(seed);
   const folder = await mkdtemp(join(tmpdir(), `tendril-shops-${seed}-`));
   const [disks, logs] = [join(folder, 'disks'), join(folder, 'logs')];
   await chmod(folder, 0o755);
   await mkdir(logs);
-  const timeline = new Timeline(join(logs, 'timeline'));
+  const timeline = new Timeline(join(logs, 'timeline'), limitFactor * WAIT_LIMIT_MS);
   const chain = new ShopChain(
     { network: await Network.open(), timeline },
-    { disks, logs, program, cores },
+    { disks, logs, program, cores, containers },
   );
   let journey: Journey | undefined;
   const play = async () => {
@@ -91,7 +97,7 @@ export async function runJourney(seed: number, options: JourneyOptions = {}): Pr
     timeline.note('passed');
   };
   try {
-    await Promise.race([play(), failAfter(JOURNEY_LIMIT_MS)]);
+    await Promise.race([play(), failAfter(limitFactor * JOURNEY_LIMIT_MS)]);
   } catch (error) {
     throw new Error(await explainFailure({ chain, timeline }, { seed, logs, error }));
   } finally {
@@ -130,7 +136,7 @@ async function createJourney(
   };
 }
 
-async function deploy(journey: Journey): Promise<void> {
+export async function deploy(journey: Journey): Promise<void> {
   const { application, chain } = journey;
   await chain.open(application.format);
   for (const box of Object.values(BOXES).flat())
@@ -199,6 +205,7 @@ async function explainFailure(
       lines.push(`${timeline.formatTime(atMs)}  ${subject}: ${message}`);
   }
   const failure = `Seed ${seed} failed: ${error instanceof Error ? error.message : error}`.trim();
-  const replay = `TENDRIL_JOURNEY_SEEDS=${seed} npx vitest run test/journeys/shops`;
+  const file = chain.hasDocker ? 'test/journeys/shops' : 'test/long/shop-images.test.ts';
+  const replay = `TENDRIL_JOURNEY_SEEDS=${seed} npx vitest run ${file}`;
   return [failure, '', ...lines, '', failure, `Logs: ${logs}`, `Replay: ${replay}`].join('\n');
 }
