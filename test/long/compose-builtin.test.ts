@@ -95,7 +95,11 @@ test('a container reaches a closed port of a service that it uses', {
   const ports = [{ name: 'http', containerPort: 80, reach: 'services' }];
   const specs = {
     stock: { command: ['probe', 'serve 80 apples'], ports },
-    till: { command: ['probe', 'fetch stock'], uses: ['stock'], networks: [{ name: 'front' }] },
+    till: {
+      command: ['probe', 'fetch stock'],
+      uses: [{ service: 'stock' }],
+      networks: [{ name: 'front' }],
+    },
   };
   for (const [name, fields] of Object.entries(specs)) {
     const spec = { runtime: 'container', image: 'probe:1', ...fields };
