@@ -1,4 +1,4 @@
-/** The lower bound for containers: a shell loop that gives runc an overlay and a port on a bridge. */
+/** The lower bound for containers: runc in a shell loop, with an overlay and a bridge. */
 import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';

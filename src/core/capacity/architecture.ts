@@ -22,3 +22,9 @@ export function canonicalArchitecture(name: string): string {
   const lower = name.toLowerCase();
   return CANONICAL.get(lower) ?? lower;
 }
+
+/** Most 64-bit machines can also run programs for these 32-bit architectures. */
+export const SMALLER_ARCHITECTURES: Readonly<Record<string, string>> = {
+  amd64: '386',
+  arm64: 'arm',
+};

@@ -9,7 +9,10 @@
 import { formatDuration } from '../../../core/base/duration.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { type Result, refused } from '../../../core/base/result.ts';
-import { canonicalArchitecture } from '../../../core/capacity/architecture.ts';
+import {
+  canonicalArchitecture,
+  SMALLER_ARCHITECTURES,
+} from '../../../core/capacity/architecture.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { parseImageReference } from '../../../core/model/spec/image-name.ts';
 import type { ImageLogin } from '../../../core/model/spec/secrets.ts';
@@ -37,8 +40,6 @@ const LOGIN_REFUSED =
   /unauthorized|authentication required|access(?: to the resource is)? denied|denied:|no basic auth/i;
 const IMAGE_UNKNOWN =
   /manifest unknown|not found|name unknown|no matching manifest|no image found/i;
-/** Most 64-bit machines can also run programs for these 32-bit architectures. */
-const SMALLER_ARCHITECTURES: Readonly<Record<string, string>> = { amd64: '386', arm64: 'arm' };
 
 export class ImageTransfers {
   readonly #components: ImageTransfersComponents;

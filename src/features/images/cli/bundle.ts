@@ -17,7 +17,6 @@ import {
 } from '../../../cli/options.ts';
 import { readableBytes } from '../../../cli/output/amounts.ts';
 import type { Shell } from '../../../cli/shell.ts';
-import { canonicalArchitecture } from '../../../core/capacity/architecture.ts';
 import { kindNamed } from '../../../core/kinds/registry.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { BundleWriter } from './create-bundle.ts';
@@ -59,8 +58,7 @@ function registerCreate(group: Command, shell: Shell): void {
       await withClient(shell, command, (client) =>
         withPrepared({ client, command, shell }, manifests, flags, async (prepared) => {
           const writer = new BundleWriter({ client, command, shell });
-          for (const one of prepared)
-            await writer.add(one, flags.architecture?.map(canonicalArchitecture));
+          for (const one of prepared) await writer.add(one, flags.architecture);
           const bytes = await writer.write(resolve(shell.cwd, file));
           shell.stdout.write(`Wrote ${file} (${readableBytes(bytes)}).\n`);
           for (const { name } of writer.images) shell.stdout.write(`  image/${name}\n`);

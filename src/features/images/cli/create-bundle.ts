@@ -1,6 +1,8 @@
 /** Writes manifests to one file, with the images and artifacts that they contain or name. */
+
 import { createReadStream, createWriteStream } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
@@ -18,11 +20,12 @@ import {
   readFolder,
 } from '../../../core/model/spec/artifact.ts';
 import { type TarEntry, writeTar } from '../../../formats/tar.ts';
+import { replaceWith, syncFolder } from '../../../io/replace-file.ts';
 import { BlobClient } from '../../artifacts/cli/blob-client.ts';
 import { originsOf } from '../../artifacts/cli/sources.ts';
+import { pinResource } from '../api/pin-specs.ts';
 import { readImageFiles } from '../core/contents.ts';
 import { normaliseImage } from '../core/names.ts';
-import { pinResource } from '../core/pin-specs.ts';
 import type { ImagePull, ImagePush } from '../core/schema.ts';
 import { BUNDLE_BLOBS, BUNDLE_INDEX } from '../formats/bundle.ts';
 import { ImageClient } from './image-client.ts';
@@ -73,15 +76,18 @@ export class BundleWriter {
 
   /** The file is private, because manifests can contain secrets. Resolves to its size. */
   async write(path: string): Promise<number> {
-    const draft = `${path}.part`;
-    // Flush the file, because a USB stick is often pulled as soon as the command exits.
-    const file = createWriteStream(draft, { mode: 0o600, flush: true });
+    const create = (draft: string) =>
+      pipeline(
+        writeTar(this.#entries()),
+        createGzip(),
+        createWriteStream(draft, { flags: 'wx', mode: 0o600, flush: true }),
+      );
     try {
-      await pipeline(writeTar(this.#entries()), createGzip(), file);
-      await rename(draft, path);
-      return file.bytesWritten;
+      await replaceWith(path, create, { isSharedFolder: true });
+      // A USB stick is often pulled as soon as the command exits.
+      await syncFolder(dirname(path));
+      return (await stat(path)).size;
     } catch (error) {
-      await rm(draft, { force: true }).catch(() => undefined);
       if (error instanceof CodedError || !(error instanceof Error) || !('syscall' in error))
         throw error;
       throw new CodedError('invalid_request', `${path} cannot be written (${error.message})`);

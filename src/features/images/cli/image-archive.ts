@@ -1,4 +1,5 @@
 /** Reads the output of `docker save` and `podman save`, and OCI archives. */
+
 import { createWriteStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join, posix } from 'node:path';
@@ -7,8 +8,9 @@ import * as z from 'zod/mini';
 import { hashOf } from '../../../cli/file-hash.ts';
 import type { UploadGuard } from '../../../cli/upload-guard.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
+import type { FileBlob } from '../../../core/model/spec/artifact.ts';
 import { readTar, segmentsOf } from '../../../formats/tar.ts';
-import type { ImageFile, LocalImage } from '../../../ports/local-image.ts';
+import type { ImageContents } from '../core/contents.ts';
 import { imageLimits } from '../core/limits.ts';
 import { hashOfDigest, normaliseImage } from '../core/names.ts';
 import {
@@ -18,6 +20,8 @@ import {
   parseDocument,
 } from '../core/oci.ts';
 import { decompress } from '../formats/layer.ts';
+
+type UnpackedFile = FileBlob & { readonly path: string };
 
 const dockerManifestSchema = z.array(
   z.object({
@@ -34,7 +38,7 @@ const INDEX_DEPTH = 3;
 
 /** All methods throw `image_invalid`. */
 export class ImageArchive {
-  readonly #files = new Map<string, ImageFile>();
+  readonly #files = new Map<string, UnpackedFile>();
   /** Docker stores a layer that occurs twice as a link. */
   readonly #links = new Map<string, string>();
 
@@ -63,7 +67,7 @@ export class ImageArchive {
   }
 
   /** Returns each platform of the archive's only image, or else of the image with this name. */
-  async readPlatforms(name: string): Promise<LocalImage[]> {
+  async readPlatforms(name: string): Promise<ImageContents<UnpackedFile>[]> {
     const index = this.#files.has('index.json')
       ? await this.#read(archiveIndexSchema, 'index.json')
       : null;
@@ -83,7 +87,7 @@ export class ImageArchive {
     return this.#readManifest(pathOfBlob(digest), INDEX_DEPTH);
   }
 
-  async #readManifest(path: string, depth: number): Promise<LocalImage[]> {
+  async #readManifest(path: string, depth: number): Promise<ImageContents<UnpackedFile>[]> {
     const document = await this.#read(indexOrManifestSchema, path);
     if ('config' in document) {
       const layers = document.layers.map((layer) => this.#find(pathOfBlob(layer.digest)));
@@ -109,7 +113,7 @@ export class ImageArchive {
     return parseDocument(schema, await readFile(path, 'utf8'), name);
   }
 
-  #find(name: string): ImageFile {
+  #find(name: string): UnpackedFile {
     const file = this.#files.get(this.#links.get(name) ?? name);
     if (!file) throw new CodedError('image_invalid', `the archive has no ${name}`);
     return file;

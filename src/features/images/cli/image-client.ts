@@ -6,6 +6,7 @@ import { showProgress } from '../../../cli/output/progress.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+import { untilStored } from '../api/until-stored.ts';
 import {
   downloadStatusSchema,
   type ImageKey,
@@ -15,7 +16,6 @@ import {
   missingFilesSchema,
   pulledImageSchema,
 } from '../core/schema.ts';
-import { untilStored } from '../core/until-stored.ts';
 
 export class ImageClient {
   readonly #transport: ApiTransport;

@@ -1,4 +1,4 @@
-/** Uploads the contents of a bundle. It is streamed, because a small box may have no space for a copy. */
+/** Streams a bundle to the orchestrator, because a small box may have no space for a copy. */
 
 import { text } from 'node:stream/consumers';
 import type { HookContext } from '../../../cli/feature.ts';

@@ -12,7 +12,7 @@ export const imageLimits = {
   imageDocumentBytes: 4 * 1024 * 1024,
   /** Size to which any layer may decompress, however small it is. Protects disks from a bomb. */
   layerExpansionBytes: 512 * 1024 * 1024,
-  /** Factor by which a larger layer may grow when it is decompressed. Protects disks from a bomb. */
+  /** Factor by which decompressing may grow a larger layer. Protects disks from a bomb. */
   layerExpansion: 100,
   /** Signatures that are checked for one image. Protects `apply` from a hostile registry. */
   imageSignatures: 32,

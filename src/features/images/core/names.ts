@@ -1,4 +1,8 @@
 /** Image names in the short form that Docker prints, so that each image has one spelling. */
+import {
+  canonicalArchitecture,
+  SMALLER_ARCHITECTURES,
+} from '../../../core/capacity/architecture.ts';
 import { parseImageReference } from '../../../core/model/spec/image-name.ts';
 
 export const DOCKER_HUB = 'docker.io';
@@ -34,16 +38,14 @@ export function normaliseImage(image: string): string {
   return `${repositoryOf(image)}${digest ? '@' : ':'}${version}`;
 }
 
-/** Most 64-bit machines can also run programs for these 32-bit architectures. */
-const SMALLER_ARCHITECTURES: Readonly<Record<string, string>> = { amd64: '386', arm64: 'arm' };
-
 /** Returns the platform that a node with this architecture runs, if there is one. */
 export function choosePlatform<Platform extends { readonly architecture: string }>(
   platforms: readonly Platform[],
   architecture: string,
 ): Platform | undefined {
   const find = (wanted?: string) => platforms.find((one) => one.architecture === wanted);
-  return find(architecture) ?? find(SMALLER_ARCHITECTURES[architecture]);
+  const own = canonicalArchitecture(architecture);
+  return find(own) ?? find(SMALLER_ARCHITECTURES[own]);
 }
 
 export function shortenDigest(digest: string): string {

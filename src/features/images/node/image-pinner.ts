@@ -28,6 +28,7 @@ import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import { type ResourceLister, resourcesWith } from '../../../services/values/core/resolver.ts';
 import { withoutPatches } from '../../../services/values/core/site-patches.ts';
+import { type FindDigest, pinPatch, pinResource, pinSpec } from '../api/pin-specs.ts';
 import {
   formatImageId,
   type ImageId,
@@ -42,7 +43,6 @@ import {
 } from '../core/image-uses.ts';
 import { imageLimits } from '../core/limits.ts';
 import { normaliseImage } from '../core/names.ts';
-import { type FindDigest, pinPatch, pinResource, pinSpec } from '../core/pin-specs.ts';
 import type { ImageResolution, ImageResolver } from './image-resolver.ts';
 
 export interface ImagePinnerComponents {

@@ -5,7 +5,7 @@
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { readPatch, type SitePatches } from '../../../core/model/spec/site-table-schema.ts';
 import type { ApplicationSpec } from '../../../services/applications/core/schema.ts';
-import type { ContainerProgram } from './image-uses.ts';
+import type { ContainerProgram } from '../core/image-uses.ts';
 
 export type ImageFields = Pick<ContainerProgram, 'image' | 'imageLogin' | 'imagePullPolicy'>;
 

@@ -1,6 +1,6 @@
 import { CodedError } from '../../../core/model/errors.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
-import type { DownloadStatus } from './schema.ts';
+import type { DownloadStatus } from '../core/schema.ts';
 
 /** Repeats a long poll until the download has ended, and reports each change of its progress. */
 export async function untilStored(
