@@ -1,7 +1,7 @@
 /** Requests to the kernel's firewall that nft(8) does not offer, or not quickly. */
 
 import { askKernel, attribute, findAttribute, nested, words } from './netlink.ts';
-import { MAPS, type NetworkTable } from './network-ruleset.ts';
+import { type FirewallTable, MAPS } from './network-ruleset.ts';
 
 const [GET_GENERATION, GET_FLOWS, DELETE_FLOW] = [0xa10, 0x101, 0x102];
 const [GENERATION_ID, ORIGINAL_TUPLE, TRANSPORT, PROTOCOL, DESTINATION_PORT] = [1, 1, 2, 1, 3];
@@ -18,8 +18,8 @@ export function readRulesetGeneration(): number | undefined {
   return response && findAttribute(response.subarray(4), GENERATION_ID)?.readUInt32BE();
 }
 
-/** Adds the elements that `before` lacks. Spawning nft would take longer than the rest of a start. */
-export function addElements({ elements, name }: NetworkTable, before: NetworkTable): void {
+/** Adds the elements that `before` lacks. Spawning nft takes several times as long. */
+export function addElements({ elements, name }: FirewallTable, before: FirewallTable): void {
   for (const [element, map] of elements) {
     if (before.elements.has(element)) continue;
     const sides = [ELEMENT.key, ELEMENT.data].map((type, side) => {

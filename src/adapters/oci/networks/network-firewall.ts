@@ -5,9 +5,9 @@ import { addElements, forgetUdpFlows, readRulesetGeneration } from './netfilter.
 import { type NetworkRecords, readOrEmpty } from './network-records.ts';
 import {
   BRIDGE_PREFIX,
+  type FirewallTable,
   FORWARDING_TABLE,
   hasOnlyGrown,
-  type NetworkTable,
   networkTableOf,
   planTableChange,
   RESOLVER_SUBNET,
@@ -27,7 +27,7 @@ const EXCEPTIONS = [
 export class NetworkFirewall {
   readonly #name: string;
   /** The tables that the kernel is believed to have, by name. */
-  readonly #written = new Map<string, NetworkTable>();
+  readonly #written = new Map<string, FirewallTable>();
   /** The published UDP ports of the last write, keyed by the port and its destination. */
   #udpPorts = new Map<string, number>();
   #checkedGeneration: number | undefined;
@@ -67,7 +67,7 @@ export class NetworkFirewall {
     this.#checkedGeneration = undefined;
   }
 
-  async #apply(tables: readonly NetworkTable[]): Promise<void> {
+  async #apply(tables: readonly FirewallTable[]): Promise<void> {
     try {
       let plan = '';
       for (const table of tables) {
@@ -103,7 +103,7 @@ function readParameter(path: string): string {
   return readOrEmpty(`/proc/sys/net/${path}`).trim();
 }
 
-async function isInKernel({ elements, name, objects }: NetworkTable): Promise<boolean> {
+async function isInKernel({ elements, name, objects }: FirewallTable): Promise<boolean> {
   const listing = await run('nft', ['-n', '--handle', 'list', 'table', 'ip', name]).catch(() => '');
   const listed = listing
     .split('elements = {')

@@ -32,7 +32,7 @@ export const MAPS = {
   resolvers: 'ipv4_addr : ipv4_addr . inet_service',
 };
 
-export interface NetworkTable {
+export interface FirewallTable {
   readonly name: string;
   /** The maps and chains. Empty if the table should not exist. */
   readonly body: string;
@@ -66,7 +66,7 @@ export const FORWARDING_TABLE = composeTable('tendril-forwarding', [], {
   ],
 });
 
-export function networkTableOf(name: string, records: NetworkRecords): NetworkTable {
+export function networkTableOf(name: string, records: NetworkRecords): FirewallTable {
   if (records.bridges.length === 0) return composeTable(name, [], {});
   const maps = Object.entries(MAPS).map(([map, type]) => `map ${map} { type ${type}; }`);
   const elements = new Map<string, keyof typeof MAPS>();
@@ -165,7 +165,7 @@ function composeTable(
   name: string,
   maps: readonly string[],
   chains: Readonly<Record<string, readonly string[]>>,
-): NetworkTable {
+): FirewallTable {
   const texts = Object.entries(chains).map(
     ([chain, lines]) => `chain ${chain} {\n${lines.join('\n')}\n}`,
   );
@@ -173,15 +173,15 @@ function composeTable(
   return { name, body: [...maps, ...texts].join('\n'), objects, elements: new Map() };
 }
 
-export function hasOnlyGrown(table: NetworkTable, { body, elements }: NetworkTable): boolean {
+export function hasOnlyGrown(table: FirewallTable, { body, elements }: FirewallTable): boolean {
   return body === table.body && [...elements.keys()].every((one) => table.elements.has(one));
 }
 
 /** The commands that turn `before` into `table`. Empty if they are equal. */
-export function planTableChange(table: NetworkTable, before?: NetworkTable): string {
+export function planTableChange(table: FirewallTable, before?: FirewallTable): string {
   const name = `ip ${table.name}`;
   const isKept = before?.body === table.body;
-  const present: NetworkTable['elements'] = isKept ? before.elements : new Map();
+  const present: FirewallTable['elements'] = isKept ? before.elements : new Map();
   const lines = isKept ? [] : [`table ${name}`, `delete table ${name}`];
   if (!isKept && table.body !== '') lines.push(`table ${name} {\n${table.body}\n}`);
   for (const [element, map] of present)

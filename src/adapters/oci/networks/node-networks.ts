@@ -38,7 +38,7 @@ export interface NodeNetworksComponents {
   readonly onCheck: () => void;
 }
 
-export interface HeldMember {
+export interface LiveMember {
   readonly record: AttachedMember;
   readonly namespace: number | undefined;
   /** Each releases a published port. */
@@ -52,7 +52,7 @@ export class NodeNetworks {
   readonly #firewall: NetworkFirewall;
   readonly #servers: ServerAddresses;
   readonly #bridges = new Map<string, BridgeRecord>();
-  readonly #members = new Map<string, HeldMember>();
+  readonly #members = new Map<string, LiveMember>();
   readonly #plans = new SerialQueue();
   readonly #writes = new SerialQueue();
   /** The next write, which has not begun yet. */
@@ -93,11 +93,11 @@ export class NodeNetworks {
     return [...this.#members.values()].map(({ record }) => record);
   }
 
-  find(id: string): HeldMember | undefined {
+  find(id: string): LiveMember | undefined {
     return this.#members.get(id);
   }
 
-  add(member: HeldMember): void {
+  add(member: LiveMember): void {
     this.#members.set(member.record.id, member);
     this.#isSaved = false;
   }
@@ -274,7 +274,7 @@ export class NodeNetworks {
   }
 }
 
-function releaseMember({ namespace, releases }: HeldMember): void {
+function releaseMember({ namespace, releases }: LiveMember): void {
   for (const release of releases.splice(0)) release();
   if (namespace !== undefined) closeSync(namespace);
 }

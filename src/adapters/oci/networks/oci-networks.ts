@@ -1,7 +1,7 @@
 /**
  * Gives each daemonless container its network namespace, addresses, names and ports (ADR 0107).
  *
- *  - oci/rules-before-program: A container's final firewall rules are set before its program starts.
+ *  - oci/rules-before-program: A container's firewall rules are set before its program starts.
  */
 import { randomBytes } from 'node:crypto';
 import {
@@ -55,7 +55,7 @@ import {
   readOrEmpty,
 } from './network-records.ts';
 import { ANY_ADDRESS, EMBEDDED_RESOLVER_RULES } from './network-ruleset.ts';
-import { type HeldMember, NodeNetworks, type NodeNetworksComponents } from './node-networks.ts';
+import { type LiveMember, NodeNetworks, type NodeNetworksComponents } from './node-networks.ts';
 import { holdPort } from './port-holders.ts';
 import { chooseResolver } from './resolvers.ts';
 
@@ -113,7 +113,7 @@ export class OciNetworks implements NetworkProvider {
     const endpoints = publishedPortsOf(request).map((port) =>
       endpointOf(port, { address: port.hostAddress ?? request.address, port: port.host }),
     );
-    const releases: HeldMember['releases'] = [];
+    const releases: LiveMember['releases'] = [];
     try {
       this.#remove(id);
       for (const port of record.ports) releases.push(await holdPort(port));
@@ -175,8 +175,8 @@ export class OciNetworks implements NetworkProvider {
   async #create(
     request: StartRequest,
     spec: ContainerSpec,
-    { record, releases }: Omit<HeldMember, 'namespace'>,
-  ): Promise<HeldMember> {
+    { record, releases }: Omit<LiveMember, 'namespace'>,
+  ): Promise<LiveMember> {
     const hosts: [string, string][] = [];
     for (const { address, name } of spec.extraHosts ?? [])
       hosts.push([name, address === 'host-gateway' ? await this.hostAddress() : address]);
@@ -225,7 +225,7 @@ export class OciNetworks implements NetworkProvider {
   }
 
   /** Prefers the newest instance of the owner, which will outlast the others during an update. */
-  #share(request: StartRequest, name: string, own: AttachedMember): HeldMember {
+  #share(request: StartRequest, name: string, own: AttachedMember): LiveMember {
     const owner = `${fullName(name, namespaceOf(request.assignment.service))}.${levelOfUser(request)}`;
     const newest = this.#networks.members.findLast(({ service }) => service === owner);
     if (!newest)
@@ -254,7 +254,7 @@ export class OciNetworks implements NetworkProvider {
   async #setRules(
     request: StartRequest,
     spec: ContainerSpec,
-    member: HeldMember,
+    member: LiveMember,
   ): Promise<boolean> {
     const { namespace, record } = member;
     const bridges = record.links.map(({ bridge }) => bridge);
@@ -327,7 +327,7 @@ function bindingsOf(request: StartRequest, spec: ContainerSpec): PortBinding[] {
   );
 }
 
-function clientOfMember({ namespace, record }: HeldMember): ContainerClient | null {
+function clientOfMember({ namespace, record }: LiveMember): ContainerClient | null {
   const main = mainLinkOf(record);
   if (!main || namespace === undefined) return null;
   const subnets = record.links.map(({ address, bridge: { gateway, subnet } }) => {
