@@ -59,7 +59,8 @@ function changeOneLine(journey: Journey): Promise<void> {
 
 async function addData(journey: Journey): Promise<void> {
   await journey.application.tillImage.addData(NEW_DATA_BYTES);
-  const trouble = { bytesBetweenCuts: 90_000, cutsMin: 3, bytesMax: 2.5 * NEW_DATA_BYTES };
+  // With this many cuts, a site receives up to 2.5 times the data. The layer is far larger still.
+  const trouble = { bytesBetweenCuts: 90_000, cutsMin: 3, bytesMax: 4 * NEW_DATA_BYTES };
   await releaseWithCuts(journey, trouble);
 }
 
