@@ -127,7 +127,11 @@ test('a node restarts offline without its archives, and replaces a damaged one w
   await rig.engine.docker('kill', await find());
   await rm(path);
   await node.start();
-  const container = await rig.site.until('the container runs again', find, 60_000);
+  const container = await rig.site.until(
+    'the container runs again',
+    async () => (await find()) || null,
+    60_000,
+  );
 
   await node.kill();
   const id = await rig.engine.docker('inspect', '--format', '{{.Image}}', container);

@@ -49,7 +49,7 @@ export class SharedDownloads {
       expiresAtMs: Number.POSITIVE_INFINITY,
       changed: new Condition(),
     };
-    let notifiedAtMs = Number.NEGATIVE_INFINITY;
+    let notifiedAtMs = this.#clock.elapsedMs();
     const report = (progress: string) => {
       if (download.status.state !== 'downloading') return;
       download.status = { state: 'downloading', progress };
