@@ -69,6 +69,8 @@ export class DeltaSender {
   /** The hashes of the lists of bases, by child and blob. */
   readonly #baseLists = new Map<string, Set<string>>();
   readonly #verified = new Map<string, { atMs: number; done: Promise<unknown> }>();
+  /** The latest patches, so that concurrent downloads do not each read and hash every segment. */
+  readonly #recent = new Map<string, ReadyPatch>();
   #transfers = 0;
 
   constructor(components: DeltaSenderComponents) {
@@ -93,13 +95,14 @@ export class DeltaSender {
         position += rest;
       }
     } catch (error) {
+      this.#recent.clear(); // a patch may have been evicted
       // The stored blob may have been truncated.
       if (error instanceof CodedError && error.code === 'artifact_damaged')
         await this.#verify(wanted.child, wanted.blob.sha256);
       throw error;
     } finally {
       this.#transfers -= 1;
-      if (this.#transfers === 0) this.#matcher.clear();
+      if (this.#transfers === 0) for (const cache of [this.#matcher, this.#recent]) cache.clear();
     }
   }
 
@@ -188,12 +191,15 @@ export class DeltaSender {
       );
       return patch ? this.#save(key, patch) : NO_PATCH;
     };
-    return this.#turns.run(
-      child,
-      async () =>
+    const id = hashOf([blob.sha256, at, bytes, ...bases].join());
+    return this.#turns.run(child, async () => {
+      const patch =
+        (delta.verify ? undefined : this.#recent.get(id)) ??
         (await this.#lookups.run(async () => (await lookUp()).found)) ??
-        this.#encodings.run(encode),
-    );
+        (await this.#encodings.run(encode));
+      if (!patch.unsaved) remember(this.#recent, id, patch, artifactLimits.rememberedDeltas);
+      return patch;
+    });
   }
 
   async #matchWhole({ bases: [hash], blob }: OutgoingDelta): Promise<FileMatch[]> {
