@@ -11,7 +11,7 @@
  *    missing or torn, so a power cut cannot block it.
  */
 import { execFile } from 'node:child_process';
-import { chmodSync, closeSync, existsSync, mkdirSync, openSync, rmSync, statSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod/mini';
@@ -24,6 +24,7 @@ import { readOrNull } from '../shared/linux/proc.ts';
 import { removeFolder } from '../shared/linux/remove-folder.ts';
 import { healthPlanSchema } from './health-watch.ts';
 import { hostEnvironment } from './monitor.ts';
+import { mountOverlay } from './overlay.ts';
 
 export const ROOTS = '/run/tendril-roots';
 
@@ -95,13 +96,9 @@ export class ContainerFolders {
 
   /** Mounts the root, unless it is mounted. Changes that were made to other layers are dropped. */
   async mount(layers: readonly string[]): Promise<void> {
-    const optionOf = (paths: readonly string[]) =>
-      paths
-        .map((path) => basename(path))
-        .reverse()
-        .join(':');
-    const [lower, before] = [optionOf(layers), this.readState()?.layers];
-    if (!before || optionOf(before) !== lower) {
+    const namesOf = (paths: readonly string[]) => paths.map((path) => basename(path)).join();
+    const before = this.readState()?.layers;
+    if (!before || namesOf(before) !== namesOf(layers)) {
       await this.unmount();
       if (before) await removeFolder(this.writable);
       rmSync(this.#stateFile, { force: true });
@@ -110,15 +107,7 @@ export class ContainerFolders {
     for (const folder of [this.root, join(this.writable, 'upper'), join(this.writable, 'work')])
       mkdirSync(folder, { recursive: true, mode: 0o700 });
     chmodSync(join(this.writable, 'upper'), 0o755);
-    // The path of the data directory may contain commas and colons, which would end an option.
-    const writable = openSync(this.writable, 'r');
-    const at = `/proc/${process.pid}/fd/${writable}`;
-    const options = `nodev,index=off,lowerdir=${lower},upperdir=${at}/upper,workdir=${at}/work`;
-    await runTool(
-      'mount',
-      ['-t', 'overlay', '-o', options, 'overlay', this.root],
-      dirname(layers[0] ?? '/'),
-    ).finally(() => closeSync(writable));
+    await mountOverlay(this.root, layers, this.writable);
   }
 
   async unmount(): Promise<void> {
@@ -132,11 +121,9 @@ export class ContainerFolders {
   }
 }
 
-export function runTool(program: string, words: readonly string[], cwd = '/'): Promise<void> {
-  // The newer mount API limits each option to 256 bytes, which is too little for many layers.
-  const env = { ...hostEnvironment(), LIBMOUNT_FORCE_MOUNT2: 'always' };
+export function runTool(program: string, words: readonly string[]): Promise<void> {
   return new Promise((resolve, reject) => {
-    execFile(program, words, { cwd, env }, (error, _output, errors) => {
+    execFile(program, words, { env: hostEnvironment() }, (error, _output, errors) => {
       if (!error) return resolve();
       const code = errors.includes('No space left') ? 'disk_full' : 'runtime_failed';
       reject(

@@ -4,6 +4,7 @@ import { createReadStream, mkdirSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { LimitedQueue } from '../../async/limited-queue.ts';
+import { SerialQueue } from '../../async/serial-queue.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
 import { requirePath } from '../../core/model/spec/paths.ts';
@@ -69,6 +70,7 @@ export class OciContainers {
   readonly #imageVolumes: ImageVolumes;
   readonly #layers: LayerStore;
   readonly #health = new Map<string, HealthWatch>();
+  readonly #turns = new SerialQueue();
   /** More OCI runtimes at once would only take memory. */
   readonly #starts = new LimitedQueue(4 * availableParallelism());
 
@@ -147,6 +149,7 @@ export class OciContainers {
     this.#health.get(id)?.close();
     this.#health.delete(id);
     await this.#kill(id, run);
+    await this.#takeTurn();
     await this.networks.detach(id);
     this.#interruptOrphans();
   }
@@ -226,8 +229,14 @@ export class OciContainers {
     removeFolders(memoryFolders('containers'), this.#init.node, () => true);
   }
 
+  /** Starts and stops block, so many in one iteration of the event loop would delay heartbeats. */
+  #takeTurn(): Promise<void> {
+    return this.#turns.run(() => new Promise((resolve) => setImmediate(resolve)));
+  }
+
   /** Lets the monitor exit by itself, so that it copies the last output. */
   async #kill(id: string, run?: InstanceRun): Promise<void> {
+    await this.#takeTurn();
     this.#signal(id, 'SIGKILL'); // a privileged container can leave its control groups
     const isGone = () => this.#cgroups.kill(id) && (!run || hasEnded(run));
     if (!(await this.#components.waiter.until(KILL_BOUND_MS, isGone)))

@@ -38,7 +38,7 @@ import { filterLayer } from './layer-filter.ts';
 
 const run = promisify(execFile);
 
-/** 144 bits of the hash, so that the names of `limits.unpackedLayers` layers take 3,200 bytes. */
+/** 144 bits of the hash. */
 const NAME_LENGTH = 24;
 /** While the disk has space, unused layers stay this long for rollbacks and scheduled tasks. */
 const KEPT_MS = 7 * 24 * 3_600_000;
@@ -65,8 +65,7 @@ export class LayerStore {
   }
 
   /**
-   * Returns at least one lower directory, the lowest first. All are directly inside the store. To
-   * stay within the length limit of mount options, mount from there with their base names.
+   * Returns at least one lower directory, the lowest first. All are directly inside the store.
    *
    * `holder` is an existing path, such as the folder of a container, and the layers are kept until
    * it is deleted. Null stages the image: its layers are kept until a container takes them over, or
