@@ -241,6 +241,15 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     ).toBe('19');
   });
 
+  test('an interrupted container is killed after its stopGrace', async () => {
+    const script = 'trap "sleep 3; echo saved" TERM; echo ready; while :; do sleep 9 & wait; done';
+    await start('a-1', { ...sh(script), stopGrace: '6s' });
+    await node.linesUntil('a-1', () => true);
+    process.kill((await processesOf('a-1')).monitor, 'SIGTERM');
+    await until('it has exited', () => node.exitsOf('a-1').length > 0, 20_000);
+    expect(await node.lines('a-1')).toEqual(['ready', 'saved']);
+  });
+
   test('oci/no-unrecorded-container', async () => {
     await start('a-1', {
       ...BASE,
@@ -259,6 +268,7 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
       runtime: folders.runtimeOf(folders.requireState()),
       exitFile: join(directory, 'exit'),
       stopSignal: 15,
+      graceMs: 0,
       input: 'closed',
       log: new LogFile(directory, 1_000),
       onStarted: (monitor) => monitor.stdio[3]?.destroy(), // as if tendril had crashed

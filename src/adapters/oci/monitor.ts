@@ -24,7 +24,7 @@ import { MONITOR_SYSCALLS, STANDARD_PATH } from './machine-support.ts';
 
 /** Descriptor 3 is a socket to tendril. Constants are numbers, because modules cost memory. */
 const MONITOR = String.raw`
-my ($name, $prctl, $recvmsg, $exit_file, $stop_signal, $input, @runtime) = @ARGV;
+my ($name, $prctl, $recvmsg, $exit_file, $stop_signal, $grace, $input, @runtime) = @ARGV;
 $0 = "tendril-monitor $name";
 opendir my $inherited, '/proc/self/fd';
 my @descriptors = grep { $_ > 3 } readdir $inherited;
@@ -35,7 +35,10 @@ sub fail { syswrite $tendril, "failed: @_"; exit 125 }
 
 my ($pid, $status, $interrupted, $console, $bytes);
 $SIG{PIPE} = $SIG{HUP} = $SIG{CHLD} = sub {};
-$SIG{TERM} = sub { $interrupted = ' interrupted'; kill $stop_signal, $pid if $pid };
+$SIG{ALRM} = sub { kill 'KILL', $pid if $pid };
+sub stop { kill $stop_signal, $pid and alarm $grace if $pid }
+$SIG{TERM} = sub { $interrupted or stop; $interrupted = ' interrupted' };
+{ open my $own, '>', 'monitor'; syswrite $own, "$$\n" }
 syscall($prctl, 36, 1, 0, 0, 0) == 0 or fail "prctl: $!"; # PR_SET_CHILD_SUBREAPER
 pipe my $output, my $writer or fail "pipe: $!";
 pipe my $open_input, my $never_written or fail "pipe: $!";
@@ -57,6 +60,7 @@ waitpid $child, 0;
 if ($?) { sysread $output, $bytes, 2000; fail $bytes }
 open my $pid_file, '<', 'pid';
 $pid = int <$pid_file> or fail 'no process id';
+stop if $interrupted;
 if ($console) {
   # The runtime has sent the terminal as SCM_RIGHTS: see cmsg(3).
   accept my $connection, $console;
@@ -94,11 +98,13 @@ export interface MonitorRequest {
   readonly id: string;
   /** The OCI runtime and its global options. */
   readonly runtime: readonly string[];
-  /** Contains `config.json`, and receives the file `pid`. */
+  /** Contains `config.json`, and receives the files `pid` and `monitor`. */
   readonly bundle: string;
   readonly exitFile: string;
   /** The monitor passes SIGTERM on as this signal, and records the exit as interrupted. */
   readonly stopSignal: number;
+  /** How long after that signal the monitor kills the container. */
+  readonly graceMs: number;
   readonly input: 'closed' | 'open' | 'terminal';
   readonly log: LogFile;
   /** Writes the record. */
@@ -145,6 +151,7 @@ export async function startMonitor(clock: Clock, request: MonitorRequest): Promi
 function spawnMonitor({
   bundle,
   exitFile,
+  graceMs,
   id,
   input,
   log,
@@ -154,7 +161,8 @@ function spawnMonitor({
   const syscalls = must(MONITOR_SYSCALLS[process.arch], 'a supported architecture');
   const terminal = input === 'terminal' ? ['--console-socket', 'console'] : [];
   const run = [...runtime, 'run', '--detach', '--pid-file', `${bundle}/pid`, ...terminal, id];
-  const words = [id, ...syscalls, exitFile, stopSignal, input, ...run].map(String);
+  const graceSeconds = Math.max(1, Math.ceil(graceMs / 1_000));
+  const words = [id, ...syscalls, exitFile, stopSignal, graceSeconds, input, ...run].map(String);
   const output = log.openForAppend();
   try {
     return spawn('perl', ['-e', MONITOR, '--', ...words], {

@@ -45,9 +45,7 @@ import { OciNetworks } from './networks/oci-networks.ts';
 import { OciCommands } from './oci-commands.ts';
 import type { OciRuntimeComponents, OciRuntimeInit } from './oci-runtime.ts';
 import { writeFiles } from './root-files.ts';
-
-/** How long a container that has lost the network of its owner may take to exit. */
-const ORPHAN_GRACE_MS = 2_000;
+import { ShutdownUnit } from './shutdown-unit.ts';
 
 export interface OciContainersComponents extends OciRuntimeComponents {
   readonly instances: ReadonlyMap<string, NativeInstance>;
@@ -69,6 +67,7 @@ export class OciContainers {
   readonly #commands: OciCommands;
   readonly #imageVolumes: ImageVolumes;
   readonly #layers: LayerStore;
+  readonly #shutdownUnit: ShutdownUnit;
   readonly #health = new Map<string, HealthWatch>();
   readonly #turns = new SerialQueue();
   /** More OCI runtimes at once would only take memory. */
@@ -81,6 +80,7 @@ export class OciContainers {
     this.#cgroups = new ContainerCgroups(init.node);
     this.#commands = new OciCommands(clock);
     this.#imageVolumes = new ImageVolumes({ clock, hasContainer: async (id) => instances.has(id) });
+    this.#shutdownUnit = new ShutdownUnit(init.node);
     this.#layers = new LayerStore(init.layers);
     this.networks = new OciNetworks(components, {
       node: init.node,
@@ -103,6 +103,7 @@ export class OciContainers {
       // A process that cannot be killed blocks only the next start of its own instance.
       else await this.#kill(id).catch(() => undefined);
     }
+    if (living.size > 0) await this.#shutdownUnit.install().catch(() => undefined);
     await this.networks.restore([...living]);
     this.#interruptOrphans();
   }
@@ -115,6 +116,9 @@ export class OciContainers {
     try {
       mkdirSync(instance.folders.own, { recursive: true, mode: 0o700 });
       const { endpoints, spec, state } = await this.preparer.prepare(request, folders);
+      await this.#shutdownUnit.install().catch(() =>
+        request.onWarning?.('systemd-run failed, so a shutdown of the machine will ignore stopGrace'),
+      );
       await log.beginRun();
       rmSync(exitFileOf(instance), { force: true });
       instance.note = request.note;
@@ -127,6 +131,7 @@ export class OciContainers {
           bundle: folders.bundle,
           exitFile: exitFileOf(instance),
           stopSignal: state.stopSignal,
+          graceMs: spec.stopGrace,
           input: spec.tty ? 'terminal' : spec.stdinOpen ? 'open' : 'closed',
           onStarted: (monitor) => onSpawned(instance, monitor, scope, endpoints),
         }),
@@ -225,6 +230,7 @@ export class OciContainers {
     await this.#commands.close();
     await this.networks.close();
     if (this.#cgroups.listIds().length > 0) return;
+    await this.#shutdownUnit.remove();
     this.#cgroups.removeParents();
     removeFolders(memoryFolders('containers'), this.#init.node, () => true);
   }
@@ -246,15 +252,10 @@ export class OciContainers {
 
   /** Their exits count as interruptions, so the agent starts them again in the new network. */
   #interruptOrphans(): void {
-    const { instances, waiter } = this.#components;
+    const { instances } = this.#components;
     for (const id of this.networks.listOrphans()) {
       const run = instances.get(id)?.run;
-      if (!run || run.stopRequested || !isAlive(run)) continue;
-      signalProcess(run.pid, 'SIGTERM');
-      waiter
-        .until(ORPHAN_GRACE_MS, () => hasEnded(run))
-        .then((hasExited) => hasExited || this.#signal(id, 'SIGKILL'))
-        .catch(() => undefined); // tendril is exiting, and `restore` finds the orphan again
+      if (run && !run.stopRequested && isAlive(run)) signalProcess(run.pid, 'SIGTERM');
     }
   }
 

@@ -2,6 +2,8 @@
 export const containerLimits = {
   /** How long crun or runc may take to start, which an image can block. Protects other starts. */
   containerStartMs: 60_000,
+  /** How long a machine's shutdown waits for containers. Protects it from a long `stopGrace`. */
+  containerShutdownMs: 600_000,
   /** What a node reads of an image's configuration, users or groups. Protects its memory. */
   imageSettingsBytes: 2 * 1024 * 1024,
   /**
