@@ -250,6 +250,18 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     expect(await node.lines('a-1')).toEqual(['ready', 'saved']);
   });
 
+  test.each([
+    ['true', ['/dev']],
+    ['true', ['/proc']],
+    ['true', ['/sys']],
+    ['ln -s /dev v', ['/v']],
+    ['mkdir v; ln -s /dev/pts v/in', ['/v', '/v/in']],
+    ['mkdir v; ln -s v dev', ['/v']],
+  ])('oci/kernel-mounts-stay: %s, with volumes at %j', async (script, paths) => {
+    const Volumes = Object.fromEntries(paths.map((path) => [path, {}]));
+    await expect(start('a-1', await withImage(script, { Volumes }))).rejects.toThrow(/would replace|link in the image/);
+  });
+
   test('oci/no-unrecorded-container', async () => {
     await start('a-1', {
       ...BASE,

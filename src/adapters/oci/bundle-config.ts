@@ -19,9 +19,10 @@ import {
   withoutForwarding,
 } from '../shared/containers/container-settings.ts';
 import type { findDevices } from './bundle-devices.ts';
-import { ContainerRoot, sortMounts } from './container-root.ts';
+import { sortMounts } from './container-root.ts';
 import type { programOf } from './image-settings.ts';
 import { findInstalled, isCgroupV2 } from './machine-support.ts';
+import { resolveMounts } from './mount-points.ts';
 import type { AttachedNetwork } from './networks/network-provider.ts';
 import { seccompOf } from './seccomp.ts';
 
@@ -215,14 +216,7 @@ function allMountsOf({ hostnameFile, mounts, network, root, spec }: BundleParts)
     ...standard.filter(isFree),
     ...sortMounts([...names.filter(isFree), ...declared], ({ destination }) => destination),
   ];
-  // crun refuses a dangling link, which /etc/resolv.conf often is. Links below other mounts are
-  // hidden, so they do not count.
-  const image = new ContainerRoot(root);
-  return all.map((mount) => {
-    const isNested = all.some(({ destination }) => mount.destination.startsWith(`${destination}/`));
-    if (isNested || mount.type !== 'bind') return mount;
-    return { ...mount, destination: image.resolve(mount.destination) };
-  });
+  return resolveMounts(root, all, spec.mounts.map(({ target }) => toAbsolutePath(target)));
 }
 
 function fileSystem(type: string, path: string, options: readonly string[]) {

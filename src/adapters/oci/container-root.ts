@@ -42,8 +42,14 @@ export class ContainerRoot {
 
   constructor(folder: string, mounts: readonly RootMount[] = [], isReadOnly = false) {
     this.#mounts.set('/', { Source: folder, Target: '/', ReadOnly: isReadOnly });
-    for (const mount of sortMounts(mounts, ({ Target }) => Target))
-      this.#mounts.set(this.resolve(mount.Target), mount);
+    for (const mount of sortMounts(mounts, ({ Target }) => Target)) this.add(mount);
+  }
+
+  /** Hides the earlier mounts below its target, as the kernel does. */
+  add(mount: RootMount): void {
+    const target = this.resolve(mount.Target);
+    for (const path of this.#mounts.keys()) if (path.startsWith(`${target}/`)) this.#mounts.delete(path);
+    this.#mounts.set(target, mount);
   }
 
   /** Returns the path without links. Its end need not exist. */

@@ -1,0 +1,49 @@
+/**
+ * Finds where a container's mounts end up, given the links in its image and its volumes.
+ *
+ *  - oci/kernel-mounts-stay: Neither an image nor a volume replaces /proc, /sys, /dev or a standard
+ *    device. The OCI runtime trusts these paths while it still has all of root's rights.
+ */
+import { CodedError } from '../../core/model/errors.ts';
+import { ContainerRoot } from './container-root.ts';
+
+const KERNEL_FOLDERS = ['/dev', '/proc', '/sys'];
+const DEVICES = 'console core fd full null ptmx pts random stderr stdin stdout tty urandom zero';
+const RESERVED_TREES = ['/proc', '/sys', ...DEVICES.split(' ').map((name) => `/dev/${name}`)];
+
+interface BundleMount {
+  readonly type: string;
+  readonly source: string;
+  readonly destination: string;
+}
+
+/**
+ * Returns the mounts with destinations that contain no links, which crun also needs for a dangling
+ * /etc/resolv.conf. `hostTargets` are the mount points that the spec has chosen with host access.
+ */
+export function resolveMounts(root: string, mounts: readonly BundleMount[], hostTargets: readonly string[]): BundleMount[] {
+  const view = new ContainerRoot(root);
+  // A new file system has no links, and hides those of the image.
+  const hide = (Target: string) => view.add({ Source: '/dev/null', Target, ReadOnly: true });
+  for (const folder of KERNEL_FOLDERS) {
+    if (view.resolve(folder) !== folder)
+      throw new CodedError('runtime_failed', `${folder} is a symbolic link in the image`);
+    hide(folder);
+  }
+  return mounts.map((mount) => {
+    const { destination: given, source, type } = mount;
+    const destination = view.resolve(given);
+    const isChosen = destination === given && (type !== 'bind' || hostTargets.includes(given));
+    // After a missing folder, `..` can lead to a link that has not been followed.
+    if (!isChosen && (isReserved(destination) || view.resolve(destination) !== destination))
+      throw new CodedError('runtime_failed', `cannot mount ${given}, because it would replace the container's ${destination}`);
+    if (type === 'bind') view.add({ Source: source, Target: destination, ReadOnly: true });
+    else hide(destination);
+    return { ...mount, destination };
+  });
+}
+
+function isReserved(path: string): boolean {
+  if (path === '/sys/fs/cgroup') return false; // a `VOLUME` of most images with systemd
+  return ['/', '/dev'].includes(path) || RESERVED_TREES.some((tree) => `${path}/`.startsWith(`${tree}/`));
+}
