@@ -1,5 +1,5 @@
 /** Hostile images, crashes, health checks and copies, for containers without an engine. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import {
   mkdirSync,
   mkdtempSync,
@@ -13,9 +13,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { ContainerCgroups } from '../../src/adapters/oci/container-cgroups.ts';
 import { ContainerFolders } from '../../src/adapters/oci/container-folders.ts';
 import { startMonitor } from '../../src/adapters/oci/monitor.ts';
-import { isEnded, readStat } from '../../src/adapters/shared/linux/proc.ts';
+import { isEnded, readOrNull, readStat } from '../../src/adapters/shared/linux/proc.ts';
 import { LogFile } from '../../src/adapters/shared/supervisor/logs/log-file.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { must } from '../../src/core/base/assert.ts';
@@ -260,6 +261,28 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
   ])('oci/kernel-mounts-stay: %s, with volumes at %j', async (script, paths) => {
     const Volumes = Object.fromEntries(paths.map((path) => [path, {}]));
     await expect(start('a-1', await withImage(script, { Volumes }))).rejects.toThrow(/would replace|link in the image/);
+  });
+
+  test('a container is adopted although its record cannot be read', async () => {
+    await start('a-1', BASE);
+    const before = await processesOf('a-1');
+    await node.restart(async () => {
+      // Reading the start of a process's memory fails with EIO.
+      execFileSync('ln', ['-sf', '/proc/self/mem', join(folderOf('a-1'), 'instance.json')]);
+    });
+    expect(await processesOf('a-1')).toEqual(before);
+  });
+
+  test('a stop is not confirmed while processes of an exited container remain', async () => {
+    await start('a-1', BASE);
+    await node.runtime.stop('a-1', 0);
+    const groups = new ContainerCgroups(node.uid).foldersOf('a-1');
+    const group = must(groups.find((one) => !one.includes('cpuset')), 'a control group');
+    const { pid = 0 } = spawn('sleep', ['100']);
+    mkdirSync(group, { recursive: true });
+    writeFileSync(join(group, 'cgroup.procs'), `${pid}`);
+    await node.runtime.stop('a-1', 0);
+    expect(readOrNull(join(group, 'cgroup.procs'))).toBeNull();
   });
 
   test('oci/no-unrecorded-container', async () => {

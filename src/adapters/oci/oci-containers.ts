@@ -31,6 +31,7 @@ import { readOrNull, readStat, signalProcess } from '../shared/linux/proc.ts';
 import { removeFolder } from '../shared/linux/remove-folder.ts';
 import { type ExitWaiter, hasEnded, KILL_BOUND_MS } from '../shared/supervisor/exit-waiter.ts';
 import type { NativeInstance } from '../shared/supervisor/instance.ts';
+import { copyRecord } from '../shared/supervisor/record.ts';
 import { type InstanceRun, isAlive, type ProcessScope } from '../shared/supervisor/run.ts';
 import { ContainerCgroups } from './container-cgroups.ts';
 import { ContainerFolders } from './container-folders.ts';
@@ -100,7 +101,7 @@ export class OciContainers {
       const state = this.#foldersOf(id).readState();
       this.#imageVolumes.adopt(id, state?.imageVolumes);
       if (living.has(id)) this.#watchHealth(id);
-      // A process that cannot be killed blocks only the next start of its own instance.
+      // A process that cannot be killed blocks only the starts and stops of its own instance.
       else await this.#kill(id).catch(() => undefined);
     }
     if (living.size > 0) await this.#shutdownUnit.install().catch(() => undefined);
@@ -140,6 +141,7 @@ export class OciContainers {
       await this.end(id);
       throw fileFailure(error, `cannot start ${id}`);
     }
+    copyRecord(instance.folders.own, folders.bundle);
     this.#watchHealth(id);
     this.#interruptOrphans();
   }
@@ -167,6 +169,10 @@ export class OciContainers {
     await this.#imageVolumes.release(id);
     await removeFolder(own);
     void this.#layers.removeUnused();
+  }
+
+  bundleOf(id: string): string {
+    return this.#foldersOf(id).bundle;
   }
 
   closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]> {

@@ -134,6 +134,14 @@ class OciRuntime extends Supervisor implements Runtime {
     return (await this.#load()).end(id, run);
   }
 
+  protected override async killRemains({ id }: NativeInstance) {
+    return (await this.#load()).end(id);
+  }
+
+  protected override async findRecordCopy({ id }: NativeInstance) {
+    return (await this.#load()).bundleOf(id);
+  }
+
   protected explainEnd(instance: NativeInstance, run: InstanceRun, end: LeaderEnd) {
     return readMonitorExit(instance, run, end);
   }

@@ -6,7 +6,7 @@
  * cards. The page cache preserves the record if tendril crashes, and a power cut kills the process
  * as well, which makes the record worthless anyway.
  */
-import { readFileSync } from 'node:fs';
+import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod/mini';
 import { endpointSchema } from '../../../core/model/messages/messages.ts';
@@ -34,13 +34,23 @@ export function writeRecord(directory: string, record: RunRecord): void {
   replaceFileSync(join(directory, FILE), JSON.stringify(record));
 }
 
-/** Returns `none` if the record was never written, and `torn` if it cannot be read. */
-export function readRecord(directory: string): RunRecord | 'none' | 'torn' {
+export function copyRecord(from: string, to: string): void {
+  try {
+    copyFileSync(join(from, FILE), join(to, FILE));
+  } catch {
+    // The copy is needed only if the original becomes unreadable.
+  }
+}
+
+/** Returns `none` if the record was never written, and `torn` if its content is invalid. */
+export function readRecord(directory: string): RunRecord | 'none' | 'torn' | 'unreadable' {
   let text: string;
   try {
     text = readFileSync(join(directory, FILE), 'utf8');
   } catch (error) {
-    return ioErrorCode(error) === 'ENOENT' ? 'none' : 'torn';
+    // A shortage passes, and must not make a running instance look like a stray one.
+    if (['EMFILE', 'ENFILE', 'ENOMEM'].includes(ioErrorCode(error))) throw error;
+    return ioErrorCode(error) === 'ENOENT' ? 'none' : 'unreadable';
   }
   try {
     return recordSchema.parse(JSON.parse(text));

@@ -76,6 +76,10 @@ export abstract class Supervisor {
   protected abstract removeFiles(instance: NativeInstance): Promise<void>;
   /** Removes what a crash has left behind, once `open` has read the records. */
   protected abstract removeStrays(orphanedCgroups: readonly string[]): Promise<void>;
+  /** Kills what `removeStrays` or a failed start could not. Rejects if processes remain. */
+  protected killRemains?(instance: NativeInstance): Promise<void>;
+  /** The folder in memory that has a copy of the record while the instance runs. */
+  protected findRecordCopy?(instance: NativeInstance): Promise<string>;
   /** The user id that only this instance has. */
   protected uidOf?(instance: NativeInstance): number | null;
   /** Called for each running instance whenever the size of its output is checked. */
@@ -225,7 +229,8 @@ export abstract class Supervisor {
   async #end(id: string, graceMs: number): Promise<void> {
     const instance = this.instances.get(id);
     const run = instance?.run;
-    if (!instance || !run) return;
+    if (!instance) return;
+    if (!run) return await this.killRemains?.(instance);
     if (run.exit === null) run.stopRequested = true;
     if (graceMs > 0) await this.terminate(instance, run, graceMs);
     await this.killAll(instance, run);
@@ -239,7 +244,7 @@ export abstract class Supervisor {
    */
   async #recover(id: string): Promise<readonly string[]> {
     const instance = new NativeInstance(this.#directory, id);
-    const record = readRecord(instance.folders.own);
+    let record = readRecord(instance.folders.own);
     if (record === 'none') {
       // The instance's start never finished. If the folder cannot be removed now, `list` reports
       // the instance, so that it is removed later.
@@ -247,7 +252,9 @@ export abstract class Supervisor {
       return [];
     }
     this.instances.set(id, instance);
-    if (record === 'torn') return [];
+    if (record === 'unreadable' && this.findRecordCopy)
+      record = readRecord(await this.findRecordCopy(instance));
+    if (typeof record === 'string') return [];
     instance.endpoints = record.endpoints;
     instance.note = record.note;
     instance.exitCode = record.exit?.exitCode ?? null;
