@@ -6,8 +6,11 @@
  */
 import {
   closeSync,
+  constants,
+  existsSync,
   fchmodSync,
   fchownSync,
+  ftruncateSync,
   openSync,
   renameSync,
   rmSync,
@@ -105,6 +108,25 @@ export function replaceFileSync(
     }
   };
   replaceWithSync(path, write, options);
+}
+
+/**
+ * Like `replaceFileSync`, but on a full disk it overwrites the old file, whose blocks are already
+ * allocated. That is not atomic, so readers must tolerate a torn file.
+ */
+export function replaceOrOverwriteSync(path: string, content: string, options: ReplaceSyncOptions = {}): void {
+  try {
+    replaceFileSync(path, content, options);
+  } catch (error) {
+    if (!['ENOSPC', 'EDQUOT'].includes(systemCode(error)) || !existsSync(path)) throw error;
+    const file = openSync(path, constants.O_WRONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    try {
+      writeFileSync(file, content);
+      ftruncateSync(file, Buffer.byteLength(content));
+    } finally {
+      closeSync(file);
+    }
+  }
 }
 
 /** The blocking form of `replaceWith`. */

@@ -285,6 +285,28 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     expect(readOrNull(join(group, 'cgroup.procs'))).toBeNull();
   });
 
+  test('a container starts again after a reboot with a full disk', async () => {
+    const host = (script: string) => execFileSync('sh', ['-ec', script, directory], { stdio: 'pipe' });
+    await node.restart(async () => {
+      host('truncate -s 16M "$0/disk"; mkfs.ext4 -q -m 0 "$0/disk"; mount "$0/disk" "$0"');
+    });
+    try {
+      const spec = { ...BASE, files: [{ path: '/settings', text: 'text' }] };
+      await start('a-1', spec);
+      await node.runtime.stop('a-1', 0);
+      await node.restart(async () => {
+        await new ContainerFolders(node.uid, folderOf('a-1')).unmount();
+        host('cd "$0"; rm container/a-1/exit; for n in 1 2 3; do sync -f .; dd if=/dev/zero of=$n bs=1k || :; done');
+      });
+      const run = await start('a-1', spec);
+      expect(await run('grep -o " / overlay r." /proc/mounts; cat /settings')).toContain('rw text');
+      await expect(start('a-2', spec)).rejects.toMatchObject({ code: 'disk_full' });
+    } finally {
+      await node.runtime.remove('a-1');
+      host('umount --lazy "$0"');
+    }
+  });
+
   test('oci/no-unrecorded-container', async () => {
     await start('a-1', {
       ...BASE,

@@ -17,7 +17,7 @@ import { basename, dirname, join } from 'node:path';
 import * as z from 'zod/mini';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { replaceFileSync } from '../../io/replace-file.ts';
+import { replaceOrOverwriteSync } from '../../io/replace-file.ts';
 import { containerName } from '../shared/containers/container-settings.ts';
 import { createHome, memoryFolders } from '../shared/linux/memory-folders.ts';
 import { readOrNull } from '../shared/linux/proc.ts';
@@ -80,7 +80,7 @@ export class ContainerFolders {
 
   writeState(state: StoredContainer): void {
     const text = JSON.stringify(state);
-    if (readOrNull(this.#stateFile) !== text) replaceFileSync(this.#stateFile, text);
+    if (readOrNull(this.#stateFile) !== text) replaceOrOverwriteSync(this.#stateFile, text);
   }
 
   createBundle(): void {

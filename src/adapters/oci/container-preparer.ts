@@ -9,7 +9,7 @@ import { assert } from '../../core/base/assert.ts';
 import { engineFeaturesOf } from '../../core/model/engine-features.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { requirePath } from '../../core/model/spec/paths.ts';
-import { replaceFileSync } from '../../io/replace-file.ts';
+import { replaceOrOverwriteSync } from '../../io/replace-file.ts';
 import { syncFileSystem } from '../../io/sync-files.ts';
 import type { StageRequest, StartRequest } from '../../ports/runtime.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
@@ -109,7 +109,7 @@ export class ContainerPreparer {
     folders.writeState(state);
     folders.createBundle();
     const hostnameFile = join(folders.writable, 'hostname'); // in /run, the container could fill it
-    replaceFileSync(hostnameFile, `${network.hostname}\n`, { mode: 0o644 });
+    replaceOrOverwriteSync(hostnameFile, `${network.hostname}\n`, { mode: 0o644 });
     const config = bundleConfigOf({
       spec,
       program,

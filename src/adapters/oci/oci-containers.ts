@@ -167,6 +167,7 @@ export class OciContainers {
     await unmountSubpaths(folders.name);
     await folders.unmount();
     await this.#imageVolumes.release(id);
+    this.networks.removeFiles(id);
     await removeFolder(own);
     void this.#layers.removeUnused();
   }

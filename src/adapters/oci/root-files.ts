@@ -1,5 +1,5 @@
 /** Writes a spec's files into a container, and copies an image's files into a volume. */
-import { closeSync, fstatSync } from 'node:fs';
+import { closeSync, fstatSync, lstatSync } from 'node:fs';
 import { posix } from 'node:path';
 import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
 import type { InstanceFile } from '../../core/model/spec/service.ts';
@@ -16,7 +16,11 @@ export function writeFiles(root: ContainerRoot, files: readonly InstanceFile[]):
     const folder = root.openFolder(posix.dirname(path));
     try {
       const isChanged = root.readText(path, Buffer.byteLength(text) + 1) !== text;
-      replaceFileSync(hostPathOf(folder, posix.basename(path)), text, {
+      const file = hostPathOf(folder, posix.basename(path));
+      const old = isChanged ? undefined : lstatSync(file, { throwIfNoEntry: false });
+      // A container must be able to restart on a full disk.
+      if (old?.isFile() && (old.mode & 0o7777) === mode && old.uid === uid && old.gid === gid) return false;
+      replaceFileSync(file, text, {
         mode,
         owner: { uid, gid },
         isSharedFolder: true,

@@ -32,6 +32,8 @@ export interface NetworkProvider {
   attach(request: StartRequest, hostname: string): Promise<AttachedNetwork>;
   /** Call this whenever the program has exited or failed to start. Ignores an unknown id. */
   detach(id: string): Promise<void>;
+  /** Call this when the instance is removed. Until then, its files let it start on a full disk. */
+  removeFiles(id: string): void;
   /**
    * The instances with `networkOf` whose owner has been replaced. Ask after each start and exit,
    * stop them and report their exits, so that the agent starts them again.

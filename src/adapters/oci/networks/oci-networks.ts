@@ -5,7 +5,6 @@
  */
 import { randomBytes } from 'node:crypto';
 import {
-  chmodSync,
   fstatSync,
   linkSync,
   mkdirSync,
@@ -25,6 +24,7 @@ import {
   joinedNetworksOf,
   type NetworkSpec,
 } from '../../../core/model/spec/container-networks.ts';
+import { replaceOrOverwriteSync } from '../../../io/replace-file.ts';
 import { systemCode } from '../../../io/system-code.ts';
 import { type ContainerClient, NO_ADDRESS } from '../../../ports/network-rules.ts';
 import type { StageRequest, StartRequest } from '../../../ports/runtime.ts';
@@ -82,7 +82,7 @@ export class OciNetworks implements NetworkProvider {
   async restore(runningIds: readonly string[]): Promise<void> {
     for (const { id, links, ports, service } of this.#networks.members) {
       for (const { address } of links) this.#lastUsers.set(address, service);
-      if (!runningIds.includes(id)) this.#remove(id);
+      if (!runningIds.includes(id)) this.#networks.remove(id);
       for (const port of runningIds.includes(id) ? ports : []) {
         const release = await holdPort(port).catch(() => undefined);
         if (release) this.#networks.find(id)?.releases.push(release);
@@ -115,7 +115,7 @@ export class OciNetworks implements NetworkProvider {
     );
     const releases: LiveMember['releases'] = [];
     try {
-      this.#remove(id);
+      this.#networks.remove(id);
       for (const port of record.ports) releases.push(await holdPort(port));
       const member =
         spec.networkOf === undefined
@@ -136,7 +136,11 @@ export class OciNetworks implements NetworkProvider {
 
   async detach(id: string): Promise<void> {
     // The container is unplugged by now, and the next check repeats a failed write.
-    if (this.#remove(id)) await this.#networks.write().catch(() => undefined);
+    if (this.#networks.remove(id)) await this.#networks.write().catch(() => undefined);
+  }
+
+  removeFiles(id: string): void {
+    rmSync(join(this.#directory, id), { recursive: true, force: true });
   }
 
   listOrphans(): readonly string[] {
@@ -164,12 +168,6 @@ export class OciNetworks implements NetworkProvider {
 
   close(): Promise<void> {
     return this.#networks.close();
-  }
-
-  #remove(id: string): boolean {
-    const wasAttached = this.#networks.remove(id);
-    rmSync(join(this.#directory, id), { recursive: true, force: true });
-    return wasAttached;
   }
 
   async #create(
@@ -244,7 +242,8 @@ export class OciNetworks implements NetworkProvider {
     this.#networks.add(member);
     // The files are shared, because a VPN client writes its name server to them.
     const [from, to] = [this.#filesOf(newest.id), this.#filesOf(own.id)];
-    mkdirSync(join(this.#directory, own.id), { mode: 0o700 });
+    mkdirSync(join(this.#directory, own.id), { recursive: true, mode: 0o700 });
+    for (const file of Object.values(to)) rmSync(file, { force: true });
     linkSync(from.hostsFile, to.hostsFile);
     linkSync(from.resolverFile, to.resolverFile);
     return member;
@@ -285,9 +284,8 @@ export class OciNetworks implements NetworkProvider {
   #writeFiles(id: string, hosts: string, resolver: string): void {
     const { hostsFile, resolverFile } = this.#filesOf(id);
     mkdirSync(join(this.#directory, id), { recursive: true, mode: 0o700 });
-    writeFileSync(hostsFile, hosts);
-    writeFileSync(resolverFile, resolver);
-    for (const file of [hostsFile, resolverFile]) chmodSync(file, 0o644);
+    replaceOrOverwriteSync(hostsFile, hosts, { mode: 0o644 });
+    replaceOrOverwriteSync(resolverFile, resolver, { mode: 0o644 });
   }
 
   /** Passes a change of the machine's resolv.conf to the containers that have not edited theirs. */
@@ -348,7 +346,8 @@ function isDomainName(name: string): boolean {
 function networkFailure(error: unknown): CodedError {
   if (error instanceof CodedError) return error;
   const problem = `cannot set up its network: ${describeProblem(error)}`;
-  return new CodedError('runtime_failed', problem, [], error);
+  const isFull = ['ENOSPC', 'EDQUOT'].includes(systemCode(error));
+  return new CodedError(isFull ? 'disk_full' : 'runtime_failed', problem, [], error);
 }
 
 function describeProblem(error: unknown): string {

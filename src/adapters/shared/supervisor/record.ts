@@ -10,7 +10,7 @@ import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod/mini';
 import { endpointSchema } from '../../../core/model/messages/messages.ts';
-import { replaceFileSync } from '../../../io/replace-file.ts';
+import { replaceOrOverwriteSync } from '../../../io/replace-file.ts';
 import { ioErrorCode } from '../linux/io-errors.ts';
 
 const recordSchema = z.object({
@@ -31,7 +31,7 @@ export type RunRecord = z.output<typeof recordSchema>;
 const FILE = 'instance.json';
 
 export function writeRecord(directory: string, record: RunRecord): void {
-  replaceFileSync(join(directory, FILE), JSON.stringify(record));
+  replaceOrOverwriteSync(join(directory, FILE), JSON.stringify(record));
 }
 
 export function copyRecord(from: string, to: string): void {
