@@ -170,6 +170,7 @@ inOwnNetwork('the networks of daemonless containers', 'test/long/oci-networks.te
     testNames();
   });
   describe('over time', { timeout: 120_000 }, testRecovery);
+  describe('faults', { timeout: 120_000 }, testFaults);
   describe('modes', { timeout: 120_000 }, testModes);
 });
 
@@ -404,4 +405,17 @@ function testModes(): void {
     await start('vpn', APP);
     expect(networks.listOrphans()).toEqual(['side-1']);
   });
+}
+
+function testFaults(): void {
+  test("the machine's loopback stays closed after a flush while Tendril is stopped", async () => {
+    const a = await start('a');
+    await networks.close();
+    await box.sh('nft flush ruleset');
+    await a.sh('sysctl net.ipv4.conf.eth0.route_localnet=1; ip address flush dev lo');
+    const responses = [await a.dial(BOX), await a.dial('127.0.0.1')];
+    networks = open();
+    expect(responses).toEqual([`box ${a.address}`, 'unreachable']);
+  });
+
 }
