@@ -408,6 +408,15 @@ function testModes(): void {
 }
 
 function testFaults(): void {
+  test('a name server that cannot start affects only its own containers', async () => {
+    await start('a', { ...APP, ...web() });
+    await box.sh(`cd /run/tendril-networks/${node}/127.*; pid=$(cat pid); rm hosts; mkdir hosts
+      kill -9 $pid; ${DELETE_BRIDGE}`);
+    expect(await (await start('b')).dig('example.org')).toBe('192.0.2.1');
+    await expect(start('c', APP)).rejects.toThrow('cannot set up its network');
+    await eventually(() => lan.dial(BOX, 8080), 'a');
+  });
+
   test("the machine's loopback stays closed after a flush while Tendril is stopped", async () => {
     const a = await start('a');
     await networks.close();

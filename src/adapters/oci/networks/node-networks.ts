@@ -23,7 +23,7 @@ import {
   readRecords,
   writeRecords,
 } from './network-records.ts';
-import { stopUnusedResolvers, updateResolvers } from './resolvers.ts';
+import { type ResolverFailures, stopUnusedResolvers, updateResolvers } from './resolvers.ts';
 
 const HOME = '/run/tendril-networks';
 /** A check spawns no program unless something has changed. */
@@ -58,6 +58,7 @@ export class NodeNetworks {
   /** The next write, which has not begun yet. */
   #nextWrite: Promise<void> | null = null;
   #isSaved = true;
+  #resolverFailures: ResolverFailures = new Map();
   #cancelCheck: (() => void) | null = null;
   #checks = 0;
   #isClosed = false;
@@ -150,6 +151,11 @@ export class NodeNetworks {
     return this.#nextWrite;
   }
 
+  /** Throws if the last write could not start the member's own name server. */
+  requireResolver({ resolver = '' }: AttachedMember): void {
+    if (this.#resolverFailures.has(resolver)) throw this.#resolverFailures.get(resolver);
+  }
+
   /** A node without containers leaves nothing behind. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
@@ -170,9 +176,9 @@ export class NodeNetworks {
     const steps = [
       this.#firewall.write({ bridges, members }),
       updateResolvers(this.#folder, members),
-    ];
+    ] as const;
     await Promise.allSettled(steps);
-    await Promise.all(steps);
+    [, this.#resolverFailures] = await Promise.all(steps);
   }
 
   async #provide(scope: string, network: NetworkSpec): Promise<BridgeRecord> {

@@ -263,6 +263,7 @@ export class OciNetworks implements NetworkProvider {
         bridges[0]?.name &&
         inNamespace(namespace, () => run('nft', ['-f', '-'], EMBEDDED_RESOLVER_RULES)),
     ]);
+    this.#networks.requireResolver(record);
     const filter = {
       bridges: bridges.map(({ device }) => device),
       subnets: bridges.map(({ gateway, subnet }) => ({ gateway, subnet })),

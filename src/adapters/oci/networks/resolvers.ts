@@ -20,6 +20,9 @@ const OPTIONS = [
   `--port=${RESOLVER_PORT}`,
 ];
 
+/** The error of each name server that could not be updated, by its address. */
+export type ResolverFailures = ReadonlyMap<string, unknown>;
+
 export function chooseResolver({ dns, links }: AttachedMember): string | undefined {
   const [first, second] = links;
   if (!first) return undefined;
@@ -31,22 +34,28 @@ export function chooseResolver({ dns, links }: AttachedMember): string | undefin
 export async function updateResolvers(
   home: string,
   members: readonly AttachedMember[],
-): Promise<void> {
+): Promise<ResolverFailures> {
+  const failures = new Map<string, unknown>();
   for (const [address, client] of new Map(members.map((one) => [one.resolver, one]))) {
     if (address === undefined) continue;
+    await updateResolver(home, address, filesOf(client, members)).catch((error: unknown) => failures.set(address, error));
+  }
+  return failures;
+}
+
+async function updateResolver(home: string, address: string, texts: Readonly<Record<string, string>>): Promise<void> {
     const folder = join(home, address);
     // After its start, dnsmasq reads its files without privileges.
     if (mkdirSync(folder, { recursive: true }))
       for (const path of [folder, home, dirname(home)]) chmodSync(path, 0o711);
-    const changed = Object.entries(filesOf(client, members)).filter(
+    const changed = Object.entries(texts).filter(
       ([name, text]) => readOrEmpty(join(folder, name)) !== text,
     );
     for (const [name, text] of changed) replaceFileSync(join(folder, name), text, { mode: 0o644 });
-    if (signalResolver(folder, changed.length > 0 ? 'SIGHUP' : 0)) continue;
+    if (signalResolver(folder, changed.length > 0 ? 'SIGHUP' : 0)) return;
     const files = [`--addn-hosts=${folder}/hosts`, `--servers-file=${folder}/servers`];
     const own = [`--listen-address=${address}`, `--pid-file=${folder}/pid`];
     await run('dnsmasq', [...OPTIONS, ...files, ...own]);
-  }
 }
 
 export function stopUnusedResolvers(home: string, members: readonly AttachedMember[]): void {
