@@ -408,6 +408,26 @@ function testModes(): void {
 }
 
 function testFaults(): void {
+  test('a fixed subnet survives a reboot, unless it would cut the node off', async () => {
+    const reboot = async () => {
+      await networks.restore([]);
+      await networks.close();
+      networks = open();
+    };
+    const fixed = { networks: [{ name: 'app', subnets: [{ subnet: '172.27.0.0/16' }] }] };
+    const { address } = await start('a', fixed);
+    await reboot();
+    await start('plain');
+    expect((await start('a', fixed)).address).toBe(address);
+    for (const modem of ['172.20.0.9/12', '172.27.9.9/30', '172.27.9.9/12', '172.27.9.9/16']) {
+      await reboot();
+      await box.sh(`ip address add ${modem} dev far`);
+      const outcome = await start('a', fixed).then((a) => a.dial(LAN), String);
+      await box.sh(`ip address delete ${modem} dev far`);
+      expect(outcome, modem).toContain(modem.includes('9.9/1') ? 'overlaps' : `lan ${BOX}`);
+    }
+  });
+
   test('a name server that cannot start affects only its own containers', async () => {
     await start('a', { ...APP, ...web() });
     await box.sh(`cd /run/tendril-networks/${node}/127.*; pid=$(cat pid); rm hosts; mkdir hosts

@@ -1,12 +1,12 @@
 /**
  * Chooses the names, subnets and addresses of bridges.
  *
- *  - oci/no-shadowed-routes: A bridge never gets a subnet that overlaps a route of the machine, or
- *    that contains the address of the node's orchestrator or proxy.
+ *  - oci/no-shadowed-routes: A new network never gets a subnet that overlaps a route of the
+ *    machine, and no bridge takes over the address of the node's orchestrator or proxy.
  */
-import { subnetsOverlap } from '../../../core/base/subnets.ts';
+import { subnetContains, subnetsOverlap } from '../../../core/base/subnets.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { definitionOf, type NetworkSpec } from '../../../core/model/spec/container-networks.ts';
+import { definitionOf, type NetworkSpec, type SubnetSpec } from '../../../core/model/spec/container-networks.ts';
 import {
   chooseMissingSubnets,
   spanOf,
@@ -48,6 +48,20 @@ export function planBridge(
     );
   const { gateway = '', subnet } = withGateway(chosen);
   return { device, scope: name && scope, name, subnet, gateway, isInternal };
+}
+
+/**
+ * What stands in the way of a fixed subnet that the node has used before. A mobile link gets other
+ * routes at each boot. The longest prefix wins, so a narrower route keeps working, and a wider one
+ * only loses the subnet, which matters if one of the `needed` addresses is in it.
+ */
+export function listObstacles(chosen: SubnetSpec, routes: readonly string[], needed: readonly string[]): string[] {
+  const { gateway = '', subnet } = withGateway(chosen);
+  const inner = routes.filter((route) => subnetContains(subnet, route));
+  return [
+    ...inner.filter((route) => subnetContains(route, gateway)),
+    ...needed.filter((address) => !inner.some((route) => subnetContains(route, address))),
+  ];
 }
 
 /** `lastUsers` has the service that has last had each address, which gets the same one again. */

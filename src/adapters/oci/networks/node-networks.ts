@@ -11,9 +11,10 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { NetworkSpec } from '../../../core/model/spec/container-networks.ts';
 import { readNameServers } from '../../../io/name-servers.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { readDeviceRoutes, readNodeRoutes } from '../../shared/networks/node-routes.ts';
+import { readDeviceRoutes, readLinkAddresses, readNodeRoutes } from '../../shared/networks/node-routes.ts';
 import { ServerAddresses } from '../../shared/networks/server-addresses.ts';
-import { bridgeNameOf, planBridge } from './bridge-plans.ts';
+import { bridgeNameOf, listObstacles, planBridge } from './bridge-plans.ts';
+import { readFixedSubnets } from './fixed-subnets.ts';
 import { createBridge, deleteInterface, interfaceIndex, plugIn, unplug } from './interfaces.ts';
 import { namespacePath, reopenNamespaces } from './namespaces.ts';
 import { NetworkFirewall } from './network-firewall.ts';
@@ -23,6 +24,7 @@ import {
   readRecords,
   writeRecords,
 } from './network-records.ts';
+import { BRIDGE_PREFIX } from './network-ruleset.ts';
 import { type ResolverFailures, stopUnusedResolvers, updateResolvers } from './resolvers.ts';
 
 const HOME = '/run/tendril-networks';
@@ -49,6 +51,8 @@ export class NodeNetworks {
   readonly #components: NodeNetworksComponents;
   readonly #node: string;
   readonly #folder: string;
+  /** Has a folder for each instance, and outlasts a boot. */
+  readonly #directory: string;
   readonly #firewall: NetworkFirewall;
   readonly #servers: ServerAddresses;
   readonly #bridges = new Map<string, BridgeRecord>();
@@ -64,7 +68,8 @@ export class NodeNetworks {
   #isClosed = false;
 
   /** Adopts what an earlier run of this program has set up, as far as it still exists. */
-  constructor(components: NodeNetworksComponents, node: string) {
+  constructor(components: NodeNetworksComponents, node: string, directory: string) {
+    this.#directory = directory;
     this.#components = components;
     this.#node = node;
     this.#folder = join(HOME, node);
@@ -193,7 +198,7 @@ export class NodeNetworks {
         this.#removeReplaced(old, network);
       createBridge(bridge);
       // Another node on this machine may have chosen the same subnet at the same time.
-      const others = (await readDeviceRoutes()).filter((route) => route.device !== device);
+      const others = (await readDeviceRoutes()).filter((route) => route.device !== device && route.device.startsWith(BRIDGE_PREFIX));
       if (!others.some(({ address }) => subnetContains(bridge.subnet, address))) {
         this.#bridges.set(device, bridge);
         this.#isSaved = false;
@@ -208,7 +213,7 @@ export class NodeNetworks {
     network: NetworkSpec,
     contested: readonly string[] = [],
   ): Promise<BridgeRecord> {
-    const servers = await this.#servers.listUnrouted();
+    const servers = await this.#servers.list();
     // The machine's name server may be a container with a fixed address.
     if (!network.subnets?.length) servers.push(...readNameServers());
     const replaceable = (network.subnets?.length ? this.bridges : []).filter(
@@ -217,6 +222,14 @@ export class NodeNetworks {
     const routes = (await readNodeRoutes()).filter(
       (route) => !replaceable.some(({ subnet }) => subnetContains(subnet, route)),
     );
+    const [chosen, fixed] = [network.subnets?.[0], readFixedSubnets(this.#directory)];
+    if (chosen && fixed.has(place.device)) {
+      const own = (await readLinkAddresses()).filter((address) => !replaceable.some(({ gateway }) => gateway === address));
+      const resolvers = readNameServers().filter((address) => routes.some((route) => subnetContains(route, address)));
+      const obstacles = listObstacles(chosen, routes, [...servers, ...own, ...resolvers]);
+      return planBridge(place, network, [...obstacles, ...contested]);
+    }
+    if (!chosen) routes.push(...fixed.values());
     return planBridge(place, network, [...routes, ...servers.filter(isAddress), ...contested]);
   }
 

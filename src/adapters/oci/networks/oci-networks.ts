@@ -42,6 +42,7 @@ import {
 } from '../../shared/networks/network-members.ts';
 import { run } from '../../shared/networks/network-programs.ts';
 import { chooseAddress, DEFAULT_NETWORK } from './bridge-plans.ts';
+import { writeFixedSubnets } from './fixed-subnets.ts';
 import { connectNamespace } from './interfaces.ts';
 import { hostsTextOf, resolverTextOf } from './name-files.ts';
 import { createNamespace, inNamespace, namespacePath, setParameter } from './namespaces.ts';
@@ -75,7 +76,7 @@ export class OciNetworks implements NetworkProvider {
 
   constructor(components: Omit<NodeNetworksComponents, 'onCheck'>, init: OciNetworksInit) {
     const onCheck = () => this.#followMachine();
-    this.#networks = new NodeNetworks({ ...components, onCheck }, init.node);
+    this.#networks = new NodeNetworks({ ...components, onCheck }, init.node, init.directory);
     this.#directory = init.directory;
   }
 
@@ -192,6 +193,8 @@ export class OciNetworks implements NetworkProvider {
       if (namespace !== undefined) configureNamespace(namespace, record, spec);
       const resolver = resolverTextOf(record, readOrEmpty('/etc/resolv.conf'));
       this.#writeFiles(record.id, hostsTextOf(record, spec, hosts), resolver);
+      const fixed = bridges.filter((_, at) => wanted[at]?.subnets?.length);
+      writeFixedSubnets(join(this.#directory, record.id), fixed);
       return member;
     });
   }

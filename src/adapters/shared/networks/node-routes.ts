@@ -34,6 +34,15 @@ export async function readDeviceRoutes(): Promise<{ device: string; address: str
   });
 }
 
+/** The machine's own addresses, and its IPv4 gateways. */
+export async function readLinkAddresses(): Promise<string[]> {
+  const rows = (await readRows('/proc/net/route')).slice(1);
+  return [
+    ...rows.map(([, , gateway = '']) => addressText(Buffer.from(gateway, 'hex').reverse())),
+    ...Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
+  ];
+}
+
 /** A file in /proc is missing if the kernel lacks the protocol. */
 async function readRows(path: string): Promise<string[][]> {
   const text = await readFile(path, 'utf8').catch(() => '');

@@ -21,13 +21,15 @@ export class ServerAddresses {
 
   /** The addresses behind the default gateway. The engine avoids other routes by itself. */
   async listUnrouted(): Promise<string[]> {
+    const [all, routes] = [await this.list(), await readNodeRoutes()];
+    return all.filter((address) => !routes.some((route) => subnetContains(route, address)));
+  }
+
+  async list(): Promise<string[]> {
     const hosts = this.#listHosts();
     const resolved = Promise.allSettled(hosts.map((host) => this.#resolve(host)));
     await Promise.race([resolved, delay(LOOKUP_TIMEOUT_MS, undefined, { ref: false })]);
-    const routes = await readNodeRoutes();
-    return hosts
-      .flatMap((host) => this.#known.get(host) ?? [])
-      .filter((address) => !routes.some((route) => subnetContains(route, address)));
+    return hosts.flatMap((host) => this.#known.get(host) ?? []);
   }
 
   async #resolve(host: string): Promise<void> {
