@@ -97,6 +97,12 @@ inOwnNetwork('nodes choose their container backend', fileURLToPath(import.meta.u
     await apply(site, 'Service', 'db', db);
     for (const backend of ['builtin', 'engine']) {
       expect(await request(site, backend)).toContain('still running: db-');
+      if (backend === 'engine') {
+        const path = join(site.root.directory, 'documents/node.json');
+        const restored = { ...JSON.parse(readFileSync(path, 'utf8')), containers: undefined };
+        writeFileSync(path, JSON.stringify(restored));
+        expect(await request(site, backend)).toContain('still running');
+      }
       await cli(site, 'stop db');
       expect(await request(site, backend)).toBeUndefined();
       await expectBackend(site, backend);

@@ -1,8 +1,9 @@
 /**
  * Chooses between a container engine and the built-in backend (ADR 0108).
  *
- *  - backend/chosen-once: A node uses the built-in backend only after it has stored that choice.
- *    A stored choice changes only on request, and only if the old backend runs no container.
+ *  - backend/chosen-once: A node uses the built-in backend only after it has stored that choice,
+ *    or while that backend has containers. A stored choice changes only on request, and only if
+ *    the old backend runs no container.
  *  - backend/refusal-never-fatal: A node that refuses a change starts with its old backend.
  */
 import { existsSync } from 'node:fs';
@@ -45,13 +46,17 @@ export async function settleContainerBackend(
   profile: Profile,
 ): Promise<Profile> {
   const { logger, store } = components;
-  const containers =
+  const machine = { directory, uid: profile.uid };
+  // A restored node has no stored choice, and perhaps no records of the containers that still run.
+  const isInUse = profile.containers === undefined && (await hasBuiltinContainers(machine));
+  if (isInUse && requested === 'engine')
+    logger.warn({ containers: 'builtin', problem: 'containers are still running' }, 'keeping the container backend');
+  const containers = isInUse ? 'builtin' :
     requested ?? profile.containers ?? (profile.works ? findDefault(dockerHost) : undefined);
   if (containers === undefined || containers === profile.containers) return profile;
-  const old = profile.containers ?? 'engine';
+  const old = profile.containers ?? (isInUse ? 'builtin' : 'engine');
   try {
-    const machine = { directory, uid: profile.uid };
-    if (requested && requested !== old)
+    if (requested && containers !== old)
       await requireSafeChange(components, { containers: old, dockerHost, machine }, requested);
     // Other changed settings are stored only once the node runs with them.
     await writeProfile(store, { ...must(await readProfile(store), 'the profile'), containers });
@@ -60,8 +65,14 @@ export async function settleContainerBackend(
   } catch (error) {
     const problem = error instanceof Error ? error.message : String(error);
     logger.warn({ containers: old, problem }, 'keeping the container backend');
-    return profile;
+    return isInUse ? { ...profile, containers } : profile;
   }
+}
+
+async function hasBuiltinContainers(machine: InstanceHome): Promise<boolean> {
+  if (!detectOci().available) return false;
+  const { ContainerCgroups } = await import('../../adapters/oci/container-cgroups.ts');
+  return [machine, taskHomeOf(machine)].some(({ uid }) => new ContainerCgroups(uid).listIds().length > 0);
 }
 
 function findDefault(dockerHost: string | undefined): ContainerBackend | undefined {
