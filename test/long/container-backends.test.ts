@@ -88,6 +88,7 @@ inOwnNetwork('nodes choose their container backend', fileURLToPath(import.meta.u
       ports: [{ containerPort: 80, hostPort: 8080 }],
       volumes: [{ name: 'data', path: '/data' }],
       stopGrace: '100ms',
+      networks: [{ name: 'back' }],
     };
     await engine.makeBusyboxImage('db:1');
     await cli(site, 'image push db:1');
@@ -95,6 +96,7 @@ inOwnNetwork('nodes choose their container backend', fileURLToPath(import.meta.u
     expect(await cli(site, 'describe service db')).toMatch(/Needs engine:? +an image/);
     expect(await request(site, 'builtin')).toContain('db needs Docker or Podman');
     await apply(site, 'Service', 'db', db);
+    await apply(site, 'Task', 'dump', { command: ['wget', '-qO-', 'http://db/log'], networks: db.networks });
     for (const backend of ['builtin', 'engine']) {
       expect(await request(site, backend)).toContain('still running: db-');
       if (backend === 'engine') {
@@ -108,6 +110,7 @@ inOwnNetwork('nodes choose their container backend', fileURLToPath(import.meta.u
       await expectBackend(site, backend);
       await cli(site, 'start db --wait');
       expect(await (await fetch('http://127.0.0.1:8080/log')).text()).toContain('start');
+      expect(await cli(site, 'task submit dump --follow')).toMatch(/start\n.*start\n/);
       expect((await engine.docker('ps', '-q')) !== '').toBe(backend === 'engine');
     }
     expect(await cli(site, 'exec db -- cat /data/log')).toBe('start\n'.repeat(4));

@@ -25,7 +25,7 @@ let rig: DockerRig;
 
 /** Each call acts as a node that has just started. */
 const openNetworks = (node = 'node', servers: readonly string[] = []) =>
-  new ContainerNetworks(new EngineApi(rig.socketPath), node, () => servers);
+  new ContainerNetworks(new EngineApi(rig.socketPath), { node }, () => servers);
 
 function create(definition: object, node?: string, servers?: readonly string[]): Promise<void> {
   const networks = [{ name: 'back', ...definition }];

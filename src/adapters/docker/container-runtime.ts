@@ -92,6 +92,8 @@ export interface ContainerRuntimeInit {
    * across restarts.
    */
   readonly node: string;
+  /** For the runtime of tasks: the `node` of the services, whose networks it joins. */
+  readonly servicesNode?: string | undefined;
   /** The value of `DOCKER_HOST`. Default: /var/run/docker.sock. */
   readonly dockerHost?: string | undefined;
 }
@@ -145,7 +147,7 @@ export class ContainerRuntime implements Runtime {
     });
     const own = { engine: this.#engine, imageVolumes: this.#imageVolumes };
     this.#creator = new ContainerCreator({ ...components, ...own }, this.#instances);
-    this.#networks = new ContainerNetworks(this.#engine, init.node, components.listServers);
+    this.#networks = new ContainerNetworks(this.#engine, init, components.listServers);
     const known = { engine: this.#engine, instances: this.#instances, queue: this.#queue };
     this.#shared = new SharedNetworks(known, init.node);
     this.#watch = new EngineWatch(

@@ -42,7 +42,7 @@ import { LayerStore } from './layers/layer-store.ts';
 import { startMonitor } from './monitor.ts';
 import { exitFileOf } from './monitor-exit.ts';
 import type { NetworkProvider } from './networks/network-provider.ts';
-import { OciNetworks } from './networks/oci-networks.ts';
+import { openNetworks } from './networks/shared-provider.ts';
 import { OciCommands } from './oci-commands.ts';
 import type { OciRuntimeComponents, OciRuntimeInit } from './oci-runtime.ts';
 import { writeFiles } from './root-files.ts';
@@ -83,10 +83,8 @@ export class OciContainers {
     this.#imageVolumes = new ImageVolumes({ clock, hasContainer: async (id) => instances.has(id) });
     this.#shutdownUnit = new ShutdownUnit(init.node);
     this.#layers = new LayerStore(init.layers);
-    this.networks = new OciNetworks(components, {
-      node: init.node,
-      directory: `${init.directory}-networks`,
-    });
+    const { directory, node } = init.services ?? init;
+    this.networks = openNetworks(components, { node, directory: `${directory}-networks` }, init.services !== undefined);
     this.preparer = new ContainerPreparer({
       cgroups: this.#cgroups,
       imageVolumes: this.#imageVolumes,

@@ -35,6 +35,8 @@ export interface OciRuntimeInit {
   readonly directory: string;
   /** The directory of the `LayerStore`. */
   readonly layers: string;
+  /** For the runtime of tasks: the runtime of the node's services, whose networks it shares. */
+  readonly services?: Pick<OciRuntimeInit, 'directory' | 'node'> | undefined;
 }
 
 export function createOciRuntime(components: OciRuntimeComponents, init: OciRuntimeInit): Runtime {

@@ -43,6 +43,8 @@ export class ContainerNetworks {
   readonly #engine: EngineApi;
   readonly #networks: EngineNetworks;
   readonly #node: string;
+  /** A task joins the network of the services if it exists, but never creates or removes it. */
+  readonly #owners: readonly string[];
   readonly #servers: ServerAddresses;
   /** Creations and removals run one at a time, so that each sees the result of the previous one. */
   readonly #queue = new SerialQueue();
@@ -57,11 +59,12 @@ export class ContainerNetworks {
   #mayHaveNetworks = true;
 
   /** `listServers` returns the hosts through which the node reaches its orchestrators. */
-  constructor(engine: EngineApi, node: string, listServers: () => readonly string[] = () => []) {
+  constructor(engine: EngineApi, { node, servicesNode }: { node: string; servicesNode?: string | undefined }, listServers: () => readonly string[] = () => []) {
     this.#servers = new ServerAddresses(listServers);
     this.#engine = engine;
     this.#networks = new EngineNetworks(engine);
     this.#node = node;
+    this.#owners = servicesNode ? [servicesNode, node] : [node];
   }
 
   /**
@@ -296,9 +299,11 @@ export class ContainerNetworks {
 
   /** Finds the engine's network for an entry of a spec (docker/separate-networks). */
   #find(all: readonly EngineNetwork[], scope: string, wanted: NetworkSpec) {
-    const name = engineNameOf(this.#node, scope, wanted);
-    const node = wanted.external ? undefined : this.#node;
-    return all.find(({ Labels, Name }) => Name === name && Labels?.[NODE_LABEL] === node);
+    return this.#owners.flatMap((owner) => {
+    const name = engineNameOf(owner, scope, wanted);
+    const node = wanted.external ? undefined : owner;
+    return all.filter(({ Labels, Name }) => Name === name && Labels?.[NODE_LABEL] === node);
+    })[0];
   }
 
   #isOwn({ Labels }: EngineNetwork): boolean {

@@ -80,9 +80,10 @@ export class OciNetworks implements NetworkProvider {
     this.#directory = init.directory;
   }
 
-  async restore(runningIds: readonly string[]): Promise<void> {
+  async restore(runningIds: readonly string[], isOwn = (_id: string) => true): Promise<void> {
     for (const { id, links, ports, service } of this.#networks.members) {
       for (const { address } of links) this.#lastUsers.set(address, service);
+      if (!isOwn(id)) continue;
       if (!runningIds.includes(id)) this.#networks.remove(id);
       for (const port of runningIds.includes(id) ? ports : []) {
         const release = await holdPort(port).catch(() => undefined);
