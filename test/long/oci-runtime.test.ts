@@ -307,6 +307,11 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     }
   });
 
+  test('the number of processes is limited by default', async () => {
+    const run = await start('a-1', BASE);
+    expect(await run('cd /sys/fs/cgroup; cat pids.max pids/pids.max 2>&-')).toMatch(/^\d+$/);
+  });
+
   test('oci/no-unrecorded-container', async () => {
     await start('a-1', {
       ...BASE,

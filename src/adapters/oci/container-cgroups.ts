@@ -20,7 +20,7 @@ const CPU_PERIOD_US = 100_000;
 export class ContainerCgroups {
   readonly #name: string;
   readonly #parents: readonly string[];
-  #enforced: Readonly<Record<'cpu' | 'memory' | 'swap', boolean>> | undefined;
+  #enforced: Readonly<Record<'cpu' | 'memory' | 'pids' | 'swap', boolean>> | undefined;
 
   constructor(node: string) {
     this.#name = `tendril-${node}-container`;
@@ -61,7 +61,7 @@ export class ContainerCgroups {
   /** Leaves out the limits that the kernel lacks, which would make the start fail. */
   resourcesOf({ resources }: ContainerSpec): object {
     this.#enforced ??= this.#findEnforced();
-    const { cpu = resources.cpu, cpuset, cpuShares, pids = 0 } = resources.limits ?? {};
+    const { cpu = resources.cpu, cpuset, cpuShares, pids = defaultPids() } = resources.limits ?? {};
     const { Memory, MemoryReservation, MemorySwap } = memoryLimitsOf(resources);
     const cores = Math.min(Math.max(cpu, SMALLEST_CPU_CORES), availableParallelism());
     const quota = { quota: Math.round(cores * CPU_PERIOD_US), period: CPU_PERIOD_US };
@@ -71,7 +71,7 @@ export class ContainerCgroups {
       ...(this.#enforced.memory && {
         memory: { limit: Memory, reservation: MemoryReservation, swap },
       }),
-      ...(pids > 0 && { pids: { limit: pids } }),
+      ...(pids > 0 && this.#enforced.pids && { pids: { limit: pids } }),
     };
   }
 
@@ -102,6 +102,7 @@ export class ContainerCgroups {
       return {
         cpu: has('cpu/cpu.cfs_quota_us'),
         memory: has('memory/memory.limit_in_bytes'),
+        pids: has('pids'),
         swap: has('memory/memory.memsw.limit_in_bytes'),
       };
     // The root group has no files for limits.
@@ -112,7 +113,14 @@ export class ContainerCgroups {
     return {
       cpu: has(this.#name, 'cpu.max'),
       memory: has(this.#name, 'memory.max'),
+      pids: offered.includes('pids'),
       swap: has(this.#name, 'memory.swap.max'),
     };
   }
+}
+
+/** Half of what the kernel allows, so that a leak of processes cannot stop the node. */
+function defaultPids(): number {
+  const read = (name: string) => Number(readOrNull(`/proc/sys/kernel/${name}`));
+  return Math.floor(Math.min(read('pid_max'), read('threads-max')) / 2);
 }
