@@ -49,7 +49,7 @@ const ALLOWED = {
   timers: `alarm getitimer setitimer timer_create timer_settime timer_settime64 timer_gettime
     timer_gettime64 timer_getoverrun timer_delete timerfd_create timerfd_settime timerfd_settime64
     timerfd_gettime timerfd_gettime64`,
-  sockets: `socketcall socketpair bind listen accept accept4 connect shutdown getsockname
+  sockets: `socketcall bind listen accept accept4 connect shutdown getsockname
     getpeername getsockopt setsockopt send sendto sendmsg sendmmsg recv recvfrom recvmsg recvmmsg
     recvmmsg_time64`,
   ipc: `ipc shmget shmat shmdt shmctl semget semop semtimedop semtimedop_time64 semctl msgget msgsnd
@@ -82,8 +82,11 @@ const DENIED = `add_key request_key keyctl io_uring_setup io_uring_enter io_urin
 
 /** The CLONE_NEW* flags. clone3 keeps its flags in memory, where a filter cannot see them. */
 const NAMESPACE_FLAGS = [17, 25, 26, 27, 28, 29, 30].map((bit) => 2 ** bit);
-/** Reaches the hypervisor from any network namespace. */
-const AF_VSOCK = 40;
+/**
+ * Any other family would make the kernel load a rarely used module, or, like AF_VSOCK, reach beyond
+ * the network namespace. On 32-bit x86, socketcall(2) hides the family from the filter.
+ */
+const SOCKET_FAMILIES = { unspecified: 0, unix: 1, inet: 2, inet6: 10, key: 15, netlink: 16, packet: 17, pppox: 24, can: 29, bluetooth: 31, xdp: 44 };
 /** Linux and its 32-bit form, each also with UNAME26, and the query (personality(2)). */
 const PERSONALITIES = [0, 8, 0x2_0000, 0x2_0008, 0xffff_ffff];
 /** A 64-bit machine also runs 32-bit programs. Other machines get their own architecture only. */
@@ -134,7 +137,7 @@ export function seccompOf(capabilities: readonly string[]): object {
       allow(allowed),
       deny(denied),
       ...cloning,
-      allow(['socket'], first('NE', AF_VSOCK)),
+      ...Object.values(SOCKET_FAMILIES).map((family) => allow(['socket', 'socketpair'], first('EQ', family))),
       ...PERSONALITIES.map((value) => allow(['personality'], first('EQ', value))),
     ],
   };
