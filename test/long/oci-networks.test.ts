@@ -408,6 +408,14 @@ function testModes(): void {
 }
 
 function testFaults(): void {
+  test("the owner's iptables rules restrict outbound connections", async () => {
+    await box.sh(`iptables -F; iptables -A FORWARD -d ${LAN} -j DROP; iptables -A FORWARD -j DROP`);
+    const a = await start('a', web());
+    const responses = [await a.dial(LAN), await a.dial(FAR), await lan.dial(BOX, 8080)];
+    await box.sh('iptables -F');
+    expect(responses).toEqual(['unreachable', 'far 10.60.0.1', `a ${LAN}`]);
+  });
+
   test('a fixed subnet survives a reboot, unless it would cut the node off', async () => {
     const reboot = async () => {
       await networks.restore([]);

@@ -18,10 +18,14 @@ const MARK = { path: 'ipv4/conf/lo/tag', value: '7468' };
 const FORWARDING = 'ipv4/ip_forward';
 /** No table can accept what another one drops, and both Docker and ufw drop by default. */
 const EXCEPTIONS = [
-  `FORWARD -i ${BRIDGE_PREFIX}+ -j ACCEPT`,
+  `FORWARD -i ${BRIDGE_PREFIX}+ -o ${BRIDGE_PREFIX}+ -j ACCEPT`,
+  `FORWARD -i ${BRIDGE_PREFIX}+ -m conntrack --ctstate DNAT -j ACCEPT`,
   `FORWARD -o ${BRIDGE_PREFIX}+ -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT`,
   `INPUT -d ${RESOLVER_SUBNET} -i ${BRIDGE_PREFIX}+ -m conntrack --ctstate DNAT -j ACCEPT`,
 ];
+/** Goes below the owner's rules, which may restrict containers, but above a final refusal. */
+const OUTBOUND = `-i ${BRIDGE_PREFIX}+ -j ACCEPT`;
+const FINAL_RULE = /^-A FORWARD -j (DROP|REJECT|ufw-after-logging-forward)\b/;
 
 /** Its methods must not run concurrently. */
 export class NetworkFirewall {
@@ -122,6 +126,12 @@ async function addExceptions(): Promise<void> {
     // Without the program, or with a table that it cannot read, there is nothing to add to.
     const listing = await run(program, ['--wait', '-S']).catch(() => '');
     if (!/ (DROP|REJECT)\b/.test(listing)) continue;
+    const rules = listing.split('\n').filter((line) => line.startsWith('-A FORWARD '));
+    if (!rules.includes(`-A FORWARD ${OUTBOUND}`)) {
+      const at = rules.findIndex((rule) => FINAL_RULE.test(rule));
+      const place = at < 0 ? ['-A', 'FORWARD'] : ['-I', 'FORWARD', `${at + 1}`];
+      await run(program, ['--wait', ...place, ...OUTBOUND.split(' ')]);
+    }
     for (const rule of EXCEPTIONS.filter((one) => !listing.includes(`-A ${one}\n`)))
       await run(program, ['--wait', '-I', ...rule.split(' ')]);
   }
