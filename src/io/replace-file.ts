@@ -114,7 +114,11 @@ export function replaceFileSync(
  * Like `replaceFileSync`, but on a full disk it overwrites the old file, whose blocks are already
  * allocated. That is not atomic, so readers must tolerate a torn file.
  */
-export function replaceOrOverwriteSync(path: string, content: string, options: ReplaceSyncOptions = {}): void {
+export function replaceOrOverwriteSync(
+  path: string,
+  content: string,
+  options: ReplaceSyncOptions = {},
+): void {
   try {
     replaceFileSync(path, content, options);
   } catch (error) {

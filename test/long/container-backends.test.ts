@@ -96,7 +96,10 @@ inOwnNetwork('nodes choose their container backend', fileURLToPath(import.meta.u
     expect(await cli(site, 'describe service db')).toMatch(/Needs engine:? +an image/);
     expect(await request(site, 'builtin')).toContain('db needs Docker or Podman');
     await apply(site, 'Service', 'db', db);
-    await apply(site, 'Task', 'dump', { command: ['wget', '-qO-', 'http://db/log'], networks: db.networks });
+    await apply(site, 'Task', 'dump', {
+      command: ['wget', '-qO-', 'http://db/log'],
+      networks: db.networks,
+    });
     for (const backend of ['builtin', 'engine']) {
       expect(await request(site, backend)).toContain('still running: db-');
       if (backend === 'engine') {

@@ -454,5 +454,4 @@ function testFaults(): void {
     networks = open();
     expect(responses).toEqual([`box ${a.address}`, 'unreachable']);
   });
-
 }

@@ -260,7 +260,9 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     ['mkdir v; ln -s v dev', ['/v']],
   ])('oci/kernel-mounts-stay: %s, with volumes at %j', async (script, paths) => {
     const Volumes = Object.fromEntries(paths.map((path) => [path, {}]));
-    await expect(start('a-1', await withImage(script, { Volumes }))).rejects.toThrow(/would replace|link in the image/);
+    await expect(start('a-1', await withImage(script, { Volumes }))).rejects.toThrow(
+      /would replace|link in the image/,
+    );
   });
 
   test('a container is adopted although its record cannot be read', async () => {
@@ -277,7 +279,10 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     await start('a-1', BASE);
     await node.runtime.stop('a-1', 0);
     const groups = new ContainerCgroups(node.uid).foldersOf('a-1');
-    const group = must(groups.find((one) => !one.includes('cpuset')), 'a control group');
+    const group = must(
+      groups.find((one) => !one.includes('cpuset')),
+      'a control group',
+    );
     const { pid = 0 } = spawn('sleep', ['100']);
     mkdirSync(group, { recursive: true });
     writeFileSync(join(group, 'cgroup.procs'), `${pid}`);
@@ -286,7 +291,8 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
   });
 
   test('a container starts again after a reboot with a full disk', async () => {
-    const host = (script: string) => execFileSync('sh', ['-ec', script, directory], { stdio: 'pipe' });
+    const host = (script: string) =>
+      execFileSync('sh', ['-ec', script, directory], { stdio: 'pipe' });
     await node.restart(async () => {
       host('truncate -s 16M "$0/disk"; mkfs.ext4 -q -m 0 "$0/disk"; mount "$0/disk" "$0"');
     });
@@ -296,7 +302,9 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
       await node.runtime.stop('a-1', 0);
       await node.restart(async () => {
         await new ContainerFolders(node.uid, folderOf('a-1')).unmount();
-        host('cd "$0"; rm container/a-1/exit; for n in 1 2 3; do sync -f .; dd if=/dev/zero of=$n bs=1k || :; done');
+        host(
+          'cd "$0"; rm container/a-1/exit; for n in 1 2 3; do sync -f .; dd if=/dev/zero of=$n bs=1k || :; done',
+        );
       });
       const run = await start('a-1', spec);
       expect(await run('grep -o " / overlay r." /proc/mounts; cat /settings')).toContain('rw text');

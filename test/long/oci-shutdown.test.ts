@@ -1,5 +1,5 @@
 /** The order in which a real systemd stops tendril, its containers and the network. */
-import { mkdtemp, readFile, rm, copyFile, writeFile } from 'node:fs/promises';
+import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build } from 'esbuild';
@@ -44,7 +44,10 @@ test('oci/graceful-shutdown', { timeout: 600_000 }, async () => {
     platform: 'node',
   });
   await copyFile(process.execPath, join(root, 'node'));
-  await copyFile('scripts/packages/debian/tendril.service', join(root, 'etc/systemd/system/tendril.service'));
+  await copyFile(
+    'scripts/packages/debian/tendril.service',
+    join(root, 'etc/systemd/system/tendril.service'),
+  );
   await writeFile(join(root, 'db.sh'), DATABASE);
   let events = '';
   const see = (end: string) => {

@@ -216,7 +216,11 @@ function allMountsOf({ hostnameFile, mounts, network, root, spec }: BundleParts)
     ...standard.filter(isFree),
     ...sortMounts([...names.filter(isFree), ...declared], ({ destination }) => destination),
   ];
-  return resolveMounts(root, all, spec.mounts.map(({ target }) => toAbsolutePath(target)));
+  return resolveMounts(
+    root,
+    all,
+    spec.mounts.map(({ target }) => toAbsolutePath(target)),
+  );
 }
 
 function fileSystem(type: string, path: string, options: readonly string[]) {

@@ -48,7 +48,8 @@ export class ContainerRoot {
   /** Hides the earlier mounts below its target, as the kernel does. */
   add(mount: RootMount): void {
     const target = this.resolve(mount.Target);
-    for (const path of this.#mounts.keys()) if (path.startsWith(`${target}/`)) this.#mounts.delete(path);
+    for (const path of this.#mounts.keys())
+      if (path.startsWith(`${target}/`)) this.#mounts.delete(path);
     this.#mounts.set(target, mount);
   }
 

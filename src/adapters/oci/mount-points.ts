@@ -21,7 +21,11 @@ interface BundleMount {
  * Returns the mounts with destinations that contain no links, which crun also needs for a dangling
  * /etc/resolv.conf. `hostTargets` are the mount points that the spec has chosen with host access.
  */
-export function resolveMounts(root: string, mounts: readonly BundleMount[], hostTargets: readonly string[]): BundleMount[] {
+export function resolveMounts(
+  root: string,
+  mounts: readonly BundleMount[],
+  hostTargets: readonly string[],
+): BundleMount[] {
   const view = new ContainerRoot(root);
   // A new file system has no links, and hides those of the image.
   const hide = (Target: string) => view.add({ Source: '/dev/null', Target, ReadOnly: true });
@@ -36,7 +40,10 @@ export function resolveMounts(root: string, mounts: readonly BundleMount[], host
     const isChosen = destination === given && (type !== 'bind' || hostTargets.includes(given));
     // After a missing folder, `..` can lead to a link that has not been followed.
     if (!isChosen && (isReserved(destination) || view.resolve(destination) !== destination))
-      throw new CodedError('runtime_failed', `cannot mount ${given}, because it would replace the container's ${destination}`);
+      throw new CodedError(
+        'runtime_failed',
+        `cannot mount ${given}, because it would replace the container's ${destination}`,
+      );
     if (type === 'bind') view.add({ Source: source, Target: destination, ReadOnly: true });
     else hide(destination);
     return { ...mount, destination };
@@ -45,5 +52,7 @@ export function resolveMounts(root: string, mounts: readonly BundleMount[], host
 
 function isReserved(path: string): boolean {
   if (path === '/sys/fs/cgroup') return false; // a `VOLUME` of most images with systemd
-  return ['/', '/dev'].includes(path) || RESERVED_TREES.some((tree) => `${path}/`.startsWith(`${tree}/`));
+  return (
+    ['/', '/dev'].includes(path) || RESERVED_TREES.some((tree) => `${path}/`.startsWith(`${tree}/`))
+  );
 }

@@ -84,7 +84,11 @@ export class OciContainers {
     this.#shutdownUnit = new ShutdownUnit(init.node);
     this.#layers = new LayerStore(init.layers);
     const { directory, node } = init.services ?? init;
-    this.networks = openNetworks(components, { node, directory: `${directory}-networks` }, init.services !== undefined);
+    this.networks = openNetworks(
+      components,
+      { node, directory: `${directory}-networks` },
+      init.services !== undefined,
+    );
     this.preparer = new ContainerPreparer({
       cgroups: this.#cgroups,
       imageVolumes: this.#imageVolumes,
@@ -115,9 +119,13 @@ export class OciContainers {
     try {
       mkdirSync(instance.folders.own, { recursive: true, mode: 0o700 });
       const { endpoints, spec, state } = await this.preparer.prepare(request, folders);
-      await this.#shutdownUnit.install().catch(() =>
-        request.onWarning?.('systemd-run failed, so a shutdown of the machine will ignore stopGrace'),
-      );
+      await this.#shutdownUnit
+        .install()
+        .catch(() =>
+          request.onWarning?.(
+            'systemd-run failed, so a shutdown of the machine will ignore stopGrace',
+          ),
+        );
       await log.beginRun();
       rmSync(exitFileOf(instance), { force: true });
       instance.note = request.note;

@@ -19,7 +19,8 @@ export function writeFiles(root: ContainerRoot, files: readonly InstanceFile[]):
       const file = hostPathOf(folder, posix.basename(path));
       const old = isChanged ? undefined : lstatSync(file, { throwIfNoEntry: false });
       // A container must be able to restart on a full disk.
-      if (old?.isFile() && (old.mode & 0o7777) === mode && old.uid === uid && old.gid === gid) return false;
+      if (old?.isFile() && (old.mode & 0o7777) === mode && old.uid === uid && old.gid === gid)
+        return false;
       replaceFileSync(file, text, {
         mode,
         owner: { uid, gid },

@@ -86,7 +86,19 @@ const NAMESPACE_FLAGS = [17, 25, 26, 27, 28, 29, 30].map((bit) => 2 ** bit);
  * Any other family would make the kernel load a rarely used module, or, like AF_VSOCK, reach beyond
  * the network namespace. On 32-bit x86, socketcall(2) hides the family from the filter.
  */
-const SOCKET_FAMILIES = { unspecified: 0, unix: 1, inet: 2, inet6: 10, key: 15, netlink: 16, packet: 17, pppox: 24, can: 29, bluetooth: 31, xdp: 44 };
+const SOCKET_FAMILIES = {
+  unspecified: 0,
+  unix: 1,
+  inet: 2,
+  inet6: 10,
+  key: 15,
+  netlink: 16,
+  packet: 17,
+  pppox: 24,
+  can: 29,
+  bluetooth: 31,
+  xdp: 44,
+};
 /** Linux and its 32-bit form, each also with UNAME26, and the query (personality(2)). */
 const PERSONALITIES = [0, 8, 0x2_0000, 0x2_0008, 0xffff_ffff];
 /** A 64-bit machine also runs 32-bit programs. Other machines get their own architecture only. */
@@ -137,7 +149,9 @@ export function seccompOf(capabilities: readonly string[]): object {
       allow(allowed),
       deny(denied),
       ...cloning,
-      ...Object.values(SOCKET_FAMILIES).map((family) => allow(['socket', 'socketpair'], first('EQ', family))),
+      ...Object.values(SOCKET_FAMILIES).map((family) =>
+        allow(['socket', 'socketpair'], first('EQ', family)),
+      ),
       ...PERSONALITIES.map((value) => allow(['personality'], first('EQ', value))),
     ],
   };

@@ -50,9 +50,13 @@ export async function settleContainerBackend(
   // A restored node has no stored choice, and perhaps no records of the containers that still run.
   const isInUse = profile.containers === undefined && (await hasBuiltinContainers(machine));
   if (isInUse && requested === 'engine')
-    logger.warn({ containers: 'builtin', problem: 'containers are still running' }, 'keeping the container backend');
-  const containers = isInUse ? 'builtin' :
-    requested ?? profile.containers ?? (profile.works ? findDefault(dockerHost) : undefined);
+    logger.warn(
+      { containers: 'builtin', problem: 'containers are still running' },
+      'keeping the container backend',
+    );
+  const containers = isInUse
+    ? 'builtin'
+    : (requested ?? profile.containers ?? (profile.works ? findDefault(dockerHost) : undefined));
   if (containers === undefined || containers === profile.containers) return profile;
   const old = profile.containers ?? (isInUse ? 'builtin' : 'engine');
   try {
@@ -72,7 +76,9 @@ export async function settleContainerBackend(
 async function hasBuiltinContainers(machine: InstanceHome): Promise<boolean> {
   if (!detectOci().available) return false;
   const { ContainerCgroups } = await import('../../adapters/oci/container-cgroups.ts');
-  return [machine, taskHomeOf(machine)].some(({ uid }) => new ContainerCgroups(uid).listIds().length > 0);
+  return [machine, taskHomeOf(machine)].some(
+    ({ uid }) => new ContainerCgroups(uid).listIds().length > 0,
+  );
 }
 
 function findDefault(dockerHost: string | undefined): ContainerBackend | undefined {

@@ -38,10 +38,17 @@ export function createContainerRuntime(
     listeningPorts: (pid) => listeners.portsOf(pid),
     endProcesses: (pid) => endProcesses(given.clock, pid),
   };
-  const placeOf = ({ directory, uid }: InstanceHome) => ({ node: uid, directory: join(directory, 'container') });
+  const placeOf = ({ directory, uid }: InstanceHome) => ({
+    node: uid,
+    directory: join(directory, 'container'),
+  });
   const services = home.uid === machine.uid ? undefined : placeOf(machine);
   if (containers === 'engine')
-    return new ContainerRuntime(components, { node: home.uid, dockerHost, servicesNode: services?.node });
+    return new ContainerRuntime(components, {
+      node: home.uid,
+      dockerHost,
+      servicesNode: services?.node,
+    });
   return createOciRuntime(components, {
     ...placeOf(home),
     services,

@@ -59,7 +59,11 @@ export class ContainerNetworks {
   #mayHaveNetworks = true;
 
   /** `listServers` returns the hosts through which the node reaches its orchestrators. */
-  constructor(engine: EngineApi, { node, servicesNode }: { node: string; servicesNode?: string | undefined }, listServers: () => readonly string[] = () => []) {
+  constructor(
+    engine: EngineApi,
+    { node, servicesNode }: { node: string; servicesNode?: string | undefined },
+    listServers: () => readonly string[] = () => [],
+  ) {
     this.#servers = new ServerAddresses(listServers);
     this.#engine = engine;
     this.#networks = new EngineNetworks(engine);
@@ -300,9 +304,9 @@ export class ContainerNetworks {
   /** Finds the engine's network for an entry of a spec (docker/separate-networks). */
   #find(all: readonly EngineNetwork[], scope: string, wanted: NetworkSpec) {
     return this.#owners.flatMap((owner) => {
-    const name = engineNameOf(owner, scope, wanted);
-    const node = wanted.external ? undefined : owner;
-    return all.filter(({ Labels, Name }) => Name === name && Labels?.[NODE_LABEL] === node);
+      const name = engineNameOf(owner, scope, wanted);
+      const node = wanted.external ? undefined : owner;
+      return all.filter(({ Labels, Name }) => Name === name && Labels?.[NODE_LABEL] === node);
     })[0];
   }
 

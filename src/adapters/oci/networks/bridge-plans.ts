@@ -6,7 +6,11 @@
  */
 import { subnetContains, subnetsOverlap } from '../../../core/base/subnets.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { definitionOf, type NetworkSpec, type SubnetSpec } from '../../../core/model/spec/container-networks.ts';
+import {
+  definitionOf,
+  type NetworkSpec,
+  type SubnetSpec,
+} from '../../../core/model/spec/container-networks.ts';
 import {
   chooseMissingSubnets,
   spanOf,
@@ -55,7 +59,11 @@ export function planBridge(
  * routes at each boot. The longest prefix wins, so a narrower route keeps working, and a wider one
  * only loses the subnet, which matters if one of the `needed` addresses is in it.
  */
-export function listObstacles(chosen: SubnetSpec, routes: readonly string[], needed: readonly string[]): string[] {
+export function listObstacles(
+  chosen: SubnetSpec,
+  routes: readonly string[],
+  needed: readonly string[],
+): string[] {
   const { gateway = '', subnet } = withGateway(chosen);
   const inner = routes.filter((route) => subnetContains(subnet, route));
   return [

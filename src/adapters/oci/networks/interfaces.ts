@@ -121,7 +121,10 @@ function guardLoopback(veth: string): void {
   const index = interfaceIndex(veth);
   const add = (type: number, ...body: Buffer[]) =>
     askKernel('route', { what: `filtering ${veth}`, type, mode: 'create', body });
-  const program = LOOPBACK_FILTER.flatMap(([code, value, ifTrue = 0, ifFalse = 0]) => [code | (ifTrue << 16) | (ifFalse << 24), value]);
+  const program = LOOPBACK_FILTER.flatMap(([code, value, ifTrue = 0, ifFalse = 0]) => [
+    code | (ifTrue << 16) | (ifFalse << 24),
+    value,
+  ]);
   const options = nested(
     TCA.options,
     attribute(TCA_BPF.length, Buffer.of(LOOPBACK_FILTER.length, 0)),
@@ -129,8 +132,17 @@ function guardLoopback(veth: string): void {
     attribute(TCA_BPF.flags, words(DIRECT_ACTION)),
   );
   try {
-    add(TC.newQueue, words(0, index, INGRESS.handle, INGRESS.parent, 0), attribute(TCA.kind, 'ingress'));
-    add(TC.newFilter, words(0, index, 0, INGRESS.handle, ALL_PROTOCOLS), attribute(TCA.kind, 'bpf'), options);
+    add(
+      TC.newQueue,
+      words(0, index, INGRESS.handle, INGRESS.parent, 0),
+      attribute(TCA.kind, 'ingress'),
+    );
+    add(
+      TC.newFilter,
+      words(0, index, 0, INGRESS.handle, ALL_PROTOCOLS),
+      attribute(TCA.kind, 'bpf'),
+      options,
+    );
   } catch (error) {
     if (!['ENOENT', 'ENOTSUP', 'EOPNOTSUPP'].includes(systemCode(error))) throw error;
   }

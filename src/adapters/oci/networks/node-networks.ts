@@ -11,7 +11,11 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { NetworkSpec } from '../../../core/model/spec/container-networks.ts';
 import { readNameServers } from '../../../io/name-servers.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { readDeviceRoutes, readLinkAddresses, readNodeRoutes } from '../../shared/networks/node-routes.ts';
+import {
+  readDeviceRoutes,
+  readLinkAddresses,
+  readNodeRoutes,
+} from '../../shared/networks/node-routes.ts';
 import { ServerAddresses } from '../../shared/networks/server-addresses.ts';
 import { bridgeNameOf, listObstacles, planBridge } from './bridge-plans.ts';
 import { readFixedSubnets } from './fixed-subnets.ts';
@@ -198,7 +202,9 @@ export class NodeNetworks {
         this.#removeReplaced(old, network);
       createBridge(bridge);
       // Another node on this machine may have chosen the same subnet at the same time.
-      const others = (await readDeviceRoutes()).filter((route) => route.device !== device && route.device.startsWith(BRIDGE_PREFIX));
+      const others = (await readDeviceRoutes()).filter(
+        (route) => route.device !== device && route.device.startsWith(BRIDGE_PREFIX),
+      );
       if (!others.some(({ address }) => subnetContains(bridge.subnet, address))) {
         this.#bridges.set(device, bridge);
         this.#isSaved = false;
@@ -224,8 +230,12 @@ export class NodeNetworks {
     );
     const [chosen, fixed] = [network.subnets?.[0], readFixedSubnets(this.#directory)];
     if (chosen && fixed.has(place.device)) {
-      const own = (await readLinkAddresses()).filter((address) => !replaceable.some(({ gateway }) => gateway === address));
-      const resolvers = readNameServers().filter((address) => routes.some((route) => subnetContains(route, address)));
+      const own = (await readLinkAddresses()).filter(
+        (address) => !replaceable.some(({ gateway }) => gateway === address),
+      );
+      const resolvers = readNameServers().filter((address) =>
+        routes.some((route) => subnetContains(route, address)),
+      );
       const obstacles = listObstacles(chosen, routes, [...servers, ...own, ...resolvers]);
       return planBridge(place, network, [...obstacles, ...contested]);
     }

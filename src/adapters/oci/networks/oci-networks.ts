@@ -4,15 +4,7 @@
  *  - oci/rules-before-program: A container's firewall rules are set before its program starts.
  */
 import { randomBytes } from 'node:crypto';
-import {
-  fstatSync,
-  linkSync,
-  mkdirSync,
-  openSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { fstatSync, linkSync, mkdirSync, openSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert, must } from '../../../core/base/assert.ts';
 import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';

@@ -38,24 +38,30 @@ export async function updateResolvers(
   const failures = new Map<string, unknown>();
   for (const [address, client] of new Map(members.map((one) => [one.resolver, one]))) {
     if (address === undefined) continue;
-    await updateResolver(home, address, filesOf(client, members)).catch((error: unknown) => failures.set(address, error));
+    await updateResolver(home, address, filesOf(client, members)).catch((error: unknown) =>
+      failures.set(address, error),
+    );
   }
   return failures;
 }
 
-async function updateResolver(home: string, address: string, texts: Readonly<Record<string, string>>): Promise<void> {
-    const folder = join(home, address);
-    // After its start, dnsmasq reads its files without privileges.
-    if (mkdirSync(folder, { recursive: true }))
-      for (const path of [folder, home, dirname(home)]) chmodSync(path, 0o711);
-    const changed = Object.entries(texts).filter(
-      ([name, text]) => readOrEmpty(join(folder, name)) !== text,
-    );
-    for (const [name, text] of changed) replaceFileSync(join(folder, name), text, { mode: 0o644 });
-    if (signalResolver(folder, changed.length > 0 ? 'SIGHUP' : 0)) return;
-    const files = [`--addn-hosts=${folder}/hosts`, `--servers-file=${folder}/servers`];
-    const own = [`--listen-address=${address}`, `--pid-file=${folder}/pid`];
-    await run('dnsmasq', [...OPTIONS, ...files, ...own]);
+async function updateResolver(
+  home: string,
+  address: string,
+  texts: Readonly<Record<string, string>>,
+): Promise<void> {
+  const folder = join(home, address);
+  // After its start, dnsmasq reads its files without privileges.
+  if (mkdirSync(folder, { recursive: true }))
+    for (const path of [folder, home, dirname(home)]) chmodSync(path, 0o711);
+  const changed = Object.entries(texts).filter(
+    ([name, text]) => readOrEmpty(join(folder, name)) !== text,
+  );
+  for (const [name, text] of changed) replaceFileSync(join(folder, name), text, { mode: 0o644 });
+  if (signalResolver(folder, changed.length > 0 ? 'SIGHUP' : 0)) return;
+  const files = [`--addn-hosts=${folder}/hosts`, `--servers-file=${folder}/servers`];
+  const own = [`--listen-address=${address}`, `--pid-file=${folder}/pid`];
+  await run('dnsmasq', [...OPTIONS, ...files, ...own]);
 }
 
 export function stopUnusedResolvers(home: string, members: readonly AttachedMember[]): void {

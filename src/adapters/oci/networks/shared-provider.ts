@@ -7,12 +7,23 @@ const TASK_PREFIX = 'task@';
 
 const opened = new Map<string, { networks: OciNetworks; users: Set<NetworkProvider> }>();
 
-export function openNetworks(components: ConstructorParameters<typeof OciNetworks>[0], init: OciNetworksInit, isForTasks: boolean): NetworkProvider {
-  const { networks, users } = opened.get(init.node) ?? { networks: new OciNetworks(components, init), users: new Set<NetworkProvider>() };
+export function openNetworks(
+  components: ConstructorParameters<typeof OciNetworks>[0],
+  init: OciNetworksInit,
+  isForTasks: boolean,
+): NetworkProvider {
+  const { networks, users } = opened.get(init.node) ?? {
+    networks: new OciNetworks(components, init),
+    users: new Set<NetworkProvider>(),
+  };
   const prefix = isForTasks ? TASK_PREFIX : '';
   const isOwn = (id: string) => id.startsWith(TASK_PREFIX) === isForTasks;
   const provider: NetworkProvider = {
-    restore: (ids) => networks.restore(ids.map((id) => prefix + id), isOwn),
+    restore: (ids) =>
+      networks.restore(
+        ids.map((id) => prefix + id),
+        isOwn,
+      ),
     stage: (request) => networks.stage(request),
     attach: (request, hostname) => {
       const assignment = { ...request.assignment, id: prefix + request.assignment.id };
@@ -20,7 +31,11 @@ export function openNetworks(components: ConstructorParameters<typeof OciNetwork
     },
     detach: (id) => networks.detach(prefix + id),
     removeFiles: (id) => networks.removeFiles(prefix + id),
-    listOrphans: () => networks.listOrphans().filter(isOwn).map((id) => id.slice(prefix.length)),
+    listOrphans: () =>
+      networks
+        .listOrphans()
+        .filter(isOwn)
+        .map((id) => id.slice(prefix.length)),
     hostAddress: () => networks.hostAddress(),
     networkClient: (id) => networks.networkClient(prefix + id),
     close: async () => {
