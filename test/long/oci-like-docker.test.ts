@@ -26,8 +26,8 @@ const VIEWS = [
 ];
 /** Stricter than in Docker 20.10: the root is nodev, more is masked, and the console is denied. */
 const STRICTER = /^\/(proc\/interrupts|sys\/devices\/\S+)? |^c 5:1 /;
-/** On x86-64: obsolete calls, io_uring, and AF_VSOCK. Docker has since blocked the last two. */
-const ONLY_DOCKER = /^((212|214|215|425|426|427)\(0\)|41\(40\))$/;
+/** On x86-64: obsolete calls, io_uring, which Docker has since blocked, and rare sockets. */
+const ONLY_DOCKER = /^((212|214|215|425|426|427)\(0\)|41\((?!(1|2|10|16|17)\))\d+\))$/;
 /** name_to_handle_at, memory protection keys, and what Linux 6.5 to 6.10 have added. */
 const NEWER_THAN_DOCKER = /^(303|329|330|331|45[1-6]|462)\(0\)$/;
 
@@ -78,6 +78,8 @@ inOwnNetwork('containers without an engine are like those of Docker', import.met
     const [expected, found] = [await observe(docker, fields), await observe(own, fields)];
     expect.soft(found.view).toEqual(expected.view);
     expect(found.calls.length).toBeGreaterThan(300);
+    if (!('securityOptions' in fields))
+      for (const family of [21, 30, 38, 40]) expect(found.calls).not.toContain(`41(${family})`);
     const extra = (one: string[], other: string[], known: RegExp) =>
       one.filter((call) => !other.includes(call) && !known.test(call));
     expect.soft(extra(found.calls, expected.calls, NEWER_THAN_DOCKER)).toEqual([]);
