@@ -170,6 +170,7 @@ inOwnNetwork('the networks of daemonless containers', 'test/long/oci-networks.te
     testNames();
   });
   describe('over time', { timeout: 120_000 }, testRecovery);
+  describe('faults', { timeout: 120_000 }, testFaults);
   describe('modes', { timeout: 120_000 }, testModes);
 });
 
@@ -403,5 +404,54 @@ function testModes(): void {
     expect(networks.listOrphans()).toEqual([]);
     await start('vpn', APP);
     expect(networks.listOrphans()).toEqual(['side-1']);
+  });
+}
+
+function testFaults(): void {
+  test("the owner's iptables rules restrict outbound connections", async () => {
+    await box.sh(`iptables -F; iptables -A FORWARD -d ${LAN} -j DROP; iptables -A FORWARD -j DROP`);
+    const a = await start('a', web());
+    const responses = [await a.dial(LAN), await a.dial(FAR), await lan.dial(BOX, 8080)];
+    await box.sh('iptables -F');
+    expect(responses).toEqual(['unreachable', 'far 10.60.0.1', `a ${LAN}`]);
+  });
+
+  test('a fixed subnet survives a reboot, unless it would cut the node off', async () => {
+    const reboot = async () => {
+      await networks.restore([]);
+      await networks.close();
+      networks = open();
+    };
+    const fixed = { networks: [{ name: 'app', subnets: [{ subnet: '172.27.0.0/16' }] }] };
+    const { address } = await start('a', fixed);
+    await reboot();
+    await start('plain');
+    expect((await start('a', fixed)).address).toBe(address);
+    for (const modem of ['172.20.0.9/12', '172.27.9.9/30', '172.27.9.9/12', '172.27.9.9/16']) {
+      await reboot();
+      await box.sh(`ip address add ${modem} dev far`);
+      const outcome = await start('a', fixed).then((a) => a.dial(LAN), String);
+      await box.sh(`ip address delete ${modem} dev far`);
+      expect(outcome, modem).toContain(modem.includes('9.9/1') ? 'overlaps' : `lan ${BOX}`);
+    }
+  });
+
+  test('a name server that cannot start affects only its own containers', async () => {
+    await start('a', { ...APP, ...web() });
+    await box.sh(`cd /run/tendril-networks/${node}/127.*; pid=$(cat pid); rm hosts; mkdir hosts
+      kill -9 $pid; ${DELETE_BRIDGE}`);
+    expect(await (await start('b')).dig('example.org')).toBe('192.0.2.1');
+    await expect(start('c', APP)).rejects.toThrow('cannot set up its network');
+    await eventually(() => lan.dial(BOX, 8080), 'a');
+  });
+
+  test("the machine's loopback stays closed after a flush while Tendril is stopped", async () => {
+    const a = await start('a');
+    await networks.close();
+    await box.sh('nft flush ruleset');
+    await a.sh('sysctl net.ipv4.conf.eth0.route_localnet=1; ip address flush dev lo');
+    const responses = [await a.dial(BOX), await a.dial('127.0.0.1')];
+    networks = open();
+    expect(responses).toEqual([`box ${a.address}`, 'unreachable']);
   });
 }

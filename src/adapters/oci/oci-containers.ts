@@ -31,6 +31,7 @@ import { readOrNull, readStat, signalProcess } from '../shared/linux/proc.ts';
 import { removeFolder } from '../shared/linux/remove-folder.ts';
 import { type ExitWaiter, hasEnded, KILL_BOUND_MS } from '../shared/supervisor/exit-waiter.ts';
 import type { NativeInstance } from '../shared/supervisor/instance.ts';
+import { copyRecord } from '../shared/supervisor/record.ts';
 import { type InstanceRun, isAlive, type ProcessScope } from '../shared/supervisor/run.ts';
 import { ContainerCgroups } from './container-cgroups.ts';
 import { ContainerFolders } from './container-folders.ts';
@@ -41,13 +42,11 @@ import { LayerStore } from './layers/layer-store.ts';
 import { startMonitor } from './monitor.ts';
 import { exitFileOf } from './monitor-exit.ts';
 import type { NetworkProvider } from './networks/network-provider.ts';
-import { OciNetworks } from './networks/oci-networks.ts';
+import { openNetworks } from './networks/shared-provider.ts';
 import { OciCommands } from './oci-commands.ts';
 import type { OciRuntimeComponents, OciRuntimeInit } from './oci-runtime.ts';
 import { writeFiles } from './root-files.ts';
-
-/** How long a container that has lost the network of its owner may take to exit. */
-const ORPHAN_GRACE_MS = 2_000;
+import { ShutdownUnit } from './shutdown-unit.ts';
 
 export interface OciContainersComponents extends OciRuntimeComponents {
   readonly instances: ReadonlyMap<string, NativeInstance>;
@@ -69,6 +68,7 @@ export class OciContainers {
   readonly #commands: OciCommands;
   readonly #imageVolumes: ImageVolumes;
   readonly #layers: LayerStore;
+  readonly #shutdownUnit: ShutdownUnit;
   readonly #health = new Map<string, HealthWatch>();
   readonly #turns = new SerialQueue();
   /** More OCI runtimes at once would only take memory. */
@@ -81,11 +81,14 @@ export class OciContainers {
     this.#cgroups = new ContainerCgroups(init.node);
     this.#commands = new OciCommands(clock);
     this.#imageVolumes = new ImageVolumes({ clock, hasContainer: async (id) => instances.has(id) });
+    this.#shutdownUnit = new ShutdownUnit(init.node);
     this.#layers = new LayerStore(init.layers);
-    this.networks = new OciNetworks(components, {
-      node: init.node,
-      directory: `${init.directory}-networks`,
-    });
+    const { directory, node } = init.services ?? init;
+    this.networks = openNetworks(
+      components,
+      { node, directory: `${directory}-networks` },
+      init.services !== undefined,
+    );
     this.preparer = new ContainerPreparer({
       cgroups: this.#cgroups,
       imageVolumes: this.#imageVolumes,
@@ -100,9 +103,10 @@ export class OciContainers {
       const state = this.#foldersOf(id).readState();
       this.#imageVolumes.adopt(id, state?.imageVolumes);
       if (living.has(id)) this.#watchHealth(id);
-      // A process that cannot be killed blocks only the next start of its own instance.
+      // A process that cannot be killed blocks only the starts and stops of its own instance.
       else await this.#kill(id).catch(() => undefined);
     }
+    if (living.size > 0) await this.#shutdownUnit.install().catch(() => undefined);
     await this.networks.restore([...living]);
     this.#interruptOrphans();
   }
@@ -115,6 +119,13 @@ export class OciContainers {
     try {
       mkdirSync(instance.folders.own, { recursive: true, mode: 0o700 });
       const { endpoints, spec, state } = await this.preparer.prepare(request, folders);
+      await this.#shutdownUnit
+        .install()
+        .catch(() =>
+          request.onWarning?.(
+            'systemd-run failed, so a shutdown of the machine will ignore stopGrace',
+          ),
+        );
       await log.beginRun();
       rmSync(exitFileOf(instance), { force: true });
       instance.note = request.note;
@@ -127,6 +138,7 @@ export class OciContainers {
           bundle: folders.bundle,
           exitFile: exitFileOf(instance),
           stopSignal: state.stopSignal,
+          graceMs: spec.stopGrace,
           input: spec.tty ? 'terminal' : spec.stdinOpen ? 'open' : 'closed',
           onStarted: (monitor) => onSpawned(instance, monitor, scope, endpoints),
         }),
@@ -135,6 +147,7 @@ export class OciContainers {
       await this.end(id);
       throw fileFailure(error, `cannot start ${id}`);
     }
+    copyRecord(instance.folders.own, folders.bundle);
     this.#watchHealth(id);
     this.#interruptOrphans();
   }
@@ -160,8 +173,13 @@ export class OciContainers {
     await unmountSubpaths(folders.name);
     await folders.unmount();
     await this.#imageVolumes.release(id);
+    this.networks.removeFiles(id);
     await removeFolder(own);
     void this.#layers.removeUnused();
+  }
+
+  bundleOf(id: string): string {
+    return this.#foldersOf(id).bundle;
   }
 
   closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]> {
@@ -225,6 +243,7 @@ export class OciContainers {
     await this.#commands.close();
     await this.networks.close();
     if (this.#cgroups.listIds().length > 0) return;
+    await this.#shutdownUnit.remove();
     this.#cgroups.removeParents();
     removeFolders(memoryFolders('containers'), this.#init.node, () => true);
   }
@@ -246,15 +265,10 @@ export class OciContainers {
 
   /** Their exits count as interruptions, so the agent starts them again in the new network. */
   #interruptOrphans(): void {
-    const { instances, waiter } = this.#components;
+    const { instances } = this.#components;
     for (const id of this.networks.listOrphans()) {
       const run = instances.get(id)?.run;
-      if (!run || run.stopRequested || !isAlive(run)) continue;
-      signalProcess(run.pid, 'SIGTERM');
-      waiter
-        .until(ORPHAN_GRACE_MS, () => hasEnded(run))
-        .then((hasExited) => hasExited || this.#signal(id, 'SIGKILL'))
-        .catch(() => undefined); // tendril is exiting, and `restore` finds the orphan again
+      if (run && !run.stopRequested && isAlive(run)) signalProcess(run.pid, 'SIGTERM');
     }
   }
 

@@ -35,6 +35,8 @@ export interface OciRuntimeInit {
   readonly directory: string;
   /** The directory of the `LayerStore`. */
   readonly layers: string;
+  /** For the runtime of tasks: the runtime of the node's services, whose networks it shares. */
+  readonly services?: Pick<OciRuntimeInit, 'directory' | 'node'> | undefined;
 }
 
 export function createOciRuntime(components: OciRuntimeComponents, init: OciRuntimeInit): Runtime {
@@ -132,6 +134,14 @@ class OciRuntime extends Supervisor implements Runtime {
 
   protected async killAll({ id }: NativeInstance, run: InstanceRun) {
     return (await this.#load()).end(id, run);
+  }
+
+  protected override async killRemains({ id }: NativeInstance) {
+    return (await this.#load()).end(id);
+  }
+
+  protected override async findRecordCopy({ id }: NativeInstance) {
+    return (await this.#load()).bundleOf(id);
   }
 
   protected explainEnd(instance: NativeInstance, run: InstanceRun, end: LeaderEnd) {

@@ -11,9 +11,14 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { NetworkSpec } from '../../../core/model/spec/container-networks.ts';
 import { readNameServers } from '../../../io/name-servers.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { readDeviceRoutes, readNodeRoutes } from '../../shared/networks/node-routes.ts';
+import {
+  readDeviceRoutes,
+  readLinkAddresses,
+  readNodeRoutes,
+} from '../../shared/networks/node-routes.ts';
 import { ServerAddresses } from '../../shared/networks/server-addresses.ts';
-import { bridgeNameOf, planBridge } from './bridge-plans.ts';
+import { bridgeNameOf, listObstacles, planBridge } from './bridge-plans.ts';
+import { readFixedSubnets } from './fixed-subnets.ts';
 import { createBridge, deleteInterface, interfaceIndex, plugIn, unplug } from './interfaces.ts';
 import { namespacePath, reopenNamespaces } from './namespaces.ts';
 import { NetworkFirewall } from './network-firewall.ts';
@@ -23,7 +28,8 @@ import {
   readRecords,
   writeRecords,
 } from './network-records.ts';
-import { stopUnusedResolvers, updateResolvers } from './resolvers.ts';
+import { BRIDGE_PREFIX } from './network-ruleset.ts';
+import { type ResolverFailures, stopUnusedResolvers, updateResolvers } from './resolvers.ts';
 
 const HOME = '/run/tendril-networks';
 /** A check spawns no program unless something has changed. */
@@ -49,6 +55,8 @@ export class NodeNetworks {
   readonly #components: NodeNetworksComponents;
   readonly #node: string;
   readonly #folder: string;
+  /** Has a folder for each instance, and outlasts a boot. */
+  readonly #directory: string;
   readonly #firewall: NetworkFirewall;
   readonly #servers: ServerAddresses;
   readonly #bridges = new Map<string, BridgeRecord>();
@@ -58,12 +66,14 @@ export class NodeNetworks {
   /** The next write, which has not begun yet. */
   #nextWrite: Promise<void> | null = null;
   #isSaved = true;
+  #resolverFailures: ResolverFailures = new Map();
   #cancelCheck: (() => void) | null = null;
   #checks = 0;
   #isClosed = false;
 
   /** Adopts what an earlier run of this program has set up, as far as it still exists. */
-  constructor(components: NodeNetworksComponents, node: string) {
+  constructor(components: NodeNetworksComponents, node: string, directory: string) {
+    this.#directory = directory;
     this.#components = components;
     this.#node = node;
     this.#folder = join(HOME, node);
@@ -150,6 +160,11 @@ export class NodeNetworks {
     return this.#nextWrite;
   }
 
+  /** Throws if the last write could not start the member's own name server. */
+  requireResolver({ resolver = '' }: AttachedMember): void {
+    if (this.#resolverFailures.has(resolver)) throw this.#resolverFailures.get(resolver);
+  }
+
   /** A node without containers leaves nothing behind. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
@@ -170,9 +185,9 @@ export class NodeNetworks {
     const steps = [
       this.#firewall.write({ bridges, members }),
       updateResolvers(this.#folder, members),
-    ];
+    ] as const;
     await Promise.allSettled(steps);
-    await Promise.all(steps);
+    [, this.#resolverFailures] = await Promise.all(steps);
   }
 
   async #provide(scope: string, network: NetworkSpec): Promise<BridgeRecord> {
@@ -187,7 +202,9 @@ export class NodeNetworks {
         this.#removeReplaced(old, network);
       createBridge(bridge);
       // Another node on this machine may have chosen the same subnet at the same time.
-      const others = (await readDeviceRoutes()).filter((route) => route.device !== device);
+      const others = (await readDeviceRoutes()).filter(
+        (route) => route.device !== device && route.device.startsWith(BRIDGE_PREFIX),
+      );
       if (!others.some(({ address }) => subnetContains(bridge.subnet, address))) {
         this.#bridges.set(device, bridge);
         this.#isSaved = false;
@@ -202,7 +219,7 @@ export class NodeNetworks {
     network: NetworkSpec,
     contested: readonly string[] = [],
   ): Promise<BridgeRecord> {
-    const servers = await this.#servers.listUnrouted();
+    const servers = await this.#servers.list();
     // The machine's name server may be a container with a fixed address.
     if (!network.subnets?.length) servers.push(...readNameServers());
     const replaceable = (network.subnets?.length ? this.bridges : []).filter(
@@ -211,6 +228,18 @@ export class NodeNetworks {
     const routes = (await readNodeRoutes()).filter(
       (route) => !replaceable.some(({ subnet }) => subnetContains(subnet, route)),
     );
+    const [chosen, fixed] = [network.subnets?.[0], readFixedSubnets(this.#directory)];
+    if (chosen && fixed.has(place.device)) {
+      const own = (await readLinkAddresses()).filter(
+        (address) => !replaceable.some(({ gateway }) => gateway === address),
+      );
+      const resolvers = readNameServers().filter((address) =>
+        routes.some((route) => subnetContains(route, address)),
+      );
+      const obstacles = listObstacles(chosen, routes, [...servers, ...own, ...resolvers]);
+      return planBridge(place, network, [...obstacles, ...contested]);
+    }
+    if (!chosen) routes.push(...fixed.values());
     return planBridge(place, network, [...routes, ...servers.filter(isAddress), ...contested]);
   }
 
