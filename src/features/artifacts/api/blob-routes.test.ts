@@ -15,13 +15,20 @@ import { ProgramObjects } from '../../../core/access/program-objects.ts';
 import type { ChildKind } from '../../../core/model/messages/membership.ts';
 import { BlobCache } from '../node/blob-cache.ts';
 import { MemoryBlobStore } from '../node/blob-store/memory-blob-store.ts';
+import { deltaModules } from '../node/deltas/delta-modules.ts';
 
 let rig: ApiRig;
 /** What the certificate of a child says. */
 let kind: ChildKind;
 beforeEach(async () => {
   const store = new MemoryBlobStore(systemClock);
-  const cache = new BlobCache({ clock: systemClock, store, sources: () => [], used: () => [] });
+  const cache = new BlobCache({
+    clock: systemClock,
+    store,
+    deltas: deltaModules,
+    sources: () => [],
+    used: () => [],
+  });
   const refuse = () => Promise.reject(new Error('no child joins in this test'));
   const fingerprints = { publicKeyFingerprint: 'k', certificateFingerprint: 'c' };
   const peerOf = () => ({ name: 'child', kind, ...fingerprints });

@@ -23,6 +23,7 @@ import {
   type ObtainOptions,
 } from './blob-cache.ts';
 import { FileBlobStore } from './blob-store/blob-store.ts';
+import { deltaModules } from './deltas/delta-modules.ts';
 import { KnownPackages } from './known-packages.ts';
 
 /** The parent as a source of blobs. */
@@ -56,7 +57,12 @@ export class ArtifactFiles implements ArtifactPlacer {
     this.#store = new FileBlobStore(join(directory, 'blobs'));
     this.packages = new KnownPackages(join(directory, 'known-packages'));
     const packages = () => this.packages.hashes;
-    this.cache = new BlobCache({ ...components, packages, store: this.#store });
+    this.cache = new BlobCache({
+      ...components,
+      packages,
+      deltas: deltaModules,
+      store: this.#store,
+    });
   }
 
   async place(

@@ -11,6 +11,7 @@
 
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
+import { must } from '../../../core/base/assert.ts';
 import { ClockHistory } from '../../../core/base/clock-history.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
@@ -33,6 +34,7 @@ import { remember } from '../core/remember.ts';
 import type { BlobDraft, BlobStore } from '../ports/blob-store.ts';
 import { BlobFetch } from './blob-fetch.ts';
 import { DELTA_BYTES_MIN, DeltaBases } from './delta-bases.ts';
+import type { deltaModules } from './deltas/delta-modules.ts';
 import type { DeltaReceiver } from './deltas/delta-receiver.ts';
 import type { DeltaSender } from './deltas/delta-sender.ts';
 
@@ -57,6 +59,8 @@ export interface ObtainOptions {
 export interface BlobCacheComponents {
   readonly clock: Clock;
   readonly store: BlobStore;
+  /** Required for `readDelta`, and for sources that have deltas. */
+  readonly deltas?: typeof deltaModules;
   /** Where a missing blob may be, the nearest first. */
   readonly sources: (blob: BlobReference) => readonly BlobSource[];
   /** Returns the blobs that must not be removed (artifacts/keep-used-blobs). */
@@ -210,8 +214,8 @@ export class BlobCache {
     const { clock, store } = this.#components;
     const fetch = await this.#fetch(blob, () => [...delta.bases, ...this.#listBases(blob)]);
     await fetch?.untilStarted(from);
-    this.#sender ??= import('./deltas/delta-sender.ts').then(
-      ({ DeltaSender }) =>
+    this.#sender ??= this.#deltas.loadSender().then(
+      (DeltaSender) =>
         new DeltaSender({
           clock,
           store,
@@ -250,6 +254,10 @@ export class BlobCache {
   /** Frees space for data that is written beside the blobs. Rejects with `disk_full`. */
   freeUpSpace(bytes: number): Promise<void> {
     return this.#spaceChecks.run(() => this.#freeUpSpace(bytes, 0));
+  }
+
+  get #deltas(): typeof deltaModules {
+    return must(this.#components.deltas, 'the modules for deltas');
   }
 
   #otherVersionsOf(blob: BlobReference): readonly BlobReference[] {
@@ -363,7 +371,7 @@ export class BlobCache {
     let receiver: DeltaReceiver | null = null;
     if (hasDeltas && (verify || (listBases && blob.bytes >= DELTA_BYTES_MIN))) {
       const bases = await this.#bases.selectStored(blob, listBases?.() ?? []);
-      const { DeltaReceiver } = await import('./deltas/delta-receiver.ts');
+      const DeltaReceiver = await this.#deltas.loadReceiver();
       receiver = new DeltaReceiver(
         {
           store,

@@ -17,6 +17,7 @@ import { artifactLimits } from '../../core/limits.ts';
 import { BlobCache, type BlobSource } from '../blob-cache.ts';
 import { FileBlobStore } from '../blob-store/blob-store.ts';
 import { applyPatch } from './apply-patch.ts';
+import { deltaModules } from './delta-modules.ts';
 import { DICTIONARY_BYTES, encodeLength, RECORDS, SEGMENT_BYTES } from './format.ts';
 import { readUpTo } from './ranges.ts';
 import { extractTimes, restoreTimes } from './tar-times.ts';
@@ -66,7 +67,7 @@ class Box {
     const frugal = isFrugal && { blobCacheBytes: 0, blobKeptMs: Number.NEGATIVE_INFINITY };
     const { clock, store } = this;
     this.cache = new BlobCache(
-      { clock, store, sources, used: () => this.used },
+      { clock, store, sources, deltas: deltaModules, used: () => this.used },
       { ...artifactLimits, blockBytes: 1, ...frugal },
     );
     return this.cache;
