@@ -1,5 +1,5 @@
 /** Hostile images, crashes, health checks and copies, for containers without an engine. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import {
   mkdirSync,
   mkdtempSync,
@@ -13,9 +13,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { ContainerCgroups } from '../../src/adapters/oci/container-cgroups.ts';
 import { ContainerFolders } from '../../src/adapters/oci/container-folders.ts';
 import { startMonitor } from '../../src/adapters/oci/monitor.ts';
-import { isEnded, readStat } from '../../src/adapters/shared/linux/proc.ts';
+import { isEnded, readOrNull, readStat } from '../../src/adapters/shared/linux/proc.ts';
 import { LogFile } from '../../src/adapters/shared/supervisor/logs/log-file.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { must } from '../../src/core/base/assert.ts';
@@ -241,6 +242,84 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     ).toBe('19');
   });
 
+  test('an interrupted container is killed after its stopGrace', async () => {
+    const script = 'trap "sleep 3; echo saved" TERM; echo ready; while :; do sleep 9 & wait; done';
+    await start('a-1', { ...sh(script), stopGrace: '6s' });
+    await node.linesUntil('a-1', () => true);
+    process.kill((await processesOf('a-1')).monitor, 'SIGTERM');
+    await until('it has exited', () => node.exitsOf('a-1').length > 0, 20_000);
+    expect(await node.lines('a-1')).toEqual(['ready', 'saved']);
+  });
+
+  test.each([
+    ['true', ['/dev']],
+    ['true', ['/proc']],
+    ['true', ['/sys']],
+    ['ln -s /dev v', ['/v']],
+    ['mkdir v; ln -s /dev/pts v/in', ['/v', '/v/in']],
+    ['mkdir v; ln -s v dev', ['/v']],
+  ])('oci/kernel-mounts-stay: %s, with volumes at %j', async (script, paths) => {
+    const Volumes = Object.fromEntries(paths.map((path) => [path, {}]));
+    await expect(start('a-1', await withImage(script, { Volumes }))).rejects.toThrow(
+      /would replace|link in the image/,
+    );
+  });
+
+  test('a container is adopted although its record cannot be read', async () => {
+    await start('a-1', BASE);
+    const before = await processesOf('a-1');
+    await node.restart(async () => {
+      // Reading the start of a process's memory fails with EIO.
+      execFileSync('ln', ['-sf', '/proc/self/mem', join(folderOf('a-1'), 'instance.json')]);
+    });
+    expect(await processesOf('a-1')).toEqual(before);
+  });
+
+  test('a stop is not confirmed while processes of an exited container remain', async () => {
+    await start('a-1', BASE);
+    await node.runtime.stop('a-1', 0);
+    const groups = new ContainerCgroups(node.uid).foldersOf('a-1');
+    const group = must(
+      groups.find((one) => !one.includes('cpuset')),
+      'a control group',
+    );
+    const { pid = 0 } = spawn('sleep', ['100']);
+    mkdirSync(group, { recursive: true });
+    writeFileSync(join(group, 'cgroup.procs'), `${pid}`);
+    await node.runtime.stop('a-1', 0);
+    expect(readOrNull(join(group, 'cgroup.procs'))).toBeNull();
+  });
+
+  test('a container starts again after a reboot with a full disk', async () => {
+    const host = (script: string) =>
+      execFileSync('sh', ['-ec', script, directory], { stdio: 'pipe' });
+    await node.restart(async () => {
+      host('truncate -s 16M "$0/disk"; mkfs.ext4 -q -m 0 "$0/disk"; mount "$0/disk" "$0"');
+    });
+    try {
+      const spec = { ...BASE, files: [{ path: '/settings', text: 'text' }] };
+      await start('a-1', spec);
+      await node.runtime.stop('a-1', 0);
+      await node.restart(async () => {
+        await new ContainerFolders(node.uid, folderOf('a-1')).unmount();
+        host(
+          'cd "$0"; rm container/a-1/exit; for n in 1 2 3; do sync -f .; dd if=/dev/zero of=$n bs=1k || :; done',
+        );
+      });
+      const run = await start('a-1', spec);
+      expect(await run('grep -o " / overlay r." /proc/mounts; cat /settings')).toContain('rw text');
+      await expect(start('a-2', spec)).rejects.toMatchObject({ code: 'disk_full' });
+    } finally {
+      await node.runtime.remove('a-1');
+      host('umount --lazy "$0"');
+    }
+  });
+
+  test('the number of processes is limited by default', async () => {
+    const run = await start('a-1', BASE);
+    expect(await run('cd /sys/fs/cgroup; cat pids.max pids/pids.max 2>&-')).toMatch(/^\d+$/);
+  });
+
   test('oci/no-unrecorded-container', async () => {
     await start('a-1', {
       ...BASE,
@@ -259,6 +338,7 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
       runtime: folders.runtimeOf(folders.requireState()),
       exitFile: join(directory, 'exit'),
       stopSignal: 15,
+      graceMs: 0,
       input: 'closed',
       log: new LogFile(directory, 1_000),
       onStarted: (monitor) => monitor.stdio[3]?.destroy(), // as if tendril had crashed

@@ -4,16 +4,7 @@
  *  - oci/rules-before-program: A container's firewall rules are set before its program starts.
  */
 import { randomBytes } from 'node:crypto';
-import {
-  chmodSync,
-  fstatSync,
-  linkSync,
-  mkdirSync,
-  openSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { fstatSync, linkSync, mkdirSync, openSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert, must } from '../../../core/base/assert.ts';
 import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';
@@ -25,6 +16,7 @@ import {
   joinedNetworksOf,
   type NetworkSpec,
 } from '../../../core/model/spec/container-networks.ts';
+import { replaceOrOverwriteSync } from '../../../io/replace-file.ts';
 import { systemCode } from '../../../io/system-code.ts';
 import { type ContainerClient, NO_ADDRESS } from '../../../ports/network-rules.ts';
 import type { StageRequest, StartRequest } from '../../../ports/runtime.ts';
@@ -42,6 +34,7 @@ import {
 } from '../../shared/networks/network-members.ts';
 import { run } from '../../shared/networks/network-programs.ts';
 import { chooseAddress, DEFAULT_NETWORK } from './bridge-plans.ts';
+import { writeFixedSubnets } from './fixed-subnets.ts';
 import { connectNamespace } from './interfaces.ts';
 import { hostsTextOf, resolverTextOf } from './name-files.ts';
 import { createNamespace, inNamespace, namespacePath, setParameter } from './namespaces.ts';
@@ -75,14 +68,15 @@ export class OciNetworks implements NetworkProvider {
 
   constructor(components: Omit<NodeNetworksComponents, 'onCheck'>, init: OciNetworksInit) {
     const onCheck = () => this.#followMachine();
-    this.#networks = new NodeNetworks({ ...components, onCheck }, init.node);
+    this.#networks = new NodeNetworks({ ...components, onCheck }, init.node, init.directory);
     this.#directory = init.directory;
   }
 
-  async restore(runningIds: readonly string[]): Promise<void> {
+  async restore(runningIds: readonly string[], isOwn = (_id: string) => true): Promise<void> {
     for (const { id, links, ports, service } of this.#networks.members) {
       for (const { address } of links) this.#lastUsers.set(address, service);
-      if (!runningIds.includes(id)) this.#remove(id);
+      if (!isOwn(id)) continue;
+      if (!runningIds.includes(id)) this.#networks.remove(id);
       for (const port of runningIds.includes(id) ? ports : []) {
         const release = await holdPort(port).catch(() => undefined);
         if (release) this.#networks.find(id)?.releases.push(release);
@@ -115,7 +109,7 @@ export class OciNetworks implements NetworkProvider {
     );
     const releases: LiveMember['releases'] = [];
     try {
-      this.#remove(id);
+      this.#networks.remove(id);
       for (const port of record.ports) releases.push(await holdPort(port));
       const member =
         spec.networkOf === undefined
@@ -136,7 +130,11 @@ export class OciNetworks implements NetworkProvider {
 
   async detach(id: string): Promise<void> {
     // The container is unplugged by now, and the next check repeats a failed write.
-    if (this.#remove(id)) await this.#networks.write().catch(() => undefined);
+    if (this.#networks.remove(id)) await this.#networks.write().catch(() => undefined);
+  }
+
+  removeFiles(id: string): void {
+    rmSync(join(this.#directory, id), { recursive: true, force: true });
   }
 
   listOrphans(): readonly string[] {
@@ -166,12 +164,6 @@ export class OciNetworks implements NetworkProvider {
     return this.#networks.close();
   }
 
-  #remove(id: string): boolean {
-    const wasAttached = this.#networks.remove(id);
-    rmSync(join(this.#directory, id), { recursive: true, force: true });
-    return wasAttached;
-  }
-
   async #create(
     request: StartRequest,
     spec: ContainerSpec,
@@ -194,6 +186,8 @@ export class OciNetworks implements NetworkProvider {
       if (namespace !== undefined) configureNamespace(namespace, record, spec);
       const resolver = resolverTextOf(record, readOrEmpty('/etc/resolv.conf'));
       this.#writeFiles(record.id, hostsTextOf(record, spec, hosts), resolver);
+      const fixed = bridges.filter((_, at) => wanted[at]?.subnets?.length);
+      writeFixedSubnets(join(this.#directory, record.id), fixed);
       return member;
     });
   }
@@ -244,7 +238,8 @@ export class OciNetworks implements NetworkProvider {
     this.#networks.add(member);
     // The files are shared, because a VPN client writes its name server to them.
     const [from, to] = [this.#filesOf(newest.id), this.#filesOf(own.id)];
-    mkdirSync(join(this.#directory, own.id), { mode: 0o700 });
+    mkdirSync(join(this.#directory, own.id), { recursive: true, mode: 0o700 });
+    for (const file of Object.values(to)) rmSync(file, { force: true });
     linkSync(from.hostsFile, to.hostsFile);
     linkSync(from.resolverFile, to.resolverFile);
     return member;
@@ -264,6 +259,7 @@ export class OciNetworks implements NetworkProvider {
         bridges[0]?.name &&
         inNamespace(namespace, () => run('nft', ['-f', '-'], EMBEDDED_RESOLVER_RULES)),
     ]);
+    this.#networks.requireResolver(record);
     const filter = {
       bridges: bridges.map(({ device }) => device),
       subnets: bridges.map(({ gateway, subnet }) => ({ gateway, subnet })),
@@ -285,9 +281,8 @@ export class OciNetworks implements NetworkProvider {
   #writeFiles(id: string, hosts: string, resolver: string): void {
     const { hostsFile, resolverFile } = this.#filesOf(id);
     mkdirSync(join(this.#directory, id), { recursive: true, mode: 0o700 });
-    writeFileSync(hostsFile, hosts);
-    writeFileSync(resolverFile, resolver);
-    for (const file of [hostsFile, resolverFile]) chmodSync(file, 0o644);
+    replaceOrOverwriteSync(hostsFile, hosts, { mode: 0o644 });
+    replaceOrOverwriteSync(resolverFile, resolver, { mode: 0o644 });
   }
 
   /** Passes a change of the machine's resolv.conf to the containers that have not edited theirs. */
@@ -348,7 +343,8 @@ function isDomainName(name: string): boolean {
 function networkFailure(error: unknown): CodedError {
   if (error instanceof CodedError) return error;
   const problem = `cannot set up its network: ${describeProblem(error)}`;
-  return new CodedError('runtime_failed', problem, [], error);
+  const isFull = ['ENOSPC', 'EDQUOT'].includes(systemCode(error));
+  return new CodedError(isFull ? 'disk_full' : 'runtime_failed', problem, [], error);
 }
 
 function describeProblem(error: unknown): string {
