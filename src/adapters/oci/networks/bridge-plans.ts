@@ -6,13 +6,10 @@
  */
 import { subnetContains, subnetsOverlap } from '../../../core/base/subnets.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import {
-  definitionOf,
-  type NetworkSpec,
-  type SubnetSpec,
-} from '../../../core/model/spec/container-networks.ts';
+import { definitionOf, type NetworkSpec } from '../../../core/model/spec/container-networks.ts';
 import {
   chooseMissingSubnets,
+  type SubnetSpec,
   spanOf,
   textOf,
   withGateway,
