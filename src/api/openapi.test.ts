@@ -84,6 +84,7 @@ test('only public routes and the routes for certificates need no token', () => {
     '/v1/ca',
     '/v1/children/backups',
     '/v1/children/blobs/{sha256}',
+    '/v1/children/images',
     '/v1/children/instances/{id}/objects',
     '/v1/children/instances/{id}/objects/{key}',
     '/v1/children/objects/{key}',

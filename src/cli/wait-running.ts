@@ -4,6 +4,7 @@
  */
 
 import { fullName, namespaceOf } from '../core/base/namespaces.ts';
+import { showsProgress } from '../core/model/download-progress.ts';
 import { CodedError, type ErrorDetail } from '../core/model/errors.ts';
 import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
 import { printUndoOffers } from '../services/volumes/cli/undo-offers.ts';
@@ -325,6 +326,8 @@ function outline(
   trouble: InstanceView | undefined,
 ): string {
   if (!service) return 'not created yet';
+  // The usual prefix would push the numbers off a narrow terminal.
+  if (trouble && showsProgress(trouble.reason)) return `${trouble.id}: ${trouble.reason}`;
   const running = countReady(service, instances);
   const phase = running < service.running ? '' : `, ${service.phase}`;
   const why = trouble

@@ -141,3 +141,11 @@ test('a node restarts offline without its archives, and replaces a damaged one w
   await Promise.all([node.start(), rig.site.node('ulm').start()]);
   await rig.runs('fragile', 'fragile');
 }, 240_000);
+
+test('a misspelt tag of a pushed repository is refused, and a foreign architecture is named', async () => {
+  await push('127.0.0.1:1/scale:1', { ...(await rig.image('1')), architectures: ['s390x'] });
+  const apply = (tag: number) =>
+    rig.apply(containerService('scale', `127.0.0.1:1/scale:${tag}`, { replicas: 0 }));
+  expect((await apply(11)).stderr).toContain('has not been pushed, unlike 127.0.0.1:1/scale:1');
+  expect((await apply(1)).stderr).toContain('is for s390x, but the nodes are');
+});

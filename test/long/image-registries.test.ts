@@ -118,7 +118,7 @@ test('a missing, damaged or foreign image leaves the running version alone', asy
   expect((await release('lying')).stderr).toContain('differs from its diff_id');
 
   await open.push('safe:foreign', { ...(await rig.image('foreign')), architectures: ['s390x'] });
-  expect((await release('foreign')).stderr).toContain('is for s390x');
+  expect((await release('foreign')).stderr).toContain('is for s390x, not');
   expect(await rig.site.running('root', 'safe', 1)).toMatchObject([
     { id: before?.id, restarts: 0 },
   ]);

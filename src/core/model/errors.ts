@@ -380,7 +380,7 @@ const table = {
   image_refused: {
     status: 422,
     message: 'The registry denied access to the image',
-    hint: 'Check spec.image and spec.imageLogin. For a local image, run tendril image push IMAGE.',
+    hint: 'Check imageLogin (under x-tendril in a Compose file). For a local image, run tendril image push IMAGE.',
   },
   image_unavailable: {
     status: 503,

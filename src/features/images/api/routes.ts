@@ -18,6 +18,7 @@ import type { BlobAccess } from '../../artifacts/api/blob-access.ts';
 import type { BlobService } from '../../artifacts/api/components.ts';
 import { listImageFiles } from '../core/contents.ts';
 import type { ResolvedImage } from '../core/image-table.ts';
+import { mayNameImage } from '../core/pin-specs.ts';
 import {
   type DownloadStatus,
   downloadStatusSchema,
@@ -33,7 +34,6 @@ import {
   missingFilesSchema,
   pulledImageSchema,
 } from '../core/schema.ts';
-import { mayNameImage } from './pin-specs.ts';
 
 /** All methods reject with a `CodedError`. */
 export interface ImageBackend {

@@ -21,11 +21,13 @@ import {
 } from '../../../core/model/spec/artifact.ts';
 import { type TarEntry, writeTar } from '../../../formats/tar.ts';
 import { replaceWith, syncFolder } from '../../../io/replace-file.ts';
+import { withAdditions } from '../../../services/applications/core/project-additions.ts';
+import type { ApplicationSpec } from '../../../services/applications/core/schema.ts';
 import { BlobClient } from '../../artifacts/cli/blob-client.ts';
 import { originsOf } from '../../artifacts/cli/sources.ts';
-import { pinResource } from '../api/pin-specs.ts';
 import { readImageFiles } from '../core/contents.ts';
 import { normaliseImage } from '../core/names.ts';
+import { listNamedImages, pinResource } from '../core/pin-specs.ts';
 import type { ImagePull, ImagePush } from '../core/schema.ts';
 import { BUNDLE_BLOBS, BUNDLE_INDEX } from '../formats/bundle.ts';
 import { ImageClient } from './image-client.ts';
@@ -52,23 +54,21 @@ export class BundleWriter {
   /** Without `architectures`, the bundle is for the nodes that the orchestrator knows. */
   async add(manifest: Manifest, architectures: readonly string[] | undefined): Promise<void> {
     const { resource } = manifest;
-    if (manifest.survey)
-      throw new CodedError(
-        'invalid_request',
-        'a bundle is for one site; remove x-tendril.perSite, and set the variables in .env',
-      );
     const namespace = namespaceOf(resource.metadata.name);
-    const pulls: ImagePull[] = [];
-    await pinResource(resource, async ({ image, imageLogin }) => {
-      pulls.push({
-        namespace,
-        name: normaliseImage(image),
-        login: imageLogin && shortName(imageLogin),
-        ifMissing: true,
-      });
-      return undefined;
-    });
-    for (const pull of pulls) await this.#addImage(pull, architectures);
+    // The services of a per-site project are known only with the variables of this machine.
+    const additions = (resource.spec as ApplicationSpec).source?.additions;
+    const programs = manifest.survey?.map((one) =>
+      additions ? withAdditions(one, additions) : one,
+    ) ?? [resource];
+    for (const { image, imageLogin } of listNamedImages((find) =>
+      programs.map((one) => pinResource(one, find)),
+    )) {
+      const login = imageLogin && shortName(imageLogin);
+      await this.#addImage(
+        { namespace, name: normaliseImage(image), login, ifMissing: true },
+        architectures,
+      );
+    }
     for (const one of [manifest, ...(manifest.members ?? [])])
       if (one.resource.kind === 'Artifact') await this.#addArtifact(one);
     this.#resources.push({ ...resource, spec: withoutRegistry(resource.spec) });

@@ -1,12 +1,13 @@
 /** The routes for images (ADR 0104). */
+
 import { list, outcomeSchema } from '../../../api/schemas.ts';
 import { accept } from '../../../cli/api/accept.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { showProgress } from '../../../cli/output/progress.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
-import { untilStored } from '../api/until-stored.ts';
 import {
   downloadStatusSchema,
   type ImageKey,
@@ -49,11 +50,21 @@ export class ImageClient {
   async download(key: ImageKey, { stderr }: Pick<Shell, 'stderr'>): Promise<BlobReference> {
     let summary = 'pulling image';
     const progress = showProgress(stderr, () => ({ outline: summary, summary, obstacles: [] }));
-    const poll = async () => accept(downloadStatusSchema, await this.#post('/download', key));
-    return untilStored(poll, (text) => {
-      summary = text;
-      progress.changed();
-    }).finally(() => progress.end());
+    try {
+      for (;;) {
+        const status = accept(downloadStatusSchema, await this.#post('/download', key));
+        if (status.state === 'stored') return status.contents;
+        if (status.state === 'failed')
+          throw new CodedError(
+            status.code === 'node_unsuitable' ? 'image_invalid' : status.code,
+            status.what,
+          );
+        summary = status.progress || summary;
+        progress.changed();
+      }
+    } finally {
+      progress.end();
+    }
   }
 
   async delete(name: string): Promise<void> {

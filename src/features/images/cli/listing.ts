@@ -31,7 +31,7 @@ export const listing: KindListing<ImageView> = {
       wide: true,
       value: ({ stored }) => stored.map((one) => one.architecture).join(),
     },
-    { head: 'USED BY', wide: true, value: ({ usedBy }) => usedBy.join(', ') },
+    { head: 'KEPT FOR', wide: true, value: ({ usedBy }) => usedBy.join(', ') },
     { head: 'WHERE', value: describePlaces },
   ],
   name: ({ digest }) => shortenDigest(digest),
@@ -57,7 +57,7 @@ export const listing: KindListing<ImageView> = {
       ['Digest', image.digest],
       ['From', image.isSigned ? `${image.origin}, signature verified` : image.origin],
       ['Stored', stored.join(', ') || 'not downloaded yet'],
-      ['Used by', image.usedBy.join(', ')],
+      ['Kept for', image.usedBy.join(', ')],
     ]);
     return (
       fields + (places.length > 0 ? section('Sites and nodes', printable(places.join(''))) : '')

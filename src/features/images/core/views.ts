@@ -1,6 +1,8 @@
 /** What `tendril image ls` and the dashboard show. */
-import { UNCLEAR } from '../../../core/model/messages/summary.ts';
+
+import type { SummaryGroup } from '../../../core/model/messages/summary.ts';
 import { childView, stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { reportedRollback } from '../../../services/rollouts/core/failures.ts';
 import { pathOfChild, specForChild } from '../../../services/values/core/child-specs.ts';
 import { bytesOfPlatforms, formatImageId, ImageTable } from './image-table.ts';
 import { findImageUsers, imagesOf } from './image-uses.ts';
@@ -49,19 +51,21 @@ function findPlaces(context: ViewContext) {
     for (const id of imagesOf(spec).map(formatImageId)) {
       const known = places.get(id) ?? new Map();
       if (known.get(name)?.state === 'RUNNING') continue;
-      const status = stateOf(instance, context);
+      const rollback = reportedRollback(context, instance);
+      const status = rollback
+        ? { state: 'FAILED', reason: `rolled back: ${rollback.reason}` }
+        : stateOf(instance, context);
       places.set(id, known.set(name, { name, state: status.state, reason: status.reason }));
     }
   }
   return places;
 }
 
-/** The architectures of the nodes below this orchestrator that can run containers. */
-export function listNodeArchitectures(context: ViewContext): string[] {
+/** The groups of nodes below this orchestrator that can run containers. */
+export function listContainerNodes(context: ViewContext): SummaryGroup[] {
   const groups = [...context.state.children.keys()].flatMap((name) => {
     const { summary } = childView(name, context);
     return [...(summary?.groups ?? []), ...(summary?.unavailable?.groups ?? [])];
   });
-  const capable = groups.filter(({ runtimes }) => runtimes.includes('container'));
-  return [...new Set(capable.map((one) => one.architecture))].filter((one) => one !== UNCLEAR);
+  return groups.filter(({ runtimes }) => runtimes.includes('container'));
 }

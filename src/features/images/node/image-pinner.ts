@@ -28,7 +28,6 @@ import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import { type ResourceLister, resourcesWith } from '../../../services/values/core/resolver.ts';
 import { withoutPatches } from '../../../services/values/core/site-patches.ts';
-import { type FindDigest, pinPatch, pinResource, pinSpec } from '../api/pin-specs.ts';
 import {
   formatImageId,
   type ImageId,
@@ -43,12 +42,22 @@ import {
 } from '../core/image-uses.ts';
 import { imageLimits } from '../core/limits.ts';
 import { normaliseImage } from '../core/names.ts';
+import {
+  type FindDigest,
+  type ImageFields,
+  listNamedImages,
+  pinPatch,
+  pinResource,
+  pinSpec,
+} from '../core/pin-specs.ts';
 import type { ImageResolution, ImageResolver } from './image-resolver.ts';
 
 export interface ImagePinnerComponents {
   readonly driver: Pick<OrchestratorDriver, 'core' | 'submit'>;
   readonly resolver: ImageResolver;
 }
+
+type ResolveDigest = (fields: ImageFields) => Promise<string | undefined>;
 
 /** All methods reject with a `CodedError`. */
 export class ImagePinner {
@@ -65,7 +74,7 @@ export class ImagePinner {
     const warnings = new Set<string>();
     const resources = resourcesWith(this.#components.driver.core.state, pending);
     const find = this.#createFinder(namespaceOf(resource.metadata.name), resources, warnings);
-    const pinned = await pinResource(resource, find);
+    const pinned = await pinWith(find, (digestOf) => pinResource(resource, digestOf));
     return warnings.size > 0 ? { ...pinned, warning: [...warnings].join('; ') } : pinned;
   }
 
@@ -90,7 +99,9 @@ export class ImagePinner {
       const [namespace, work] = [namespaceOfId(id), request.works[at]];
       const key = `${namespace} ${at}`;
       if (work && !indexes.has(key)) {
-        const program = await pinSpec(work.program, this.#createFinder(namespace));
+        const program = await pinWith(this.#createFinder(namespace), (digestOf) =>
+          pinSpec(work.program, digestOf),
+        );
         await this.#admit(namespace, program);
         const index = works[at] === work ? at : works.length;
         works[index] = { ...work, program };
@@ -107,13 +118,13 @@ export class ImagePinner {
     const find = this.#createFinder(namespace);
     // Changing a value is not a release, so a tag keeps the digest that the version has for it.
     const findIn =
-      (base: ServiceSpec): FindDigest =>
+      (base: ServiceSpec): ResolveDigest =>
       async ({ imagePullPolicy: policy, ...fields }) =>
         containersOf(base).find(({ image }) => image === fields.image)?.imageDigest ??
         find({ ...fields, imagePullPolicy: policy === 'never' ? policy : 'if-missing' });
     const pin = async (base: ServiceSpec, text: string) => {
       try {
-        const patch = await pinPatch(base, text, findIn(base));
+        const patch = await pinWith(findIn(base), (digestOf) => pinPatch(base, text, digestOf));
         if (readPatch(patch).fields)
           await this.#admit(namespace, withPatch(withoutPatches(base), readPatch(patch)));
         return patch;
@@ -136,7 +147,11 @@ export class ImagePinner {
   }
 
   /** The finder resolves each name once, so that a moving tag cannot split an application. */
-  #createFinder(namespace: string, resources?: ResourceLister, warnings?: Set<string>): FindDigest {
+  #createFinder(
+    namespace: string,
+    resources?: ResourceLister,
+    warnings?: Set<string>,
+  ): ResolveDigest {
     const resolutions = new Map<string, Promise<ImageResolution>>();
     return async ({ image: name, imageLogin, imagePullPolicy }) => {
       const key = JSON.stringify([normaliseImage(name), imageLogin, imagePullPolicy]);
@@ -144,7 +159,9 @@ export class ImagePinner {
       const resolution = resolutions.get(key) ?? this.#components.resolver.resolve(query);
       resolutions.set(key, resolution);
       const { image, warning } = await resolution;
-      if (warning) warnings?.add(warning);
+      if (warnings)
+        for (const text of [warning, image && this.#components.resolver.warnOfArchitecture(image)])
+          if (text) warnings.add(text);
       if (image && !image.pushedWith) this.#unrecorded.set(keyOf(image, name), image);
       const [oldest = ''] = this.#unrecorded.keys();
       if (this.#unrecorded.size > imageLimits.images) this.#unrecorded.delete(oldest);
@@ -228,4 +245,9 @@ const LASTING_ERRORS = [
 
 function keyOf(id: ImageId, name: string): string {
   return `${formatImageId(id)} ${normaliseImage(name)}`;
+}
+
+async function pinWith<Pinned>(resolve: ResolveDigest, pin: (find: FindDigest) => Pinned) {
+  const digests = await Promise.all(listNamedImages(pin).map(resolve));
+  return pin(() => digests.shift());
 }

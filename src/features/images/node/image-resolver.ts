@@ -1,6 +1,9 @@
 /** Decides which digest an image name stands for in a namespace. It changes no state. */
+
 import { limits } from '../../../core/base/limits/limits.ts';
+import { listNames } from '../../../core/base/list-names.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { type SummaryGroup, UNCLEAR } from '../../../core/model/messages/summary.ts';
 import type { ImagePullPolicy } from '../../../core/model/spec/container.ts';
 import type { SecretCipher, SecretValues } from '../../../core/model/spec/secrets.ts';
 import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts';
@@ -9,7 +12,7 @@ import { sha256 } from '../../../drivers/sha256.ts';
 import { providersOf } from '../../../services/reconcile/core/contents.ts';
 import type { ResourceLister } from '../../../services/values/core/resolver.ts';
 import { ImageTable, loginFor, type ResolvedImage } from '../core/image-table.ts';
-import { locateImage, normaliseImage } from '../core/names.ts';
+import { choosePlatform, locateImage, normaliseImage, repositoryOf } from '../core/names.ts';
 import {
   indexOrManifestSchema,
   listPlatforms,
@@ -27,6 +30,8 @@ import { findSigningKeys } from './signatures.ts';
 export interface ImageResolverComponents {
   readonly core: Pick<Orchestrator, 'state'>;
   readonly registries: Registries;
+  /** The known nodes that can run containers. */
+  readonly nodes: () => readonly SummaryGroup[];
   /** Returns null while this replica does not hold the voters' key. */
   readonly cipher: () => SecretCipher | null;
 }
@@ -67,6 +72,15 @@ export class ImageResolver {
     const isCurrent = known && (known.pushedWith || !isMoving);
     if (isCurrent || policy === 'never' || !registries.allows(name))
       return { image: known && (await this.complete(known, query)) };
+    const pushed = table
+      .all(namespace)
+      .flatMap(({ pushedWith, tags }) => (pushedWith ? tags : []))
+      .filter((tag) => repositoryOf(tag) === repositoryOf(name));
+    if (!known && pushed.length > 0)
+      throw new CodedError(
+        'image_not_found',
+        `${name} has not been pushed, unlike ${listNames(pushed.reverse())}; push it, or get it from its registry with tendril image pull`,
+      );
     try {
       return { image: await this.pull(query) };
     } catch (error) {
@@ -81,7 +95,10 @@ export class ImageResolver {
       const hasWorked = table
         .all(namespace)
         .some((one) => !one.pushedWith && locateImage(one.name).host === host);
-      if (hasWorked || query.imageLogin || !(error instanceof NoRouteToRegistry)) throw error;
+      const nodes = this.#components.nodes();
+      const lacksEngines = nodes.length > 0 && nodes.every(({ lacksEngine }) => lacksEngine);
+      if (hasWorked || lacksEngines || query.imageLogin || !(error instanceof NoRouteToRegistry))
+        throw error;
       return { warning: `${host} is unreachable, so each node's engine must provide ${name}` };
     }
   }
@@ -109,6 +126,18 @@ export class ImageResolver {
       { signedBy: known?.signedBy ?? [], namespace, digest, name, platforms },
       query,
     );
+  }
+
+  /** Only a warning, because a node with the image's architecture may join later. */
+  warnOfArchitecture({ name, platforms }: ResolvedImage): string | undefined {
+    const present = [...new Set(this.#components.nodes().map(({ architecture }) => architecture))];
+    if (
+      present.length === 0 ||
+      present.some((one) => one === UNCLEAR || choosePlatform(platforms, one))
+    )
+      return undefined;
+    const offered = listNames(platforms.map(({ architecture }) => architecture));
+    return `${name} is for ${offered}, but the nodes are ${listNames(present)}`;
   }
 
   /** Throws `image_unsigned` if the namespace requires a signature that the image lacks. */

@@ -23,7 +23,7 @@ import {
 import { findAssignedImages, findUsedDownloads } from '../core/image-uses.ts';
 import { choosePlatform, normaliseImage } from '../core/names.ts';
 import type { DownloadStatus, ImageKey, ImagePull, ImagePush, ImageView } from '../core/schema.ts';
-import { listImages, listNodeArchitectures, type StoredParentImage } from '../core/views.ts';
+import { listContainerNodes, listImages, type StoredParentImage } from '../core/views.ts';
 import { ImagePinner } from './image-pinner.ts';
 import { ImageResolver } from './image-resolver.ts';
 import { ImageStore } from './image-store.ts';
@@ -55,7 +55,12 @@ export class ImageService implements ImageBackend {
   constructor(components: ImageServiceComponents, directory: string) {
     const { blobs, clock, core, driver, identity, parent } = components;
     const registries = new Registries(clock, process.env);
-    const resolver = new ImageResolver({ core, registries, cipher: () => identity.cipher });
+    const resolver = new ImageResolver({
+      core,
+      registries,
+      nodes: () => listContainerNodes(core.viewContext(clock.nowMs())),
+      cipher: () => identity.cipher,
+    });
     const index = createReplicatedIndex(driver);
     this.upkeep = new ImageUpkeep({
       ...components,
@@ -197,8 +202,8 @@ export class ImageService implements ImageBackend {
     const { clock, core } = this.#components;
     if (platforms.length === 1 || platforms.every(({ contents }) => contents))
       return platforms.map(({ architecture }) => architecture);
-    const chosen = listNodeArchitectures(core.viewContext(clock.nowMs())).flatMap(
-      (architecture) => choosePlatform(platforms, architecture)?.architecture ?? [],
+    const chosen = listContainerNodes(core.viewContext(clock.nowMs())).flatMap(
+      ({ architecture }) => choosePlatform(platforms, architecture)?.architecture ?? [],
     );
     return [...new Set(chosen)];
   }

@@ -7,12 +7,12 @@ import { SerialQueue } from '../../../async/serial-queue.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ReplicaFeatureComponents } from '../../../server/orchestrator/replica-feature.ts';
 import type { ArtifactService } from '../../artifacts/node/artifact-service.ts';
-import { untilStored } from '../api/until-stored.ts';
 import { ImageTable, type ResolvedImage } from '../core/image-table.ts';
 import { findUsedDownloads } from '../core/image-uses.ts';
 import { imageLimits } from '../core/limits.ts';
 import { findUnusedImages } from '../core/requests.ts';
 import type { DownloadStatus, ImageKey } from '../core/schema.ts';
+import { untilStored } from './until-stored.ts';
 
 export interface ImageUpkeepComponents
   extends Pick<ReplicaFeatureComponents, 'clock' | 'core' | 'driver' | 'logger'> {

@@ -9,12 +9,12 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { LocalImage } from '../../../ports/local-image.ts';
 import type { RequestParent } from '../../../server/membership.ts';
 import type { ArtifactFiles } from '../../artifacts/node/artifact-files.ts';
-import { untilStored } from '../api/until-stored.ts';
 import { readImageFiles } from '../core/contents.ts';
 import { type DownloadedImage, findDownloaded, isSameImage } from '../core/downloaded-images.ts';
 import { repositoryOf } from '../core/names.ts';
 import { type DownloadStatus, downloadStatusSchema, type ImageKey } from '../core/schema.ts';
 import { type ReportProgress, SharedDownloads } from './shared-downloads.ts';
+import { untilStored } from './until-stored.ts';
 
 export interface ImageIndex {
   /** The newest first. */

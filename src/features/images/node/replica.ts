@@ -6,11 +6,11 @@ import type { ClientRequest } from '../../../core/model/requests.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { ReplicaFeature, ReplicaHooks } from '../../../server/orchestrator/replica-feature.ts';
 import { artifactsOnReplica } from '../../artifacts/node/replica.ts';
-import { mayNameImage } from '../api/pin-specs.ts';
 import { createImageApi } from '../api/routes.ts';
 import { DownloadedImages, isSameImage } from '../core/downloaded-images.ts';
 import { ImageTable } from '../core/image-table.ts';
 import { findAssignedImages, findUsedDownloads } from '../core/image-uses.ts';
+import { mayNameImage } from '../core/pin-specs.ts';
 import type { ImageService } from './image-service.ts';
 
 type ImageHooks = ReplicaHooks & Required<Pick<ReplicaHooks, 'prepareRequest'>>;

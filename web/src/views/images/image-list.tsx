@@ -17,7 +17,7 @@ const COLUMNS: readonly TableColumn<ImageView>[] = [
     cell: ({ stored: [first] }) => (first ? readableBytes(first.bytes) : ''),
     isOptional: true,
   },
-  { title: 'Used by', value: ({ usedBy }) => usedBy.join(', '), isOptional: true },
+  { title: 'Kept for', value: ({ usedBy }) => usedBy.join(', '), isOptional: true },
   {
     title: 'Where',
     wraps: true,

@@ -5,12 +5,12 @@
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { readPatch, type SitePatches } from '../../../core/model/spec/site-table-schema.ts';
 import type { ApplicationSpec } from '../../../services/applications/core/schema.ts';
-import type { ContainerProgram } from '../core/image-uses.ts';
+import type { ContainerProgram } from './image-uses.ts';
 
 export type ImageFields = Pick<ContainerProgram, 'image' | 'imageLogin' | 'imagePullPolicy'>;
 
-/** Resolves to undefined if the engines of the nodes have to provide the image. */
-export type FindDigest = (fields: ImageFields) => Promise<string | undefined>;
+/** Returns undefined if the engines of the nodes have to provide the image. */
+export type FindDigest = (fields: ImageFields) => string | undefined;
 
 /** What the spec of a service, the spec of a task and a variant have in common. */
 interface PinnableFields extends Partial<ImageFields> {
@@ -21,33 +21,32 @@ interface PinnableFields extends Partial<ImageFields> {
 }
 
 /** Pins a Service, a Task, or the members of an Application. */
-export async function pinResource(resource: Resource, find: FindDigest): Promise<Resource> {
+export function pinResource(resource: Resource, find: FindDigest): Resource {
   if (resource.kind === 'Service' || resource.kind === 'Task')
-    return { ...resource, spec: await pinSpec(Object(resource.spec), find) };
+    return { ...resource, spec: pinSpec(Object(resource.spec), find) };
   if (resource.kind !== 'Application') return resource;
   const spec = resource.spec as ApplicationSpec; // parsed with the schema of its kind
-  const resources = await Promise.all(spec.resources.map((one) => pinResource(one, find)));
+  const resources = spec.resources.map((one) => pinResource(one, find));
   return { ...resource, spec: { ...spec, resources } };
 }
 
-export async function pinSpec<Spec extends object>(spec: Spec, find: FindDigest): Promise<Spec> {
+export function pinSpec<Spec extends object>(spec: Spec, find: FindDigest): Spec {
   const { imageDigest: _, ...fields }: PinnableFields = spec;
   const { directPull, image, sitePatches, variants } = fields;
-  if (variants)
-    return { ...spec, variants: await Promise.all(variants.map((one) => pinSpec(one, find))) };
+  if (variants) return { ...spec, variants: variants.map((one) => pinSpec(one, find)) };
   if (image === undefined) return spec;
-  const imageDigest = directPull ? undefined : await find({ ...fields, image });
+  const imageDigest = directPull ? undefined : find({ ...fields, image });
   const pinned = { ...fields, ...(imageDigest && { imageDigest }) } as Spec; // the field is optional
   if (!sitePatches) return pinned;
-  const patches = sitePatches.map(async ({ patch, paths }) => ({
-    patch: await pinPatch(pinned, patch, find),
+  const patches = sitePatches.map(({ patch, paths }) => ({
+    patch: pinPatch(pinned, patch, find),
     paths,
   }));
-  return { ...pinned, sitePatches: await Promise.all(patches) };
+  return { ...pinned, sitePatches: patches };
 }
 
 /** A site keeps the digest of `base`, unless its patch names another image. */
-export async function pinPatch(base: object, text: string, find: FindDigest): Promise<string> {
+export function pinPatch(base: object, text: string, find: FindDigest): string {
   const patch = readPatch(text);
   if (!patch.fields) return text;
   const { imageDigest: _, ...changes }: PinnableFields = patch.fields;
@@ -57,7 +56,7 @@ export async function pinPatch(base: object, text: string, find: FindDigest): Pr
       fields: Object.keys(changes).length > 0 ? changes : undefined,
     });
   const { sitePatches: __, ...site }: PinnableFields = { ...base, ...changes };
-  const { imageDigest = null } = await pinSpec(site, find);
+  const { imageDigest = null } = pinSpec(site, find);
   return JSON.stringify({ ...patch, fields: { ...changes, imageDigest } });
 }
 
@@ -66,4 +65,11 @@ export function mayNameImage(spec: unknown): boolean {
   const { image, resources, variants } = Object(spec);
   if (Array.isArray(resources)) return resources.some((member) => mayNameImage(member.spec));
   return image !== undefined || variants !== undefined;
+}
+
+/** The images that `pin` asks for, in order, so that a caller can resolve them first. */
+export function listNamedImages(pin: (find: FindDigest) => unknown): ImageFields[] {
+  const images: ImageFields[] = [];
+  pin((fields) => void images.push(fields));
+  return images;
 }
