@@ -51,6 +51,7 @@ export class ShutdownUnit {
     writeFileSync(script, STOP_SCRIPT, { mode: 0o600 });
     if (await run('systemctl', ['is-active', this.#name]).catch(() => '')) return;
     const groups = (readOrNull('/proc/self/cgroup') ?? '').split(/[/\n]/);
+    const timeoutMs = limits.containerShutdownMs;
     // Units stop in the reverse of this order.
     const properties = [
       'After=network.target network-online.target remote-fs.target nss-lookup.target',
@@ -58,7 +59,7 @@ export class ShutdownUnit {
       'Description=Containers of Tendril',
       'IgnoreOnIsolate=yes',
       `ExecStop=-/bin/sh ${script} ${home}/bundles`,
-      `TimeoutStopSec=${limits.containerShutdownMs}ms`,
+      `TimeoutStopSec=${timeoutMs}ms`,
     ].map((property) => `--property=${property}`);
     const flags = [`--unit=${this.#name}`, '--remain-after-exit', '--collect', '--no-block'];
     await run('systemd-run', [...flags, ...properties, '/bin/true']);
