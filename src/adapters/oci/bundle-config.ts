@@ -108,8 +108,9 @@ export function bundleConfigOf(parts: BundleParts): object {
 
 /** JSON with an exact RLIM_INFINITY, which a number rounds up. */
 export function formatConfig(config: object): string {
-  const rounded = new RegExp(`("(?:hard|soft)":)${Number(RLIM_INFINITY)}`, 'g');
-  return JSON.stringify(config).replace(rounded, (_, key) => `${key}${RLIM_INFINITY}`);
+  return JSON.stringify(config).replace(/("(?:hard|soft)":)(\d{20})/g, (all, key, value) =>
+    Number(value) === Number(RLIM_INFINITY) ? `${key}${RLIM_INFINITY}` : all,
+  );
 }
 
 /** The init must be linked statically, because it runs among the image's libraries. */
