@@ -40,9 +40,11 @@ export async function withPreparedVolumes(
     imageVolumes,
     copyFromImage: async (volume) => {
       await removeHelper(engine, helper); // a crash may have left it behind
-      await fillEngineVolume(engine, helper, image.Id, volume).finally(() =>
-        removeHelper(engine, helper),
-      );
+      try {
+        await fillEngineVolume(engine, helper, image.Id, volume);
+      } finally {
+        await removeHelper(engine, helper);
+      }
     },
     mountSubpaths: (parts) => prepareSubpaths(engine, parts, { container, image: image.Id }),
   };

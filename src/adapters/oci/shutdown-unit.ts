@@ -41,7 +41,7 @@ export class ShutdownUnit {
 
   /** Call this only when no container runs. Does not wait, because tendril has to stop first. */
   async remove(): Promise<void> {
-    if (this.#installed)
+    if (this.#installed !== null)
       await run('systemctl', ['stop', '--no-block', this.#name]).catch(() => undefined);
   }
 

@@ -281,15 +281,20 @@ export class NodeNetworks {
 
   #scheduleCheck(): void {
     if (this.#isClosed) return;
-    this.#cancelCheck ??= this.#components.clock.startTimer(CHECK_MS, async () => {
+    const check = async () => {
       await this.#check().catch(() => undefined); // the next check tries again
       this.#cancelCheck = null;
       if (this.#bridges.size > 0 || existsSync(this.#folder)) this.#scheduleCheck();
-    });
+    };
+    this.#cancelCheck ??= this.#components.clock.startTimer(CHECK_MS, () => void check());
   }
 
   async #check(): Promise<void> {
-    await this.#writes.run(() => this.#firewall.inspect()).finally(() => this.write());
+    try {
+      await this.#writes.run(() => this.#firewall.inspect());
+    } finally {
+      await this.write();
+    }
     if (this.#isClosed) return;
     for (const bridge of this.bridges.filter(({ device }) => !interfaceIndex(device))) {
       createBridge(bridge);
