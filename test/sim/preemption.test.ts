@@ -58,9 +58,13 @@ class Tree extends Scenario {
     return finish;
   }
 
-  /** Fails the downloads of this `VERSION` on the first node until the result is called. */
-  breakVersion(version: string, code: CodedError['code'] = 'image_not_found'): () => void {
-    const { host } = must(this.world.nodes[0], 'a node');
+  /** Fails the downloads of this `VERSION` on one node until the result is called. */
+  breakVersion(
+    version: string,
+    code: CodedError['code'] = 'image_not_found',
+    node = 0,
+  ): () => void {
+    const { host } = must(this.world.nodes[node], 'a node');
     const [download, start] = [host.download, host.start.bind(host)];
     const fail = () => Promise.reject(new CodedError(code, version));
     host.download = (one) => (one.spec.env.VERSION === version ? fail() : download(one));
@@ -458,6 +462,23 @@ it.each([1.5, 0.75])(
     expect(t.versions()).toEqual(['till@2']);
   },
 );
+
+it('an offline site that loses a node during a download runs the old version (site-versions/resume-before-update)', async () => {
+  const t = await Tree.start(1, 2);
+  await t.deploy('till', perSite(0.5, '1'), 20);
+  const repairs = [0, 1].map((node) => t.breakVersion('2', 'image_unavailable', node));
+  await t.deploy('till', perSite(0.5, '2'));
+  t.cutOff('c1');
+  must(
+    t.world.nodes.find(({ host }) => host.running().length > 0),
+    'the node of the till',
+  ).cutPower();
+  await t.run(30);
+  expect(t.versions()).toEqual(['till@1']);
+  for (const repair of repairs) repair();
+  await t.run(90);
+  expect(t.versions()).toEqual(['till@2']);
+});
 
 it.each([0, 1])(
   'an autoscaler leaves freed capacity to a victim, with %i sites (autoscaling/victims-first)',

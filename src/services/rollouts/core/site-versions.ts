@@ -232,13 +232,11 @@ function keepEarlierSpec(
  * The earlier generation with which to replace a missing instance, because the current one may
  * still have to be downloaded (site-versions/resume-before-update). Undefined if there is none.
  */
-export function findResumedGeneration({
-  assignment,
-  generation,
-  service,
-  spec,
-}: ServicePlan): number | undefined {
-  const started = versionOf(service, assignment?.startedGeneration ?? generation);
+export function findResumedGeneration(
+  { assignment, generation, service, spec }: ServicePlan,
+  lastStarted = assignment?.startedGeneration,
+): number | undefined {
+  const started = versionOf(service, lastStarted ?? generation);
   if (service.isArriving || isAbsent(service.specs.get(started?.generation ?? 0))) return undefined;
   if (started?.outcome !== 'worked' || versionOf(service, generation)?.outcome !== 'open')
     return undefined;
@@ -252,15 +250,27 @@ export function findResumedGeneration({
 export function resumeWaiting(plan: ServicePlan): void {
   for (const instance of plan.kept) {
     const { child, isStaging, migration, replaces } = instance;
-    const { state, hasRun } = plan.context.observations.reportOf(instance) ?? {};
-    const isWaiting = child === null || (state === 'FAILED' && !hasRun);
-    if (!isWaiting || isStaging || migration || plan.find(replaces ?? '')) continue;
+    const { hasRun, isDownloading, state } = plan.context.observations.reportOf(instance) ?? {};
+    const isWaiting = child === null || ((state === 'FAILED' || isDownloading) && !hasRun);
+    if (!isWaiting || isStaging || migration) continue;
+    const old = plan.find(replaces ?? '');
+    if (old && !plan.isBeingReplaced(old)) continue;
     if (!plan.isHere(instance) || !plan.hasCurrentVersion(instance)) continue;
-    const generation = findResumedGeneration(plan);
+    const generation = old ? findLostGeneration(plan) : findResumedGeneration(plan);
+    if (old && generation === undefined) continue;
     if (generation === undefined || !plan.mayPlaceMore) return;
     if (plan.tryCreate(null, generation, { place: plan.placeOf(instance) }))
       plan.stop(instance, 'surplus');
   }
+}
+
+/**
+ * A successor counts as started while it still downloads. If the node of the old instance is lost
+ * meanwhile, only that instance tells which version was running.
+ */
+function findLostGeneration(plan: ServicePlan): number | undefined {
+  const lost = plan.kept.find((one) => plan.isBeingReplaced(one) && !plan.hasCurrentVersion(one));
+  return plan.assignment && lost ? findResumedGeneration(plan, lost.generation) : undefined;
 }
 
 /** Tries the version that this site has rolled back once more. Does nothing without one. */
