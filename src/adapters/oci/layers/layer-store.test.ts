@@ -7,6 +7,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -145,6 +146,10 @@ test('unused layers are removed when something else fills the disk', async () =>
   const [layer = ''] = await new LayerStore(directory).unpack(image, null);
   rmSync(image.config.path);
   writeFileSync(join(directory, 'volume'), Buffer.alloc(7 * 2 ** 20));
+  await new LayerStore(directory).removeUnused();
+  expect(existsSync(layer), 'a rollback may need the layer').toBe(true);
+  const earlier = new Date(Date.now() - 3 * 3_600_000);
+  utimesSync(layer, earlier, earlier);
   const clock = new VirtualClock();
   const stop = startLayerCleanup(clock, directory);
   clock.advance(300_000);

@@ -42,7 +42,9 @@ const run = promisify(execFile);
 const NAME_LENGTH = 24;
 /** While the disk has space, unused layers stay this long for rollbacks and scheduled tasks. */
 const KEPT_MS = 7 * 24 * 3_600_000;
-/** All unused layers are removed if less than this share of the disk would be free. */
+/** A failing release may fill the disk, and its rollback must not need space to unpack. */
+const ROLLBACK_MS = 2 * 3_600_000;
+/** Unused layers stay only for `ROLLBACK_MS` if less than this share of the disk would be free. */
 const LOW_SHARE = 1 / 5;
 /** The share of inodes that unpacking leaves free, and the most that it leaves of a small disk. */
 const RESERVE_SHARE = 1 / 10;
@@ -167,8 +169,11 @@ export class LayerStore {
     const isLow =
       freeBytesOf(disk) - neededBytes < disk.blocks * disk.bsize * LOW_SHARE ||
       disk.ffree < disk.files * LOW_SHARE;
-    const isOld = (name: string) => statSync(this.#pathOf(name)).mtimeMs < Date.now() - KEPT_MS;
-    await this.#remove(this.#findUnused().filter((name) => isLow || isOld(name)));
+    const isOld = (name: string) =>
+      statSync(this.#pathOf(name)).mtimeMs < Date.now() - (isLow ? ROLLBACK_MS : KEPT_MS);
+    await this.#remove(
+      this.#findUnused().filter((name) => neededBytes === Number.POSITIVE_INFINITY || isOld(name)),
+    );
   }
 
   /** Also drops the leases whose holders are gone, and records that time on their layers. */
