@@ -27,7 +27,7 @@ export function resolveMounts(
   hostTargets: readonly string[],
 ): BundleMount[] {
   const view = new ContainerRoot(root);
-  // A new file system has no links, and hides those of the image.
+  // A new file system has no links, and hides the image's links.
   const hide = (Target: string) => view.add({ Source: '/dev/null', Target, ReadOnly: true });
   for (const folder of KERNEL_FOLDERS) {
     if (view.resolve(folder) !== folder)

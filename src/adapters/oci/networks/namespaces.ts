@@ -50,7 +50,7 @@ export function namespacePath(fd: number): string {
   return `/proc/${process.pid}/fd/${fd}`;
 }
 
-/** Opens those of the namespaces in which a process runs. Returns their descriptors by inode. */
+/** Opens the namespaces that still have a process. Returns their descriptors by inode. */
 export function reopenNamespaces(inodes: ReadonlySet<number>): Map<number, number> {
   const found = new Map<number, number>();
   for (const pid of inodes.size === 0 ? [] : readdirSync('/proc').filter(Number)) {

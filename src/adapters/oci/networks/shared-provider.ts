@@ -2,7 +2,7 @@
 import type { NetworkProvider } from './network-provider.ts';
 import { OciNetworks, type OciNetworksInit } from './oci-networks.ts';
 
-/** Keeps the ids of tasks apart from those of instances. */
+/** Keeps task ids distinct from instance ids. */
 const TASK_PREFIX = 'task@';
 
 const opened = new Map<string, { networks: OciNetworks; users: Set<NetworkProvider> }>();

@@ -1,4 +1,4 @@
-/** What a container mounts, with any backend. The field names are those of the Engine API. */
+/** What a container mounts, with any backend. The field names follow the Engine API. */
 
 import { once } from 'node:events';
 import { access } from 'node:fs/promises';

@@ -68,7 +68,7 @@ export class ImageResolver {
     const known = table.findTagged(namespace, normaliseImage(name));
     const isMoving =
       policy === undefined ? locateImage(name).version === 'latest' : policy === 'always';
-    // A stranger may own the name of a pushed image in a public registry.
+    // A third party may own the name of a pushed image in a public registry.
     const isCurrent = known && (known.pushedWith || !isMoving);
     if (isCurrent || policy === 'never' || !registries.allows(name))
       return { image: known && (await this.complete(known, query)) };

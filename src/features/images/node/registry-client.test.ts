@@ -38,7 +38,7 @@ test('a rate-limited registry is not asked again before its Retry-After', async 
   expect(requests).toBe(1);
 });
 
-test('a stalled registry is told apart from one without a route', async () => {
+test('a stalled registry is distinguished from an unreachable one', async () => {
   const timeout = new AbortController();
   const stalled = connect(await serve(() => timeout.abort()), timeout).read('manifests', '1');
   await expect(stalled).rejects.toThrow('no response in time');
