@@ -21,6 +21,7 @@ import { oidcLimits } from './oidc-limits.ts';
 import { placementLimits } from './placement-limits.ts';
 import { quotaLimits } from './quota-limits.ts';
 import { readingLimits } from './reading-limits.ts';
+import { rolloutLimits } from './rollout-limits.ts';
 import { treeLimits } from './tree-limits.ts';
 import { userLimits } from './user-limits.ts';
 import { versionLimits } from './version-limits.ts';
@@ -479,6 +480,7 @@ export const limits = {
   ...gossipLimits,
   ...linkLimits,
   ...readingLimits,
+  ...rolloutLimits,
   ...autoscaleLimits,
   ...migrationLimits,
   ...quotaLimits,

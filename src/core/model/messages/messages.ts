@@ -18,6 +18,7 @@
 
 import * as z from 'zod/mini';
 import { FEATURE_FIELDS, MESSAGE_FEATURES } from '../../../features/messages.ts';
+import { updateHoldSchema } from '../../../services/maintenance/core/schema.ts';
 import { ID_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -125,6 +126,8 @@ export const instanceReportSchema = z.strictObject({
   ready: z.optional(z.literal(false)),
   /** The reply to `isStaging`: the node has everything that the instance needs to start. */
   isStaged: z.optional(z.literal(true)),
+  /** Set by a site while it may not activate the assigned version. No deadline runs meanwhile. */
+  hold: z.optional(updateHoldSchema),
   /** Set by a cluster from a preemption until the victim's replacement has a place. */
   preemption: z.optional(preemptionSchema),
   /** Set by a node while an instance is not ready, if its program has been started before. */
@@ -243,6 +246,11 @@ export const assignmentSchema = z.strictObject({
   isFallback: z.optional(z.literal(true)),
   /** For a cluster: the version of the service. */
   version: z.optional(version),
+  /**
+   * For a cluster: with `held` it only stages the version, and with `now` it activates the version
+   * without waiting for a maintenance window (ADR 0109).
+   */
+  activation: z.optional(z.enum(['held', 'now'])),
   /** For a cluster: the node to which a user is moving the instance. */
   node: z.optional(nameSchema),
   /** For a cluster: where the users are for whom a self-organising service added the instance. */

@@ -1,9 +1,11 @@
 /** What a site reports about itself, and what each orchestrator above it keeps (ADR 0067). */
+
 import * as z from 'zod/mini';
 import { ID_PATTERN } from '../../../core/base/ids.ts';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { fullNameSchema } from '../../../core/model/names.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
+import { updateHoldSchema } from '../../maintenance/core/schema.ts';
 import { siteLimits } from './limits.ts';
 
 /** Users read these strings in terminals, where control characters could overwrite other output. */
@@ -27,6 +29,7 @@ const overviewServiceSchema = z.strictObject({
   ready: count,
   wanted: count,
   reason,
+  hold: z.optional(updateHoldSchema),
 });
 export type OverviewService = z.output<typeof overviewServiceSchema>;
 

@@ -5,6 +5,7 @@ import { boundedString } from '../../../core/base/length-checks.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { linkFields, linkViewFields } from '../../../core/model/messages/link-settings.ts';
 import { API_VERSION, positionSchema } from '../../../core/model/spec/service.ts';
+import { maintenanceWindowsSchema } from '../../maintenance/core/schema.ts';
 import { siteLimits } from './limits.ts';
 import { serialSchema } from './serial.ts';
 import { isSitePath, regionOfSite, sitePathSchema } from './site-path.ts';
@@ -62,6 +63,8 @@ const siteSpecSchema = z.strictObject({
       z.refine(isTimeZone, 'expected an IANA time zone, such as Europe/Berlin or UTC'),
     ),
   ),
+  /** When updates may restart services, in `timeZone`. By default, at any time. */
+  maintenanceWindows: z.optional(maintenanceWindowsSchema),
   position: z.optional(positionSchema),
   values: z.optional(siteValuesSchema),
   /** Approves the first machine that enrols with this serial number, up to and on a day in UTC. */
@@ -147,6 +150,7 @@ export const siteViewSchema = z.strictObject({
   spec: z.strictObject({
     region: z.optional(z.string()),
     timeZone: z.optional(z.string()),
+    maintenanceWindows: z.optional(maintenanceWindowsSchema),
     position: z.optional(positionSchema),
     values: z.optional(z.record(z.string(), z.string())),
     enrol: z.optional(z.strictObject({ serial: z.string(), until: z.string() })),

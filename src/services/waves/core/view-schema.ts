@@ -1,0 +1,58 @@
+/** What `tendril rollout status` and the dashboard show. */
+import * as z from 'zod/mini';
+
+const rolloutSiteViewSchema = z.strictObject({
+  /** The site's path. */
+  name: z.string(),
+  /** `queued`: the site has not been sent the version. `skipped`: the site cannot update now. */
+  state: z.enum([
+    'queued',
+    'staging',
+    'staged',
+    'updating',
+    'active',
+    'failed',
+    'offline',
+    'skipped',
+    'pinned',
+  ]),
+  /** The version that runs at the site, or null if none does or it is no longer known. */
+  version: z.nullable(z.int()),
+  /** The Git commit of that version. */
+  commit: z.optional(z.string()),
+  /** Why the site waits or has failed, cause first. Empty otherwise. */
+  reason: z.string(),
+  /** When the wait ends, if that is known. */
+  untilMs: z.optional(z.number()),
+});
+export type RolloutSiteView = z.output<typeof rolloutSiteViewSchema>;
+
+export const rolloutViewSchema = z.strictObject({
+  kind: z.enum(['Application', 'Service']),
+  name: z.string(),
+  /** The version that is being rolled out. */
+  version: z.int(),
+  commit: z.optional(z.string()),
+  state: z.enum([
+    'progressing',
+    'awaiting-approval',
+    'paused',
+    'halted',
+    'rolling-back',
+    'complete',
+  ]),
+  /** One sentence about the state. */
+  reason: z.string(),
+  startedAtMs: z.number(),
+  /** Without a policy, all sites are in one wave. */
+  waves: z.array(
+    z.strictObject({
+      name: z.string(),
+      state: z.enum(['queued', 'awaiting-approval', 'released', 'soaking', 'complete', 'failed']),
+      /** When the soak time ends. */
+      untilMs: z.optional(z.number()),
+      sites: z.array(rolloutSiteViewSchema),
+    }),
+  ),
+});
+export type RolloutView = z.output<typeof rolloutViewSchema>;
