@@ -117,6 +117,7 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
       ...update,
       provenAfter: writtenDuration(update.provenAfter),
       deadline: writtenDuration(update.deadline),
+      ...(update.maxLock !== undefined && { maxLock: writtenDuration(update.maxLock) }),
     },
     restart: {
       ...restart,

@@ -31,6 +31,7 @@ import { type LogObserver, observedLog } from './observed-log.ts';
 import { simulatedPolicyModule } from './policy-module.ts';
 import { type Host, SimulatedHttpProbe, SimulatedRuntime } from './runtime.ts';
 import type { UplinkNetwork } from './uplink-network.ts';
+import { shiftLeases } from '../services/update-locks/core/node-locks.ts';
 
 /** The hash of the secret of every token in a simulation. */
 export const SECRET_HASH = 'a'.repeat(64);
@@ -159,6 +160,12 @@ export function newAgent(
         read: () => ({ crashes: new Map(), unready: host.unready }),
         write: ({ unready }) => {
           host.unready = new Set(unready);
+        },
+      },
+      leases: {
+        read: () => shiftLeases(host.leases, -clock.elapsedMs()),
+        write: (leases) => {
+          host.leases = shiftLeases(leases, clock.elapsedMs());
         },
       },
       removedOutputs: { keep: async () => undefined, read: () => null },

@@ -35,6 +35,7 @@ import { SimulationFailure } from './kernel/failure.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';
 import type { Trace } from './kernel/trace.ts';
 import { TaskPrograms } from './task-programs.ts';
+import type { LockLease } from '../services/update-locks/core/node-locks.ts';
 
 const ENGINE_DOWN = new CodedError('runtime_failed', 'the simulated engine is down');
 
@@ -80,6 +81,8 @@ export class Host {
   readonly starts = new Map<string, StartCounts>();
   /** See `StartNotes`. */
   unready: ReadonlySet<string> = new Set();
+  /** The leases of update locks, by the machine's monotonic clock. */
+  leases: readonly LockLease[] = [];
   /** The present use of the machine, in percent. */
   use: ResourceUse = { cpu: 10, memory: 10, disk: 10 };
   /** What the kernel reports about the machine. */
@@ -167,6 +170,7 @@ export class Host {
       return;
     }
     this.#boots += 1;
+    this.leases = [];
     this.#starting.clear();
     this.tasks.powerCut();
     for (const instance of this.instances.values()) {

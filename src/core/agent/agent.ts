@@ -13,6 +13,7 @@
  *  - `node-uplink.ts`: the reports to the parent,
  *  - `usage-monitor.ts`: how self-organising services are used,
  *  - `load-monitor.ts`: the load of autoscaled services,
+ *  - `node-locks.ts`: the update locks of programs,
  *  - `parent-absence.ts`: the time without a parent,
  *  - `restore.ts`: the instances after a restart.
  *
@@ -68,6 +69,7 @@ import { NodeUplink } from './node-uplink.ts';
 import { ParentAbsence } from './parent-absence.ts';
 import { restoreInstances } from './restore.ts';
 import { NOTHING_STORED } from './stored-assignments.ts';
+import { NodeLocks } from '../../services/update-locks/core/node-locks.ts';
 
 export interface AgentInit extends NodeDescription {
   /** The version of tendril, for the parent. */
@@ -92,6 +94,7 @@ export class Agent {
   readonly #usage: UsageMonitor;
   readonly #loads: LoadMonitor;
   readonly #parent: NodeUplink;
+  readonly #locks: NodeLocks;
   #effects: AgentEffect[] = [];
   #nowMs = 0;
   /** What the node's latest checks have found. */
@@ -107,7 +110,15 @@ export class Agent {
     const desired = new DesiredState(instances, resources, emit, this.#clock);
     this.#resources = resources;
     this.#desired = desired;
+    this.#locks = new NodeLocks({
+      instances,
+      emit,
+      absence: this.#absence,
+      clock: this.#clock,
+      isRebooting: () => this.rebootPhase !== 'idle',
+    });
     this.#lifecycle = new InstanceLifecycle({
+      locks: this.#locks,
       instances,
       desired,
       absence: this.#absence,
@@ -131,6 +142,10 @@ export class Agent {
    */
   get tenants(): readonly Tenant[] | null {
     return this.#resources.tenants();
+  }
+
+  get locks(): Pick<NodeLocks, 'grantOf' | 'isAnyHeld'> {
+    return this.#locks;
   }
 
   get rebootPhase(): RebootPhase {
@@ -190,7 +205,9 @@ export class Agent {
     this.#nowMs = nowMs;
     this.#effects = [];
     this.#handle(input, nowMs);
+    this.#locks.expire();
     for (const instance of [...this.#instances.values()]) this.#lifecycle.advance(instance, nowMs);
+    this.#locks.publish();
     if (this.#address !== null)
       for (const instance of this.#instances.values()) instance.followAddress(this.#address);
     this.#usage.measureWhenDue(nowMs);
@@ -204,6 +221,7 @@ export class Agent {
     const steadyMs = Math.min(
       this.#parent.nextHeartbeatMs(),
       this.#lifecycle.nextWakeMs(this.#nowMs),
+      this.#locks.nextWakeMs(),
       this.#usage.nextMeasurementMs(),
       this.#loads.nextMeasurementMs(),
     );
@@ -317,6 +335,9 @@ export class Agent {
       case 'instanceRemoved':
         lifecycle.removed(input.id, nowMs);
         return;
+      case 'lockRequested':
+        this.#locks.requested(input);
+        return;
       case 'deviceLost':
         lifecycle.deviceLost(input.id, input.reason);
         return;
@@ -357,6 +378,7 @@ export class Agent {
     }
     for (const stray of strays) this.#lifecycle.removeStray(stray);
     this.#desired.restore(saved);
+    this.#locks.restore(input.leases ?? []);
     this.#lifecycle.restoreCrashes(input.startCrashes ?? new Map(), nowMs);
     this.#absence.beginUnknown(this.#instances.values(), nowMs);
   }

@@ -28,6 +28,7 @@ import type { CheckKind } from '../model/spec/health.ts';
 import type { ResourceUse, UserConnections } from '../model/spec/self-organising.ts';
 import type { Position, RuntimeName } from '../model/spec/service.ts';
 import type { StoredAssignments } from './stored-assignments.ts';
+import type { LockLease, LockRequest } from '../../services/update-locks/core/node-locks.ts';
 
 /** An instance that a runtime still has from before tendril started. */
 export interface RecoveredInstance {
@@ -62,6 +63,7 @@ export type AgentInput =
       readonly startCrashes?: ReadonlyMap<string, number>;
       readonly unready?: ReadonlySet<string>;
       readonly diskStops?: DiskVerdict['stops'];
+      readonly leases?: readonly LockLease[] | undefined;
     }
   /** The result of `saveAssignments`. Saves finish in the order in which they were requested. */
   | { readonly type: 'assignmentsSaved'; readonly epoch: string; readonly version: number }
@@ -151,6 +153,7 @@ export type AgentInput =
     }
   /** All configs and secrets that the node has as files. */
   | { readonly type: 'contentsChanged'; readonly reports: readonly ContentsReport[] }
+  | ({ readonly type: 'lockRequested' } & LockRequest)
   | { readonly type: 'rebootChanged'; readonly phase: RebootPhase }
   | { readonly type: 'holdsChanged'; readonly holds: readonly VolumeHold[] }
   /** All volumes that the node has or is missing. */
@@ -203,6 +206,8 @@ export type AgentInput =
 
 export type AgentEffect =
   | { readonly type: 'saveAssignments'; readonly stored: StoredAssignments }
+  /** Replaces the contents of the `LeaseStore`. */
+  | { readonly type: 'saveLeases'; readonly leases: readonly LockLease[] }
   /** Downloads the artifacts and the image, and starts nothing. */
   | { readonly type: 'stageInstance'; readonly assignment: Assignment }
   /**

@@ -22,6 +22,7 @@ import type { DependencyRule, DependencyWait } from './dependencies.ts';
 import type { InstanceHealth } from './health.ts';
 import type { FinalExit } from './restart.ts';
 import type { Withdrawal } from './withdrawal.ts';
+import { isEqual } from '../base/equal.ts';
 
 const PROGRESS_TEXTS_MAX = 1_000;
 
@@ -68,6 +69,8 @@ export class InstanceOnNode {
   isDownloadInterrupted = false;
   /** The progress that downloads have reported. Null until there is any. */
   #downloadProgress: Set<string> | null = null;
+  /** Whether the running program has to restart, because a dependency has been replaced. */
+  isRestartDue = false;
   /** Why the instance was restarted. */
   restartReason = '';
   /** A warning about something that this node cannot provide for the instance. */
@@ -228,6 +231,7 @@ export class InstanceOnNode {
     assertFollows(before.state, state, this.id);
     this.#hasRun ||= this.isProcessRunning;
     if (state !== 'STARTING' && state !== 'RUNNING') this.health = null;
+    this.isRestartDue &&= this.isProcessRunning;
     const isUnready = state === 'STARTING' || state === 'FAILED' || changes.ready === false;
     const isSame = state === before.state && changes.ready === before.ready;
     if (!isSame) this.users = this.loadSample = null;
@@ -298,6 +302,10 @@ export class InstanceOnNode {
 
   reportLoad(load: InstanceLoad | undefined): void {
     this.#report = { ...this.#report, load };
+  }
+
+  reportLock(lock: InstanceReport['lock']): void {
+    if (!isEqual(lock, this.#report.lock)) this.#report = { ...this.#report, lock };
   }
 
   reportMigration(migration: MigrationReport | undefined): void {

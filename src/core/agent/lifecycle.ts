@@ -43,6 +43,7 @@ import type { InstanceOnNode } from './instance-on-node.ts';
 import type { ParentAbsence } from './parent-absence.ts';
 import { countFailures, isRestarted, restartBackOffMs } from './restart.ts';
 import { InstanceStaging } from './staging.ts';
+import type { NodeLocks } from '../../services/update-locks/core/node-locks.ts';
 
 /**
  * The grace period for strays: instances that a runtime has but that have no assignment, so their
@@ -57,6 +58,7 @@ export interface LifecycleComponents {
   readonly instances: Map<string, InstanceOnNode>;
   readonly desired: DesiredState;
   readonly absence: ParentAbsence;
+  readonly locks: NodeLocks;
   readonly random: Random;
   readonly emit: EmitEffect;
   /** Whether this node has a volume such as `db/data`. */
@@ -92,6 +94,7 @@ export class InstanceLifecycle {
     if (this.#findHold(instance, 'freeze')) return;
     if (!instance.isWanted || instance.isOutdated) {
       if (!instance.isOutdated && instance.endsAtMs(nowMs) > nowMs) return;
+      if (this.#components.locks.protects(instance)) return;
       this.#end(instance, nowMs); // agent/stop-unassigned
       return;
     }
@@ -120,7 +123,8 @@ export class InstanceLifecycle {
     }
     followOrder(instance, this.#emit);
     if (instance.isBusy || isHeldByMigration(instance)) return;
-    if (instance.isProcessRunning && this.#dependencies.needsRestart(instance)) {
+    instance.isRestartDue = instance.isProcessRunning && this.#dependencies.needsRestart(instance);
+    if (instance.isRestartDue && !this.#components.locks.protects(instance)) {
       this.#stop(instance);
       return;
     }
@@ -249,6 +253,8 @@ export class InstanceLifecycle {
     for (const instance of this.#instances.values()) {
       if (instance.isBusy || instance.refusal !== null) continue;
       if (this.#findHold(instance, 'freeze')) continue;
+      const isEnding = !instance.isWanted || instance.isOutdated;
+      if (isEnding && this.#components.locks.protects(instance)) continue;
       if (!instance.isWanted) {
         wakeMs = Math.min(wakeMs, instance.endsAtMs(nowMs));
         continue;

@@ -33,6 +33,10 @@ export class ParentAbsence {
     this.#sinceMs = null;
   }
 
+  durationMs(nowMs: number): number {
+    return nowMs - (this.#sinceMs ?? nowMs);
+  }
+
   suspendWhenDue(instance: InstanceOnNode, nowMs: number): void {
     if (nowMs >= this.suspendsAtMs(instance)) instance.isSuspended = true;
   }

@@ -7,6 +7,7 @@ import { type Assignment, serviceStopSchema } from '../model/messages/messages.t
 import { knownVolumesSchema } from '../model/messages/volume-ids.ts';
 import { readPlainSpec, writeSpec } from '../model/spec/stored-spec.ts';
 import type { FinalExit } from './restart.ts';
+import { closeLockSchema } from '../../services/update-locks/core/schema.ts';
 
 export interface StoredAssignments {
   readonly epoch: string;
@@ -53,6 +54,7 @@ const storedAssignmentsList = z.array(
     displaces: z.optional(z.array(z.string())),
     isRollback: z.optional(z.literal(true)),
     knownVolumes: z.optional(knownVolumesSchema),
+    closeLock: z.optional(closeLockSchema),
     stop: z.optional(serviceStopSchema),
   }),
 );
@@ -77,6 +79,7 @@ const storedAssignmentsSchema = z.object({
 
 export function writeStoredAssignments(stored: StoredAssignments): string {
   const write = ({
+    closeLock,
     displaces,
     id,
     isRollback,
@@ -96,6 +99,7 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
     isStaging,
     displaces,
     isRollback,
+    closeLock,
     knownVolumes,
     stop,
   });

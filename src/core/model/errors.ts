@@ -209,6 +209,11 @@ const table = {
     message: 'Conflict',
     hint: 'Check the current state: tendril describe KIND NAME.',
   },
+  lock_closed: {
+    status: 409,
+    message: 'The update lock is closed, because the program or its application is about to stop',
+    hint: 'Start no new work, and try again in a few seconds.',
+  },
   last_administrator: {
     status: 409,
     message: 'This would remove the last administrator',

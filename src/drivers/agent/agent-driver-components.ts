@@ -21,6 +21,7 @@ import type { SecretOpenerComponents } from '../secrets/secret-opener.ts';
 import type { InstanceHook } from './instance-hooks.ts';
 import type { NodeContentsSupport } from './node-contents.ts';
 import type { WorkloadDriver, WorkloadHost } from './workload-driver.ts';
+import type { LeaseStore } from '../../services/update-locks/core/node-locks.ts';
 
 export type MigrationEffect = Extract<AgentEffect, { type: 'migrateInstance' | 'endMigration' }>;
 
@@ -41,6 +42,7 @@ export interface AgentDriverComponents {
   readonly loadUserSockets: () => Promise<UserSockets>;
   readonly countConnections: LoadSamplerComponents['countConnections'];
   readonly movedUsers: MovedUsers;
+  readonly leases?: LeaseStore;
   readonly startNotes: StartNotes;
   readonly removedOutputs: RemovedOutputs;
   readonly secrets: SecretOpenerComponents;

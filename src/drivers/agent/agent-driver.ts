@@ -55,6 +55,7 @@ import { NodeRuntimes } from './node-runtimes.ts';
 import { OutputReader } from './output-reader.ts';
 import { StartTracker } from './start-tracker.ts';
 import type { WorkloadDriver } from './workload-driver.ts';
+import type { LockRequest } from '../../services/update-locks/core/node-locks.ts';
 
 /** The minimum interval between checks of the free disk space and of the address. */
 const MEASURE_DISK_MS = 10_000;
@@ -118,6 +119,7 @@ export class AgentDriver {
   #address: string | null = null;
   #lacksDockerRules = false;
   readonly setRebootPhase = (phase: RebootPhase) => this.#handle({ type: 'rebootChanged', phase });
+  readonly requestLock = (lock: LockRequest) => this.#handle({ type: 'lockRequested', ...lock });
   parentConnected = false;
   parentProblem = '';
 
@@ -209,7 +211,8 @@ export class AgentDriver {
       running,
     });
     const stopped = assigned.filter((id) => !running.has(id));
-    const restored = { saved, found, diskStops: await this.#disk.start(assigned) };
+    const diskStops = await this.#disk.start(assigned);
+    const restored = { saved, found, diskStops, leases: this.#components.leases?.read() };
     this.#handle({ type: 'restored', ...restored, ...this.#starts.restore(stopped, running) });
     this.#runtimes.detectMissing();
     this.#conditions.start();
@@ -486,6 +489,9 @@ export class AgentDriver {
     switch (effect.type) {
       case 'saveAssignments':
         this.#save(effect.stored);
+        return;
+      case 'saveLeases':
+        this.#components.leases?.write(effect.leases);
         return;
       case 'stageInstance':
         this.#handleOutcome(this.#runner.stage(effect, (input) => this.#handle(input)));

@@ -66,6 +66,8 @@ import {
 } from './container-runtimes.ts';
 import type { NodeFeatures } from './node-feature.ts';
 import { NodeLogs } from './node-logs.ts';
+import { lockRoutes } from '../../services/update-locks/node/lock-routes.ts';
+import { createLeaseFile } from '../../services/update-locks/node/lease-file.ts';
 
 export interface RunningAgent {
   /** All runtimes that this program supports, including those that this machine lacks. */
@@ -250,6 +252,7 @@ async function createDriver(
       loadDockerRules: () => loadDockerRules(machine.uid),
       findAddressProblem,
       startNotes: new FileStartNotes(join(directory, 'starts.json'), software),
+      leases: createLeaseFile(quietLogger(logger, clock), machine.uid),
       hostPorts: new OsHostPorts(),
       secrets: {
         open: (sealed) => openText(keyPem(), sealed),
@@ -260,7 +263,7 @@ async function createDriver(
       featureHooks: features.createInstanceHooks({
         home: machine,
         assignments: () => driver.core.assignments,
-        socketRoutes: moveRoutes(movedUsers),
+        socketRoutes: [moveRoutes(movedUsers), lockRoutes(() => driver)],
       }),
       volumes: new FileVolumeFolders((path) => new FileStore(path), directory),
       devices: new OsDevices(profile.devices ?? []),

@@ -68,13 +68,15 @@ export interface InstanceOwner {
   readonly home: InstanceHome;
   /** The assignments that still have files on this machine. Some keep only part of their spec. */
   readonly assignments: () => Iterable<{ readonly spec: Partial<ServiceSpec> }>;
-  readonly socketRoutes?: SocketRoutes;
+  readonly socketRoutes?: readonly SocketRoutes[];
 }
 
 /** What an owner offers its programs on `TENDRIL_SOCKET`, besides their objects. */
 export interface SocketRoutes {
   /** Whether the program gets a socket even if it uses no objects. */
   isWantedBy(spec: Partial<ServiceSpec>): boolean;
+  /** Whether such a program must not run on a node that cannot give it a socket. */
+  readonly isEssential?: true;
   /** Returns false if the request is for another route. May throw a `CodedError`. */
   answer(id: string, request: IncomingMessage, response: ServerResponse): boolean;
 }

@@ -25,7 +25,7 @@ const TMPFS = 0x0102_1994;
  * machines where /run is on a disk, as in many containers.
  */
 export function memoryFolders(
-  content: 'containers' | 'secrets' | 'sockets' | 'firewall',
+  content: 'containers' | 'secrets' | 'sockets' | 'firewall' | 'locks',
 ): readonly string[] {
   const suffix = content === 'secrets' ? '' : `-${content}`;
   return [`/run/tendril/${content}`, `/dev/shm/tendril-${ownUser().uid}${suffix}`];
@@ -46,14 +46,18 @@ export function createHome(candidates: readonly string[], node: string): string 
   return home;
 }
 
+/** The node's folders that exist. */
+export function findHomes(candidates: readonly string[], node: string): string[] {
+  return candidates.filter(isOurs).map((candidate) => join(candidate, node)).filter(isOurs);
+}
+
 /** Removes these folders of the node, and the node's home folder if that leaves it empty. */
 export function removeFolders(
   candidates: readonly string[],
   node: string,
   isRemoved: (folder: string) => boolean,
 ): void {
-  const homes = candidates.filter(isOurs).map((candidate) => join(candidate, node));
-  for (const home of homes.filter(isOurs)) {
+  for (const home of findHomes(candidates, node)) {
     for (const folder of readdirSync(home).filter(isRemoved))
       rmSync(join(home, folder), { recursive: true });
     if (readdirSync(home).length === 0) rmdirSync(home);

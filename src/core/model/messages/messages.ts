@@ -50,6 +50,7 @@ import { nodeUseSchema } from './node-use.ts';
 import { childReadingsSchema } from './readings.ts';
 import { summarySchema } from './summary.ts';
 import { knownVolumesSchema, volumeReportsSchema } from './volume-ids.ts';
+import { closeLockSchema, lockReportSchema } from '../../../services/update-locks/core/schema.ts';
 
 const session = boundedString(64).check(z.minLength(1));
 const version = z.int().check(z.minimum(0));
@@ -130,6 +131,8 @@ export const instanceReportSchema = z.strictObject({
   hold: z.optional(updateHoldSchema),
   /** Set by a cluster from a preemption until the victim's replacement has a place. */
   preemption: z.optional(preemptionSchema),
+  /** A node's reply to `closeLock`. */
+  lock: z.optional(lockReportSchema),
   /** Set by a node while an instance is not ready, if its program has been started before. */
   hasRun: z.optional(z.literal(true)),
   /**
@@ -271,6 +274,8 @@ export const assignmentSchema = z.strictObject({
    * a `per-node` or `per-site` service, or of the `max` of a self-organising one.
    */
   allowedCopies: z.optional(copyCount),
+  /** For a node: it grants the program no new update lock (ADR 0111). */
+  closeLock: z.optional(closeLockSchema),
   /** Set while the service is stopped: the child keeps the instance, but ends its program. */
   stop: z.optional(serviceStopSchema),
   /** The instance's role in a live migration. Present only while one is in progress. */

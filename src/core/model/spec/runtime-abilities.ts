@@ -15,6 +15,7 @@ export const ABILITIES = {
   listen: 'listen on a port',
   connect: 'connect to other services',
   useObjects: 'use objects while it runs',
+  lockUpdates: 'take an update lock',
   stopPolitely: 'stop gracefully',
   receiveSignals: 'receive signals',
   execute: 'run commands alongside its program',
@@ -35,6 +36,7 @@ const INABILITIES: Readonly<Record<RuntimeName, Partial<Record<Ability, string>>
   vm: {
     connect: 'publish the other service, and give the guest its address in env',
     useObjects: 'use a process or a container',
+    lockUpdates: 'use a maintenance window',
     receiveSignals: 'use onChange: restart',
     execute: 'use a port of the guest, for a health check or for SSH',
     useVolumes: 'use a disk, which lasts as long as its instance, or a container',
@@ -48,6 +50,7 @@ const INABILITIES: Readonly<Record<RuntimeName, Partial<Record<Ability, string>>
     listen: 'run it as a task, or serve with runtime javascript, process or container',
     connect: 'use runtime javascript, process or container',
     useObjects: 'run it as a task with inputs and outputs',
+    lockUpdates: 'use a maintenance window',
     stopPolitely: 'it stops immediately, so remove stopGrace',
     receiveSignals: 'use onChange: restart, or none if the program reloads the file itself',
   },
@@ -80,6 +83,7 @@ interface SpecWithNeeds {
   readonly files: readonly (Changing[number] & FileAccess)[];
   readonly health: { readonly [Kind in CheckKind]?: { readonly command?: unknown } | undefined };
   readonly stopGrace: number;
+  readonly update?: { readonly maxLock?: number | undefined };
   readonly resources: { readonly devices?: object | undefined };
   /** The input files of a task. Services have none. */
   readonly inputs?: readonly unknown[];
@@ -93,6 +97,7 @@ function* needsOf(spec: SpecWithNeeds): Generator<Need> {
   if (spec.ports.length > 0) yield ['listen', 'ports'];
   if (spec.uses.length > 0) yield ['connect', 'uses'];
   if (spec.objects.length > 0) yield ['useObjects', 'objects'];
+  if (spec.update?.maxLock) yield ['lockUpdates', 'update', 'maxLock'];
   if (spec.volumes.length > 0) yield ['useVolumes', 'volumes'];
   // Every spec has the default grace period, so only a different value requests this ability.
   if (![0, DEFAULT_STOP_GRACE_MS].includes(spec.stopGrace)) yield ['stopPolitely', 'stopGrace'];

@@ -220,6 +220,12 @@ const updateSchema = z.strictObject({
    * migrate their data, because a rollback never changes data.
    */
   rollback: z._default(z.enum(['automatic', 'manual']), 'automatic'),
+  /** Gives the program an update lock, which can delay an update by this long (ADR 0111). */
+  maxLock: z.optional(
+    durationSchema.check(
+      z.refine((ms) => ms >= 1_000 && ms <= limits.maxLockMs, 'expected a duration from 1s to 24h'),
+    ),
+  ),
 });
 
 /** The memory that an instance reserves by default. */

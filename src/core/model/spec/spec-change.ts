@@ -92,6 +92,8 @@ export function programOf({
 }: ServiceSpec): unknown {
   return {
     ...program,
+    // A running program cannot be given the socket of its update lock.
+    ...(update.maxLock !== undefined && { hasUpdateLock: true }),
     volumes: program.volumes.map(({ backup: _, ...volume }) => volume),
     // Any change of the table makes a new version. `changeAtChild` decides which sites restart.
     siteTable: comparableTable(siteTable),

@@ -31,6 +31,7 @@ import {
 import type { OrchestratorState } from '../state/state.ts';
 import { stampedEpoch } from '../state/version-stamps.ts';
 import type { ObservedChild } from './observed-child.ts';
+import { closeLockOf } from '../../../services/update-locks/core/closings.ts';
 
 /**
  * The assignment for the child. If the user chose a node inside a child cluster, the assignment
@@ -61,6 +62,7 @@ export function assignmentFor(
     ...(!isCluster && isRollback(service, instance) && { isRollback: true as const }),
     ...(knownVolumes && { knownVolumes }),
     ...(stop && { stop }),
+    ...(instance.lockClosings && { closeLock: closeLockOf(instance) }),
     ...(instance.migration && { migration: instance.migration }),
     ...(isCluster && fieldsForCluster(state, service, instance)),
   };

@@ -25,6 +25,7 @@ import type { CleanupStep } from '../children/cleanup.ts';
 import type { ConvertSpec } from '../requests/definition.ts';
 import { definitionOf } from '../requests/requests.ts';
 import type { Addition, MigrationTarget, StopReason } from './records.ts';
+import type { CloseLock } from '../../../services/update-locks/core/schema.ts';
 
 /** One decision of the leader. `apply` checks again whether it still holds, and skips it if not. */
 export type Decision =
@@ -77,6 +78,8 @@ export type Decision =
       /** Set if the child has refused the instance after preempting it. */
       readonly preemption?: Preemption | undefined;
     }
+  /** Closes the instance's update lock for `service`, or without `cause` stops doing so. */
+  | { readonly do: 'setLock'; readonly instance: string; readonly service: string; readonly cause?: CloseLock | undefined }
   /** Stops the instances that a staged instance displaces. */
   | { readonly do: 'evict'; readonly instance: string }
   /** Records that the service, or one of its assignments, has recovered from a preemption. */

@@ -18,6 +18,7 @@ import type { MoveFailureCause } from '../../model/spec/self-organising.ts';
 import type { Position, ServiceSpec } from '../../model/spec/service.ts';
 import type { TraceContext } from '../../model/trace.ts';
 import type { LinkTraffic } from '../../model/views/link-traffic.ts';
+import type { LockClosing } from '../../../services/update-locks/core/closings.ts';
 
 /** Why a service has a new version. */
 export type VersionCause = 'apply' | 'restart' | 'rollback' | 'failure';
@@ -327,6 +328,8 @@ export interface InstanceRecord {
   isCommitted?: true | undefined;
   /** The instances on its node that have to be gone before it starts (evictions.ts). */
   displaces?: readonly string[] | undefined;
+  /** Set while the instance's update lock is closed. Never empty. */
+  lockClosings?: readonly LockClosing[] | undefined;
   /** Set if another instance may list this one in `displaces`. */
   isAwaited?: true | undefined;
   target: MigrationTarget | null;

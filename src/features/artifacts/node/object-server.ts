@@ -33,7 +33,7 @@ export interface ObjectServerComponents {
   readonly contents: ObjectContents;
   readonly copies: ObjectCopies;
   readonly request: RequestParent;
-  readonly routes?: SocketRoutes | undefined;
+  readonly routes?: readonly SocketRoutes[] | undefined;
 }
 
 interface RequestedObject {
@@ -81,7 +81,7 @@ export class ObjectServer {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const program = must(this.#programs.get(request.socket), 'a program');
-    if (this.#components.routes?.answer(program.id, request, response)) return;
+    if (this.#components.routes?.some((one) => one.answer(program.id, request, response))) return;
     const { key, query } = parseTarget(request.url ?? '');
     const path = `/v1/children/instances/${program.id}/objects`;
     if (key === null && request.method === 'GET')

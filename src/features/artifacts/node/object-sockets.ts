@@ -37,7 +37,7 @@ export interface ObjectProgram {
 export interface ObjectSocketSupport {
   /** Distinguishes instances from tasks, whose ids encode their level differently. */
   readonly owner: string;
-  readonly routes?: Pick<SocketRoutes, 'isWantedBy'> | undefined;
+  readonly routes?: readonly SocketRoutes[] | undefined;
   /** See src/adapters/tmpfs/instance-sockets.ts. */
   readonly sockets: {
     open(instance: string, accept: (connection: Duplex) => void): Promise<InstanceSocket>;
@@ -72,14 +72,14 @@ export class ObjectSockets implements InstanceHook {
       ({ id, spec = {} }) => running.has(id) && this.#isWanted(spec),
     );
     sockets.keepOnly(new Set(restored.map(({ id }) => id)));
-    for (const { id, spec } of restored) await this.#openIfPossible(id, spec?.objects ?? []);
+    for (const { id, spec = {} } of restored) await this.#openIfPossible(id, spec);
   }
 
   /** Adds a socket to the start request if the program has a use for one. */
   async prepare(request: StartRequest): Promise<StartRequest> {
     const { artifacts = [], assignment } = request;
     const { id, spec } = assignment;
-    const socket = this.#isWanted(spec) && (await this.#openIfPossible(id, spec.objects));
+    const socket = this.#isWanted(spec) && (await this.#openIfPossible(id, spec));
     if (!socket) return request;
     if (spec.runtime !== 'container')
       return {
@@ -104,16 +104,22 @@ export class ObjectSockets implements InstanceHook {
   }
 
   #isWanted(spec: Partial<ServiceSpec>): boolean {
-    return (spec.objects ?? []).length > 0 || (this.#support.routes?.isWantedBy(spec) ?? false);
+    return (spec.objects ?? []).length > 0 || this.#routesFor(spec).length > 0;
   }
 
-  /** A program without objects has not asked for a socket, so it also runs on a node with none. */
-  async #openIfPossible(id: string, uses: readonly ObjectUse[]): Promise<InstanceSocket | null> {
+  #routesFor(spec: Partial<ServiceSpec>): readonly SocketRoutes[] {
+ return (this.#support.routes ?? []).filter((one) => one.isWantedBy(spec));
+}
+
+  /** A program that has not asked for a socket also runs on a node with none. */
+  async #openIfPossible(id: string, spec: Partial<ServiceSpec>): Promise<InstanceSocket | null> {
+ const { objects: uses = [] } = spec;
     try {
       return await this.#open(id, uses);
     } catch (error) {
       const isUnable = error instanceof CodedError && error.code === 'node_unsuitable';
-      if (isUnable && uses.length === 0) return null;
+const isEssential = uses.length > 0 || this.#routesFor(spec).some((one) => one.isEssential);
+      if (isUnable && !isEssential) return null;
       throw error;
     }
   }

@@ -49,6 +49,7 @@ import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
 import { claimVolumes, keepVolumes, leaveVolumes } from '../../volumes/core/volumes.ts';
 import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
+import { setLock } from '../../update-locks/core/closings.ts';
 
 /**
  * How many stopped instances are remembered for each child. A child that has missed more gets its
@@ -81,6 +82,9 @@ export function applyDecision(
       return;
     case 'endPreemption':
       endPreemption(state, decision, changes);
+      return;
+    case 'setLock':
+      setLock(state, decision, changes);
       return;
     case 'evict':
       evictVictims(state, decision, atMs, changes);
@@ -284,7 +288,7 @@ function unplaceInstance(
   leaveVolumes(state, instance, true);
   removeFromDesiredState(state, instance, changes);
   releaseWaiting(state, instance, changes);
-  instance.displaces = undefined;
+  instance.displaces = instance.lockClosings = undefined;
   state.assign(instance, null);
   forgetFinishedMove(state, instance);
   state.setMove(instance, null); // it has no place that it could leave

@@ -29,6 +29,7 @@ import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.ts';
 import { reconcileService } from './reconcile.ts';
 import type { ReconcileContext } from './service-plan.ts';
+import { hasClosedLocks } from '../../update-locks/core/handshake.ts';
 
 /**
  * Debounces the reconciliation of large services, because each instance report causes a scan of all
@@ -160,7 +161,7 @@ export class ReconcileQueue {
     for (const key of this.#components.users.servicesWithNeeds) this.#dirty.add(key);
     for (const key of this.#updating) {
       const service = this.#state.services.get(key);
-      if (service && isUpdating(this.#state, service)) this.#dirty.add(key);
+      if (service && (isUpdating(this.#state, service) || hasClosedLocks(this.#state, service))) this.#dirty.add(key);
       else this.#updating.delete(key);
     }
     if (this.#hasCapacityFreed || this.#observed.refusalsExpired(nowMs)) {
@@ -234,6 +235,7 @@ export class ReconcileQueue {
         const found = this.#placer.findPlace(spec, keepInGroup(state, request));
         return found.ok ? found.value : null;
       },
+      neededLocks: new Set(),
       users: this.#components.users,
       autoscaler: this.#components.autoscaler,
       isParentConnected: this.#components.isParentConnected,

@@ -78,6 +78,7 @@ import { hasVolumes, isStateful, unusedVolumes } from '../../volumes/core/volume
 import { groupsOf, selfOrganisingRules } from './assignments.ts';
 import { matchPlaces } from './places.ts';
 import { type ReconcileContext, ServicePlan } from './service-plan.ts';
+import { settleLocks } from '../../update-locks/core/handshake.ts';
 
 export function reconcileService(service: ServiceRecord, context: ReconcileContext): Decision[] {
   const { generation, key, replicas } = service;
@@ -91,6 +92,7 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   else
     for (const group of groupsOf(service, context.state))
       reconcileGroup(new ServicePlan(service, context, group, decisions));
+  settleLocks(all);
   return decisions;
 }
 

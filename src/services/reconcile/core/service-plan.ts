@@ -92,6 +92,8 @@ export interface ReconcileContext extends Pick<OrchestratorContext, 'clock' | 'n
   /** What is known about the users of self-organising services. */
   readonly users: UserContext;
   readonly autoscaler: Autoscaler;
+  /** The instances whose update locks this service needs closed in this round. */
+  readonly neededLocks: Set<string>;
   readonly isParentConnected: boolean;
   /** Returns a number that is unique within the round. */
   readonly nextNumber: () => number;

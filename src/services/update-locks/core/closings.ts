@@ -1,0 +1,34 @@
+/** The replicated record of which services have closed the update lock of an instance. */
+import type { Decision } from '../../../core/orchestrator/state/commands.ts';
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { CloseLock } from './schema.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { reviseAssignment } from '../../reconcile/core/services.ts';
+
+export interface LockClosing {
+  /** The key of the service whose update needs the lock closed. */
+  readonly service: string;
+  readonly cause: CloseLock;
+}
+
+/** The order in the instance's assignment. */
+export function closeLockOf({ lockClosings }: InstanceRecord): CloseLock | undefined {
+  if (!lockClosings) return undefined;
+  return lockClosings.some(({ cause }) => cause === 'rollback') ? 'rollback' : 'update';
+}
+
+export function setLock(
+  state: OrchestratorState,
+  { cause, instance: id, service }: Extract<Decision, { do: 'setLock' }>,
+changes: Changes): void {
+ const instance = state.instances.get(id);
+ if (!instance?.child) return;
+  const before = closeLockOf(instance);
+  const closings = (instance.lockClosings ?? []).filter((one) => one.service !== service);
+  if (cause) closings.push({ service, cause });
+  instance.lockClosings = closings.length > 0 ? closings : undefined;
+  if (closeLockOf(instance) !== before) reviseAssignment(state, instance, changes);
+  changes.changedServices.add(instance.service);
+  if (state.services.has(service)) changes.changedServices.add(service);
+}
