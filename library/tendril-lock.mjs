@@ -51,7 +51,9 @@ export class UpdateLock {
 async function exchange(options) {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const response = await new Promise((resolve, reject) => {
-    request({ ...options, agent: false, signal }, resolve).on('error', reject).end();
+    request({ ...options, agent: false, signal }, resolve)
+      .on('error', reject)
+      .end();
   });
   const body = Buffer.concat(await response.toArray()).toString();
   if (response.statusCode === 409) throw new UpdateWaitingError();

@@ -80,7 +80,9 @@ export class LockingPrograms {
     for (const lease of this.#leases.values()) {
       const holder = lease.program.assignment;
       const isSibling =
-        holder.service !== service && application && application.name === holder.spec.application?.name;
+        holder.service !== service &&
+        application &&
+        application.name === holder.spec.application?.name;
       if ((holder.id === id || isSibling) && this.#isValid(lease))
         this.violations.push(`${id} was stopped under the lock of ${holder.id}`);
     }

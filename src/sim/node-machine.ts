@@ -24,6 +24,7 @@ import type { Clock } from '../ports/clock.ts';
 import { silentLogger } from '../ports/logger.ts';
 import { withoutRules } from '../ports/network-rules.ts';
 import { MovedUsers } from '../services/self-organising/node/moved-users.ts';
+import { shiftLeases } from '../services/update-locks/core/node-locks.ts';
 import { SimulatedHostPorts } from './host-ports.ts';
 import { Machine, type MachineComponents } from './kernel/machine.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';
@@ -31,7 +32,6 @@ import { type LogObserver, observedLog } from './observed-log.ts';
 import { simulatedPolicyModule } from './policy-module.ts';
 import { type Host, SimulatedHttpProbe, SimulatedRuntime } from './runtime.ts';
 import type { UplinkNetwork } from './uplink-network.ts';
-import { shiftLeases } from '../services/update-locks/core/node-locks.ts';
 
 /** The hash of the secret of every token in a simulation. */
 export const SECRET_HASH = 'a'.repeat(64);

@@ -30,12 +30,12 @@ import type {
   StageRequest,
   StartRequest,
 } from '../ports/runtime.ts';
+import type { LockLease } from '../services/update-locks/core/node-locks.ts';
 import { checkCapacity } from './capacity.ts';
 import { SimulationFailure } from './kernel/failure.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';
 import type { Trace } from './kernel/trace.ts';
 import { TaskPrograms } from './task-programs.ts';
-import type { LockLease } from '../services/update-locks/core/node-locks.ts';
 
 const ENGINE_DOWN = new CodedError('runtime_failed', 'the simulated engine is down');
 

@@ -9,6 +9,7 @@ const REQUESTS: Readonly<Record<Ability, object>> = {
   listen: { ports: [{}] },
   connect: { uses: [{ service: 'db' }] },
   useObjects: { objects: [{ keys: 'frames/*' }] },
+  lockUpdates: { update: { maxLock: '1m' } },
   stopPolitely: { stopGrace: '30s' },
   receiveSignals: { files: [{ path: 'a', text: '', onChange: 'signal' }] },
   execute: { health: { liveness: { command: ['true'] } } },

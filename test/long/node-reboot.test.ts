@@ -168,6 +168,45 @@ test(
   TEST_MS,
 );
 
+test(
+  'maintenance/site-refuses-restart: a reboot waits for the window and for update locks',
+  async () => {
+    const before = boots;
+    await apply(
+      service('till', 'echo $TENDRIL_SOCKET; exec sleep 9999', { update: { maxLock: '10m' } }),
+      '--site ulm',
+    );
+    const [socketPath] = /\/\S+\.sock/.exec(await cli('logs till --site ulm')) ?? [];
+    const lock = (method: string) =>
+      onBox(
+        `/opt/node -e http.request({socketPath:'${socketPath}',method:'${method}',path:'/lock?ttl=10m'},r=>console.log(r.resume().statusCode)).end()`,
+      );
+    const [from, to] = [2, 3].map((hours) =>
+      new Date(Date.now() + hours * 3_600_000).toISOString().slice(11, 16),
+    );
+    const site = { apiVersion: 'tendril/v1', kind: 'Site', metadata: { name: 'ulm' } };
+    await apply({ ...site, spec: { timeZone: 'UTC', maintenanceWindows: [{ from, to }] } });
+    await writeFile(`${folder}/home/waves.yaml`, 'waves: [{name: all}]');
+    const words = `node reboot --all-sites --waves waves.yaml --since ${new Date().toISOString()}`;
+    const waiting = begin(words);
+    await waiting.shows('ulm: waiting for the maintenance window');
+    waiting.child.kill('SIGKILL');
+
+    expect(await lock('PUT')).toBe('200');
+    const command = begin(`${words} --now`);
+    await command.shows('waiting for an update lock');
+    expect([boots - before, await takeNotes()]).toEqual([0, []]);
+    await lock('DELETE');
+    await command.shows('ulm/ulm rebooted');
+    expect(await cli(words)).toContain('has already rebooted');
+    expect([boots - before, await takeNotes()]).toEqual([1, RESTARTED]);
+    expect(await cli('audit list --site ulm -o json')).toContain('"now"');
+    await apply({ ...site, spec: {} });
+    await cli('delete service till --site ulm');
+  },
+  TEST_MS,
+);
+
 test.each([
   ['false', 'did not reboot: Command failed'],
   ['true', 'the machine did not shut down'],

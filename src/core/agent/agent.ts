@@ -50,6 +50,7 @@
 
 import { LoadMonitor } from '../../services/autoscaling/core/load-monitor.ts';
 import { UsageMonitor } from '../../services/self-organising/core/usage-monitor.ts';
+import { NodeLocks } from '../../services/update-locks/core/node-locks.ts';
 import type { VolumeHold } from '../../services/volumes/core/holds.ts';
 import type { Tenant } from '../access/tenants.ts';
 import { unreachable } from '../base/assert.ts';
@@ -69,7 +70,6 @@ import { NodeUplink } from './node-uplink.ts';
 import { ParentAbsence } from './parent-absence.ts';
 import { restoreInstances } from './restore.ts';
 import { NOTHING_STORED } from './stored-assignments.ts';
-import { NodeLocks } from '../../services/update-locks/core/node-locks.ts';
 
 export interface AgentInit extends NodeDescription {
   /** The version of tendril, for the parent. */

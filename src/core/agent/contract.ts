@@ -5,6 +5,7 @@
 
 import type { FeatureStatus } from '../../features/messages.ts';
 import type { LoadSample } from '../../services/autoscaling/core/load-monitor.ts';
+import type { LockLease, LockRequest } from '../../services/update-locks/core/node-locks.ts';
 import type { VolumeHold } from '../../services/volumes/core/holds.ts';
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
@@ -28,7 +29,6 @@ import type { CheckKind } from '../model/spec/health.ts';
 import type { ResourceUse, UserConnections } from '../model/spec/self-organising.ts';
 import type { Position, RuntimeName } from '../model/spec/service.ts';
 import type { StoredAssignments } from './stored-assignments.ts';
-import type { LockLease, LockRequest } from '../../services/update-locks/core/node-locks.ts';
 
 /** An instance that a runtime still has from before tendril started. */
 export interface RecoveredInstance {

@@ -7,6 +7,7 @@ import type { LoadSample } from '../../services/autoscaling/core/load-monitor.ts
 import type { InstanceMigration } from '../../services/live-migration/core/migration-orders.ts';
 import type { InstanceUsers } from '../../services/self-organising/core/instance-users.ts';
 import type { ClockHistory } from '../base/clock-history.ts';
+import { isEqual } from '../base/equal.ts';
 import type { InstanceLoad } from '../model/autoscale.ts';
 import { assertFollows, type InstanceState } from '../model/instance-state.ts';
 import type { MigrationReport } from '../model/messages/live-migration.ts';
@@ -22,7 +23,6 @@ import type { DependencyRule, DependencyWait } from './dependencies.ts';
 import type { InstanceHealth } from './health.ts';
 import type { FinalExit } from './restart.ts';
 import type { Withdrawal } from './withdrawal.ts';
-import { isEqual } from '../base/equal.ts';
 
 const PROGRESS_TEXTS_MAX = 1_000;
 

@@ -14,6 +14,7 @@ import {
   noteProcess,
 } from '../../services/live-migration/core/migration-orders.ts';
 import { describeStop } from '../../services/rollouts/core/stops.ts';
+import type { NodeLocks } from '../../services/update-locks/core/node-locks.ts';
 import { dataUserOf } from '../../services/volumes/core/application-data.ts';
 import { isHeldBy, type VolumeHold } from '../../services/volumes/core/holds.ts';
 import { isEqual } from '../base/equal.ts';
@@ -43,7 +44,6 @@ import type { InstanceOnNode } from './instance-on-node.ts';
 import type { ParentAbsence } from './parent-absence.ts';
 import { countFailures, isRestarted, restartBackOffMs } from './restart.ts';
 import { InstanceStaging } from './staging.ts';
-import type { NodeLocks } from '../../services/update-locks/core/node-locks.ts';
 
 /**
  * The grace period for strays: instances that a runtime has but that have no assignment, so their

@@ -1,13 +1,13 @@
 /** The last desired state from the parent, as a node keeps it on disk (`assignments.json`). */
 
 import * as z from 'zod/mini';
+import { closeLockSchema } from '../../services/update-locks/core/schema.ts';
 import { CodedError } from '../model/errors.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';
 import { type Assignment, serviceStopSchema } from '../model/messages/messages.ts';
 import { knownVolumesSchema } from '../model/messages/volume-ids.ts';
 import { readPlainSpec, writeSpec } from '../model/spec/stored-spec.ts';
 import type { FinalExit } from './restart.ts';
-import { closeLockSchema } from '../../services/update-locks/core/schema.ts';
 
 export interface StoredAssignments {
   readonly epoch: string;

@@ -16,12 +16,12 @@ import type { VolumeFolders } from '../../ports/volume-folders.ts';
 import type { LoadSamplerComponents } from '../../services/autoscaling/node/sample-loads.ts';
 import type { ServiceProxySupport } from '../../services/connections/node/service-proxy.ts';
 import type { MovedUsers } from '../../services/self-organising/node/moved-users.ts';
+import type { LeaseStore } from '../../services/update-locks/core/node-locks.ts';
 import type { ParentLinkComponents } from '../parent-link.ts';
 import type { SecretOpenerComponents } from '../secrets/secret-opener.ts';
 import type { InstanceHook } from './instance-hooks.ts';
 import type { NodeContentsSupport } from './node-contents.ts';
 import type { WorkloadDriver, WorkloadHost } from './workload-driver.ts';
-import type { LeaseStore } from '../../services/update-locks/core/node-locks.ts';
 
 export type MigrationEffect = Extract<AgentEffect, { type: 'migrateInstance' | 'endMigration' }>;
 

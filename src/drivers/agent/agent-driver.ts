@@ -31,6 +31,7 @@ import { InstanceNetworks } from '../../services/connections/node/instance-netwo
 import { createNetworkHook } from '../../services/connections/node/network-hook.ts';
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
 import { UsageMeter } from '../../services/self-organising/node/usage-meter.ts';
+import type { LockRequest } from '../../services/update-locks/core/node-locks.ts';
 import { NodeVolumes } from '../../services/volumes/node/node-volumes.ts';
 import { VolumeHolds } from '../../services/volumes/node/volume-holds.ts';
 import { createVolumeHook } from '../../services/volumes/node/volume-hook.ts';
@@ -55,7 +56,6 @@ import { NodeRuntimes } from './node-runtimes.ts';
 import { OutputReader } from './output-reader.ts';
 import { StartTracker } from './start-tracker.ts';
 import type { WorkloadDriver } from './workload-driver.ts';
-import type { LockRequest } from '../../services/update-locks/core/node-locks.ts';
 
 /** The minimum interval between checks of the free disk space and of the address. */
 const MEASURE_DISK_MS = 10_000;

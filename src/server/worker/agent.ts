@@ -55,6 +55,8 @@ import type { ServiceProxySupport } from '../../services/connections/node/servic
 import { MigrationLoader } from '../../services/live-migration/node/migration-loader.ts';
 import { moveRoutes } from '../../services/self-organising/node/move-routes.ts';
 import { MovedUsers } from '../../services/self-organising/node/moved-users.ts';
+import { createLeaseFile } from '../../services/update-locks/node/lease-file.ts';
+import { lockRoutes } from '../../services/update-locks/node/lock-routes.ts';
 import { quietLogger } from '../quiet-logger.ts';
 import { systemRandom } from '../random.ts';
 import { allAddresses, ownAddress } from '../up/own-address.ts';
@@ -66,8 +68,6 @@ import {
 } from './container-runtimes.ts';
 import type { NodeFeatures } from './node-feature.ts';
 import { NodeLogs } from './node-logs.ts';
-import { lockRoutes } from '../../services/update-locks/node/lock-routes.ts';
-import { createLeaseFile } from '../../services/update-locks/node/lease-file.ts';
 
 export interface RunningAgent {
   /** All runtimes that this program supports, including those that this machine lacks. */

@@ -48,7 +48,10 @@ export function createHome(candidates: readonly string[], node: string): string 
 
 /** The node's folders that exist. */
 export function findHomes(candidates: readonly string[], node: string): string[] {
-  return candidates.filter(isOurs).map((candidate) => join(candidate, node)).filter(isOurs);
+  return candidates
+    .filter(isOurs)
+    .map((candidate) => join(candidate, node))
+    .filter(isOurs);
 }
 
 /** Removes these folders of the node, and the node's home folder if that leaves it empty. */

@@ -3,6 +3,7 @@
  * read takes about ten microseconds, less than Node's thread pool needs.
  */
 import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
+import { uptime } from 'node:os';
 
 export interface ProcessStat {
   /** Z (zombie) or X (dead) once the first thread has exited; see `isEnded`. */
@@ -53,6 +54,12 @@ export function isEnded(stat: ProcessStat | null): boolean {
 /** Returns the kernel's boot id, which changes with every boot. */
 export function bootId(): string {
   return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+}
+
+/** The time since init has started, which in a system container is later than the kernel. */
+export function uptimeMs(): number {
+  const msPerTick = 10;
+  return Math.max(0, uptime() * 1_000 - (readStat(1)?.startTicks ?? 0) * msPerTick);
 }
 
 export interface MarkedProcess {

@@ -19,6 +19,7 @@
 import * as z from 'zod/mini';
 import { FEATURE_FIELDS, MESSAGE_FEATURES } from '../../../features/messages.ts';
 import { updateHoldSchema } from '../../../services/maintenance/core/schema.ts';
+import { closeLockSchema, lockReportSchema } from '../../../services/update-locks/core/schema.ts';
 import { ID_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -50,7 +51,6 @@ import { nodeUseSchema } from './node-use.ts';
 import { childReadingsSchema } from './readings.ts';
 import { summarySchema } from './summary.ts';
 import { knownVolumesSchema, volumeReportsSchema } from './volume-ids.ts';
-import { closeLockSchema, lockReportSchema } from '../../../services/update-locks/core/schema.ts';
 
 const session = boundedString(64).check(z.minLength(1));
 const version = z.int().check(z.minimum(0));

@@ -12,6 +12,7 @@ import {
   replacedInstances,
   versionOf,
 } from '../../../services/rollouts/core/versions.ts';
+import { closeLockOf } from '../../../services/update-locks/core/closings.ts';
 import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
 import { must } from '../../base/assert.ts';
@@ -31,7 +32,6 @@ import {
 import type { OrchestratorState } from '../state/state.ts';
 import { stampedEpoch } from '../state/version-stamps.ts';
 import type { ObservedChild } from './observed-child.ts';
-import { closeLockOf } from '../../../services/update-locks/core/closings.ts';
 
 /**
  * The assignment for the child. If the user chose a node inside a child cluster, the assignment

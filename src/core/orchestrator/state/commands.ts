@@ -5,6 +5,7 @@
 
 import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
 import type { MoveVerdict } from '../../../services/self-organising/core/arrivals.ts';
+import type { CloseLock } from '../../../services/update-locks/core/schema.ts';
 import { must } from '../../base/assert.ts';
 import type { AccessOrders } from '../../model/access.ts';
 import type { DesiredMessage, Preemption, SentAssignment } from '../../model/messages/messages.ts';
@@ -25,7 +26,6 @@ import type { CleanupStep } from '../children/cleanup.ts';
 import type { ConvertSpec } from '../requests/definition.ts';
 import { definitionOf } from '../requests/requests.ts';
 import type { Addition, MigrationTarget, StopReason } from './records.ts';
-import type { CloseLock } from '../../../services/update-locks/core/schema.ts';
 
 /** One decision of the leader. `apply` checks again whether it still holds, and skips it if not. */
 export type Decision =
@@ -79,7 +79,12 @@ export type Decision =
       readonly preemption?: Preemption | undefined;
     }
   /** Closes the instance's update lock for `service`, or without `cause` stops doing so. */
-  | { readonly do: 'setLock'; readonly instance: string; readonly service: string; readonly cause?: CloseLock | undefined }
+  | {
+      readonly do: 'setLock';
+      readonly instance: string;
+      readonly service: string;
+      readonly cause?: CloseLock | undefined;
+    }
   /** Stops the instances that a staged instance displaces. */
   | { readonly do: 'evict'; readonly instance: string }
   /** Records that the service, or one of its assignments, has recovered from a preemption. */

@@ -5,6 +5,7 @@
 
 import type { MemberMachines } from '../../../services/enrolment/core/member-machines.ts';
 import type { SiteStatus } from '../../../services/sites/core/overview.ts';
+import type { LockClosing } from '../../../services/update-locks/core/closings.ts';
 import type { ClockHistory } from '../../base/clock-history.ts';
 import type { CountChange } from '../../model/autoscale.ts';
 import type { LabelChanges } from '../../model/labels.ts';
@@ -18,7 +19,6 @@ import type { MoveFailureCause } from '../../model/spec/self-organising.ts';
 import type { Position, ServiceSpec } from '../../model/spec/service.ts';
 import type { TraceContext } from '../../model/trace.ts';
 import type { LinkTraffic } from '../../model/views/link-traffic.ts';
-import type { LockClosing } from '../../../services/update-locks/core/closings.ts';
 
 /** Why a service has a new version. */
 export type VersionCause = 'apply' | 'restart' | 'rollback' | 'failure';

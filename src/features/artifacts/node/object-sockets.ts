@@ -108,17 +108,17 @@ export class ObjectSockets implements InstanceHook {
   }
 
   #routesFor(spec: Partial<ServiceSpec>): readonly SocketRoutes[] {
- return (this.#support.routes ?? []).filter((one) => one.isWantedBy(spec));
-}
+    return (this.#support.routes ?? []).filter((one) => one.isWantedBy(spec));
+  }
 
   /** A program that has not asked for a socket also runs on a node with none. */
   async #openIfPossible(id: string, spec: Partial<ServiceSpec>): Promise<InstanceSocket | null> {
- const { objects: uses = [] } = spec;
+    const { objects: uses = [] } = spec;
     try {
       return await this.#open(id, uses);
     } catch (error) {
       const isUnable = error instanceof CodedError && error.code === 'node_unsuitable';
-const isEssential = uses.length > 0 || this.#routesFor(spec).some((one) => one.isEssential);
+      const isEssential = uses.length > 0 || this.#routesFor(spec).some((one) => one.isEssential);
       if (isUnable && !isEssential) return null;
       throw error;
     }

@@ -22,7 +22,7 @@ export function createRebootApi(
             operationId: 'rebootNode',
             summary: 'Passes one step of a reboot to a node, and returns its report',
             description:
-              'Read bootId with status, repeat announce until isSettled stays true, and send reboot.',
+              'Read bootId with status, repeat announce until isSettled stays true and isLocked false, and send reboot.',
             tags: ['nodes'],
             params: nameParamsSchema,
             body: rebootOrderSchema,

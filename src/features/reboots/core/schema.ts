@@ -2,6 +2,7 @@
 import * as z from 'zod/mini';
 import { boundedString } from '../../../core/base/length-checks.ts';
 import type { NodeCall } from '../../../core/model/messages/node-call.ts';
+import { machineHoldSchema } from '../../../services/maintenance/core/schema.ts';
 
 export const rebootOrderSchema = z.strictObject({
   step: z.enum(['status', 'announce', 'reboot']),
@@ -9,12 +10,17 @@ export const rebootOrderSchema = z.strictObject({
   bootId: z.optional(boundedString(64)),
   /** Proceeds even if other nodes are offline. */
   isForced: z.optional(z.boolean()),
+  /** Proceeds outside the site's maintenance windows. */
+  isNow: z.optional(z.boolean()),
 });
 export type RebootOrder = z.output<typeof rebootOrderSchema>;
 
 /** It names no service, because `nodes.write` does not allow reading them. */
 const rebootReportSchema = z.strictObject({
   bootId: z.string(),
+  uptimeMs: z.number().check(z.minimum(0)),
+  /** Whether the reboot has to wait for an update lock. */
+  isLocked: z.boolean(),
   phase: z.enum(['idle', 'announced', 'stopping']),
   /** Why the latest attempt has failed. */
   failure: z.optional(z.string()),
@@ -26,6 +32,8 @@ export type RebootReport = z.output<typeof rebootReportSchema>;
 export const rebootViewSchema = z.extend(rebootReportSchema, {
   /** Whether the orchestrator has seen the announcement, and no instance is moving away. */
   isSettled: z.boolean(),
+  /** Why the site allows no reboot now. The step has then been treated as `status`. */
+  hold: z.optional(machineHoldSchema),
 });
 export type RebootView = z.output<typeof rebootViewSchema>;
 

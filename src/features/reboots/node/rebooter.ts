@@ -9,7 +9,7 @@ import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { promisify } from 'node:util';
-import { bootId } from '../../../adapters/shared/linux/proc.ts';
+import { bootId, uptimeMs } from '../../../adapters/shared/linux/proc.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
@@ -54,7 +54,7 @@ export class Rebooter {
         agent.setRebootPhase('idle'),
       );
       agent.setRebootPhase('announced');
-    } else if (order.step === 'reboot' && phase === 'announced')
+    } else if (order.step === 'reboot' && phase === 'announced' && !agent.core.locks.isAnyHeld)
       void this.#reboot(this.#requireCommand());
     return this.#report();
   }
@@ -106,12 +106,19 @@ export class Rebooter {
   }
 
   #report(): RebootReport {
-    const { assignments, rebootPhase: phase, reports } = this.#components.agent.core;
+    const { assignments, locks, rebootPhase: phase, reports } = this.#components.agent.core;
     const unready = assignments.flatMap(({ id, isStaging, service, stop }) => {
       const { ready = true, state } = reports.get(id) ?? {};
       if (isStaging || stop || state === 'COMPLETED' || (state === 'RUNNING' && ready)) return [];
       return createHash('sha256').update(service).digest('hex').slice(0, 8);
     });
-    return { bootId: bootId(), phase, failure: this.#failure, unready };
+    return {
+      bootId: bootId(),
+      uptimeMs: uptimeMs(),
+      isLocked: locks.isAnyHeld,
+      phase,
+      failure: this.#failure,
+      unready,
+    };
   }
 }

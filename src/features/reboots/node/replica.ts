@@ -4,6 +4,8 @@ import { CodedError } from '../../../core/model/errors.ts';
 import { callNode } from '../../../io/node-client.ts';
 import { dialChild } from '../../../server/orchestrator/dial-child.ts';
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
+import { findMachineHold } from '../../../services/maintenance/core/machine-hold.ts';
+import { isLockedElsewhere } from '../../../services/update-locks/core/handshake.ts';
 import { createRebootApi } from '../api/index.ts';
 import { findRebootObstacle, hasMovingInstances } from '../core/checks.ts';
 import { ORDER_REBOOT } from '../core/schema.ts';
@@ -12,7 +14,7 @@ export const rebootsOnReplica: ReplicaFeature = {
   create: (components) => ({
     api: createRebootApi(async (node, order, sender) => {
       const { clock, core, driver } = components;
-      const { isForced, step } = order;
+      const { isForced, isNow } = order;
       const context = core.viewContext(clock.nowMs());
       const kind = context.state.children.get(node)?.record.kind;
       if (kind === undefined) throw new CodedError('not_found', `node ${node}`);
@@ -21,19 +23,29 @@ export const rebootsOnReplica: ReplicaFeature = {
           'conflict',
           `${node} is a site; name one of its nodes as ${node}/NODE`,
         );
+      const hold = isNow ? undefined : findMachineHold(context);
+      const step = hold ? 'status' : order.step;
       const obstacle = step === 'status' ? null : findRebootObstacle(context, node, isForced);
       if (obstacle !== null) throw new CodedError('conflict', obstacle);
       const isAnnounced = isRebooting(context.observations.children.get(node)?.summary);
       const isSettled = isAnnounced && !hasMovingInstances(context, node);
       if (step === 'reboot' && !isAnnounced)
         throw new CodedError('conflict', `${node} has not announced a reboot`);
+      const isLocked = isLockedElsewhere(context, node);
+      if (step === 'reboot' && isLocked)
+        throw new CodedError('conflict', `an update lock covers an instance on ${node}`);
       if (step === 'reboot' || (step === 'announce' && !isAnnounced)) {
         const action = step === 'reboot' ? 'reboot' : 'announce-reboot';
-        const record = { action, subject: `node/${node}`, details: {} };
+        const record = {
+          action,
+          subject: `node/${node}`,
+          details: { ...(isNow && { now: 'true' }) },
+        };
         await driver.submit({ type: 'recordAction', ...record }, undefined, sender);
       }
       const dial = (child: string) => dialChild(components, child);
-      return { ...(await callNode({ clock, dial }, node, ORDER_REBOOT, order)), isSettled };
+      const report = await callNode({ clock, dial }, node, ORDER_REBOOT, { ...order, step });
+      return { ...report, isLocked: isLocked || report.isLocked, isSettled, hold };
     }),
   }),
 };

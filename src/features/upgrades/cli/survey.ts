@@ -14,6 +14,7 @@ export async function survey(
   client: Pick<UpgradeClient, 'members'>,
   path: ClusterPath,
   onSkipped: OnSkipped,
+  isWanted: (cluster: ClusterPath) => boolean = () => true,
 ): Promise<OrchestratorTree> {
   const { clusters, nodes, replicas } = await client.members(path);
   // Validate the names, because they become URL path segments: with `../`, a cluster could redirect
@@ -34,10 +35,10 @@ export async function survey(
     .filter((node) => isOnline(node.name, isConnected(node)));
   const online = replicas.filter(({ connected, name }) => isOnline(name, connected !== false));
   const below: OrchestratorTree[] = [];
-  for (const cluster of clusters) {
+  for (const cluster of clusters.filter(({ name }) => isWanted([...path, name]))) {
     if (!isOnline(cluster.name, isConnected(cluster), 'the whole site is offline')) continue;
     try {
-      below.push(await survey(client, [...path, cluster.name], onSkipped));
+      below.push(await survey(client, [...path, cluster.name], onSkipped, isWanted));
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
       onSkipped([...path, cluster.name], error.message);

@@ -6,7 +6,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterPath } from '../../../cli/context/cluster-path.ts';
 import { must } from '../../../core/base/assert.ts';
-import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { isOutage } from '../../../services/maintenance/cli/fleet-maintenance.ts';
+import type { MachineHold } from '../../../services/maintenance/core/schema.ts';
 import { NodeUpgrade, type UpgradeMove, type UpgradeOutcome } from '../core/node-upgrade.ts';
 import type { NodeToUpgrade } from '../core/schedule.ts';
 import type { OrderedPackage, UpgradeOrder, UpgradeReport } from '../core/schema.ts';
@@ -31,19 +33,24 @@ const LONGEST_PAUSE_MS = 2_000;
  */
 const RENEWAL_MS = 3_000;
 
-const UNANSWERED: readonly ErrorCode[] = ['unreachable', 'unavailable', 'not_leading', 'no_quorum'];
+interface NodeUpgradeOptions {
+  readonly isNow: boolean | undefined;
+  /** If set, the node only downloads the package. */
+  readonly hold: MachineHold | undefined;
+  readonly onReport: (report: UpgradeReport) => void;
+}
 
 export async function upgradeNode(
   client: UpgradeClient,
   node: NodeToUpgrade,
   { packages, supplyNodejs, version }: SentRelease,
-  onReport: (report: UpgradeReport) => void,
+  { hold, isNow, onReport }: NodeUpgradeOptions,
 ): Promise<UpgradeOutcome> {
   const upgrade = new NodeUpgrade({ version, platforms: [...packages.keys()] }, performance.now());
   // Any package will do for the first report, which names the node's platform.
   let ordered = must([...packages.values()][0], 'a package');
   const send = (step: UpgradeOrder['step']) =>
-    client.send(node.cluster, node.name, { ...ordered, step });
+    client.send(node.cluster, node.name, { ...ordered, step, isNow });
   const ended = new AbortController();
   let announced: Promise<void> | undefined;
   let move: UpgradeMove = { type: 'order', step: 'report' };
@@ -57,7 +64,7 @@ export async function upgradeNode(
         ordered = { ...(packages.get(report.platform) ?? ordered), rotations: undefined };
         onReport(report);
         if (report.version !== version) await supplyNodejs(report);
-        move = upgrade.reported(report, performance.now());
+        move = upgrade.reported({ ...report, hold: report.hold ?? hold }, performance.now());
       } catch (error) {
         move = moveAfter(error, upgrade);
       }
@@ -75,7 +82,7 @@ export async function upgradeNode(
 
 function moveAfter(error: unknown, upgrade: NodeUpgrade): UpgradeMove {
   if (!(error instanceof CodedError)) throw error;
-  if (UNANSWERED.includes(error.code)) return upgrade.unanswered(error.message, performance.now());
+  if (isOutage(error)) return upgrade.unanswered(error.message, performance.now());
   if (error.code === 'not_found' && !upgrade.isRestarting)
     return { type: 'passedOver', reason: error.message };
   return { type: 'failed', reason: error.message };

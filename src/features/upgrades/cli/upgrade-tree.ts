@@ -2,50 +2,160 @@
 
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import type { ClusterPath } from '../../../cli/context/cluster-path.ts';
-import { Exit } from '../../../cli/exit-codes.ts';
 import { readableBytes } from '../../../cli/output/amounts.ts';
 import { type ProgressDisplay, showProgress } from '../../../cli/output/progress.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { unreachable } from '../../../core/base/assert.ts';
 import { listNames } from '../../../core/base/list-names.ts';
+import type { SiteOutcome, WavePass } from '../../../services/maintenance/cli/command-waves.ts';
+import {
+  type FleetMaintenance,
+  isOutage,
+  isWithin,
+} from '../../../services/maintenance/cli/fleet-maintenance.ts';
+import type { MachineHold } from '../../../services/maintenance/core/schema.ts';
 import type { UpgradeOutcome } from '../core/node-upgrade.ts';
 import { type NodeToUpgrade, sequenceNodes, UpgradeSchedule } from '../core/schedule.ts';
 import type { UpgradeReport } from '../core/schema.ts';
-import { survey } from './survey.ts';
+import { type OnSkipped, survey } from './survey.ts';
 import { UpgradeClient } from './upgrade-client.ts';
 import { type SentRelease, upgradeNode } from './upgrade-node.ts';
+
+interface TreeUpgradeComponents {
+  readonly shell: Shell;
+  readonly transport: ApiTransport;
+  readonly fleet: FleetMaintenance;
+}
+
+interface TreeUpgradeInit {
+  readonly maxParallel: number;
+  readonly now?: boolean;
+}
+
+const UNRELEASED = { reason: 'waiting for its wave' };
 
 export class TreeUpgrade {
   readonly #shell: Shell;
   readonly #client: UpgradeClient;
+  readonly #fleet: FleetMaintenance;
   readonly #top: ClusterPath;
   readonly #release: SentRelease;
+  readonly #init: TreeUpgradeInit;
   /** The current activity of each node that is being upgraded. */
   readonly #activities = new Map<NodeToUpgrade, string>();
-  readonly #counts = { upgraded: 0, unchanged: 0, passedOver: 0, failed: 0 };
+  /** The latest outcome of each node, and of each site that was skipped as a whole, by path. */
+  readonly #outcomes = new Map<string, UpgradeOutcome>();
   /** The paths of the nodes that have pinned no key, or another one than that of this upgrade. */
   readonly #unpinned = new Set<string>();
+  /** The sites at which a node had to wait in the latest attempt. */
+  readonly #held = new Map<string, MachineHold>();
+  readonly #uptimesMs = new Map<string, number>();
   #progress: ProgressDisplay | null = null;
 
-  constructor(shell: Shell, transport: ApiTransport, sent: SentRelease) {
-    this.#shell = shell;
-    this.#client = new UpgradeClient(transport);
-    this.#top = transport.cluster;
+  constructor(components: TreeUpgradeComponents, sent: SentRelease, init: TreeUpgradeInit) {
+    this.#shell = components.shell;
+    this.#client = new UpgradeClient(components.transport);
+    this.#fleet = components.fleet;
+    this.#top = components.transport.cluster;
     this.#release = sent;
+    this.#init = init;
   }
 
   /** Runs the upgrade. Throws `Exit` unless all nodes end up on the new version. */
-  async run(maxParallel: number): Promise<void> {
-    const tree = await survey(this.#client, this.#top, (path, reason) =>
-      this.#ended(path, { type: 'passedOver', reason }),
+  async run(): Promise<void> {
+    const fleet = this.#fleet;
+    const nodes = await this.#survey();
+    const sites = new Set(nodes.map(siteOf));
+    if (fleet.hasWaves) {
+      // An offline site still belongs to its wave.
+      for (const { name } of await fleet.listSites()) sites.add(name);
+      await this.#schedule(
+        nodes,
+        () => false,
+        (node) => this.#upgrade(node, UNRELEASED),
+      );
+    }
+    const halt = await fleet.run([...sites], (pass) => this.#attempt(pass));
+    const { length: notTried } = nodes.filter((node) => !this.#outcomes.has(pathOf(node)));
+    this.#summarise(notTried);
+    if (halt) fleet.fail(halt);
+    if (this.#count('upgraded') + this.#count('unchanged') === this.#outcomes.size + notTried)
+      return;
+    const reason = `some nodes ${this.#count('failed') > 0 ? 'have failed' : 'were skipped'}`;
+    fleet.fail({ reason, hint: 'fix the cause, then run the upgrade again' });
+  }
+
+  async #survey(isWanted?: (cluster: ClusterPath) => boolean): Promise<NodeToUpgrade[]> {
+    const skip: OnSkipped = (path, reason) =>
+      this.#ended(path.join('/'), { type: 'passedOver', reason });
+    const nodes = sequenceNodes(await survey(this.#client, this.#top, skip, isWanted));
+    for (const node of nodes) this.#outcomes.delete(siteOf(node));
+    return nodes;
+  }
+
+  async #attempt({ isHalted, record, sites }: WavePass): Promise<void> {
+    const isOnTheWay = (path: ClusterPath) => sites.some((one) => isWithin(one, path.join('/')));
+    const found = await this.#survey(isOnTheWay).catch((error: unknown) => {
+      if (!isOutage(error)) throw error;
+      const hold = { reason: 'waiting for the orchestrator to respond' };
+      for (const site of sites) record(site, { type: 'pending', hold });
+      return [];
+    });
+    for (const site of sites) this.#held.delete(site);
+    const nodes = found.filter((node) => sites.includes(siteOf(node)));
+    const judge = (site: string) => this.#judgeSite(nodes.filter((one) => siteOf(one) === site));
+    const failed = new Set<string>();
+    await this.#schedule(nodes, isHalted, async (node) => {
+      if (failed.has(siteOf(node))) return null;
+      const outcome = await this.#upgrade(node, this.#findHoldBelow(node));
+      if (outcome.type === 'staged') this.#held.set(siteOf(node), outcome.hold);
+      if (outcome.type === 'failed') {
+        failed.add(siteOf(node));
+        record(siteOf(node), outcome);
+      }
+      return outcome;
+    });
+    for (const site of failed) this.#held.delete(site);
+    for (const site of new Set(nodes.map(siteOf))) if (!failed.has(site)) record(site, judge(site));
+  }
+
+  #judgeSite(nodes: readonly NodeToUpgrade[]): SiteOutcome {
+    const agesMs: number[] = [];
+    for (const path of nodes.map(pathOf)) {
+      const outcome = this.#outcomes.get(path);
+      if (outcome?.type === 'staged') return { type: 'pending', hold: outcome.hold };
+      if (outcome?.type !== 'upgraded' && outcome?.type !== 'unchanged')
+        return { type: 'unavailable' };
+      agesMs.push(this.#uptimesMs.get(path) ?? 0);
+    }
+    return { type: 'succeeded', ageMs: Math.min(...agesMs) };
+  }
+
+  /** A replica waits for the windows of the nodes below it (upgrade/replicas-restart-last). */
+  #findHoldBelow(node: NodeToUpgrade): MachineHold | undefined {
+    const waiting = [...this.#held].flatMap(([path, hold]) =>
+      node.isReplica && isWithin(path, siteOf(node)) ? hold : [],
     );
-    const schedule = new UpgradeSchedule(sequenceNodes(tree), maxParallel);
+
+    if (waiting.length === 0) return undefined;
+    const untilMs = Math.max(...waiting.map((hold) => hold.untilMs ?? 0)) || undefined;
+    return { reason: 'waiting for the nodes below it', untilMs };
+  }
+
+  async #schedule(
+    nodes: readonly NodeToUpgrade[],
+    isHalted: () => boolean,
+    upgrade: (node: NodeToUpgrade) => Promise<UpgradeOutcome | null>,
+  ): Promise<void> {
+    const schedule = new UpgradeSchedule(nodes, this.#init.maxParallel);
     const running = new Set<Promise<void>>();
     try {
       for (;;) {
-        const node = this.#counts.failed === 0 ? schedule.take() : null;
+        const node = isHalted() ? null : schedule.take();
         if (node !== null) {
-          const work = this.#upgrade(node, schedule).finally(() => running.delete(work));
+          const work = upgrade(node)
+            .then((end) => schedule.ended(node, end?.type === 'upgraded' || end?.type === 'staged'))
+            .finally(() => running.delete(work));
           running.add(work);
         } else if (running.size > 0) await Promise.race(running);
         else break;
@@ -54,19 +164,21 @@ export class TreeUpgrade {
       await Promise.allSettled(running);
       this.#progress?.end();
     }
-    this.#summarise(schedule.waiting.length);
   }
 
-  async #upgrade(node: NodeToUpgrade, schedule: UpgradeSchedule): Promise<void> {
-    const outcome = await upgradeNode(this.#client, node, this.#release, (report) => {
+  async #upgrade(node: NodeToUpgrade, hold: MachineHold | undefined): Promise<UpgradeOutcome> {
+    const path = pathOf(node);
+    const onReport = (report: UpgradeReport) => {
       this.#activities.set(node, activityOf(report, this.#release));
-      if (this.#release.key && report.key !== this.#release.key)
-        this.#unpinned.add([...node.cluster, node.name].join('/'));
+      this.#uptimesMs.set(path, report.uptimeMs ?? 0);
+      if (this.#release.key && report.key !== this.#release.key) this.#unpinned.add(path);
       this.#showActivities();
-    });
+    };
+    const options = { hold, isNow: this.#init.now, onReport };
+    const outcome = await upgradeNode(this.#client, node, this.#release, options);
     this.#activities.delete(node);
-    schedule.ended(node, outcome.type === 'upgraded');
-    this.#ended([...node.cluster, node.name], outcome);
+    this.#ended(path, outcome);
+    return outcome;
   }
 
   #showActivities(): void {
@@ -79,21 +191,27 @@ export class TreeUpgrade {
     this.#progress.changed();
   }
 
-  #ended(path: ClusterPath, outcome: UpgradeOutcome): void {
+  #ended(path: string, outcome: UpgradeOutcome): void {
     this.#progress?.end();
     this.#progress = null;
-    this.#counts[outcome.type] += 1;
-    const line = `${path.join('/')}: ${describe(outcome, this.#release.version)}`;
-    this.#shell.stdout.write(`${printable(line)}\n`);
+    const before = this.#outcomes.get(path)?.type;
+    if (before === 'upgraded' && outcome.type === 'unchanged') return;
+    this.#outcomes.set(path, outcome);
+    const line = `${path}: ${describe(outcome, this.#release.version)}`;
+    if (before !== outcome.type) this.#shell.stdout.write(`${printable(line)}\n`);
+  }
+
+  #count(type: UpgradeOutcome['type']): number {
+    return [...this.#outcomes.values()].filter((outcome) => outcome.type === type).length;
   }
 
   #summarise(notTried: number): void {
-    const { failed, passedOver, unchanged, upgraded } = this.#counts;
     const counts = {
-      upgraded,
-      unchanged,
-      skipped: passedOver,
-      failed,
+      upgraded: this.#count('upgraded'),
+      unchanged: this.#count('unchanged'),
+      staged: this.#count('staged'),
+      skipped: this.#count('passedOver'),
+      failed: this.#count('failed'),
       'not tried': notTried,
     };
     const parts = Object.entries(counts).flatMap(([what, n]) => (n > 0 ? `${n} ${what}` : []));
@@ -102,19 +220,22 @@ export class TreeUpgrade {
       this.#shell.stderr.write(
         printable(`warning: this key is not pinned on ${listNames([...this.#unpinned])}\n`),
       );
-    if (failed + passedOver === 0) return;
-    const cause = failed > 0 ? 'the upgrade has stopped' : 'some nodes were skipped';
-    this.#shell.stderr.write(
-      `error: ${cause}\n  hint: fix the cause, then run the upgrade again\n`,
-    );
-    throw new Exit('failed');
   }
+}
+
+function siteOf({ cluster }: NodeToUpgrade): string {
+  return cluster.join('/');
+}
+
+function pathOf({ cluster, name }: NodeToUpgrade): string {
+  return [...cluster, name].join('/');
 }
 
 function activityOf(report: UpgradeReport, { version }: SentRelease): string {
   const { phase, receivedBytes } = report;
   if (phase === 'preparing') return `has received ${readableBytes(receivedBytes)}`;
   if (report.version === version) return `reports ${version}`;
+  if (phase === 'prepared') return 'has the package';
   return phase === 'idle' || phase === 'failed' ? `runs ${report.version}` : 'restarts';
 }
 
@@ -124,6 +245,8 @@ function describe(outcome: UpgradeOutcome, version: string): string {
       return `upgraded ${outcome.from && `from ${outcome.from} `}to ${version}`;
     case 'unchanged':
       return `already has ${version}`;
+    case 'staged':
+      return `staged ${version}`;
     case 'passedOver':
       return `skipped: ${outcome.reason}`;
     case 'failed':

@@ -5,6 +5,7 @@
 
 import { unreachable } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import type { MachineHold } from '../../../services/maintenance/core/schema.ts';
 import { upgradeLimits } from './limits.ts';
 import type { UpgradeOrder, UpgradeReport } from './schema.ts';
 
@@ -12,6 +13,8 @@ export type UpgradeOutcome =
   | { readonly type: 'upgraded'; readonly from: string }
   /** The node already had this version. */
   | { readonly type: 'unchanged' }
+  /** The node has the package, and may not restart yet. */
+  | { readonly type: 'staged'; readonly hold: MachineHold }
   /** The node was skipped and left unchanged. */
   | { readonly type: 'passedOver'; readonly reason: string }
   | { readonly type: 'failed'; readonly reason: string };
@@ -96,7 +99,7 @@ export class NodeUpgrade {
     return phase === 'trial' ? { type: 'order', step: 'confirm' } : ASK_AGAIN;
   }
 
-  #hasOldVersion({ phase, problem, version }: UpgradeReport): UpgradeMove {
+  #hasOldVersion({ hold, phase, problem, version }: UpgradeReport): UpgradeMove {
     if (phase === 'restarting' || phase === 'starting') return ASK_AGAIN;
     if (this.#stage === 'none') {
       this.#stage = 'prepare';
@@ -106,6 +109,7 @@ export class NodeUpgrade {
       case 'preparing':
         return ASK_AGAIN;
       case 'prepared':
+        if (hold) return { type: 'staged', hold };
         this.#stage = 'restart';
         return { type: 'order', step: 'restart' };
       case 'failed':

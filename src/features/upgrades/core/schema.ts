@@ -8,6 +8,7 @@ import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { UPGRADE_KEY_PATTERN, VERSION_PATTERN } from '../../../core/base/versions.ts';
 import { fileBlobSchema } from '../../../core/model/spec/artifact.ts';
+import { machineHoldSchema } from '../../../services/maintenance/core/schema.ts';
 import { upgradeLimits } from './limits.ts';
 
 const releaseSchema = z.string().check(z.regex(VERSION_PATTERN));
@@ -42,6 +43,8 @@ export const upgradeOrderSchema = z.strictObject({
   /** The operator's signature of the three fields above (ADR 0096). */
   signature: z.optional(signatureSchema),
   rotations: z.optional(keyRotationsSchema),
+  /** Restarts outside the site's maintenance windows. */
+  isNow: z.optional(z.boolean()),
 });
 export type UpgradeOrder = z.output<typeof upgradeOrderSchema>;
 /** What all orders for one package have in common. */
@@ -64,6 +67,10 @@ export const upgradeReportSchema = z.strictObject({
   nodeVersion: z.optional(boundedString(limits.softwareLength)),
   /** The key whose signature the node requires, if it has pinned one. */
   key: z.optional(upgradeKeySchema),
+  /** For how long this process has been running. */
+  uptimeMs: z.optional(z.number().check(z.minimum(0))),
+  /** Added by the orchestrator while it refuses `restart`, which it then treats as `report`. */
+  hold: z.optional(machineHoldSchema),
   /** Why the upgrade failed. */
   problem: boundedString(limits.reasonLength),
 });

@@ -15,6 +15,11 @@ import type { Shell } from '../../../cli/shell.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { blobOf, type FileBlob } from '../../../core/model/spec/artifact.ts';
+import {
+  addMaintenanceOptions,
+  FleetMaintenance,
+  type MaintenanceFlags,
+} from '../../../services/maintenance/cli/fleet-maintenance.ts';
 import { BlobClient } from '../../artifacts/cli/blob-client.ts';
 import { sendContents } from '../../artifacts/cli/send.ts';
 import type { BlobOrigin } from '../../artifacts/cli/sources.ts';
@@ -25,7 +30,7 @@ import type { OrderedPackage } from '../core/schema.ts';
 import { readSigningKey } from './key-command.ts';
 import { publicKeyOf, signPackage } from './upgrade-keys.ts';
 
-interface UpgradeFlags {
+interface UpgradeFlags extends MaintenanceFlags {
   readonly file: readonly string[];
   readonly key?: string;
   readonly maxParallel: number;
@@ -36,6 +41,7 @@ export function register(program: Command, shell: Shell): void {
     .command('upgrade')
     .description(
       'Rolls out a version of tendril to all nodes below the orchestrator, and to its replicas last. ' +
+        "A node downloads at once, and restarts in its site's maintenance window. " +
         'Instances keep running. A node rolls back to its old version if the new one does not ' +
         `report back within ${limits.upgradeTrialMs / 60_000} minutes, and the upgrade stops ` +
         'there. Run it again to continue.',
@@ -47,12 +53,15 @@ export function register(program: Command, shell: Shell): void {
     .option('--key <file>', 'sign with this key, from `tendril upgrade-key create`')
     .option('--max-parallel <number>', 'number of nodes to upgrade at a time', parallelOption, 1);
   addExamples(
-    command,
+    addMaintenanceOptions(command),
     'tendril upgrade --file tendril-0.2.0-linux-x64.tgz --site garching',
     'tendril upgrade --file packages/*.tgz --key upgrade.key --max-parallel 5',
+    'tendril upgrade --file packages/*.tgz --waves-of shop',
   ).action(async (flags: UpgradeFlags, called: Command) => {
     const { lines, nodeBuilds, programs, ...release } = await readRelease(shell, flags);
-    await withClient(shell, called, async ({ transport }) => {
+    await withClient(shell, called, async (client) => {
+      const { transport } = client;
+      const fleet = await FleetMaintenance.open(shell, client, flags);
       const send = (origins: readonly BlobOrigin[]) =>
         sendContents(new BlobClient(transport, 'gzip'), shell, origins, async () => undefined);
       const uploads = new KeyedQueue();
@@ -65,7 +74,7 @@ export function register(program: Command, shell: Shell): void {
         });
       await send(programs);
       shell.stdout.write(`${lines.join('\n')}\n`);
-      await new TreeUpgrade(shell, transport, { ...release, supplyNodejs }).run(flags.maxParallel);
+      await new TreeUpgrade({ fleet, shell, transport }, { ...release, supplyNodejs }, flags).run();
     });
   });
 }

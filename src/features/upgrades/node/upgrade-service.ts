@@ -12,6 +12,7 @@ import { callNode } from '../../../io/node-client.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { type ChildDialer, dialChild } from '../../../server/orchestrator/dial-child.ts';
 import type { NodeSettings } from '../../../server/up/run-node.ts';
+import { findMachineHold } from '../../../services/maintenance/core/machine-hold.ts';
 import type { ArtifactService } from '../../artifacts/node/artifact-service.ts';
 import type { UpgradeRouter } from '../api/routes.ts';
 import { upgradeEventOf } from '../core/events.ts';
@@ -26,7 +27,7 @@ import { upgradesInProcess } from './up.ts';
 
 export interface UpgradeServiceComponents extends ChildDialer {
   readonly clock: Clock;
-  readonly core: Pick<Orchestrator, 'state' | 'viaOf'>;
+  readonly core: Pick<Orchestrator, 'state' | 'viaOf' | 'viewContext'>;
   readonly driver: Pick<OrchestratorDriver, 'recordEvent' | 'submit'>;
   readonly artifacts: Pick<ArtifactService, 'childReads' | 'files'>;
 }
@@ -47,13 +48,16 @@ export class UpgradeService implements UpgradeRouter {
     order: UpgradeOrder,
     sender: Sender | undefined,
   ): Promise<UpgradeReport> {
-    const { driver } = this.#components;
-    const { package: file, step, version } = order;
+    const { clock, core, driver } = this.#components;
+    const { isNow, package: file, step, version } = order;
+    const hold = isNow ? undefined : findMachineHold(core.viewContext(clock.nowMs()));
+    if (hold && step === 'restart')
+      return { ...(await this.#deliver(node, { ...order, step: 'report' })), hold };
     // Write the audit record before sending the order, because the node that restarts may be this
     // process.
     if (step === 'restart') {
       const record = { action: 'upgrade', subject: `node/${node}` };
-      const details = { version, sha256: file.sha256 };
+      const details = { version, sha256: file.sha256, ...(isNow && { now: 'true' }) };
       await driver.submit({ type: 'recordAction', ...record, details }, undefined, sender);
     }
     // Both steps restart the node. The command line's own notice may have been lost.
@@ -62,7 +66,7 @@ export class UpgradeService implements UpgradeRouter {
     const event = upgradeEventOf(node, order, report);
     if (event !== null)
       driver.recordEvent({ ...event, message: withActor(event.message, sender?.name) });
-    return report;
+    return { ...report, hold };
   }
 
   /**

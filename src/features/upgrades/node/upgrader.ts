@@ -97,6 +97,7 @@ export class Upgrader {
       platform: PLATFORM,
       nodeVersion: process.versions.node,
       phase: state.phase,
+      uptimeMs: Math.round(process.uptime() * 1_000),
       key: this.#components.key?.current,
       receivedBytes: state.phase === 'preparing' ? state.receivedBytes : 0,
       problem: state.phase === 'failed' ? reportedReason(state.problem) : '',

@@ -56,3 +56,7 @@ export const updateHoldSchema = z.strictObject({
   ),
 });
 export type UpdateHold = z.output<typeof updateHoldSchema>;
+
+/** Why a site allows no upgrade or reboot of its machines now. */
+export const machineHoldSchema = z.pick(updateHoldSchema, { reason: true, untilMs: true });
+export type MachineHold = z.output<typeof machineHoldSchema>;

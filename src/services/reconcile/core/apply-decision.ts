@@ -46,10 +46,10 @@ import {
   redirectUsers,
 } from '../../self-organising/core/apply-users.ts';
 import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
+import { setLock } from '../../update-locks/core/closings.ts';
 import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
 import { claimVolumes, keepVolumes, leaveVolumes } from '../../volumes/core/volumes.ts';
 import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
-import { setLock } from '../../update-locks/core/closings.ts';
 
 /**
  * How many stopped instances are remembered for each child. A child that has missed more gets its

@@ -26,10 +26,10 @@ import { EXCLUDED_BY_MODULE } from '../../scheduling/core/module-placer.ts';
 import type { ModuleScores } from '../../scheduling/core/module-scores.ts';
 import type { PlacementRequest, PlacementResult, Placer } from '../../scheduling/core/placer.ts';
 import type { UserContext } from '../../self-organising/core/user-context.ts';
+import { hasClosedLocks } from '../../update-locks/core/handshake.ts';
 import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.ts';
 import { reconcileService } from './reconcile.ts';
 import type { ReconcileContext } from './service-plan.ts';
-import { hasClosedLocks } from '../../update-locks/core/handshake.ts';
 
 /**
  * Debounces the reconciliation of large services, because each instance report causes a scan of all
@@ -161,7 +161,8 @@ export class ReconcileQueue {
     for (const key of this.#components.users.servicesWithNeeds) this.#dirty.add(key);
     for (const key of this.#updating) {
       const service = this.#state.services.get(key);
-      if (service && (isUpdating(this.#state, service) || hasClosedLocks(this.#state, service))) this.#dirty.add(key);
+      if (service && (isUpdating(this.#state, service) || hasClosedLocks(this.#state, service)))
+        this.#dirty.add(key);
       else this.#updating.delete(key);
     }
     if (this.#hasCapacityFreed || this.#observed.refusalsExpired(nowMs)) {

@@ -74,11 +74,11 @@ import {
   updateOutdated,
 } from '../../rollouts/core/update-progress.ts';
 import { organiseForUsers } from '../../self-organising/core/self-organisation.ts';
+import { settleLocks } from '../../update-locks/core/handshake.ts';
 import { hasVolumes, isStateful, unusedVolumes } from '../../volumes/core/volumes.ts';
 import { groupsOf, selfOrganisingRules } from './assignments.ts';
 import { matchPlaces } from './places.ts';
 import { type ReconcileContext, ServicePlan } from './service-plan.ts';
-import { settleLocks } from '../../update-locks/core/handshake.ts';
 
 export function reconcileService(service: ServiceRecord, context: ReconcileContext): Decision[] {
   const { generation, key, replicas } = service;

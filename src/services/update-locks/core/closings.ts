@@ -1,10 +1,11 @@
 /** The replicated record of which services have closed the update lock of an instance. */
+
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
-import type { CloseLock } from './schema.ts';
-import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
+import type { CloseLock } from './schema.ts';
 
 export interface LockClosing {
   /** The key of the service whose update needs the lock closed. */
@@ -21,9 +22,10 @@ export function closeLockOf({ lockClosings }: InstanceRecord): CloseLock | undef
 export function setLock(
   state: OrchestratorState,
   { cause, instance: id, service }: Extract<Decision, { do: 'setLock' }>,
-changes: Changes): void {
- const instance = state.instances.get(id);
- if (!instance?.child) return;
+  changes: Changes,
+): void {
+  const instance = state.instances.get(id);
+  if (!instance?.child) return;
   const before = closeLockOf(instance);
   const closings = (instance.lockClosings ?? []).filter((one) => one.service !== service);
   if (cause) closings.push({ service, cause });

@@ -31,9 +31,7 @@ export function awaitsLocks({ context, service }: ServicePlan, instance: Instanc
   // The other programs keep their locks while the update waits for a node that is offline.
   const offline = holders.filter(({ child }) => !context.observations.hasSession(child ?? ''));
   for (const { id } of offline.length > 0 ? offline : holders) context.neededLocks.add(id);
-  return holders.some(
-    (one) => !isConfirmed(context, service, one),
-  );
+  return holders.some((one) => !isConfirmed(context, service, one));
 }
 
 /** Call this last in a service's round. Decides which locks close and reopen for the service. */
@@ -46,7 +44,9 @@ export function settleLocks(plan: ServicePlan): void {
     if (plan.mayReport(one) && isRebooting(observations.children.get(one.child ?? '')?.summary))
       awaitsLocks(plan, one);
   const isUnderWay = plan.group.instances.some((one) => isSwitching(plan, one));
-  const members = [service, ...siblingsOf(state, service)].flatMap((one) => one.deleting ? [] : one.key);
+  const members = [service, ...siblingsOf(state, service)].flatMap((one) =>
+    one.deleting ? [] : one.key,
+  );
   for (const holder of holders) {
     const decision = { do: 'setLock', instance: holder.id, service: service.key } as const;
     const current = closingOf(holder, service)?.cause;
@@ -63,7 +63,9 @@ export function settleLocks(plan: ServicePlan): void {
 export function findLockHold(context: LockContext, service: ServiceRecord): LockHold | undefined {
   const awaited = holdersOf(context.state, service).filter(
     (one) =>
-      closingOf(one, service) && !isConfirmed(context, service, one) && !isLongLost(context, service, one),
+      closingOf(one, service) &&
+      !isConfirmed(context, service, one) &&
+      !isLongLost(context, service, one),
   );
   const lockOf = (one: InstanceRecord) => context.observations.reportOf(one)?.lock;
   const holder = awaited.find((one) => lockOf(one)?.state === 'held') ?? awaited[0];
@@ -135,17 +137,19 @@ function causeOf(state: OrchestratorState, service: ServiceRecord): CloseLock {
 function isConfirmed({ observations }: LockContext, service: ServiceRecord, one: InstanceRecord) {
   const link = observations.children.get(one.child ?? '');
   if (!closingOf(one, service) || !link?.session) return false;
-  return link.version >= assignedVersion(one) && observations.reportOf(one)?.lock?.state === 'closed';
+  return (
+    link.version >= assignedVersion(one) && observations.reportOf(one)?.lock?.state === 'closed'
+  );
 }
 
 /** Whether the holder's node has been offline for longer than a lock may delay an update. */
 function isLongLost(context: LockContext, service: ServiceRecord, one: InstanceRecord): boolean {
- const { nowMs, observations, state } = context;
- if (!one.lost) return false;
+  const { nowMs, observations, state } = context;
+  if (!one.lost) return false;
   const { lastHeardMs = nowMs } = observations.children.get(one.child ?? '') ?? {};
   const { maxLock = 0 } = state.specOf(one).update;
- const isRollback = causeOf(state, service) === 'rollback';
- return nowMs - lastHeardMs > (isRollback ? limits.urgentLockMs : maxLock);
+  const isRollback = causeOf(state, service) === 'rollback';
+  return nowMs - lastHeardMs > (isRollback ? limits.urgentLockMs : maxLock);
 }
 
 /** Whether the instance is stopping for an update, or is taking over and has not failed so far. */

@@ -5,13 +5,13 @@
  *   DELETE /lock                       releases it
  */
 import * as z from 'zod/mini';
-import { CodedError } from '../../../core/model/errors.ts';
 import { parseDurationMs } from '../../../core/base/duration.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import { validate } from '../../../core/model/validation.ts';
+import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { SocketRoutes } from '../../../server/worker/node-feature.ts';
 import type { LockRequest } from '../core/node-locks.ts';
 import { lockReasonSchema } from '../core/schema.ts';
-import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 
 type LockingAgent = Pick<AgentDriver, 'core' | 'requestLock'>;
 
@@ -33,7 +33,7 @@ export function lockRoutes(agent: () => LockingAgent): SocketRoutes {
       requireLock(agent(), id);
       const wanted = method === 'PUT' ? parseQuery(url) : { ttlMs: 0, reason: '' };
       agent().requestLock({ id, ...wanted });
- const grant = agent().core.locks.grantOf(id);
+      const grant = agent().core.locks.grantOf(id);
       if (method === 'DELETE') response.writeHead(204).end();
       else if (!grant) throw new CodedError('lock_closed');
       else
