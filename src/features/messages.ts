@@ -7,6 +7,7 @@ import {
   linkMessages,
   type ReportedLinks,
 } from '../services/links/core/message-fields.ts';
+import { maintenanceFields } from '../services/maintenance/core/message-fields.ts';
 import {
   type ReportedSites,
   siteFields,
@@ -60,6 +61,7 @@ export const FEATURE_FIELDS = {
     ...authorityFields.desired,
     ...telemetryFields.desired,
     ...linkMessageFields.desired,
+    ...maintenanceFields.desired,
     ...recoveryFields.desired,
   },
   /**

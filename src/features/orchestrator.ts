@@ -2,6 +2,7 @@
 
 import { authority } from '../services/authority/core/feature.ts';
 import { type LinkTypes, links } from '../services/links/core/feature.ts';
+import { type MaintenanceCommand, maintenance } from '../services/maintenance/core/feature.ts';
 import { sites } from '../services/sites/core/feature.ts';
 import type { StoreSites } from '../services/sites/core/site-store.ts';
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
@@ -20,6 +21,7 @@ export const ORCHESTRATOR_FEATURES = [
   artifacts,
   telemetry,
   links,
+  maintenance,
   authority,
   recovery,
   backupStores,
@@ -35,6 +37,7 @@ interface FeatureTypes {
 export type FeatureCommand =
   | FeatureTypes[keyof FeatureTypes]['command']
   | StoreSites
+  | MaintenanceCommand
   | InheritRevocations
   | InheritExport;
 export type FeatureInput = FeatureTypes[keyof FeatureTypes]['input'];

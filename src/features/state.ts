@@ -6,6 +6,7 @@ import { applicationQueries } from '../services/applications/core/queries.ts';
 import { AuthorityState } from '../services/authority/core/state.ts';
 import { EnrolmentTable, enrolmentQueries } from '../services/enrolment/core/state.ts';
 import { InheritedLinks } from '../services/links/core/declared-links.ts';
+import { MaintenanceState } from '../services/maintenance/core/schedules.ts';
 import { VolumeMoveTable } from '../services/volume-moves/core/records.ts';
 import { AlertTable } from './alerts/core/alerts.ts';
 import { alertQueries } from './alerts/core/queries.ts';
@@ -33,6 +34,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   images: ImageTable,
   installPackages: InstallPackages,
   links: InheritedLinks,
+  maintenance: MaintenanceState,
   objects: ObjectTable,
   recovery: RecoveryState,
   tasks: TaskQueue,

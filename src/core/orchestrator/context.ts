@@ -5,6 +5,7 @@ import { Autoscaler } from '../../services/autoscaling/core/autoscaler.ts';
 import { ReferenceClock } from '../../services/conditions/core/reference-clock.ts';
 import { PublishedPorts } from '../../services/connections/core/published-ports.ts';
 import { isMetered } from '../../services/links/core/declared-links.ts';
+import { ParentContact } from '../../services/maintenance/core/parent-contact.ts';
 import { UserContext } from '../../services/self-organising/core/user-context.ts';
 import { ClockHistory } from '../base/clock-history.ts';
 import { LatestByOwner } from '../base/collections/latest-by-owner.ts';
@@ -47,6 +48,7 @@ export class OrchestratorContext {
   /** Durations since a timestamp come from `clock.ageOf`, because the wall clock may be set. */
   readonly clock = new ClockHistory();
   readonly referenceClock = new ReferenceClock(this.clock);
+  readonly parentContact = new ParentContact();
   readonly feed = new ChangeFeed();
   readonly protocol = new GroupProtocol(this);
   readonly diskQuotas = new DiskQuotaSender(this);

@@ -135,6 +135,8 @@ export interface OrchestratorInit extends FeatureInit {
   readonly policy: PlacementPolicyName;
   /** Whether the driver answers `askPolicyModule` (ADR 0040). */
   readonly hasPolicyModule?: boolean | undefined;
+  /** Whether the machine's hardware clock confirmed the system clock at the start. */
+  readonly hasHardwareClock?: boolean | undefined;
   readonly entriesPerSnapshot: number;
   /** Overrides `limits.snapshotPartLength` for simulations, whose states are small. */
   readonly snapshotPartLength?: number | undefined;

@@ -101,6 +101,8 @@ export interface FeatureController extends Decider {
    * null if none is for this feature. If the log drops the entry, the session is restarted.
    */
   commandForOrders?(messages: readonly DesiredMessage[]): Command | null;
+  /** The log entry for received settings that must be committed before the parent's assignments. */
+  takeCommandForSettings?(): Command | null;
   /** The parent has sent a valid change of the desired state. */
   desiredReceived?(message: DesiredMessage): void;
   /**

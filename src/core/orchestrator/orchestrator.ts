@@ -22,6 +22,7 @@
  */
 
 import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
+import type { UplinkPhase } from '../../services/maintenance/core/parent-contact.ts';
 import { ReconcileQueue } from '../../services/reconcile/core/reconcile-queue.ts';
 import { ServiceDecider } from '../../services/reconcile/core/service-decider.ts';
 import { ModulePlacer } from '../../services/scheduling/core/module-placer.ts';
@@ -277,6 +278,7 @@ export class Orchestrator {
   step(nowMs: number, input: OrchestratorInput, elapsedMs?: number): readonly OrchestratorEffect[] {
     this.#context.beginStep(nowMs, elapsedMs);
     this.#take(input);
+    this.#context.parentContact.follow(this.#uplinkPhase, this.#context.clock.steadyMs);
     this.#children.sendDue();
     this.#handovers.sendDue();
     if (!this.leads) this.#role.requestLeadIfNeeded?.();
@@ -284,6 +286,12 @@ export class Orchestrator {
     const report = this.#parent.report(() => this.#statusForParent(), nowMs);
     if (report) this.#context.emit({ type: 'sendToParent', message: report });
     return this.#context.takeEffects();
+  }
+
+  get #uplinkPhase(): UplinkPhase {
+    if (!this.#parent.isOpen) return 'offline';
+    const isUpToDate = this.#parent.isUpToDate(this.state.upstream?.version ?? 0);
+    return isUpToDate && !this.#proposals.hasEntriesFromParent ? 'current' : 'connecting';
   }
 
   #take(input: OrchestratorInput): void {

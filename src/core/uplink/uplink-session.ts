@@ -155,6 +155,11 @@ export class UplinkSession {
     return this.#session !== null;
   }
 
+  /** Whether the parent has responded, and has sent nothing beyond this version. */
+  isUpToDate(version: number): boolean {
+    return this.#isAnswered && this.#partialState === null && this.#desiredVersion === version;
+  }
+
   isCurrent({ session }: Pick<DesiredMessage, 'session'>): boolean {
     return session === this.#session;
   }

@@ -38,6 +38,10 @@ export class ProposalTracker {
     this.#context = context;
   }
 
+  get hasEntriesFromParent(): boolean {
+    return this.#fromParent.size > 0;
+  }
+
   propose(command: Command): number {
     const proposal = this.#next++;
     const data = encodeCommand({ atMs: this.#context.nowMs, command });
@@ -81,6 +85,8 @@ export class ProposalTracker {
     const ports = parent.takePublished();
     if (ports && !isEqual(ports, this.#context.state.parentPublished))
       this.#fromParent.add(this.propose({ type: 'parentPublished', ports }));
+    for (const command of features.flatMap((one) => one.takeCommandForSettings?.() ?? []))
+      this.#fromParent.add(this.propose(command));
     for (const update of parent.takeDesiredUpdates())
       this.#fromParent.add(this.propose({ type: 'parentDesired', ...update }));
     const messages = parent.takeFeatureOrders();

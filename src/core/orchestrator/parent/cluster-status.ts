@@ -10,6 +10,7 @@ import { reportScaling } from '../../../services/autoscaling/core/scaling-views.
 import { isDeferred, isSuspect } from '../../../services/conditions/core/excuses.ts';
 import { findFaultOn } from '../../../services/conditions/core/steering.ts';
 import { copiesForParent } from '../../../services/connections/core/used-services.ts';
+import { reportHold } from '../../../services/maintenance/core/hold-reports.ts';
 import { reportPreemption } from '../../../services/preemption/core/displaced.ts';
 import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
 import { explainNoPlace } from '../../../services/reconcile/core/places.ts';
@@ -255,6 +256,7 @@ export class ClusterStatus {
       ...report,
       ...reportProblem(context.state.instancesOfAssignment(id), context),
       ...reportTrial(service, assignment, report, context),
+      ...reportHold(service, assignment, context),
       ...reportRollback(service, assignment, context),
       ...reportPreemption(assignment, context),
       ...(!assignment.removal &&
@@ -345,7 +347,10 @@ function stateOfPlaces(
   if (kept.length === 0) return stateWithoutInstances(wantedSpec(service, assignment), context);
   const isPresent = (instance: InstanceRecord) => instance.generation === generation;
   const isDone = (one: InstanceRecord) =>
-    isPresent(one) && observations.isReady(one) && !isDeferred(context, one);
+    isPresent(one) &&
+    observations.isReady(one) &&
+    !isDeferred(context, one) &&
+    !isUpdatingCopies(one, observations);
   const here = kept.filter(
     ({ child, lost }) => !lost && (child === null || observations.hasSession(child)),
   );
@@ -381,6 +386,17 @@ function stateOfPlaces(
     } as const;
     return deferred ? { ...done, ...stateOfDeferred(deferred, kept, isPresent, context) } : done;
   }
+  return { ...stateOfUnready(first, { active, unready }, isPresent, context), endpoints };
+}
+
+/** Builds the report for an assignment whose instance `first` has yet to run the version. */
+function stateOfUnready(
+  first: InstanceRecord,
+  { active, unready }: Record<'active' | 'unready', readonly InstanceRecord[]>,
+  isPresent: (instance: InstanceRecord) => boolean,
+  context: ViewContext,
+): Omit<PlacesReport, 'endpoints'> {
+  const { observations, state } = context;
   const problem = stateOf(first, context).reason;
   // The parent would blame the new version for the failures of the program that it replaces.
   const report = isPresent(first) ? observations.reportOf(first) : undefined;
@@ -388,10 +404,15 @@ function stateOfPlaces(
   const progress = `${active.length - unready.length} of ${count} instances are ready`;
   // The cause comes first, because tables show only the start of a reason.
   const ofSeveral = problem ? `${problem} (${first.id}; ${progress})` : progress;
+  const hasFailed = report?.state === 'FAILED';
+  const isServing = unready.every((one) =>
+    [one, state.instances.get(one.replaces ?? '')].some((it) => it && observations.isReady(it)),
+  );
+  const failures = report?.updateFailures ?? (hasFailed ? report.restarts + 1 : 0);
   return {
-    state: report?.state === 'FAILED' ? 'FAILED' : 'STARTING',
+    state: isServing ? 'RUNNING' : hasFailed ? 'FAILED' : 'STARTING',
+    updateFailures: isServing ? failures : report?.updateFailures,
     reason: reportedReason(count > 1 ? ofSeveral : problem),
-    endpoints,
     // Pass on the restart count, so that the parent can roll back a version whose instances keep
     // failing.
     restarts: report?.restarts ?? 0,

@@ -65,6 +65,11 @@ export class ParentSession {
     return this.#session.open;
   }
 
+  /** Whether the parent has responded, and has sent nothing beyond this version. */
+  isUpToDate(version: number): boolean {
+    return this.#session.isUpToDate(version);
+  }
+
   /**
    * How long nodes keep unused images, as sent by the parent in this session. Null means
    * indefinitely, and undefined that the parent has not sent a value.

@@ -191,6 +191,13 @@ export type Decision =
       readonly generation: number;
       readonly reason: string;
     }
+  /** Lets a site activate the staged versions of a service and of the rest of its application. */
+  | {
+      readonly do: 'beginSwitch';
+      readonly service: string;
+      readonly generation: number;
+      readonly siblings: readonly { readonly service: string; readonly generation: number }[];
+    }
   /** Continues with the postponed version. */
   | { readonly do: 'resumeVersion'; readonly service: string; readonly generation: number }
   /** Rolls the service back to the last version that worked. */
@@ -215,6 +222,7 @@ const VERSION_DECISIONS = [
   'failVersion',
   'postponeVersion',
   'resumeVersion',
+  'beginSwitch',
   'deleteRemoved',
 ] as const;
 

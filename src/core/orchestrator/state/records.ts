@@ -130,6 +130,17 @@ export interface ServiceRecord {
   parentRestart?: number | undefined;
   /** For a service of the parent: the highest version among its assignments. */
   parentVersion?: number | undefined;
+  /** For a service of the parent: set until this site begins to activate the current version. */
+  pendingSwitch?:
+    | {
+        /** The generation that serves meanwhile, or 0 if there is none. */
+        readonly from: number;
+        /** The parent is rolling that generation back. */
+        readonly isRollback?: true;
+      }
+    | undefined;
+  /** The parent has held a version before, so it may halt one that is still downloading. */
+  isInWaves?: true | undefined;
   /** Set while this site has rolled back from the generation that the parent has assigned. */
   rejected?:
     | {
@@ -181,6 +192,8 @@ export interface AssignmentRecord {
    * to it, for example during a canary. Undefined if it follows the service.
    */
   generation?: number | undefined;
+  /** See `SentAssignment.activation`. */
+  activation?: 'held' | 'now' | undefined;
   /** The generation with which an instance was last started for it. */
   startedGeneration?: number | undefined;
   /** How many instances run it. Only a service that scales itself has more than one. */

@@ -12,12 +12,14 @@
  *  - applications/no-start-without-migration: An instance that waits for a run to complete does not
  *    start merely because that run is abandoned and an earlier one has completed.
  */
+
 import { shortName } from '../../../core/base/namespaces.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { isSilent } from '../../../core/orchestrator/children/failure-detection.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import type { ReconcileContext, ServicePlan } from '../../reconcile/core/service-plan.ts';
+import type { ReconcileContext } from '../../reconcile/core/reconcile-context.ts';
+import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canUpdateOn, isAvailable } from '../../rollouts/core/availability.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { currentVersion, versionOf } from '../../rollouts/core/versions.ts';

@@ -1,10 +1,12 @@
 /**
  * Applies the leader's verdict on one member to its whole application (applications/one-verdict).
  */
+
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision, VersionDecision } from '../../../core/orchestrator/state/commands.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { applySwitch } from '../../maintenance/core/switches.ts';
 import { deleteService } from '../../reconcile/core/service-requests.ts';
 import { postponeTrial, resumeTrial } from '../../rollouts/core/postponement.ts';
 import { applyVerdict, currentVersion, lastWorking } from '../../rollouts/core/versions.ts';
@@ -35,6 +37,7 @@ export function applyVersionDecision(
   } else if (decision.do === 'postponeVersion')
     postponeTrial(state, service, decision.reason, atMs, changes);
   else if (decision.do === 'resumeVersion') resumeTrial(state, service, atMs, changes);
+  else if (decision.do === 'beginSwitch') applySwitch(state, service, decision, changes);
   else if (application === undefined || currentVersion(service)?.outcome !== 'open')
     applyVerdict(state, decision, atMs, changes);
   else if (decision.do === 'failVersion') failTrial(state, service, decision, atMs, changes);

@@ -86,7 +86,7 @@ function mayResumeHere(plan: ServicePlan): boolean {
 function mustYieldCapacity(plan: ServicePlan, group: ScalingGroup): boolean {
   const { state } = plan.context;
   return group.instances.some((one) => {
-    if (one.child !== null) return false;
+    if (one.child !== null || plan.isHeld(one)) return false;
     const old = plan.find(one.replaces ?? '');
     if (!old) return isDisplaced(state, one);
     const isLarger = !fits(needOnNode(state.specOf(one)), needOnNode(state.specOf(old)));
@@ -159,7 +159,8 @@ function addInstances(plan: ServicePlan, group: ScalingGroup, wanted: number): n
   const [oldest] = ready;
   if (!oldest || isRecreating(plan) || holdsCapacity(plan)) return 0;
   // An unproven version may be broken, or impossible to download at an offline site.
-  const generation = isKnownToWork(plan) ? plan.generation : oldest.generation;
+  const generation =
+    isKnownToWork(plan) && !plan.awaitsSwitch ? plan.generation : oldest.generation;
   const allowed = isVictimWaiting(plan) ? 0 : wanted;
   let added = 0;
   while (

@@ -22,6 +22,10 @@ export class ReferenceClock {
     this.#parentOffsetMs = timeMs - this.#clock.steadyMs;
   }
 
+  get isFromParent(): boolean {
+    return this.#parentOffsetMs !== null;
+  }
+
   isDueFor({ sentClockOffsetMs }: ObservedChild): boolean {
     return sentClockOffsetMs === null || Math.abs(sentClockOffsetMs - this.#offsetMs) > RESEND_MS;
   }

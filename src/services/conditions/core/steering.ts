@@ -130,7 +130,8 @@ export function replaceBlocked(plan: ServicePlan, instance: InstanceRecord): voi
   const old = plan.find(replaces ?? '');
   if (!old && !isStaging) {
     // An update replaces an outdated instance anyway.
-    if (plan.hasCurrentVersion(instance) || plan.isCanaryWaiting || !plan.isUpdatable(instance))
+    const isWaiting = plan.isCanaryWaiting || plan.awaitsSwitch;
+    if (plan.hasCurrentVersion(instance) || isWaiting || !plan.isUpdatable(instance))
       plan.tryCreate(instance, generation, { place });
     return;
   }

@@ -5,6 +5,19 @@ import { limits } from '../../../core/base/limits/limits.ts';
 
 export const WEEKDAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'] as const;
 
+export function isTimeZone(timeZone: string): boolean {
+  try {
+    new Intl.DateTimeFormat('en', { timeZone });
+    // Newer versions of Node also accept offsets, which would ignore daylight saving time.
+    return /^[A-Za-z]/.test(timeZone);
+  } catch {
+    return false;
+  }
+}
+
+/** Accepts a zone that only the sender knows, because an invalid message would close the link. */
+export const timeZoneNameSchema = boundedString(64).check(z.regex(/^\P{Cc}*$/u));
+
 const timeOfDaySchema = z
   .string()
   .check(z.regex(/^(?:[01]\d|2[0-3]):[0-5]\d$|^24:00$/, 'expected a time of day such as "02:30"'));

@@ -30,6 +30,12 @@ export function findOpenPeriod(schedule: MaintenanceSchedule, nowMs: number): Op
   return { opensAtMs, closesAtMs: findFirstTime(schedule, opensAtMs, false) };
 }
 
+/** The weekday and the time at the site, such as `Tue 02:00`. */
+export function formatOpening({ timeZone }: MaintenanceSchedule, atMs: number): string {
+  const wall = new Date(atMs + offsetMs(timeZone, atMs));
+  return `${wall.toUTCString().slice(0, 3)} ${wall.toISOString().slice(11, 16)}`;
+}
+
 function findFirstTime(schedule: MaintenanceSchedule, fromMs: number, isOpen: boolean): number {
   const ranges = schedule.windows.flatMap(rangesInWeek);
   const edges = ranges.flatMap(({ lengthMs, startMs }) => [startMs, startMs + lengthMs]);

@@ -30,7 +30,7 @@ export function advancePreemptions(plan: ServicePlan): void {
   for (const instance of plan.kept) {
     const { displaces, id } = instance;
     const victims = displaces?.flatMap((one) => state.instances.get(one) ?? []).filter(isStaying);
-    if (!victims?.length) continue;
+    if (!victims?.length || plan.isHeld(instance)) continue;
     if (!plan.isHere(instance) || plan.unplaced.has(id) || !plan.mayReport(instance)) continue;
     if (explainFault(context, instance) !== '') continue; // it could not start
     if (!observations.reportOf(instance)?.isStaged || plan.isStoppedByOperator(instance)) continue;

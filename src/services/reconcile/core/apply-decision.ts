@@ -18,10 +18,12 @@ import {
   describeTarget,
   type InstanceRecord,
   type MigrationTarget,
+  type ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { admits, ownNamespaceOf } from '../../../core/placement/dedication.ts';
 import { exceedsQuota, releasePlace, reservePlace } from '../../../core/quotas/allowed-copies.ts';
+import { isRemoved } from '../../applications/core/members.ts';
 import { isLocalPlace } from '../../applications/core/switchover.ts';
 import { applyScale } from '../../autoscaling/core/scale-group.ts';
 import {
@@ -30,6 +32,7 @@ import {
   endLiveMove,
   switchOver,
 } from '../../live-migration/core/live-move-requests.ts';
+import { beginSwitch } from '../../maintenance/core/switches.ts';
 import { eventsOfPreemption, notePreemption } from '../../preemption/core/displaced.ts';
 import {
   awaitVictims,
@@ -239,7 +242,10 @@ function noteStart(state: OrchestratorState, instance: InstanceRecord): void {
   if (instance.isStaging || instance.child === null) return;
   const service = state.services.get(instance.service);
   const isOnNode = state.children.get(instance.child)?.record.kind === 'node';
-  if (isOnNode && service?.generation === instance.generation) service.isArriving = undefined;
+  if (isOnNode && service?.generation === instance.generation) {
+    service.isArriving = undefined;
+    beginSwitch(state, service);
+  }
   const assignment = state.assignmentOf(instance);
   if (assignment) assignment.startedGeneration = instance.generation;
 }
@@ -300,10 +306,25 @@ function stopInstance(
   noteStop(state, instance, decision.leaving, changes);
   leaveVolumes(state, instance, false);
   if (decision.leaving === 'updating') reservePlace(state, instance);
+  const service = state.services.get(instance.service);
+  const isOnNode = state.children.get(instance.child ?? '')?.record.kind === 'node';
+  if (
+    service &&
+    isOnNode &&
+    decision.leaving === 'updating' &&
+    isReplacedFor(state, instance, service)
+  )
+    beginSwitch(state, service);
   instance.leaving = decision.leaving;
   redirectUsers(state, instance);
   if (decision.leaving === 'idle') endIdle(state, instance);
   removeFromDesiredState(state, instance, changes, decision);
+}
+
+/** A newer version may have arrived since the leader decided to stop the instance. */
+function isReplacedFor(state: OrchestratorState, { id }: InstanceRecord, service: ServiceRecord) {
+  const successor = state.successorOf(id);
+  return successor ? successor.generation === service.generation : isRemoved(service);
 }
 
 /**

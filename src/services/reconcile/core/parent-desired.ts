@@ -16,6 +16,14 @@ import {
 } from '../../applications/core/site-history.ts';
 import { applyVersionDecision } from '../../applications/core/verdicts.ts';
 import { passOrderOn } from '../../live-migration/core/live-move-requests.ts';
+import {
+  awaitsSwitch,
+  isSwitching,
+  isUrgent,
+  membersWith,
+  pendingMembersOf,
+  setPendingAside,
+} from '../../maintenance/core/switches.ts';
 import { findRejectedFallback, followParentVersions } from '../../rollouts/core/site-versions.ts';
 import { followParentStop } from '../../rollouts/core/stop-requests.ts';
 import { isOnTrial, isRollbackManual } from '../../rollouts/core/versions.ts';
@@ -60,7 +68,15 @@ export function applyParentDesired(
     finishAssignment(state, id, changes);
     if (!received.has(service)) received.set(service, []);
   }
+  const switching = [...received.keys()].filter((service) =>
+    membersWith(state, service).some((one) => isSwitching(state, one)),
+  );
   followAssignments(state, received, newIds, atMs, changes);
+  for (const service of switching) {
+    const pending = pendingMembersOf(state, service);
+    if (pending.some((one) => awaitsSwitch(state, one)) && !pending.some(isUrgent))
+      setPendingAside(state, service, atMs, changes); // maintenance/one-switch-at-a-time
+  }
   changes.hasNewNodeContents ||= state.upstream === null;
   state.upstream = { epoch: command.epoch, version: command.version };
 }
@@ -80,7 +96,7 @@ function followAssignments(
     // The parent may have deleted the service and applied another one with the same name
     // (reconcile/deleted-stays-deleted).
     if (sent && active.every(({ id }) => newIds.has(id))) {
-      service.versions = service.rejected = undefined;
+      service.versions = service.rejected = service.pendingSwitch = undefined;
       state.setApplication(service, applicationKeyOf(service.key, sent.spec));
       applications.add(service.application);
     }
@@ -170,6 +186,8 @@ function storeAssignment(
   // The parent may want the assignment again before its last instance is gone.
   assignment.removal = undefined;
   assignment.isStaging = isStaging;
+  assignment.activation = sent.activation;
+  if (sent.activation === 'held') service.isInWaves = true;
   assignment.node = node;
   assignment.near = near;
   assignment.replaces = replaces ?? assignment.replaces;

@@ -15,7 +15,7 @@ import { hasUnknownNodes } from '../../../core/capacity/summaries.ts';
 import { engineNeedOf } from '../../../core/model/engine-need.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
-import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { nameOfVariant } from '../../../core/model/spec/variant-schema.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
@@ -112,7 +112,9 @@ function stateOfPlace(demand: Demand, candidate: Candidate): PlaceState | null {
 
 /** Creates missing instances, and stops those whose place does not need them. */
 export function matchPlaces(plan: ServicePlan): void {
-  const places = plan.context.placesOf(plan.spec);
+  const places = plan.context.placesOf(
+    isForEachPlace(plan.servingSpec) ? plan.servingSpec : plan.spec,
+  );
   const covered = new Map<string, number>();
   const ownCount = groupCountOf(plan.service, plan.assignment);
   const missingAt = (place: string) =>

@@ -20,6 +20,7 @@ import { stateOf } from '../../../core/orchestrator/views/views.ts';
 import { waitingPlacesKey } from '../../../core/quotas/allowed-copies.ts';
 import type { Autoscaler } from '../../autoscaling/core/autoscaler.ts';
 import { keepInGroup } from '../../autoscaling/core/scaling-groups.ts';
+import { findHold } from '../../maintenance/core/holds.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { isUpdating } from '../../rollouts/core/update-progress.ts';
 import { EXCLUDED_BY_MODULE } from '../../scheduling/core/module-placer.ts';
@@ -28,7 +29,7 @@ import type { PlacementRequest, PlacementResult, Placer } from '../../scheduling
 import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.ts';
 import { reconcileService } from './reconcile.ts';
-import type { ReconcileContext } from './service-plan.ts';
+import type { ReconcileContext } from './reconcile-context.ts';
 
 /**
  * Debounces the reconciliation of large services, because each instance report causes a scan of all
@@ -43,6 +44,7 @@ export interface ReconcileQueueComponents {
   readonly observations: Observations;
   readonly feed: ChangeFeed;
   readonly clock: ClockHistory;
+  readonly local: ReconcileContext['local'];
   readonly budget: StepBudget;
   readonly users: UserContext;
   readonly autoscaler: Autoscaler;
@@ -160,7 +162,9 @@ export class ReconcileQueue {
     for (const key of this.#components.users.servicesWithNeeds) this.#dirty.add(key);
     for (const key of this.#updating) {
       const service = this.#state.services.get(key);
-      if (service && isUpdating(this.#state, service)) this.#dirty.add(key);
+      // A hold may last for days, and `HoldWatch` announces its end.
+      if (service && isUpdating(this.#state, service) && !findHold(this.#components, service))
+        this.#dirty.add(key);
       else this.#updating.delete(key);
     }
     if (this.#hasCapacityFreed || this.#observed.refusalsExpired(nowMs)) {
@@ -224,6 +228,7 @@ export class ReconcileQueue {
       state,
       observations,
       clock: this.#components.clock,
+      local: this.#components.local,
       nowMs,
       unseenLostAfterMs: round.unseenLostAfterMs,
       nextNumber: round.nextNumber,

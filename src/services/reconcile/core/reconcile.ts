@@ -57,6 +57,11 @@ import {
 } from '../../conditions/core/steering.ts';
 import { idleHeartbeatMs } from '../../links/core/heartbeats.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
+import {
+  decideSwitch,
+  makeWayForRepairs,
+  stageSuccessors,
+} from '../../maintenance/core/held-updates.ts';
 import { advancePreemptions } from '../../preemption/core/evictions.ts';
 import { failureOf, pauseDeadlines } from '../../rollouts/core/failures.ts';
 import { recordHalts } from '../../rollouts/core/halts.ts';
@@ -77,7 +82,8 @@ import { organiseForUsers } from '../../self-organising/core/self-organisation.t
 import { hasVolumes, isStateful, unusedVolumes } from '../../volumes/core/volumes.ts';
 import { groupsOf, selfOrganisingRules } from './assignments.ts';
 import { matchPlaces } from './places.ts';
-import { type ReconcileContext, ServicePlan } from './service-plan.ts';
+import type { ReconcileContext } from './reconcile-context.ts';
+import { ServicePlan } from './service-plan.ts';
 
 export function reconcileService(service: ServiceRecord, context: ReconcileContext): Decision[] {
   const { generation, key, replicas } = service;
@@ -101,12 +107,14 @@ function reconcileGroup(plan: ServicePlan): void {
   keepUsedVolumes(plan);
   pauseDeadlines(plan);
   if (isRegainingSiblings(plan) && isUpdating(plan.context.state, plan.service)) return;
+  if (decideSwitch(plan)) return;
   // A failed version changes the desired state of every instance, so all other decisions wait for
   // it.
   if (judgeVersion(plan) || decidePostponement(plan) || refusePlacelessVersion(plan)) return;
   recordHalts(plan);
   adoptSameProgram(plan);
-  if (isAbsent(plan.spec)) {
+  makeWayForRepairs(plan);
+  if (isAbsent(plan.servingSpec)) {
     stopRemovedMember(plan);
     updateOutdated(plan);
     advanceStaging(plan);
@@ -119,6 +127,7 @@ function reconcileGroup(plan: ServicePlan): void {
   beginMoves(plan);
   const { parts } = plan;
   for (const part of parts) (isForEachPlace(plan.spec) ? matchPlaces : matchCount)(part);
+  stageSuccessors(plan);
   updateOutdated(plan);
   advanceStaging(plan);
   for (const part of parts) resumeWaiting(part);
@@ -161,7 +170,8 @@ function stopRemoved(plan: ServicePlan): void {
 function endWaiting(plan: ServicePlan): void {
   for (const instance of plan.waitingForUsers) {
     if (plan.isDraining(instance)) plan.stop(instance, 'migrating');
-    else if (!plan.hasCurrentVersion(instance)) plan.stop(instance, 'updating');
+    else if (!plan.hasCurrentVersion(instance) && !plan.awaitsSwitch)
+      plan.stop(instance, 'updating');
   }
 }
 

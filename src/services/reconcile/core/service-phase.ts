@@ -10,6 +10,7 @@ import { stateOf, type ViewContext } from '../../../core/orchestrator/views/view
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
 import { isRemoved } from '../../applications/core/members.ts';
 import { findFaultOn } from '../../conditions/core/steering.ts';
+import { describeHold } from '../../maintenance/core/hold-reports.ts';
 import { canProgress, explainUnavailable } from '../../rollouts/core/availability.ts';
 import { reportedRollback } from '../../rollouts/core/failures.ts';
 import { explainHalt, explainRollbacks, storedHaltOf } from '../../rollouts/core/halts.ts';
@@ -215,6 +216,11 @@ function isOutdated(instance: InstanceRecord, { context, service }: PhaseFacts):
 /** Null if no update is under way. `isDone` means that only skipped places lack the version. */
 function phaseOfUpdate(facts: PhaseFacts, isDone: boolean): PhaseView | null {
   const { context, isEverywhere, kept, problems, service } = facts;
+  const hold = describeHold(service, context);
+  if (hold)
+    return problems.some(({ instance, kind }) => kind !== 'starting' && !instance.isStaging)
+      ? { phase: 'DEGRADED', reason: causeOf(facts) }
+      : { phase: 'UPDATING', reason: hold.reason };
   if (!kept.some((one) => isOutdated(one, facts))) {
     // `apply --wait` must not report success while the version can still be rolled back.
     if (isDone || !isOnTrial(service)) return null;
@@ -237,12 +243,25 @@ function phaseOfUpdate(facts: PhaseFacts, isDone: boolean): PhaseView | null {
 }
 
 /** The problem that an update is waiting for. An offline place is none, because it is skipped. */
-function findObstacle({ context, kept, service }: PhaseFacts): InstanceProblem | undefined {
+function findObstacle(facts: PhaseFacts): InstanceProblem | undefined {
+  const { context, kept, service } = facts;
   const problems = kept
-    .flatMap((instance) => findProblem(instance, context) ?? [])
+    .flatMap((instance) => findProblem(instance, context) ?? findWaitAtSite(instance, facts) ?? [])
     .filter(({ kind, reason }) => kind !== 'offline' && reason !== '');
   const ofUpdate = problems.filter(({ instance }) => instance.generation === service.generation);
   return ofUpdate.find(({ kind }) => kind !== 'starting') ?? ofUpdate[0] ?? problems[0];
+}
+
+/** What the update waits for at a site whose old version still serves. */
+function findWaitAtSite(
+  instance: InstanceRecord,
+  { context: { observations }, isEverywhere }: PhaseFacts,
+): InstanceProblem | undefined {
+  const place = instance.child ?? '';
+  const { hold, isDeferred, reason = '', updateFailures } = observations.reportOf(instance) ?? {};
+  const isWaiting = hold || (isEverywhere && updateFailures !== undefined && !isDeferred);
+  if (!isWaiting || !observations.hasSession(place)) return undefined;
+  return { kind: updateFailures ? 'down' : 'starting', instance, place, reason };
 }
 
 function reasonOfCopies(site: InstanceRecord, context: ViewContext): string {

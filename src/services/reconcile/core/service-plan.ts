@@ -13,12 +13,8 @@ import {
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
-import type { PlacementFacts } from '../../../core/model/views/decisions.ts';
-import type { RefusalView } from '../../../core/model/views/views.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import { isMisplaced } from '../../../core/orchestrator/children/dedication.ts';
-import type { Observations } from '../../../core/orchestrator/children/observations.ts';
-import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type {
   Addition,
@@ -28,10 +24,9 @@ import type {
   ServiceRecord,
   StopReason,
 } from '../../../core/orchestrator/state/records.ts';
-import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { siblingsOf } from '../../applications/core/members.ts';
 import { isAwaitedRun, isJointUpdate, isLocalPlace } from '../../applications/core/switchover.ts';
-import type { Autoscaler } from '../../autoscaling/core/autoscaler.ts';
+import { awaitsSwitch, servingGenerationOf } from '../../maintenance/core/switches.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { findResumedGeneration } from '../../rollouts/core/site-versions.ts';
@@ -39,68 +34,12 @@ import { stoppedBy } from '../../rollouts/core/stops.ts';
 import { versionOf } from '../../rollouts/core/versions.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
 import { positionOfInstance } from '../../self-organising/core/destinations.ts';
-import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { isUnaffected } from '../../values/core/rollouts.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { groupsOf, type InstanceGroup, placementHintsOf, wantedCopies } from './assignments.ts';
 import { placeOfInstance } from './instance-place.ts';
-import type { Places } from './places.ts';
-
-export interface ReconcileContext extends Pick<OrchestratorContext, 'clock' | 'nowMs'> {
-  readonly state: OrchestratorState;
-  readonly observations: Observations;
-  /** How long a child that has not connected yet may stay offline. */
-  readonly unseenLostAfterMs: number;
-  /**
-   * Finds a child for an instance. Returns null if none fits, in which case the queue records the
-   * reasons.
-   */
-  readonly findPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
-  /**
-   * After `findPlace` has failed: finds a child on which the instance fits by preempting others.
-   * With `vacated`, only the child of that instance is considered, which stops first.
-   */
-  readonly findPreemption: (
-    spec: ServiceSpec,
-    request: PlacementRequest,
-    vacated?: InstanceRecord,
-  ) => PlacementResult | null;
-  /** Like `findPlace`, but a failure does not mark the instance as waiting for placement. */
-  readonly tryPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
-  /**
-   * Whether the service cannot be placed yet, because the policy module or a ranking still has to
-   * compute scores.
-   */
-  readonly isAwaitingScores: () => boolean;
-  /**
-   * Whether the successor fits on the child of `old` once `old` has stopped. With `isOnlyPlace`,
-   * the queue keeps the reason why it does not.
-   */
-  readonly tryPlaceOf: (
-    successor: InstanceRecord,
-    old: InstanceRecord,
-    isOnlyPlace: boolean,
-  ) => { readonly fits: boolean; readonly facts?: PlacementFacts | undefined };
-  /** A human-readable reason why the instance is not ready. */
-  readonly problemOf: (instance: InstanceRecord) => string;
-  readonly refusalsOf: (instance: InstanceRecord) => readonly RefusalView[];
-  /** For a service with one instance per place, the places that need an instance. */
-  readonly placesOf: (spec: ServiceSpec) => Places;
-  /** Records that these places cannot get an instance until the quota allows it. */
-  readonly waitForQuota: (places: readonly string[]) => void;
-  /** What is known about the users of self-organising services. */
-  readonly users: UserContext;
-  readonly autoscaler: Autoscaler;
-  readonly isParentConnected: boolean;
-  /** Returns a number that is unique within the round. */
-  readonly nextNumber: () => number;
-  /**
-   * The number of decisions after which the round stops placing instances
-   * (reconcile/bounded-round).
-   */
-  readonly placementBudget: number;
-}
+import type { ReconcileContext } from './reconcile-context.ts';
 
 type Creation = Extract<Decision, { do: 'create' }>;
 type PlaceOptions = Pick<PlacementRequest, 'isOptional' | 'place'>;
@@ -136,6 +75,12 @@ export class ServicePlan {
   /** In a part of a plan: its assignment. */
   readonly assignment: AssignmentRecord | undefined;
   readonly spec: ServiceSpec;
+  /** Whether the version may only be staged on the own nodes (maintenance/stage-only). */
+  readonly awaitsSwitch: boolean;
+  /** While the version awaits its switch: the generation for repairs, if there is one. */
+  readonly servingGeneration: number | undefined;
+  /** The spec that says where instances belong now. */
+  readonly servingSpec: ServiceSpec;
   /**
    * The instances that were meant to be running at the start of the round. Those stopped during the
    * round are also in `stopped`.
@@ -173,6 +118,11 @@ export class ServicePlan {
     this.whole = whole ?? this;
     this.assignment = whole && group.assignments?.[0];
     this.spec = must(service.specs.get(group.generation), 'present spec');
+    this.awaitsSwitch =
+      whole?.awaitsSwitch ??
+      (group.generation === service.generation && awaitsSwitch(context.state, service));
+    this.servingGeneration = this.awaitsSwitch ? servingGenerationOf(service) : undefined;
+    this.servingSpec = service.specs.get(this.servingGeneration ?? 0) ?? this.spec;
     this.kept = group.instances.filter((instance) => instance.leaving === null);
     this.lost = whole?.lost ?? new Set();
     this.unplaced = whole?.unplaced ?? new Set();
@@ -242,6 +192,16 @@ export class ServicePlan {
     const isCurrent = this.hasCurrentVersion(instance);
     if (isCurrent && isUnaffected(this.context.state, instance)) return false;
     return this.isHere(instance) && canProgress(this.context, instance, isCurrent);
+  }
+
+  /** Whether the instance is on an own node, where nothing changes before the switch. */
+  isBeforeSwitch({ child, place }: InstanceRecord): boolean {
+    return this.awaitsSwitch && isLocalPlace(this.context.state, child ?? place);
+  }
+
+  /** Whether the instance has the new version, and must not start before the switch. */
+  isHeld(instance: InstanceRecord): boolean {
+    return this.isBeforeSwitch(instance) && instance.generation === this.generation;
   }
 
   placeOf(instance: InstanceRecord): string | undefined {
@@ -432,8 +392,10 @@ export class ServicePlan {
     const instance = { id, service: key, target, addition };
     const isOrdered = state.assignmentOf(instance)?.isStaging || (isUpdate && this.isStopFirst);
     const isNew = isUpdate || (replaces === null && this.service.isArriving === true);
-    const isJoint =
-      !isOrdered && isNew && isLocalPlace(state, replaces?.child ?? place) && isJointUpdate(this);
+    const mustWait = this.awaitsSwitch
+      ? generation === this.generation
+      : isNew && isJointUpdate(this);
+    const isJoint = !isOrdered && mustWait && isLocalPlace(state, replaces?.child ?? place);
     const [isStaging, startsBeside] = [isOrdered || isJoint || undefined, isJoint || undefined];
     // A staging instance is created unplaced. The next round places it, possibly where the old
     // instance runs.
@@ -457,7 +419,7 @@ export class ServicePlan {
     lost: InstanceRecord | null,
     options: Pick<NewInstance, 'addition' | 'place'>,
   ): void {
-    const generation = findResumedGeneration(this);
+    const generation = this.awaitsSwitch ? undefined : findResumedGeneration(this);
     if (generation === undefined || !this.tryCreate(lost, generation, { place: options.place }))
       this.create(lost, options);
   }
@@ -551,7 +513,7 @@ export class ServicePlan {
    */
   #generationFor(replaces: InstanceRecord | null): number {
     const { generation } = this;
-    if (!this.isCanaryWaiting) return generation;
+    if (!this.isCanaryWaiting) return this.servingGeneration ?? generation;
     const old = replaces ?? this.kept.find((one) => !this.hasCurrentVersion(one));
     return old?.generation ?? generation;
   }

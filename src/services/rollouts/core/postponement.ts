@@ -6,14 +6,15 @@
  *  - postponement/no-wait-for-fix: A site does not stay on a failing version merely because the
  *    next version has yet to be downloaded.
  */
+
 import { must } from '../../../core/base/assert.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { siblingsOf } from '../../applications/core/members.ts';
 import { areSiblingsStaged } from '../../applications/core/switchover.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
+import { isSwitching, membersWith } from '../../maintenance/core/switches.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { failureOf } from './failures.ts';
 import { isOnCluster } from './site-updates.ts';
@@ -55,6 +56,7 @@ function isSuperseded(plan: ServicePlan, instance: InstanceRecord): boolean {
 
 /** Whether nothing is left to download for the current version. */
 function isReplacedSoon(plan: ServicePlan, { id }: InstanceRecord): boolean {
+  if (plan.awaitsSwitch) return false;
   const successor = plan.successors.get(id);
   const { hasRun, isStaged } = (successor && plan.context.observations.reportOf(successor)) ?? {};
   const isDownloaded = !!successor && (!!isStaged || !!hasRun || plan.isReady(successor));
@@ -62,7 +64,7 @@ function isReplacedSoon(plan: ServicePlan, { id }: InstanceRecord): boolean {
 }
 
 function mayPostpone({ context, service }: ServicePlan, failed: InstanceRecord): boolean {
-  const trial = withSiblings(context.state, service).filter(isOnTrial);
+  const trial = membersWith(context.state, service).filter(isOnTrial);
   // The site has tried already, so the newer version is its only chance.
   const hasTried = (one: ServiceRecord) => {
     const { cause, createdAtMs } = must(lastWorking(one), 'a working version');
@@ -72,7 +74,8 @@ function mayPostpone({ context, service }: ServicePlan, failed: InstanceRecord):
 }
 
 function isRestored(plan: ServicePlan): boolean {
-  const { group, kept, spec } = plan;
+  const { context, group, kept, service, spec } = plan;
+  if (isSwitching(context.state, service)) return false;
   if (isAbsent(spec)) return kept.length === 0;
   const isBack = (one: InstanceRecord) => plan.hasCurrentVersion(one) && plan.isReady(one);
   return kept.length >= Math.min(1, group.replicas) && kept.every(isBack);
@@ -80,10 +83,6 @@ function isRestored(plan: ServicePlan): boolean {
 
 function isOverdue({ context, service, spec }: ServicePlan): boolean {
   return context.clock.ageOf(service.updatedAtMs) > spec.update.deadline;
-}
-
-function withSiblings(state: OrchestratorState, service: ServiceRecord): ServiceRecord[] {
-  return [service, ...siblingsOf(state, service)];
 }
 
 /** Returns the service, and the other members on trial, to their last working versions for now. */
@@ -94,7 +93,7 @@ export function postponeTrial(
   atMs: number,
   changes: Changes,
 ): void {
-  for (const one of withSiblings(state, service).filter(isOnTrial)) {
+  for (const one of membersWith(state, service).filter(isOnTrial)) {
     const target = must(lastWorking(one), 'a working version');
     one.rejected = { generation: one.generation, reason, isPostponed: true };
     returnTo(state, one, { target, cause: 'rollback', reason, atMs }, changes);
@@ -106,13 +105,13 @@ export function postponeTrial(
   );
 }
 
-/** Undoes `postponeTrial`. */
+/** Returns to the postponed versions, together with members that have rolled back meanwhile. */
 export function resumeTrial(
   state: OrchestratorState,
   service: ServiceRecord,
   atMs: number,
   changes: Changes,
 ): void {
-  for (const one of withSiblings(state, service))
-    if (one.rejected?.isPostponed) retryRejected(one, atMs, changes);
+  for (const one of membersWith(state, service))
+    if (one.rejected?.isPostponed || !one.rejected?.isRequested) retryRejected(one, atMs, changes);
 }

@@ -8,6 +8,7 @@ import {
   refuseRequest,
 } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import { awaitsSwitch, membersWith, setPendingAside } from '../../maintenance/core/switches.ts';
 import { findOwnService } from '../../reconcile/core/services.ts';
 import { forgetUndoneRollback } from './site-versions.ts';
 import { describeStop, stopOf } from './stops.ts';
@@ -60,6 +61,9 @@ export const restartService: RequestHandler<'restartService'> = (
       'conflict',
       `service ${service.service} was ${describeStop(stop.by)}; use tendril start`,
     );
+  // The restart is for the version that serves (maintenance/repair-with-serving).
+  if (membersWith(state, service).some((one) => awaitsSwitch(state, one)))
+    setPendingAside(state, service, atMs, changes);
   const spec = must(service.specs.get(service.generation), 'present spec');
   // A site does not put its parent's version on trial again, because a failure would count as a
   // rollback and halt the parent's rollout.

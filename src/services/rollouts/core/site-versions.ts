@@ -54,7 +54,13 @@ import {
 
 type AssignedVersion = Pick<
   SentAssignment,
-  'spec' | 'version' | 'restart' | 'manualVersion' | 'sameReleaseSince' | 'isFallback'
+  | 'spec'
+  | 'version'
+  | 'restart'
+  | 'manualVersion'
+  | 'sameReleaseSince'
+  | 'isFallback'
+  | 'activation'
 >;
 
 /**
@@ -124,10 +130,14 @@ function acceptVersion(
   const isRestart = restart !== undefined && restart !== service.parentRestart;
   const change = isRestart ? 'instances' : changeOf(wantedSpec(service), spec);
   const current = currentVersion(service);
+  const isUnreleased = assigned.activation === 'held' && version !== service.parentVersion;
+  // Files that a program reloads are part of the version too, so they wait for its release.
+  const hasHeldSettings =
+    change === 'settings' && isUnreleased && !!current && !service.pendingSwitch;
   service.rejected = undefined;
   service.parentVersion = version;
   service.parentRestart = restart;
-  if (change === 'instances') {
+  if (change === 'instances' || hasHeldSettings) {
     // If the parent abandons an unfinished update, the program that worked needs no second trial.
     const working = current?.outcome === 'open' ? lastWorking(service) : undefined;
     const isReturn = working && !isRestart && isSameProgram(specOf(service, working), spec);
@@ -137,15 +147,27 @@ function acceptVersion(
     service.updatedAtMs = atMs;
     if (isRestart) service.restartedAt = service.generation;
     if (hasSkippedManual) service.manualGeneration = service.generation;
-    recordParentVersion(service, assigned);
-    return;
+  } else {
+    // The parent may have rolled back too, in which case it now wants the program that runs.
+    if (current?.cause === 'failure') current.cause = 'apply';
+    if (!current) noteVersion(service, { cause: 'apply', declared: undefined, atMs });
+    if (change === 'settings') changeSettings(state, service, spec, changes);
+    else service.specs.set(service.generation, spec);
   }
-  // The parent may have rolled back too, in which case it now wants the program that runs.
-  if (current?.cause === 'failure') current.cause = 'apply';
-  if (!current) noteVersion(service, { cause: 'apply', declared: undefined, atMs });
-  if (change === 'settings') changeSettings(state, service, spec, changes);
-  else service.specs.set(service.generation, spec);
+  if (!current && assigned.activation === 'held') service.pendingSwitch = { from: 0 };
+  if (assigned.isFallback) markRollback(service, version);
   recordParentVersion(service, assigned);
+}
+
+/** For a site that has run neither the failed version nor its fallback, the fallback is an update. */
+function markRollback(service: ServiceRecord, fallback: number): void {
+  const { pendingSwitch, versions = [] } = service;
+  if (!pendingSwitch) return;
+  const runsFailed = parentVersionOf(service, pendingSwitch.from) === fallback - 1;
+  const hasRunFallback = versions.some(
+    (one) => one.outcome === 'worked' && isSameProgram(specOf(service, one), wantedSpec(service)),
+  );
+  if (runsFailed || hasRunFallback) service.pendingSwitch = { ...pendingSwitch, isRollback: true };
 }
 
 /** Applies the parent's priority and maximum count to a service that this site has rolled back. */
@@ -156,7 +178,8 @@ function followLimits(
   changes: Changes,
 ): void {
   const { autoscale, priority } = assigned;
-  const { generation } = must(service.rejected, 'a rollback');
+  const { generation, isPostponed } = must(service.rejected, 'a rollback');
+  if (isPostponed) service.specs.set(generation, specOfAssignment(assigned));
   // A retry and a further rollback take their limits from this spec.
   const rejected = must(service.specs.get(generation), 'rejected spec');
   service.specs.set(generation, { ...rejected, autoscale, priority });

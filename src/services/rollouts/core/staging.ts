@@ -165,7 +165,7 @@ export function advanceStaging(plan: ServicePlan): void {
   );
   const mayActivate = !isRecreating(plan);
   for (const instance of staging) {
-    if (plan.stopped.has(instance.id)) continue;
+    if (plan.stopped.has(instance.id) || plan.isHeld(instance)) continue;
     const old = plan.find(instance.replaces ?? '');
     if (old && plan.isHere(old) && old.generation !== instance.generation) {
       if (!plan.hasCurrentVersion(instance)) plan.dropSuccessorOf(old);
@@ -196,7 +196,7 @@ function startArrival(plan: ServicePlan, instance: InstanceRecord): void {
   else if (!stopOf(plan.service) && isStaged(plan, instance)) startInSwitch(plan, instance);
 }
 
-function isStaged(plan: ServicePlan, instance: InstanceRecord | undefined): boolean {
+export function isStaged(plan: ServicePlan, instance: InstanceRecord | undefined): boolean {
   if (!instance || !plan.hasCurrentVersion(instance) || !plan.mayReport(instance)) return false;
   // The old instance may still serve on a faulty node, where this one could not start. On a full
   // disk, only a rollback or a restart has an excuse, and removing the old instance may free space.

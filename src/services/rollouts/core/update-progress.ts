@@ -69,7 +69,7 @@ export function judgeVersion(plan: ServicePlan): boolean {
 function completeTrial(plan: ServicePlan): boolean {
   if (!hasProvedItself(plan)) return false;
   const others = isOnTrial(plan.service)
-    ? plan.siblings.filter((one) => isOnTrial(one.service))
+    ? plan.siblings.filter((one) => isOnTrial(one.service) && !one.awaitsSwitch)
     : [];
   // A removal proves nothing, so it is complete only together with the other changes.
   if (isAbsent(plan.spec) && others.some(wantsInstances)) return true;
@@ -95,6 +95,7 @@ function runsWithoutData(plan: ServicePlan): boolean {
 }
 
 function hasProvedItself(plan: ServicePlan): boolean {
+  if (plan.awaitsSwitch) return false;
   const { context, generation, group, kept } = plan;
   const present = kept.filter((one) => one.generation === generation && plan.isUpdatable(one));
   // The last report of an offline site may be about an earlier version.
@@ -198,12 +199,8 @@ export function adoptSameProgram(plan: ServicePlan): void {
   for (const instance of plan.kept) {
     const { generation } = instance;
     if (generation === plan.generation || generation < (service.restartedAt ?? 0)) continue;
-    const own = context.state.specOf(instance);
-    // Skip the placement comparison for per-node and per-site services, because matchPlaces
-    // checks their placement.
-    const isSame =
-      isSameByGeneration.get(generation) ??
-      (isSameProgram(own, spec) && (isForEachPlace(spec) || isSamePlace(own, spec)));
+    if (plan.isBeforeSwitch(instance)) continue;
+    const isSame = isSameByGeneration.get(generation) ?? runsCurrentProgram(plan, instance);
     isSameByGeneration.set(generation, isSame);
     if (keepsRollback(plan, instance)) plan.adopt(instance, { isUnsent: true });
     else if (isSame || keepsProgramAtSite(context.state, instance, spec)) plan.adopt(instance);
@@ -214,6 +211,22 @@ export function adoptSameProgram(plan: ServicePlan): void {
     const instance = plan.find(id);
     if (instance && successor && !plan.hasCurrentVersion(successor)) plan.dropSuccessorOf(instance);
   }
+}
+
+/** Ignores the placement of per-node and per-site services, because `matchPlaces` checks it. */
+function runsCurrentProgram({ context, spec }: ServicePlan, instance: InstanceRecord): boolean {
+  const own = context.state.specOf(instance);
+  return isSameProgram(own, spec) && (isForEachPlace(spec) || isSamePlace(own, spec));
+}
+
+/** Whether an instance on an own node can take the current version without a restart. */
+export function keepsProcess(plan: ServicePlan, instance: InstanceRecord): boolean {
+  if (instance.generation < (plan.service.restartedAt ?? 0)) return false;
+  return (
+    runsCurrentProgram(plan, instance) ||
+    keepsProgramAtSite(plan.context.state, instance, plan.spec) ||
+    changesOnlyDependencies(plan, instance)
+  );
 }
 
 /**
@@ -252,12 +265,12 @@ export function finishReplacements(plan: ServicePlan): void {
   }
 }
 
-function hasToLeave(plan: ServicePlan, old: InstanceRecord): boolean {
+export function hasToLeave(plan: ServicePlan, old: InstanceRecord): boolean {
   return old.move !== null || plan.isDraining(old) || isBlockedByFault(plan, old);
 }
 
 function stopReasonOf(plan: ServicePlan, old: InstanceRecord): StopReason {
-  if (!plan.hasCurrentVersion(old)) return 'updating';
+  if (!plan.hasCurrentVersion(old) && !plan.isBeforeSwitch(old)) return 'updating';
   return hasToLeave(plan, old) ? 'migrating' : 'replaced';
 }
 
@@ -271,7 +284,7 @@ export function isRecreating(plan: ServicePlan): boolean {
  * service also runs elsewhere.
  */
 export function recreatedInstances(plan: ServicePlan): readonly InstanceRecord[] {
-  if (plan.spec.update.strategy !== 'recreate') return [];
+  if (plan.spec.update.strategy !== 'recreate' || plan.awaitsSwitch) return [];
   const { instances } = plan.whole.group;
   const isAtOneChild = runsAtOneChild(plan);
   return instances
@@ -293,7 +306,7 @@ export function updateOutdated(plan: ServicePlan): void {
     one.replaces !== null && plan.find(one.replaces) ? 2 : Number(plan.isReady(one));
   const outdated = plan.kept
     .filter((one) => !plan.hasCurrentVersion(one) && plan.isUpdatable(one))
-    .filter((one) => !one.isStaging && !mustAwaitMove(plan, one))
+    .filter((one) => !one.isStaging && !mustAwaitMove(plan, one) && !plan.isBeforeSwitch(one))
     .filter((one) => !(plan.isSuccessor(one) && hasSwitched(plan, one)))
     .toSorted((a, b) => turnOf(a) - turnOf(b));
   if (outdated.length === 0) return;

@@ -52,11 +52,22 @@ export function addVersion(service: ServiceRecord, version: NewVersion, changes:
   service.sameReleaseSince = isSameRelease ? since : undefined;
   const wasAbsent = service.isArriving || isAbsent(service.specs.get(service.generation));
   service.isArriving = (wasAbsent && !isAbsent(version.spec)) || undefined;
+  service.pendingSwitch = findPendingSwitch(service, version);
   service.generation = unusedGeneration(service);
   service.updatedBy = changes.actor;
   service.specs.set(service.generation, version.spec);
   service.declared = version.declared;
   noteVersion(service, version);
+}
+
+/** A site's rollbacks and its own restarts never wait for a switch (ADR 0110). */
+function findPendingSwitch(
+  { generation, owner, pendingSwitch, versions }: ServiceRecord,
+  { cause, sameAs }: NewVersion,
+): ServiceRecord['pendingSwitch'] {
+  if (owner === 'user' || !versions) return undefined;
+  if (sameAs !== undefined) return cause === 'restart' ? pendingSwitch : undefined;
+  return { from: pendingSwitch?.from ?? generation };
 }
 
 /** A number for a new spec. A cluster can hold a spec with a higher number than the current one. */
@@ -190,6 +201,7 @@ export function applyVerdict(
   if (!service || service.generation !== decision.generation || version?.outcome !== 'open') return;
   if (decision.do === 'completeVersion') {
     version.outcome = 'worked';
+    service.pendingSwitch = undefined;
     if (decision.hasRunWithoutData) version.hasRunWithoutData = true;
     changes.changedServices.add(service.key);
     return;
@@ -243,6 +255,7 @@ export function rollbackTarget(service: ServiceRecord, to?: number): VersionReco
 export function dropUnusedSpecs(state: OrchestratorState, service: ServiceRecord): void {
   if (service.specs.size === 1) return;
   const used = new Set([service.generation, service.rejected?.generation]);
+  used.add(service.pendingSwitch?.from);
   for (const { generation } of service.assignments?.values() ?? []) used.add(generation);
   for (const { generation } of state.instancesOf(service.key)) used.add(generation);
   for (const { generation } of service.versions ?? []) used.add(generation);

@@ -9,6 +9,7 @@ import { withoutOfflineAges } from '../../../core/orchestrator/children/offline.
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { childState, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { describeHold } from '../../maintenance/core/hold-reports.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
 import { describeRollback } from '../../rollouts/core/describe-rollback.ts';
 import { ownRollbackOf, parentVersionOf } from '../../rollouts/core/site-versions.ts';
@@ -141,6 +142,7 @@ function overviewOfService(service: ServiceRecord, context: ViewContext): Overvi
   const { phase, reason, running, wanted } = serviceView(service, context);
   const rollback =
     phase === 'RUNNING' || phase === 'COMPLETED' ? ownRollbackOf(service) : undefined;
+  const hold = describeHold(service, context);
   return {
     name: service.service,
     level: scopeOfName(service.key).level,
@@ -149,6 +151,7 @@ function overviewOfService(service: ServiceRecord, context: ViewContext): Overvi
     ready: running,
     wanted,
     reason: shortReason(rollback ? describeRollback(rollback) : withoutOfflineAges(reason)),
+    ...(hold && { hold: { ...hold, reason: shortReason(hold.reason) } }),
   };
 }
 

@@ -5,22 +5,12 @@ import { boundedString } from '../../../core/base/length-checks.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { linkFields, linkViewFields } from '../../../core/model/messages/link-settings.ts';
 import { API_VERSION, positionSchema } from '../../../core/model/spec/service.ts';
-import { maintenanceWindowsSchema } from '../../maintenance/core/schema.ts';
+import { isTimeZone, maintenanceWindowsSchema } from '../../maintenance/core/schema.ts';
 import { siteLimits } from './limits.ts';
 import { serialSchema } from './serial.ts';
 import { isSitePath, regionOfSite, sitePathSchema } from './site-path.ts';
 
 export const SITE_KIND = 'Site';
-
-function isTimeZone(timeZone: string): boolean {
-  try {
-    new Intl.DateTimeFormat('en', { timeZone });
-    // Newer versions of Node also accept offsets, which would ignore daylight saving time.
-    return /^[A-Za-z]/.test(timeZone);
-  } catch {
-    return false;
-  }
-}
 
 export const siteValuesSchema = z
   .record(
@@ -108,6 +98,10 @@ export const siteSchema = z
         error: 'does not work through a region; use tendril node approve --site REGION --role site',
       },
     ),
+    z.refine(({ spec }) => !spec.maintenanceWindows || spec.timeZone !== undefined, {
+      path: ['spec', 'timeZone'],
+      error: 'is required with maintenanceWindows, for example Europe/Berlin',
+    }),
     z.overwrite((site) => {
       const name = pathOf(site.metadata.name, site.spec.region);
       const region = regionOfSite(name);

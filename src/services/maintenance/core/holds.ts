@@ -1,0 +1,130 @@
+/**
+ * The gate between a staged version and its activation at a site (ADR 0110).
+ *
+ * Invariants:
+ *  - maintenance/released-only: A site begins no switch while the parent holds any of its members.
+ *  - maintenance/in-window-only: Outside its windows, a site switches only for a first deployment,
+ *    a rollback, `--now`, or an application that is broken.
+ */
+import { isEqual } from '../../../core/base/equal.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import { hasWorked } from '../../applications/core/trials.ts';
+import { findExcuse } from '../../conditions/core/excuses.ts';
+import { stopOf } from '../../rollouts/core/stops.ts';
+import { RETURN_GRACE_MS } from './parent-contact.ts';
+import type { UpdateHold } from './schema.ts';
+import { type HoldCause, SiteClock } from './site-clock.ts';
+import {
+  awaitsSwitch,
+  hasActivation,
+  isUrgent,
+  membersWith,
+  ownInstancesOf,
+  pendingMembersOf,
+} from './switches.ts';
+
+type HoldContext = Pick<OrchestratorContext, 'local' | 'observations' | 'state'>;
+
+/** Why the service and its application may not switch to their current versions now. */
+export function findHold(context: HoldContext, service: ServiceRecord): UpdateHold | undefined {
+  if (!awaitsSwitch(context.state, service)) return undefined;
+  const isStaged = !findUnstaged(context, service);
+  const cause = findCause(context, service, isStaged);
+  return cause && { ...cause, isStaged };
+}
+
+function findCause(
+  { local, state }: HoldContext,
+  service: ServiceRecord,
+  isStaged: boolean,
+): HoldCause | undefined {
+  const pending = pendingMembersOf(state, service);
+  if (pending.some((one) => hasActivation(one, 'held')))
+    return { cause: 'release', reason: 'waiting for the version to be released to the site' };
+  if (pending.some(isUrgent)) return undefined;
+  const watch = local(HoldWatch);
+  const isServing = membersWith(state, service).some(hasWorked) && !watch.isBroken(service);
+  const closed = isServing ? local(SiteClock).findWindowHold() : undefined;
+  if (closed || !watch.awaitsParent(service, isStaged)) return closed;
+  return { cause: 'parent', reason: 'waiting for the parent to confirm the release' };
+}
+
+/** A new instance of the application that has no place yet, or is still downloading. */
+export function findUnstaged(
+  { observations, state }: HoldContext,
+  service: ServiceRecord,
+): InstanceRecord | undefined {
+  return pendingMembersOf(state, service)
+    .filter((member) => !stopOf(member))
+    .flatMap((member) => ownInstancesOf(state, member))
+    .find((one) => one.isStaging && !one.lost && !observations.reportOf(one)?.isStaged);
+}
+
+/** The times are steady times. */
+interface WatchedSwitch {
+  hold?: UpdateHold | undefined;
+  stagedAtMs?: number | undefined;
+  /** When the application will have been down for longer than a start may take. */
+  brokenAtMs?: number | undefined;
+}
+
+/** Follows the pending switches over time, so that the reconciler runs only if a hold changes. */
+export class HoldWatch {
+  readonly #context: OrchestratorContext;
+  readonly #switches = new Map<string, WatchedSwitch>();
+
+  constructor(context: OrchestratorContext) {
+    this.#context = context;
+    context.feed.subscribe({
+      serviceChanged: (key) => {
+        if (!context.state.services.get(key)?.pendingSwitch) this.#switches.delete(key);
+        else if (!this.#switches.has(key)) this.#switches.set(key, {});
+      },
+      serviceRemoved: (key) => this.#switches.delete(key),
+      observationsReset: () => this.#switches.clear(),
+    });
+  }
+
+  isBroken({ key }: ServiceRecord): boolean {
+    return this.#context.clock.steadyMs >= (this.#switches.get(key)?.brokenAtMs ?? Infinity);
+  }
+
+  awaitsParent({ key }: ServiceRecord, isStaged: boolean): boolean {
+    const { clock, parentContact } = this.#context;
+    if (parentContact.isAwaited(clock.steadyMs)) return true;
+    // When the link returns, a download can finish before the uplink has reconnected.
+    const { stagedAtMs = clock.steadyMs } = this.#switches.get(key) ?? {};
+    return !parentContact.isCurrent && isStaged && clock.steadyMs < stagedAtMs + RETURN_GRACE_MS;
+  }
+
+  refresh(): void {
+    const context = this.#context;
+    const { clock, feed, state } = context;
+    for (const [key, watched] of this.#switches) {
+      const service = state.services.get(key);
+      if (!service || !(watched.hold || awaitsSwitch(state, service))) continue;
+      const [down] = membersWith(state, service).flatMap((one) => findOutage(context, one));
+      if (down) watched.brokenAtMs ??= clock.steadyMs + state.specOf(down).update.deadline;
+      else watched.brokenAtMs = undefined;
+      if (findUnstaged(context, service)) watched.stagedAtMs = undefined;
+      else watched.stagedAtMs ??= clock.steadyMs;
+      const hold = findHold(context, service);
+      if (isEqual(hold, watched.hold)) continue;
+      watched.hold = hold;
+      feed.serviceChanged(key);
+      for (const id of service.assignments?.keys() ?? []) feed.assignmentChanged(id);
+    }
+  }
+}
+
+/** The instances that should serve, if none of them does and their nodes are not to blame. */
+function findOutage(context: HoldContext, service: ServiceRecord): InstanceRecord[] {
+  const { observations, state } = context;
+  const isDown = (one: InstanceRecord) =>
+    (one.child === null || observations.hasSession(one.child)) &&
+    !observations.isProven(one, state.specOf(one).update.provenAfter) &&
+    !findExcuse(context, one);
+  const active = ownInstancesOf(state, service).filter(({ isStaging }) => !isStaging);
+  return !stopOf(service) && active.every(isDown) ? active : [];
+}

@@ -1,0 +1,121 @@
+/**
+ * What the log says about a site's switch to a new version (ADR 0110). Until the switch begins, a
+ * service has a `pendingSwitch`, which names the version that serves meanwhile.
+ *
+ * Invariants:
+ *  - maintenance/switch-together: One log entry begins the switch for all members of an
+ *    application, and no later hold interrupts it.
+ *  - maintenance/one-switch-at-a-time: A version that has to wait is set aside until the switch
+ *    that is under way has ended, because the site could otherwise run a mix of versions for days.
+ */
+
+import { isAbsent } from '../../../core/model/spec/membership.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { Decision } from '../../../core/orchestrator/state/commands.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { isOutdatedInstance, siblingsOf } from '../../applications/core/members.ts';
+import { activeAssignments, recountReplicas } from '../../reconcile/core/assignments.ts';
+import { stopOf } from '../../rollouts/core/stops.ts';
+import { isOnTrial } from '../../rollouts/core/versions.ts';
+import { ownScheduleOf } from './schedules.ts';
+
+/** The service and the other members of its application. */
+export function membersWith(state: OrchestratorState, service: ServiceRecord): ServiceRecord[] {
+  return [service, ...siblingsOf(state, service)];
+}
+
+export function pendingMembersOf(state: OrchestratorState, service: ServiceRecord) {
+  return membersWith(state, service).filter((one) => one.pendingSwitch && !one.deleting);
+}
+
+/** The instances that are meant to run on this site's own nodes. */
+export function ownInstancesOf(state: OrchestratorState, { key }: ServiceRecord): InstanceRecord[] {
+  const isOwn = ({ child, leaving, place }: InstanceRecord) =>
+    leaving === null && state.children.get(child ?? place ?? '')?.record.kind !== 'cluster';
+  return state.instancesOf(key).filter(isOwn);
+}
+
+export function hasActivation(service: ServiceRecord, wanted: 'held' | 'now'): boolean {
+  return activeAssignments(service).some(
+    ({ activation, generation }) => activation === wanted && generation === undefined,
+  );
+}
+
+export function isUrgent(service: ServiceRecord): boolean {
+  return hasActivation(service, 'now') || service.pendingSwitch?.isRollback === true;
+}
+
+/** Whether the current version may only be staged on the own nodes, until `beginSwitch`. */
+export function awaitsSwitch(state: OrchestratorState, service: ServiceRecord): boolean {
+  if (!service.pendingSwitch || service.deleting) return false;
+  const isInWaves = pendingMembersOf(state, service).some((one) => one.isInWaves);
+  if (!isInWaves && !ownScheduleOf(state)) return false;
+  // A region only passes the version on, and each of its sites chooses the moment.
+  const kept = state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
+  if (kept.length > 0 && ownInstancesOf(state, service).length === 0) return false;
+  return [...state.children.values()].some(({ record }) => record.kind === 'node');
+}
+
+/** The generation that serves until the switch. Undefined if the service is new at this site. */
+export function servingGenerationOf({ pendingSwitch, specs }: ServiceRecord): number | undefined {
+  const spec = specs.get(pendingSwitch?.from ?? 0);
+  return spec && !isAbsent(spec) ? pendingSwitch?.from : undefined;
+}
+
+/** maintenance/switch-together */
+export function beginSwitch(state: OrchestratorState, service: ServiceRecord): void {
+  if (!service.pendingSwitch) return;
+  for (const member of pendingMembersOf(state, service)) member.pendingSwitch = undefined;
+}
+
+/** Skips the decision if a halt or another version has been committed since it was made. */
+export function applySwitch(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  decision: Extract<Decision, { do: 'beginSwitch' }>,
+  changes: Changes,
+): void {
+  const decided = new Map([decision, ...decision.siblings].map((one) => [one.service, one]));
+  const isOutdated = (one: ServiceRecord) =>
+    awaitsSwitch(state, one) &&
+    (hasActivation(one, 'held') || decided.get(one.key)?.generation !== one.generation);
+  if (!service.pendingSwitch || pendingMembersOf(state, service).some(isOutdated)) return;
+  for (const { key } of pendingMembersOf(state, service)) {
+    changes.changedServices.add(key);
+    changes.event(`service/${key}`, 'activating the new version');
+  }
+  beginSwitch(state, service);
+}
+
+/** Whether the service has begun a switch or a rollback that will end without an operator. */
+export function isSwitching(state: OrchestratorState, service: ServiceRecord): boolean {
+  if (service.pendingSwitch || stopOf(service)) return false;
+  const own = ownInstancesOf(state, service).filter(({ lost }) => !lost);
+  if (own.length === 0 || own.some(({ haltReason }) => haltReason !== undefined)) return false;
+  return isOnTrial(service) || own.some((one) => one.isStaging || isOutdatedInstance(state, one));
+}
+
+/**
+ * Makes the serving versions of the application current again. `decidePostponement` returns to the
+ * pending versions once all members have settled.
+ */
+export function setPendingAside(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  atMs: number,
+  changes: Changes,
+): void {
+  for (const member of pendingMembersOf(state, service)) {
+    const { generation, pendingSwitch, versions } = member;
+    if (!pendingSwitch || !versions?.some((one) => one.generation === pendingSwitch.from)) continue;
+    member.rejected = { generation, reason: 'another change is under way', isPostponed: true };
+    member.generation = pendingSwitch.from;
+    member.versions = versions.filter((one) => one.generation <= pendingSwitch.from);
+    if (servingGenerationOf(member) === undefined) member.isArriving = undefined;
+    member.pendingSwitch = undefined;
+    member.updatedAtMs = atMs;
+    recountReplicas(member);
+    changes.changedServices.add(member.key);
+  }
+}
