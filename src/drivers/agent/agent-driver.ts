@@ -56,17 +56,12 @@ import { NodeRuntimes } from './node-runtimes.ts';
 import { OutputReader } from './output-reader.ts';
 import { StartTracker } from './start-tracker.ts';
 import type { WorkloadDriver } from './workload-driver.ts';
+import { ENGINE_INPUTS, isFailure } from './check-triggers.ts';
 
 /** The minimum interval between checks of the free disk space and of the address. */
 const MEASURE_DISK_MS = 10_000;
 /** The longest sleep, so that rare heartbeats or a jump of the clock delay no check for long. */
 const WAKE_MAX_MS = MEASURE_DISK_MS;
-/** After these, Docker may have new firewall rules, or may have missed its rules. */
-const ENGINE_INPUTS = new Set<AgentInput['type']>([
-  'runtimeAppeared',
-  'instanceStarted',
-  'instanceStartFailed',
-]);
 
 export class AgentDriver {
   readonly core: Agent;
@@ -597,8 +592,3 @@ export class AgentDriver {
   }
 }
 
-function isFailure(input: AgentInput): boolean {
-  if (input.type === 'instanceStaged') return input.failure !== null;
-  if (input.type === 'instanceExited') return input.exitCode !== 0;
-  return input.type === 'instanceStartFailed';
-}

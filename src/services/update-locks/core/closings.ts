@@ -33,4 +33,6 @@ export function setLock(
   if (closeLockOf(instance) !== before) reviseAssignment(state, instance, changes);
   changes.changedServices.add(instance.service);
   if (state.services.has(service)) changes.changedServices.add(service);
+  // Their reports to the parent may name the lock.
+  for (const one of state.instancesOf(service)) changes.changedInstances.add(one.id);
 }

@@ -18,16 +18,17 @@ import {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { siblingsOf } from '../../applications/core/members.ts';
 import type { UpdateHold } from '../../maintenance/core/schema.ts';
-import type { ReconcileContext, ServicePlan } from '../../reconcile/core/service-plan.ts';
+import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { currentVersion, isFallback } from '../../rollouts/core/versions.ts';
 import type { CloseLock } from './schema.ts';
+import type { ReconcileContext } from '../../reconcile/core/reconcile-context.ts';
 
 type LockContext = Pick<ReconcileContext, 'nowMs' | 'observations' | 'state'>;
 type LockHold = Omit<UpdateHold, 'isStaged'>;
 
-/** Closes the locks that cover the instance, and returns whether the update has to wait. */
-export function awaitsLocks({ context, service }: ServicePlan, instance: InstanceRecord): boolean {
-  const holders = holdersFor(context, service, instance);
+/** Closes the locks that cover the instances, and returns whether the update has to wait. */
+export function awaitsLocks({ context, service }: ServicePlan, instances: readonly InstanceRecord[]): boolean {
+  const holders = instances.flatMap((one) => holdersFor(context, service, one));
   // The other programs keep their locks while the update waits for a node that is offline.
   const offline = holders.filter(({ child }) => !context.observations.hasSession(child ?? ''));
   for (const { id } of offline.length > 0 ? offline : holders) context.neededLocks.add(id);
@@ -42,7 +43,10 @@ export function settleLocks(plan: ServicePlan): void {
   if (holders.length === 0) return;
   for (const one of plan.kept)
     if (plan.mayReport(one) && isRebooting(observations.children.get(one.child ?? '')?.summary))
-      awaitsLocks(plan, one);
+      awaitsLocks(plan, [one]);
+  if (findLockHold(context, service))
+    for (const one of plan.kept)
+      if (observations.reportOf(one)?.isStaged) observations.restartDeadline(one.id);
   const isUnderWay = plan.group.instances.some((one) => isSwitching(plan, one));
   const members = [service, ...siblingsOf(state, service)].flatMap((one) =>
     one.deleting ? [] : one.key,
@@ -60,7 +64,7 @@ export function settleLocks(plan: ServicePlan): void {
 }
 
 /** The lock that the service's update is waiting for. */
-export function findLockHold(context: LockContext, service: ServiceRecord): LockHold | undefined {
+export function findLockHold(context: Omit<LockContext, 'nowMs'>, service: ServiceRecord): LockHold | undefined {
   const awaited = holdersOf(context.state, service).filter(
     (one) =>
       closingOf(one, service) &&
@@ -69,7 +73,9 @@ export function findLockHold(context: LockContext, service: ServiceRecord): Lock
   );
   const lockOf = (one: InstanceRecord) => context.observations.reportOf(one)?.lock;
   const holder = awaited.find((one) => lockOf(one)?.state === 'held') ?? awaited[0];
-  if (!holder) return undefined;
+  const isChanging = (one: InstanceRecord) => one.isStaging || one.generation !== service.generation;
+  // A reboot closes locks too.
+  if (!holder || !context.state.instancesOf(service.key).some(isChanging)) return undefined;
   const { reason, state, untilMs } = lockOf(holder) ?? {};
   const text =
     state === 'held'
@@ -134,7 +140,7 @@ function causeOf(state: OrchestratorState, service: ServiceRecord): CloseLock {
 }
 
 /** The service needs a closing of its own, because another member may reopen in the same round. */
-function isConfirmed({ observations }: LockContext, service: ServiceRecord, one: InstanceRecord) {
+function isConfirmed({ observations }: Pick<LockContext, 'observations'>, service: ServiceRecord, one: InstanceRecord) {
   const link = observations.children.get(one.child ?? '');
   if (!closingOf(one, service) || !link?.session) return false;
   return (
