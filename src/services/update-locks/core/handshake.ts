@@ -68,8 +68,7 @@ export function findLockHold(context: Omit<LockContext, 'nowMs'>, service: Servi
   const awaited = holdersOf(context.state, service).filter(
     (one) =>
       closingOf(one, service) &&
-      !isConfirmed(context, service, one) &&
-      !isLongLost(context, service, one),
+      !isConfirmed(context, service, one),
   );
   const lockOf = (one: InstanceRecord) => context.observations.reportOf(one)?.lock;
   const holder = awaited.find((one) => lockOf(one)?.state === 'held') ?? awaited[0];
