@@ -20,6 +20,7 @@ interface Layout {
   readonly clusters: number;
   readonly nodes: number;
   readonly replicas: number | string;
+  readonly lacksHardwareClock?: true;
 }
 
 /** A root and its sites, with the application `shop`. The version `bad` crashes. */
@@ -42,9 +43,9 @@ export class ApplicationFleet {
         });
   }
 
-  static async start({ clusters, nodes, replicas }: Layout): Promise<ApplicationFleet> {
-    const fleet = new ApplicationFleet(await Scenario.boot({ clusters }, nodes), { replicas });
-    await fleet.apply(FIRST);
+  static async start({ nodes, replicas, ...knobs }: Layout, first: Versions = FIRST, more: Readonly<Record<string, object>> = {}): Promise<ApplicationFleet> {
+    const fleet = new ApplicationFleet(await Scenario.boot(knobs, nodes), { replicas });
+    await fleet.apply(first, more);
     await fleet.run(15 * SECOND);
     return fleet;
   }

@@ -4,6 +4,7 @@
  * replica is the ordinary case (ADR 0012).
  */
 
+import { hasHardwareClock } from '../../adapters/os-meter/hardware-clock.ts';
 import { randomBytes } from 'node:crypto';
 import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
 import { EventFile } from '../../adapters/file-store/event-file.ts';
@@ -173,6 +174,7 @@ function createCore(
     random: systemRandom,
     labels: profile.labels,
     policy: profile.policy,
+    hasHardwareClock: hasHardwareClock(Date.now()),
     hasPolicyModule: profile.policyModule !== undefined,
     entriesPerSnapshot: limits.logEntriesPerSnapshot,
     hash: sha256,

@@ -15,6 +15,7 @@ export interface DeploymentKnobs extends NodeWorldKnobs {
   readonly faultsMs: number;
   /** How long the deployment has to stay idle at the end. */
   readonly idleMs: number;
+  readonly lacksHardwareClock?: true | undefined;
   /** Large deployments are measured without the checks of the invariants. */
   readonly isUnchecked?: true;
 }

@@ -186,6 +186,7 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
         software: 'simulated',
         random: new Prng(integerBetween(this.random, 0, 2 ** 31)),
         policy: pick(this.random, ['spread', 'first-fit', 'least-loaded', 'best-fit']),
+        hasHardwareClock: !this.knobs.lacksHardwareClock,
         hasPolicyModule: this.knobs.hasPolicyModule,
         entriesPerSnapshot: this.knobs.entriesPerSnapshot,
         ...shortStepsOf(this.knobs.seed),

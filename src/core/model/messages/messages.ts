@@ -248,7 +248,8 @@ export const assignmentSchema = z.strictObject({
   version: z.optional(version),
   /**
    * For a cluster: with `held` it only stages the version, and with `now` it activates the version
-   * without waiting for a maintenance window (ADR 0109).
+   * without waiting for a maintenance window (ADR 0109). For a node, `held` means that no other
+   * instance should wait for this one.
    */
   activation: z.optional(z.enum(['held', 'now'])),
   /** For a cluster: the node to which a user is moving the instance. */

@@ -4,6 +4,7 @@
  * one that also has the latest changes.
  */
 
+import { sleep } from '../../../async/sleep.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
@@ -11,6 +12,11 @@ import { addUndoPoint } from '../core/undo-points.ts';
 import { digestProgram, type LocalApplication } from './application.ts';
 import { toCodedError, UNWATCHED } from './job.ts';
 import { takeSnapshot } from './take-snapshot.ts';
+
+/** A snapshot from staging that is older than this is worth some downtime to replace. */
+const STALE_MS = 30 * 60_000;
+const BUSY_WAIT_MS = 60_000;
+const BUSY_CHECK_MS = 500;
 
 export class UpdateSnapshots {
   readonly #application: LocalApplication;
@@ -64,6 +70,7 @@ export class UpdateSnapshots {
         const starting = this.#application.members.map(digestProgram);
         const point = { programs: update.programs, snapshot: update.snapshot };
         try {
+          await this.#waitIfStale(update.snapshot);
           // Other work may take long, or may itself be waiting for this start to end.
           if (!this.#application.isBusy) point.snapshot = (await this.#take()) ?? point.snapshot;
           if (point.snapshot !== update.snapshot) await snapshots.unlist([update.snapshot]);
@@ -78,6 +85,15 @@ export class UpdateSnapshots {
         const details = { application: name, code: toCodedError(error).code };
         components.logger.warn(details, 'keeping the snapshot from when the update was staged');
       });
+  }
+
+  /** A version may be staged days before its window, in which the nightly backup runs too. */
+  async #waitIfStale(snapshot: string): Promise<void> {
+    const { components, referenceMs, snapshots } = this.#application;
+    const { createdAtMs = 0 } = snapshots.all.find(({ id }) => id === snapshot) ?? {};
+    if (referenceMs - createdAtMs < STALE_MS) return;
+    for (let ms = 0; ms < BUSY_WAIT_MS && this.#application.isBusy; ms += BUSY_CHECK_MS)
+      await sleep(components.clock, BUSY_CHECK_MS);
   }
 
   #take(): Promise<string | undefined> {

@@ -55,10 +55,12 @@ export function findUnstaged(
   { observations, state }: HoldContext,
   service: ServiceRecord,
 ): InstanceRecord | undefined {
-  return pendingMembersOf(state, service)
+  const unstaged = pendingMembersOf(state, service)
     .filter((member) => !stopOf(member))
     .flatMap((member) => ownInstancesOf(state, member))
-    .find((one) => one.isStaging && !one.lost && !observations.reportOf(one)?.isStaged);
+    .filter((one) => one.isStaging && !one.lost && !observations.reportOf(one)?.isStaged);
+  // An added member may lack a place only because another member does not fit.
+  return unstaged.find(({ replaces }) => replaces !== null) ?? unstaged[0];
 }
 
 /** The times are steady times. */

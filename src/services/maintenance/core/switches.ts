@@ -57,6 +57,12 @@ export function awaitsSwitch(state: OrchestratorState, service: ServiceRecord): 
   return [...state.children.values()].some(({ record }) => record.kind === 'node');
 }
 
+/** Whether the instance is staged for a switch that may be days away. */
+export function isHeldInstance(state: OrchestratorState, instance: InstanceRecord): boolean {
+  const service = instance.isStaging && state.services.get(instance.service);
+  return service?.generation === instance.generation && awaitsSwitch(state, service);
+}
+
 /** The generation that serves until the switch. Undefined if the service is new at this site. */
 export function servingGenerationOf({ pendingSwitch, specs }: ServiceRecord): number | undefined {
   const spec = specs.get(pendingSwitch?.from ?? 0);

@@ -5,6 +5,7 @@
  *  - health/offline-is-not-down: The last report of an offline site never counts as a failure.
  */
 
+import { isHeldInstance } from '../../maintenance/core/switches.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
@@ -44,6 +45,7 @@ export function assessHealth(
     if (stoppedBy(context, instance) !== undefined) continue; // it is meant not to serve
     const replaced = state.instances.get(instance.replaces ?? '');
     const old = replaced?.leaving === null ? replaced : undefined;
+    if (!old && isHeldInstance(state, instance)) continue; // it is not meant to serve yet
     const ready = [instance, old].find((one) => one && observations.isReady(one));
     const problem = ready ? findProblem(ready, context) : findProblemOfPair(instance, old, context);
     const isPartial = !instance.lost && observations.reportOf(instance)?.problem?.isPartial;

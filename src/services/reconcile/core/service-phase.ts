@@ -218,7 +218,7 @@ function phaseOfUpdate(facts: PhaseFacts, isDone: boolean): PhaseView | null {
   const { context, isEverywhere, kept, problems, service } = facts;
   const hold = describeHold(service, context);
   if (hold)
-    return problems.some(({ instance, kind }) => kind !== 'starting' && !instance.isStaging)
+    return problems.length > 0
       ? { phase: 'DEGRADED', reason: causeOf(facts) }
       : { phase: 'UPDATING', reason: hold.reason };
   if (!kept.some((one) => isOutdated(one, facts))) {

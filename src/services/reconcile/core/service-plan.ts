@@ -306,6 +306,7 @@ export class ServicePlan {
     const found = this.kept.find(
       (instance) =>
         this.lost.has(instance.id) &&
+        !this.isHeld(instance) &&
         !this.successors.has(instance.id) &&
         !this.replacedNow.has(instance.id) &&
         this.isReplaceable(instance),

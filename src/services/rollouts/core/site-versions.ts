@@ -15,6 +15,8 @@
  *    then updates it.
  */
 
+import { membersWith } from '../../maintenance/core/switches.ts';
+import { ownScheduleOf } from '../../maintenance/core/schedules.ts';
 import { must } from '../../../core/base/assert.ts';
 import {
   type InstanceReport,
@@ -141,7 +143,7 @@ function acceptVersion(
     // If the parent abandons an unfinished update, the program that worked needs no second trial.
     const working = current?.outcome === 'open' ? lastWorking(service) : undefined;
     const isReturn = working && !isRestart && isSameProgram(specOf(service, working), spec);
-    const sameAs = isReturn ? working.generation : undefined;
+    const sameAs = isReturn && mayReturnAtOnce(state, service, assigned) ? working.generation : undefined;
     const cause = isRestart ? 'restart' : 'apply';
     addVersion(service, { spec, declared: undefined, cause, sameAs, isSameRelease, atMs }, changes);
     service.updatedAtMs = atMs;
@@ -159,7 +161,17 @@ function acceptVersion(
   recordParentVersion(service, assigned);
 }
 
-/** For a site that has run neither the failed version nor its fallback, the fallback is an update. */
+/** A release that happens to undo the version on trial is not a rollback, so it may have to wait. */
+function mayReturnAtOnce(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  { activation, isFallback }: AssignedVersion,
+): boolean {
+  if (service.pendingSwitch?.from === lastWorking(service)?.generation) return true;
+  return activation ? activation === 'now' : isFallback === true || !ownScheduleOf(state);
+}
+
+/** A fallback is an update at a site that has run neither it nor the failed version. */
 function markRollback(service: ServiceRecord, fallback: number): void {
   const { pendingSwitch, versions = [] } = service;
   if (!pendingSwitch) return;
@@ -332,7 +344,9 @@ export function reportRollback(
   context: Pick<ViewContext, 'observations' | 'state'>,
 ): Pick<InstanceReport, 'rolledBack' | 'updateFailures' | 'isQueued' | 'isDeferred'> {
   if (generation !== undefined) return {};
-  if (service.rejected?.isPostponed) return { updateFailures: 0, isQueued: true };
+  // A member that has rolled back tries again together with the postponed ones.
+  const members = service.rejected ? membersWith(context.state, service) : [];
+  if (members.some(({ rejected }) => rejected?.isPostponed)) return { updateFailures: 0, isQueued: true };
   const own = ownRollbackOf(service);
   // The parent has to see the verdict even if the rollback itself waits, as on a full disk.
   if (own) return { rolledBack: { ...own, version }, isDeferred: undefined };

@@ -1,4 +1,5 @@
 /** Formats the output of `tendril describe site`. */
+import { windowFields } from '../../maintenance/cli/window-fields.ts';
 import { eventSection } from '../../../cli/describe.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
 import { type CellContext, gridOf, toColumn } from '../../../cli/output/columns.ts';
@@ -116,6 +117,7 @@ function fieldsOf(site: SiteView, context: CellContext): Field[] {
     ['Declared', site.isDeclared ? '' : 'no; apply a Site to give it labels and values'],
     ['Labels', formatLabels(site.labels)],
     ['Time zone', spec.timeZone ?? ''],
+    ...windowFields(spec, context.nowMs),
     [
       'Serial number',
       spec.enrol

@@ -5,7 +5,7 @@ import { boundedString } from '../../../core/base/length-checks.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { linkFields, linkViewFields } from '../../../core/model/messages/link-settings.ts';
 import { API_VERSION, positionSchema } from '../../../core/model/spec/service.ts';
-import { isTimeZone, maintenanceWindowsSchema } from '../../maintenance/core/schema.ts';
+import { isTimeZone, maintenanceWindowsSchema, updateHoldSchema } from '../../maintenance/core/schema.ts';
 import { siteLimits } from './limits.ts';
 import { serialSchema } from './serial.ts';
 import { isSitePath, regionOfSite, sitePathSchema } from './site-path.ts';
@@ -125,6 +125,8 @@ const siteServiceViewSchema = z.strictObject({
   ready: z.int(),
   wanted: z.int(),
   reason: z.string(),
+  /** Why the site has not activated a newer version. */
+  hold: z.optional(updateHoldSchema),
 });
 export type SiteServiceView = z.output<typeof siteServiceViewSchema>;
 

@@ -1,7 +1,7 @@
 /** Sums up the nodes, services and tasks of a site in one word and one reason. */
 import type { SiteServiceView, SiteView } from './schema.ts';
 
-type ServiceFacts = Pick<SiteServiceView, 'name' | 'state' | 'ready' | 'wanted' | 'reason'>;
+type ServiceFacts = Pick<SiteServiceView, 'name' | 'state' | 'ready' | 'wanted' | 'reason' | 'hold'>;
 
 interface SiteFacts extends Pick<SiteView, 'counts' | 'nodes' | 'failedTasks' | 'skippedServices'> {
   readonly services: readonly ServiceFacts[];
@@ -10,7 +10,9 @@ interface SiteFacts extends Pick<SiteView, 'counts' | 'nodes' | 'failedTasks' | 
 const CHANGING: readonly string[] = ['UPDATING', 'MIGRATING', 'STOPPING', 'TERMINATED'];
 
 /** A service that has rolled back is ready, although it is `DEGRADED`. */
-export function isServiceReady({ ready, state, wanted }: ServiceFacts): boolean {
+export function isServiceReady({ hold, ready, state, wanted }: ServiceFacts): boolean {
+  // A service that a held version adds has no instance that could be ready.
+  if (hold?.isStaged && state === 'UPDATING') return true;
   return ready >= wanted && state !== 'FAILED';
 }
 
@@ -18,6 +20,7 @@ export function healthOfService(service: ServiceFacts): SiteView['health'] {
   const { reason, state } = service;
   if (state === 'FAILED') return service.ready > 0 ? 'degraded' : 'failed';
   if (state === 'DEGRADED' || state === 'STOPPED') return 'degraded';
+  if (service.hold?.isStaged && service.hold.cause !== 'clock') return 'healthy';
   if (CHANGING.includes(state)) return 'updating';
   if (isServiceReady(service)) return 'healthy';
   // An unplaced instance has a reason only if no node can take it.

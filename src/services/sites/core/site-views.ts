@@ -138,10 +138,10 @@ function findOfflineRegion(path: string, index: SiteIndex): string | null {
 
 /** `depth` is the number of levels between this orchestrator and the site. */
 function serviceAtSite(service: OverviewService, depth: number): SiteServiceView {
-  const { level, name, ready, reason, state, version, wanted } = service;
+  const { hold, level, name, ready, reason, state, version, wanted } = service;
   const declaredAt =
     level === 0 ? 'site' : level < depth ? 'region' : level === depth ? 'here' : 'above';
-  return { name, declaredAt, version, state, ready, wanted, reason };
+  return { name, declaredAt, version, state, ready, wanted, reason, ...(hold && { hold }) };
 }
 
 /**
