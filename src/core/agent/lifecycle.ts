@@ -14,6 +14,7 @@ import {
   noteProcess,
 } from '../../services/live-migration/core/migration-orders.ts';
 import { describeStop } from '../../services/rollouts/core/stops.ts';
+import type { NodeLocks } from '../../services/update-locks/core/node-locks.ts';
 import { dataUserOf } from '../../services/volumes/core/application-data.ts';
 import { isHeldBy, type VolumeHold } from '../../services/volumes/core/holds.ts';
 import { isEqual } from '../base/equal.ts';
@@ -57,6 +58,7 @@ export interface LifecycleComponents {
   readonly instances: Map<string, InstanceOnNode>;
   readonly desired: DesiredState;
   readonly absence: ParentAbsence;
+  readonly locks: NodeLocks;
   readonly random: Random;
   readonly emit: EmitEffect;
   /** Whether this node has a volume such as `db/data`. */
@@ -92,6 +94,7 @@ export class InstanceLifecycle {
     if (this.#findHold(instance, 'freeze')) return;
     if (!instance.isWanted || instance.isOutdated) {
       if (!instance.isOutdated && instance.endsAtMs(nowMs) > nowMs) return;
+      if (this.#components.locks.protects(instance)) return;
       this.#end(instance, nowMs); // agent/stop-unassigned
       return;
     }
@@ -120,7 +123,8 @@ export class InstanceLifecycle {
     }
     followOrder(instance, this.#emit);
     if (instance.isBusy || isHeldByMigration(instance)) return;
-    if (instance.isProcessRunning && this.#dependencies.needsRestart(instance)) {
+    instance.isRestartDue = instance.isProcessRunning && this.#dependencies.needsRestart(instance);
+    if (instance.isRestartDue && !this.#components.locks.protects(instance)) {
       this.#stop(instance);
       return;
     }
@@ -249,6 +253,8 @@ export class InstanceLifecycle {
     for (const instance of this.#instances.values()) {
       if (instance.isBusy || instance.refusal !== null) continue;
       if (this.#findHold(instance, 'freeze')) continue;
+      const isEnding = !instance.isWanted || instance.isOutdated;
+      if (isEnding && this.#components.locks.protects(instance)) continue;
       if (!instance.isWanted) {
         wakeMs = Math.min(wakeMs, instance.endsAtMs(nowMs));
         continue;

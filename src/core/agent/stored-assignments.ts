@@ -1,6 +1,7 @@
 /** The last desired state from the parent, as a node keeps it on disk (`assignments.json`). */
 
 import * as z from 'zod/mini';
+import { closeLockSchema } from '../../services/update-locks/core/schema.ts';
 import { CodedError } from '../model/errors.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';
 import { type Assignment, serviceStopSchema } from '../model/messages/messages.ts';
@@ -54,6 +55,7 @@ const storedAssignmentsList = z.array(
     displaces: z.optional(z.array(z.string())),
     isRollback: z.optional(z.literal(true)),
     knownVolumes: z.optional(knownVolumesSchema),
+    closeLock: z.optional(closeLockSchema),
     stop: z.optional(serviceStopSchema),
   }),
 );
@@ -78,6 +80,7 @@ const storedAssignmentsSchema = z.object({
 
 export function writeStoredAssignments(stored: StoredAssignments): string {
   const write = ({
+    closeLock,
     displaces,
     id,
     isRollback,
@@ -99,6 +102,7 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
     isStaging,
     displaces,
     isRollback,
+    closeLock,
     knownVolumes,
     stop,
   });

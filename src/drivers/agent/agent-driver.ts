@@ -31,6 +31,7 @@ import { InstanceNetworks } from '../../services/connections/node/instance-netwo
 import { createNetworkHook } from '../../services/connections/node/network-hook.ts';
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
 import { UsageMeter } from '../../services/self-organising/node/usage-meter.ts';
+import type { LockRequest } from '../../services/update-locks/core/node-locks.ts';
 import { NodeVolumes } from '../../services/volumes/node/node-volumes.ts';
 import { VolumeHolds } from '../../services/volumes/node/volume-holds.ts';
 import { createVolumeHook } from '../../services/volumes/node/volume-hook.ts';
@@ -55,17 +56,12 @@ import { NodeRuntimes } from './node-runtimes.ts';
 import { OutputReader } from './output-reader.ts';
 import { StartTracker } from './start-tracker.ts';
 import type { WorkloadDriver } from './workload-driver.ts';
+import { ENGINE_INPUTS, isFailure } from './check-triggers.ts';
 
 /** The minimum interval between checks of the free disk space and of the address. */
 const MEASURE_DISK_MS = 10_000;
 /** The longest sleep, so that rare heartbeats or a jump of the clock delay no check for long. */
 const WAKE_MAX_MS = MEASURE_DISK_MS;
-/** After these, Docker may have new firewall rules, or may have missed its rules. */
-const ENGINE_INPUTS = new Set<AgentInput['type']>([
-  'runtimeAppeared',
-  'instanceStarted',
-  'instanceStartFailed',
-]);
 
 export class AgentDriver {
   readonly core: Agent;
@@ -118,6 +114,7 @@ export class AgentDriver {
   #address: string | null = null;
   #lacksDockerRules = false;
   readonly setRebootPhase = (phase: RebootPhase) => this.#handle({ type: 'rebootChanged', phase });
+  readonly requestLock = (lock: LockRequest) => this.#handle({ type: 'lockRequested', ...lock });
   parentConnected = false;
   parentProblem = '';
 
@@ -209,7 +206,8 @@ export class AgentDriver {
       running,
     });
     const stopped = assigned.filter((id) => !running.has(id));
-    const restored = { saved, found, diskStops: await this.#disk.start(assigned) };
+    const diskStops = await this.#disk.start(assigned);
+    const restored = { saved, found, diskStops, leases: this.#components.leases?.read() };
     this.#handle({ type: 'restored', ...restored, ...this.#starts.restore(stopped, running) });
     this.#runtimes.detectMissing();
     this.#conditions.start();
@@ -487,6 +485,9 @@ export class AgentDriver {
       case 'saveAssignments':
         this.#save(effect.stored);
         return;
+      case 'saveLeases':
+        this.#components.leases?.write(effect.leases);
+        return;
       case 'stageInstance':
         this.#handleOutcome(this.#runner.stage(effect, (input) => this.#handle(input)));
         return;
@@ -591,8 +592,3 @@ export class AgentDriver {
   }
 }
 
-function isFailure(input: AgentInput): boolean {
-  if (input.type === 'instanceStaged') return input.failure !== null;
-  if (input.type === 'instanceExited') return input.exitCode !== 0;
-  return input.type === 'instanceStartFailed';
-}

@@ -55,6 +55,8 @@ import type { ServiceProxySupport } from '../../services/connections/node/servic
 import { MigrationLoader } from '../../services/live-migration/node/migration-loader.ts';
 import { moveRoutes } from '../../services/self-organising/node/move-routes.ts';
 import { MovedUsers } from '../../services/self-organising/node/moved-users.ts';
+import { createLeaseFile } from '../../services/update-locks/node/lease-file.ts';
+import { lockRoutes } from '../../services/update-locks/node/lock-routes.ts';
 import { quietLogger } from '../quiet-logger.ts';
 import { systemRandom } from '../random.ts';
 import { allAddresses, ownAddress } from '../up/own-address.ts';
@@ -250,6 +252,7 @@ async function createDriver(
       loadDockerRules: () => loadDockerRules(machine.uid),
       findAddressProblem,
       startNotes: new FileStartNotes(join(directory, 'starts.json'), software),
+      leases: createLeaseFile(quietLogger(logger, clock), machine.uid),
       hostPorts: new OsHostPorts(),
       secrets: {
         open: (sealed) => openText(keyPem(), sealed),
@@ -260,7 +263,7 @@ async function createDriver(
       featureHooks: features.createInstanceHooks({
         home: machine,
         assignments: () => driver.core.assignments,
-        socketRoutes: moveRoutes(movedUsers),
+        socketRoutes: [moveRoutes(movedUsers), lockRoutes(() => driver)],
       }),
       volumes: new FileVolumeFolders((path) => new FileStore(path), directory),
       devices: new OsDevices(profile.devices ?? []),

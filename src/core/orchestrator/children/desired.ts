@@ -13,6 +13,7 @@ import {
   replacedInstances,
   versionOf,
 } from '../../../services/rollouts/core/versions.ts';
+import { closeLockOf } from '../../../services/update-locks/core/closings.ts';
 import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
 import { must } from '../../base/assert.ts';
@@ -63,6 +64,7 @@ export function assignmentFor(
     ...(!isCluster && isRollback(service, instance) && { isRollback: true as const }),
     ...(knownVolumes && { knownVolumes }),
     ...(stop && { stop }),
+    ...(instance.lockClosings && { closeLock: closeLockOf(instance) }),
     ...(instance.migration && { migration: instance.migration }),
     ...(isCluster && fieldsForCluster(state, service, instance)),
   };

@@ -5,6 +5,7 @@
 
 import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
 import type { MoveVerdict } from '../../../services/self-organising/core/arrivals.ts';
+import type { CloseLock } from '../../../services/update-locks/core/schema.ts';
 import { must } from '../../base/assert.ts';
 import type { AccessOrders } from '../../model/access.ts';
 import type { DesiredMessage, Preemption, SentAssignment } from '../../model/messages/messages.ts';
@@ -76,6 +77,13 @@ export type Decision =
       readonly instance: string;
       /** Set if the child has refused the instance after preempting it. */
       readonly preemption?: Preemption | undefined;
+    }
+  /** Closes the instance's update lock for `service`, or without `cause` stops doing so. */
+  | {
+      readonly do: 'setLock';
+      readonly instance: string;
+      readonly service: string;
+      readonly cause?: CloseLock | undefined;
     }
   /** Stops the instances that a staged instance displaces. */
   | { readonly do: 'evict'; readonly instance: string }

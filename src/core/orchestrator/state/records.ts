@@ -5,6 +5,7 @@
 
 import type { MemberMachines } from '../../../services/enrolment/core/member-machines.ts';
 import type { SiteStatus } from '../../../services/sites/core/overview.ts';
+import type { LockClosing } from '../../../services/update-locks/core/closings.ts';
 import type { ClockHistory } from '../../base/clock-history.ts';
 import type { CountChange } from '../../model/autoscale.ts';
 import type { LabelChanges } from '../../model/labels.ts';
@@ -340,6 +341,8 @@ export interface InstanceRecord {
   isCommitted?: true | undefined;
   /** The instances on its node that have to be gone before it starts (evictions.ts). */
   displaces?: readonly string[] | undefined;
+  /** Set while the instance's update lock is closed. Never empty. */
+  lockClosings?: readonly LockClosing[] | undefined;
   /** Set if another instance may list this one in `displaces`. */
   isAwaited?: true | undefined;
   target: MigrationTarget | null;

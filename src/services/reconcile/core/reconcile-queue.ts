@@ -30,6 +30,7 @@ import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.ts';
 import { reconcileService } from './reconcile.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
+import { hasClosedLocks } from '../../update-locks/core/handshake.ts';
 
 /**
  * Debounces the reconciliation of large services, because each instance report causes a scan of all
@@ -165,6 +166,7 @@ export class ReconcileQueue {
       // A hold may last for days, and `HoldWatch` announces its end.
       if (service && isUpdating(this.#state, service) && !findHold(this.#components, service))
         this.#dirty.add(key);
+      else if (service && hasClosedLocks(this.#state, service)) this.#dirty.add(key);
       else this.#updating.delete(key);
     }
     if (this.#hasCapacityFreed || this.#observed.refusalsExpired(nowMs)) {
@@ -239,6 +241,7 @@ export class ReconcileQueue {
         const found = this.#placer.findPlace(spec, keepInGroup(state, request));
         return found.ok ? found.value : null;
       },
+      neededLocks: new Set(),
       users: this.#components.users,
       autoscaler: this.#components.autoscaler,
       isParentConnected: this.#components.isParentConnected,

@@ -79,6 +79,7 @@ import {
   updateOutdated,
 } from '../../rollouts/core/update-progress.ts';
 import { organiseForUsers } from '../../self-organising/core/self-organisation.ts';
+import { settleLocks } from '../../update-locks/core/handshake.ts';
 import { hasVolumes, isStateful, unusedVolumes } from '../../volumes/core/volumes.ts';
 import { groupsOf, selfOrganisingRules } from './assignments.ts';
 import { matchPlaces } from './places.ts';
@@ -97,6 +98,7 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   else
     for (const group of groupsOf(service, context.state))
       reconcileGroup(new ServicePlan(service, context, group, decisions));
+  settleLocks(all);
   return decisions;
 }
 

@@ -40,6 +40,7 @@ import { isStateful } from '../../volumes/core/volumes.ts';
 import { groupsOf, type InstanceGroup, placementHintsOf, wantedCopies } from './assignments.ts';
 import { placeOfInstance } from './instance-place.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
+import { holdersOf } from '../../update-locks/core/handshake.ts';
 
 type Creation = Extract<Decision, { do: 'create' }>;
 type PlaceOptions = Pick<PlacementRequest, 'isOptional' | 'place'>;
@@ -395,7 +396,7 @@ export class ServicePlan {
     const isNew = isUpdate || (replaces === null && this.service.isArriving === true);
     const mustWait = this.awaitsSwitch
       ? generation === this.generation
-      : isNew && isJointUpdate(this);
+      : isNew && (isJointUpdate(this) || (isUpdate && holdersOf(state, this.service).length > 0));
     const isJoint = !isOrdered && mustWait && isLocalPlace(state, replaces?.child ?? place);
     const [isStaging, startsBeside] = [isOrdered || isJoint || undefined, isJoint || undefined];
     // A staging instance is created unplaced. The next round places it, possibly where the old
