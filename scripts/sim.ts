@@ -1,4 +1,5 @@
 /** Simulation: `npm run sim -- --help` shows the options. */
+import { runRolloutSeed } from '../src/sim/rollouts/rollout-run.ts';
 import { parseArgs } from 'node:util';
 import { decodeFrame, encodeFrame } from '../src/adapters/peer/frames.ts';
 import { LEADERSHIP_MODES, type LeadershipMode } from '../src/core/model/views/replicas.ts';
@@ -32,6 +33,7 @@ WHAT
   shop-moves   the same shops, with databases that move between boxes
   shop-images  the same shops, with slow and stalled downloads of images
   shop-fleet   the same shops, with boxes that are rebooted, revoked and replaced
+  shop-rollouts  two shops with waves, maintenance windows and update locks
   tasks        tasks in whole deployments
   users        self-organising services and their users
   formations   clusters that are formed from free nodes, changed and dissolved
@@ -91,6 +93,14 @@ const tasks: Simulation = {
   async run(seed, print) {
     const { knobs, digest, fired, ...figures } = await runTasksSeed(seed, print);
     return { digest, fired, figures: { clusters: knobs.clusters, ...figures } };
+  },
+};
+
+const rollouts: Simulation = {
+  command: 'npm run sim -- shop-rollouts',
+  async run(seed, print) {
+    const { knobs: _, digest, fired, ...figures } = await runRolloutSeed(seed, print);
+    return { digest, fired, figures };
   },
 };
 
@@ -217,6 +227,7 @@ function simulationsOf(what: string): readonly Simulation[] | null {
   if (what === 'shop-fleet') return [shops(what, FLEET_KNOBS)];
   if (what === 'shop-images') return [shops(what, IMAGE_KNOBS)];
   if (what === 'shop-moves') return [shops(what, MOVE_KNOBS)];
+  if (what === 'shop-rollouts') return [rollouts];
   if (what === 'tasks') return [tasks];
   if (what === 'formations') return [formations];
   if (what === 'gossip') return [gossip];

@@ -112,7 +112,7 @@ describe('maintenance/repair-with-serving', () => {
     await stays(old);
     const home = world.node(fleet.scenario.places('shop-till')[0] ?? '');
     if (fault === 'lost') home.cutPower();
-    else await world.submit(site, { type: 'drainChild', name: home.init.name });
+    else await world.submit(site, { type: 'drainChild', child: home.init.name, draining: true });
     await becomes(old, MINUTE);
     expect([home.host.running(), hold()?.isStaged]).toEqual([[], true]);
     skipHours(2);

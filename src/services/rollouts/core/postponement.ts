@@ -81,7 +81,15 @@ function isRestored(plan: ServicePlan): boolean {
   return kept.length >= Math.min(1, group.replicas) && kept.every(isBack);
 }
 
-function isOverdue({ context, service, spec }: ServicePlan): boolean {
+function isOverdue(plan: ServicePlan): boolean {
+  const { context, service, siblings, spec } = plan;
+  const staging = [plan, ...siblings].flatMap(({ kept }) => kept.filter((one) => one.isStaging));
+  const mayStart = (one: InstanceRecord) => {
+    const { isQueued, state } = context.observations.reportOf(one) ?? {};
+    return one.child !== null && state !== 'FAILED' && !isQueued;
+  };
+  // A power cut can use up the deadline in the middle of a switch.
+  if (staging.length > 0 && staging.every(mayStart)) return false;
   return context.clock.ageOf(service.updatedAtMs) > spec.update.deadline;
 }
 
