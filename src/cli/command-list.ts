@@ -124,10 +124,10 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('../services/rollouts/cli/rollback.ts'),
   },
   {
-    name: 'promote',
+    name: 'rollout',
     group: 'Deploy:',
-    summary: 'promote a canary and continue the rollout',
-    load: () => import('../services/rollouts/cli/promote.ts'),
+    summary: 'show, pause or promote rollouts; pin sites',
+    load: () => import('../services/waves/cli/rollout.ts'),
   },
   {
     name: 'restart',

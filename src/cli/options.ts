@@ -102,6 +102,14 @@ export function addUpdateWaitOptions(command: Command, condition: string): Comma
     );
 }
 
+export function addNowOption(command: Command): Command {
+  return command.option('--now', 'ignore maintenance windows, but not waves or update locks');
+}
+
+export interface NowFlag {
+  readonly now?: boolean;
+}
+
 export interface UpdateWaitFlags {
   readonly wait?: boolean;
   readonly timeout?: number;

@@ -16,6 +16,7 @@ import { REFERENCE_FIELDS } from '../core/kinds/references.ts';
 import { kindNamed } from '../core/kinds/registry.ts';
 import { API_VERSION, type ServiceSpec } from '../core/model/spec/service.ts';
 import type { ApplicationView } from '../services/applications/core/schema.ts';
+import type { RolloutPolicy } from '../services/waves/core/policy.ts';
 
 export interface ManifestService {
   readonly labels: Readonly<Record<string, string>>;
@@ -74,6 +75,16 @@ function writtenNamespace(spec: NamespaceSpec): object {
   return { ...spec, quota: { ...spec.quota, ...amounts } };
 }
 
+function writtenRollout({ waves, ...policy }: RolloutPolicy): object {
+  const written = waves.map((wave) => ({
+    ...wave,
+    ...(wave.share !== undefined && { share: `${wave.share}%` }),
+    soak: writtenDuration(wave.soak),
+    maxFailed: `${wave.maxFailed}%`,
+  }));
+  return { waves: written, ...policy };
+}
+
 const CHECK_DURATIONS = ['interval', 'timeout', 'startPeriod', 'startInterval'];
 
 function writtenHealth(health: ServiceSpec['health']): object {
@@ -118,6 +129,7 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
       provenAfter: writtenDuration(update.provenAfter),
       deadline: writtenDuration(update.deadline),
     },
+    ...(spec.rollout && { rollout: writtenRollout(spec.rollout) }),
     restart: {
       ...restart,
       backoff: writtenDuration(restart.backoff),

@@ -4,6 +4,8 @@ import { authority } from '../services/authority/core/feature.ts';
 import { type LinkTypes, links } from '../services/links/core/feature.ts';
 import { sites } from '../services/sites/core/feature.ts';
 import type { StoreSites } from '../services/sites/core/site-store.ts';
+import type { AdvanceRollout } from '../services/waves/core/controller.ts';
+import { waves } from '../services/waves/core/controller.ts';
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
 import { artifacts } from './artifacts/core/feature.ts';
 import { backupStores } from './backups/core/copies/feature.ts';
@@ -15,6 +17,7 @@ import { type InheritExport, telemetry } from './telemetry/core/feature.ts';
 export const ORCHESTRATOR_FEATURES = [
   microClouds,
   sites,
+  waves,
   alerts,
   tasks,
   artifacts,
@@ -35,6 +38,7 @@ interface FeatureTypes {
 export type FeatureCommand =
   | FeatureTypes[keyof FeatureTypes]['command']
   | StoreSites
+  | AdvanceRollout
   | InheritRevocations
   | InheritExport;
 export type FeatureInput = FeatureTypes[keyof FeatureTypes]['input'];

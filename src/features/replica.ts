@@ -7,6 +7,7 @@ import type { ReplicaFeature } from '../server/orchestrator/replica-feature.ts';
 import { authorityOnReplica } from '../services/authority/node/replica.ts';
 import { enrolmentOnReplica } from '../services/enrolment/node/replica.ts';
 import { volumeMovesOnReplica } from '../services/volume-moves/node/replica.ts';
+import { wavesOnReplica } from '../services/waves/node/replica.ts';
 import { alertsOnReplica } from './alerts/node/replica.ts';
 import { artifactsOnReplica } from './artifacts/node/replica.ts';
 import { copiesOnReplica } from './backups/node/copies/replica.ts';
@@ -39,5 +40,6 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   installOnReplica,
   recoveryOnReplica,
   backupsOnReplica,
+  wavesOnReplica,
   volumeMovesOnReplica,
 ];

@@ -6,6 +6,8 @@ import {
   VOLUME_MOVE_REQUESTS,
   type VolumeMoveRequest,
 } from '../services/volume-moves/core/requests.ts';
+import type { RolloutRequest } from '../services/waves/core/requests.ts';
+import { ROLLOUT_REQUESTS } from '../services/waves/core/requests.ts';
 import type { ObjectRequest } from './artifacts/core/requests.ts';
 import { OBJECT_REQUESTS } from './artifacts/core/requests.ts';
 import { type AccessVolumes, BACKUP_REQUESTS } from './backups/core/requests.ts';
@@ -26,6 +28,7 @@ export type FeatureRequest =
   | ObjectRequest
   | PutInstallPackage
   | RecoveryRequest
+  | RolloutRequest
   | TaskRequest
   | VolumeMoveRequest;
 
@@ -38,6 +41,7 @@ export const FEATURE_REQUESTS = {
   ...INSTALL_REQUESTS,
   ...OBJECT_REQUESTS,
   ...RECOVERY_REQUESTS,
+  ...ROLLOUT_REQUESTS,
   ...TASK_REQUESTS,
   ...VOLUME_MOVE_REQUESTS,
 };

@@ -7,6 +7,7 @@ import { AuthorityState } from '../services/authority/core/state.ts';
 import { EnrolmentTable, enrolmentQueries } from '../services/enrolment/core/state.ts';
 import { InheritedLinks } from '../services/links/core/declared-links.ts';
 import { VolumeMoveTable } from '../services/volume-moves/core/records.ts';
+import { RolloutTable } from '../services/waves/core/records.ts';
 import { AlertTable } from './alerts/core/alerts.ts';
 import { alertQueries } from './alerts/core/queries.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
@@ -35,6 +36,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   links: InheritedLinks,
   objects: ObjectTable,
   recovery: RecoveryState,
+  rollouts: RolloutTable,
   tasks: TaskQueue,
   volumeMoves: VolumeMoveTable,
 };

@@ -114,7 +114,7 @@ test('edits, promotes, rolls back and restarts a service inside a cluster', asyn
   await rowsWith(page, 'versions', /^2updating1env/).waitFor();
   dialog = await openDialog(page, 'Promote');
   await expectAccessible();
-  expect(await confirmAction(dialog)).toBe('tendril --site city promote web');
+  expect(await confirmAction(dialog)).toBe('tendril --site city rollout promote web');
   await untilVersion(2);
   await expectAccessible();
 

@@ -177,7 +177,12 @@ describe('a service with several instances at each of two sites', () => {
     expect([fleet.versions(''), fleet.scenario.starts()]).toEqual([['1', '1', '1', '1'], starts]);
     await fleet.apply('3');
     await fleet.run(30 * SECOND);
-    await world.submit(root, { type: 'promoteService', name: 'db' });
+    await world.submit(root, {
+      type: 'steerRollout',
+      action: 'promote',
+      kind: 'Service',
+      name: 'db',
+    });
     await fleet.run(60 * SECOND);
     expect(fleet.versions('')).toEqual(['3', '3', '3', '3']);
   });

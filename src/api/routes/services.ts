@@ -83,7 +83,6 @@ function versionRoutes(api: Api): void {
     ['restart', 'restartService', 'Restarts a service by replacing its instances one at a time'],
     ['stop', 'stopService', 'Stops a service, keeping its instances in place'],
     ['start', 'startService', 'Starts a stopped service'],
-    ['promote', 'promoteService', 'Promotes a canary, continuing the rollout'],
   ] as const;
   for (const [word, type, summary] of changes)
     api.post(
@@ -100,9 +99,7 @@ function versionRoutes(api: Api): void {
       },
       (request): Promise<RequestOutcome> => {
         const { backend, params } = request;
-        // A site may operate its parent's service, but only the parent can promote a canary.
-        const resolve = type === 'promoteService' ? 'ownKeyOf' : 'keyOf';
-        return submit(request, { type, name: backend.serviceNames[resolve](params.name) });
+        return submit(request, { type, name: backend.serviceNames.keyOf(params.name) });
       },
     );
 }

@@ -378,7 +378,9 @@ export class MemoryBackend implements Backend {
       case 'restartService':
       case 'stopService':
       case 'startService':
-      case 'promoteService':
+      case 'steerRollout':
+      case 'pinSite':
+      case 'unpinSite':
         return this.service(request.name)
           ? changed(request.name)
           : missing(`service ${request.name}`);

@@ -29,6 +29,7 @@ import type { Clock } from '../../ports/clock.ts';
 import { createAuthorityApi } from '../../services/authority/api/routes.ts';
 import { createEnrolmentApi } from '../../services/enrolment/api/routes.ts';
 import { createMoveApi } from '../../services/volume-moves/api/routes.ts';
+import { createRolloutApi } from '../../services/waves/api/routes.ts';
 import type { ApiFeature } from '../feature.ts';
 import type { MemoryBackend } from './memory-backend.ts';
 
@@ -113,6 +114,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
       isOnline: () => false,
       callNode: fail,
     }),
+    createRolloutApi({ list: () => [], find: () => undefined, view: fail }),
     createMoveApi({ list: () => [], unlock: async () => undefined }),
   ];
 }

@@ -169,7 +169,14 @@ const WORK_ROWS = [
   row('POST /v1/services/:name/restart', WRITERS, service),
   row('POST /v1/services/:name/stop', WRITERS, service),
   row('POST /v1/services/:name/start', WRITERS, service),
-  row('POST /v1/services/:name/promote', WRITERS, service),
+  row('GET /v1/rollouts', READERS),
+  row('GET /v1/rollouts/:name', READERS, service),
+  ...['pause', 'resume', 'promote', 'abort', 'expedite'].map((word) =>
+    row(`POST /v1/rollouts/:name/${word}`, WRITERS, service),
+  ),
+  ...['pin', 'unpin'].map((word) =>
+    row(`POST /v1/rollouts/:name/${word}`, WRITERS, { ...service, body: { site: 'ulm' } }),
+  ),
   row('POST /v1/applications/:name/rollback', WRITERS, { ...service, body: {} }),
   ...['restart', 'stop', 'start'].map((word) =>
     row(`POST /v1/applications/:name/${word}`, WRITERS, service),

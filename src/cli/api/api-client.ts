@@ -181,10 +181,6 @@ export class ApiClient {
     return this.#write(outcomeSchema, 'POST', `${servicePath(service)}/start`);
   }
 
-  promote(service: string): Promise<ApplyOutcome> {
-    return this.#write(outcomeSchema, 'POST', `${servicePath(service)}/promote`);
-  }
-
   async instances(service?: string): Promise<readonly InstanceView[]> {
     const query = service === undefined ? '' : `?service=${encodeURIComponent(service)}`;
     return this.#list(instanceListSchema, `/v1/instances${query}`);

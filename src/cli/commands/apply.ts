@@ -11,8 +11,10 @@ import { loadHooks, referenceTo } from '../kinds.ts';
 import { applyAll, refuse } from '../manifest/apply-all.ts';
 import type { Manifest } from '../manifest/parse-manifests.ts';
 import { type PreparationFlags, withPrepared } from '../manifest/prepare-applications.ts';
+import type { NowFlag } from '../options.ts';
 import {
   addExamples,
+  addNowOption,
   addOutputOption,
   addProjectOptions,
   addUpdateWaitOptions,
@@ -24,7 +26,7 @@ import { painter } from '../output/painter.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
 import { consequenceOf } from '../texts/consequence.ts';
 
-interface ApplyFlags extends UpdateWaitFlags, PreparationFlags {
+interface ApplyFlags extends UpdateWaitFlags, PreparationFlags, NowFlag {
   readonly output: 'text' | 'json' | 'name';
 }
 
@@ -38,7 +40,7 @@ export function register(program: Command, shell: Shell): void {
     )
     .requiredOption('-f, --filename <file>', FILES, fileOption)
     .option('--dry-run', 'show what would change, and change nothing');
-  addProjectOptions(command)
+  addNowOption(addProjectOptions(command))
     .option('--no-build', 'Compose: pull named images, and keep the others as they are')
     .option('--no-seed', "Compose: start new volumes without the files of the project's folders")
     .option('-y, --yes', 'answer yes to all questions about volumes');
@@ -81,10 +83,12 @@ export async function applyAndWait(
   }
   // A changed config, secret or value also updates the services that use it.
   const hasInputs = resources.some(({ kind }) => kind !== 'Service');
-  const before = flags.wait && !flags.dryRun && hasInputs ? await readVersions(client) : null;
+  const before =
+    (flags.wait || flags.now) && !flags.dryRun && hasInputs ? await readVersions(client) : null;
   const results = await apply();
   report(shell, results, flags);
   refuse(results, manifests);
+  if (flags.now && !flags.dryRun) await expedite(client, results, before);
   if (!flags.wait || flags.dryRun) return;
   const namesOf = (wanted: string) =>
     results.filter(({ kind }) => kind === wanted).map(({ name }) => name);
@@ -100,6 +104,21 @@ export async function applyAndWait(
   for (const name of names) shell.stderr.write(await warningsAbout(client, name));
   if (flags.output === 'text')
     for (const name of names) shell.stdout.write(`${await runningMessage(client, name)}\n`);
+}
+
+/** Lets the applied programs, and those that use an applied input, skip maintenance windows. */
+async function expedite(
+  client: ApiClient,
+  results: readonly ApplyResult[],
+  before: ReadonlyMap<string, number> | null,
+): Promise<void> {
+  const { steerRollout } = await import('../../services/waves/cli/rollout-client.ts');
+  const applied = results.filter(({ kind }) => kind === 'Service' || kind === 'Application');
+  const hasInputs = before && applied.length < results.length;
+  for (const { kind, name } of applied)
+    await steerRollout(client, { kind: kind.toLowerCase(), name }, 'expedite');
+  for (const name of hasInputs ? await findUpdated(client, before, []) : [])
+    await steerRollout(client, { kind: 'service', name }, 'expedite');
 }
 
 /** The current version of each service that the user may read. */

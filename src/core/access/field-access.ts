@@ -224,6 +224,7 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
   replicas: 'harmless',
   autoscale: 'harmless',
   backup: 'harmless',
+  rollout: 'harmless',
   restart: 'harmless',
   runtime: 'harmless',
   script: 'harmless',

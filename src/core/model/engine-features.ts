@@ -60,6 +60,7 @@ const SPEC_FEATURES: FeatureTable<Extract<ServiceSpec, { runtime: 'container' }>
   artifacts: 'portable',
   autoscale: 'portable',
   backup: 'portable',
+  rollout: 'portable',
   blobs: 'portable',
   capabilities: 'portable',
   cgroupns: 'portable',

@@ -87,6 +87,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     replicas: 1,
     resources: 1,
     restart: 1,
+    rollout: 1,
     runtime: 1,
     script: 1,
     sealed: 1,

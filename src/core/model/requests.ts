@@ -57,8 +57,6 @@ export type ClientRequest =
   /** Ends the programs of a service, and keeps its instances in place. */
   | { readonly type: 'stopService'; readonly name: string }
   | { readonly type: 'startService'; readonly name: string }
-  /** Resumes a canary update that has paused after its first new instance. */
-  | { readonly type: 'promoteService'; readonly name: string }
   /** Starts a replacement on the target, or on any other child, then stops the instance. */
   | {
       readonly type: 'migrateInstance';

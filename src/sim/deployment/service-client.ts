@@ -132,7 +132,7 @@ export class ServiceClient {
     if (roll < 0.4) return { type: 'applyService', name, labels: {}, spec: this.#randomSpec(name) };
     if (roll < 0.42) return { type: 'rollbackService', name };
     if (roll < 0.44) return { type: 'restartService', name };
-    if (roll < 0.45) return { type: 'promoteService', name };
+    if (roll < 0.45) return { type: 'steerRollout', action: 'promote', kind: 'Service', name };
     if (roll < 0.55) return { type: 'scaleService', name, replicas: integerBetween(random, 0, 5) };
     if (roll < 0.65) return { type: 'deleteService', name };
     const child = children.length > 0 ? pick(random, children) : null;

@@ -53,7 +53,8 @@ export function approveMember(name: string): Action {
 }
 
 export function promote(service: string): Action {
-  return onService('promote', service);
+  const path = `/v1/rollouts/${encodeURIComponent(service)}/promote?kind=Service`;
+  return { command: ['rollout', 'promote', service], path };
 }
 
 export function rollBack(service: string, to: number): Action {

@@ -19,6 +19,7 @@
 import * as z from 'zod/mini';
 import { FEATURE_FIELDS, MESSAGE_FEATURES } from '../../../features/messages.ts';
 import { updateHoldSchema } from '../../../services/maintenance/core/schema.ts';
+import { rolloutOrdersSchema, siteOutcomesSchema } from '../../../services/waves/core/messages.ts';
 import { ID_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -128,6 +129,10 @@ export const instanceReportSchema = z.strictObject({
   isStaged: z.optional(z.literal(true)),
   /** Set by a site while it may not activate the assigned version. No deadline runs meanwhile. */
   hold: z.optional(updateHoldSchema),
+  /** Set by a cluster that has been sent a held version, and has no other one to run. */
+  needsPrevious: z.optional(z.literal(true)),
+  /** Set by a region for a per-site service: its own nodes, and its failed and skipped sites. */
+  outcomes: z.optional(siteOutcomesSchema),
   /** Set by a cluster from a preemption until the victim's replacement has a place. */
   preemption: z.optional(preemptionSchema),
   /** Set by a node while an instance is not ready, if its program has been started before. */
@@ -251,6 +256,8 @@ export const assignmentSchema = z.strictObject({
    * without waiting for a maintenance window (ADR 0109).
    */
   activation: z.optional(z.enum(['held', 'now'])),
+  /** For a cluster: which of the sites below it are released or pinned. */
+  orders: z.optional(rolloutOrdersSchema),
   /** For a cluster: the node to which a user is moving the instance. */
   node: z.optional(nameSchema),
   /** For a cluster: where the users are for whom a self-organising service added the instance. */

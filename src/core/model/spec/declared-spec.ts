@@ -1,6 +1,7 @@
 /** The rules for new manifests. Specs that were stored before a rule existed stay readable. */
 
 import type * as z from 'zod/mini';
+import { explainUnfitForWaves } from '../../../services/waves/core/policy.ts';
 import { checkAutoscale } from '../autoscale.ts';
 import { checkMountPoints } from './container.ts';
 import { checkContainerNetworks } from './container-networks.ts';
@@ -32,6 +33,8 @@ export function checkDeclaredSpec(context: z.core.ParsePayload<PlainSpec>): void
   context.issues.push(...checkAbilities(context.value), ...checkModule(context.value));
   context.issues.push(...checkMountPoints(context.value), ...checkContainerNetworks(context.value));
   context.issues.push(...checkAutoscale(context.value));
+  const unfit = context.value.rollout && explainUnfitForWaves(context.value);
+  if (unfit) refuse(['rollout'], unfit);
   const path = pathOfNul(context.value);
   if (path !== null) refuse(path, 'contains a NUL character, which cannot be passed to a program');
   const { env, files } = context.value;

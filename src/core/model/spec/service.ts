@@ -5,6 +5,7 @@
  */
 
 import * as z from 'zod/mini';
+import { rolloutPolicySchema } from '../../../services/waves/core/policy.ts';
 import { NAME_HINT, NAME_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -188,7 +189,7 @@ const UPDATE_STRATEGIES = ['rolling', 'recreate', 'canary'] as const;
 const updateSchema = z.strictObject({
   /**
    * `rolling` replaces one instance after the other. `recreate` stops all old instances first.
-   * `canary` starts one new instance and then waits for `tendril promote`.
+   * `canary` starts one new instance and then waits for `tendril rollout promote`.
    */
   strategy: z._default(z.enum(UPDATE_STRATEGIES), 'rolling'),
   /**
@@ -366,6 +367,8 @@ const common = {
   priority: z.optional(prioritySchema),
   disconnect: z.prefault(disconnectSchema, {}),
   update: z.prefault(updateSchema, {}),
+  /** The waves of sites through which a new version passes (ADR 0109). */
+  rollout: z.optional(rolloutPolicySchema),
   ...lifecycleFields,
   health: z.prefault(healthSchema, {}),
   /**

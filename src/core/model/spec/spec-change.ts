@@ -76,6 +76,7 @@ export function programOf({
   backup,
   replicas,
   update,
+  rollout,
   restart,
   dependsOn,
   stopGrace,

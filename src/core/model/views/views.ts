@@ -64,7 +64,7 @@ export const serviceViewSchema = z.strictObject({
   failedUpdate: z.nullable(z.strictObject({ generation: z.int(), reason: z.string() })),
   /** The child clusters at which an operator has stopped the service. Absent if there are none. */
   stoppedSites: z.optional(z.array(z.string())),
-  /** Whether the service's update is waiting for `tendril promote`. */
+  /** Whether the service's update is waiting for `tendril rollout promote`. */
   isCanaryReady: z.boolean(),
   /** Set if the service was deleted, and is listed only until its instances have stopped. */
   isDeleted: z.optional(z.boolean()),

@@ -73,7 +73,7 @@ const WITH_ACCESS: Record<string, ClientRequest> = {
   'more replicas': { type: 'scaleService', name: 'gpio.shop', replicas: 2 },
   'a restart': { type: 'restartService', name: 'gpio.shop' },
   'a start': { type: 'startService', name: 'gpio.shop' },
-  'a promotion': { type: 'promoteService', name: 'gpio.shop' },
+  'a promotion': { type: 'steerRollout', action: 'promote', kind: 'Service', name: 'gpio.shop' },
   'a rollback': { type: 'rollbackService', name: 'was.shop', to: 1 },
   'a rollback by one': { type: 'rollbackService', name: 'was.shop' },
   'a member of an application': applicationRequest('new.shop', { web: PLAIN, io: AS_PI }),

@@ -13,6 +13,7 @@
 import { findEquivalentRequests } from '../../../services/applications/core/requests.ts';
 import { rollbackTarget, specOf } from '../../../services/rollouts/core/versions.ts';
 import { findMoveGroup } from '../../../services/volume-moves/core/group.ts';
+import { findStartingRequests } from '../../../services/waves/core/requests.ts';
 import {
   beyondAllowance,
   describeHostAccess,
@@ -122,7 +123,6 @@ function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly
     case 'scaleService':
     case 'restartService':
     case 'startService':
-    case 'promoteService':
     case 'rollbackService': {
       const service = state.services.get(request.name);
       return service ? ofRelease(service, request) : [];
@@ -135,6 +135,10 @@ function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly
       return findEquivalentRequests(state, request)
         .flatMap((one) => hostUsersOf(state, one))
         .map((user) => ({ ...user, isNew: false }));
+    case 'steerRollout':
+    case 'pinSite':
+    case 'unpinSite':
+      return findStartingRequests(state, request).flatMap((one) => hostUsersOf(state, one));
     case 'migrateInstance':
       return ofMigration(state, request.instance);
     case 'applyResource':
@@ -159,9 +163,7 @@ function ofService({ generation, key, specs }: ServiceRecord): HostUser {
 
 function ofRelease(
   service: ServiceRecord,
-  request: RequestOf<
-    'scaleService' | 'restartService' | 'startService' | 'promoteService' | 'rollbackService'
-  >,
+  request: RequestOf<'scaleService' | 'restartService' | 'startService' | 'rollbackService'>,
 ): HostUser[] {
   // Scaling down starts nothing, so it needs no permission for host access
   // (host-access/stopping-is-allowed).

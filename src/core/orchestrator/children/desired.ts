@@ -14,6 +14,7 @@ import {
 } from '../../../services/rollouts/core/versions.ts';
 import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
+import { activationIn } from '../../../services/waves/core/orders.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { FeatureFields } from '../../model/messages/feature-fields.ts';
@@ -52,7 +53,7 @@ export function assignmentFor(
   return {
     id: instance.id,
     service: service.service,
-    spec,
+    spec: spec.rollout ? withoutPolicy(spec) : spec,
     ...(old && (isNear || (instance.isStaging && !instance.startsBeside))
       ? { replaces: old.id }
       : {}),
@@ -66,6 +67,11 @@ export function assignmentFor(
   };
 }
 
+/** A site has no use for the waves, whose selectors describe other sites. */
+function withoutPolicy({ rollout: _, ...spec }: ServiceSpec): ServiceSpec {
+  return spec;
+}
+
 function isRollback(service: ServiceRecord, { generation }: InstanceRecord): boolean {
   const { cause, sameAs } = versionOf(service, generation) ?? {};
   return sameAs !== undefined && cause !== 'restart';
@@ -77,7 +83,8 @@ function fieldsForCluster(
   service: ServiceRecord,
   instance: InstanceRecord,
 ): Partial<SentAssignment> {
-  const { share = 1 } = instance;
+  const { orders, share = 1 } = instance;
+  const activation = activationIn(orders);
   const version = sentGenerationOf(instance);
   const { manualGeneration, restartedAt: restart = Number.POSITIVE_INFINITY } = service;
   const { application, sameReleaseSince = version } = service;
@@ -85,6 +92,8 @@ function fieldsForCluster(
   const { selfOrganising } = state.specOf(instance);
   return {
     version,
+    ...(activation && { activation }),
+    ...(orders && { orders }),
     // Pass a restart on only once the rollout has reached this instance.
     ...(version >= restart && { restart }),
     ...(manualGeneration && manualGeneration <= version && { manualVersion: manualGeneration }),

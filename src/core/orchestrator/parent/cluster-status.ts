@@ -27,6 +27,8 @@ import { isOnTrial } from '../../../services/rollouts/core/versions.ts';
 import { clusterUsage } from '../../../services/self-organising/core/cluster-usage.ts';
 import type { UserContext } from '../../../services/self-organising/core/user-context.ts';
 import { WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
+import { reportWaiting } from '../../../services/waves/core/held-sites.ts';
+import { reportOutcomes } from '../../../services/waves/core/site-states.ts';
 import { isEqual } from '../../base/equal.ts';
 import { assignmentIdOf } from '../../base/ids.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -259,6 +261,8 @@ export class ClusterStatus {
       ...reportPreemption(assignment, context),
       ...(!assignment.removal &&
         reportStop(service, context.state.instancesOfAssignment(id), context)),
+      ...reportOutcomes(service, context.state.instancesOfAssignment(id), context),
+      ...reportWaiting(service, context),
       ...reportScaling(service, assignment, context),
       ...(context.state.instancesOfAssignment(id).some((one) => isSuspect(context, one)) && {
         isSuspect: true as const,

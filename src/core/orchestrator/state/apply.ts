@@ -12,6 +12,7 @@ import { applyParentDesired } from '../../../services/reconcile/core/parent-desi
 import { noteNodeSecret } from '../../../services/sites/core/sent-secrets.ts';
 import { abandonMoves } from '../../../services/volume-moves/core/advance.ts';
 import { recordVolumes } from '../../../services/volumes/core/volume-ids.ts';
+import { followRollouts } from '../../../services/waves/core/follow-versions.ts';
 import { isClockSet } from '../../base/clock-history.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { ClientRequest } from '../../model/requests.ts';
@@ -38,6 +39,7 @@ export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand
   if (!request) noteDate(state, atMs); // a repeated request has to change nothing
   applyCommand(state, command, atMs, changes);
   shareManualRollback(state, changes.changedServices);
+  followRollouts(state, atMs, changes);
   followTraces(state, command, atMs, changes);
   for (const child of changes.reassignedChildren) {
     const member = state.children.get(child);

@@ -127,6 +127,8 @@ export type Decision =
       readonly generation: number;
       readonly isUnsent?: true | undefined;
     }
+  /** Gives the instance's site the previous version (waves/working-version-first). */
+  | { readonly do: 'keepBehind'; readonly instance: string }
   /** Records why the instance halts the rollout, or without `reason` that it no longer does. */
   | { readonly do: 'setHalt'; readonly instance: string; readonly reason?: string | undefined }
   /** Changes the count of an autoscaled service on this orchestrator's own nodes. */

@@ -5,6 +5,7 @@
 
 import type { MemberMachines } from '../../../services/enrolment/core/member-machines.ts';
 import type { SiteStatus } from '../../../services/sites/core/overview.ts';
+import type { RolloutOrders } from '../../../services/waves/core/messages.ts';
 import type { ClockHistory } from '../../base/clock-history.ts';
 import type { CountChange } from '../../model/autoscale.ts';
 import type { LabelChanges } from '../../model/labels.ts';
@@ -124,6 +125,8 @@ export interface ServiceRecord {
   stop?: ServiceStop | undefined;
   /** For a service of the parent: the stop in its latest assignment. */
   parentStop?: ServiceStop | undefined;
+  /** For a service of the parent: the orders in its latest assignment. */
+  parentOrders?: RolloutOrders | undefined;
   /** The id of `parentStop`, once an operator has started the service here despite it. */
   overriddenStop?: number | undefined;
   /** For a service of the parent: the restart number from its latest assignment. */
@@ -374,6 +377,12 @@ export interface InstanceRecord {
   skippedGenerations?: readonly number[] | undefined;
   /** Why the instance's version has failed here, while that halts the rollout (halts.ts). */
   haltReason?: string | undefined;
+  /** What the instance's cluster may do with the version (site-assignments.ts). */
+  orders?: RolloutOrders | undefined;
+  /** The last generation that the instance's cluster was allowed to activate. */
+  releasedGeneration?: number | undefined;
+  /** It keeps its generation: because of a pin, or until the current one is released to it. */
+  stays?: 'pinned' | 'behind' | undefined;
   leaving: StopReason | null;
   /**
    * Whether the instance counts as lost, because its child has been silent for too long. A

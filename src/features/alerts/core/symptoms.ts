@@ -26,6 +26,7 @@ import { currentVersion, isRollbackManual } from '../../../services/rollouts/cor
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { joinSitePath } from '../../../services/sites/core/site-path.ts';
 import { explainSkippedSites } from '../../../services/values/core/skipped-sites.ts';
+import { isInWaves } from '../../../services/waves/core/orders.ts';
 import { AlertTable } from './alerts.ts';
 import { findBackupSymptoms } from './backup-symptoms.ts';
 import { describeCondition, describeNodes, writtenAlert } from './condition.ts';
@@ -176,8 +177,8 @@ function findFailedUpdate(
   const type = 'UpdateFailed';
   const { key, owner, parentVersion, rejected, versions } = service;
   // A site that rolls back by itself raises its own alert.
-  const isManual = isRollbackManual(service);
-  const halt = isManual ? storedHaltOf(service, state.instancesOf(key)) : '';
+  const needsOperator = isRollbackManual(service) || isInWaves(state, service);
+  const halt = needsOperator ? storedHaltOf(state, service, state.instancesOf(key)) : '';
   const skipped = owner === 'user' ? explainSkippedSites(state, service) : '';
   // Such a service is often down too, and that alert comes first (alerts/one-per-outage).
   if (halt !== '' || skipped !== '') {

@@ -16,7 +16,7 @@ export interface ApplicationTarget {
   readonly secret: string | undefined;
 }
 
-const TOP_FIELDS = ['perSite', 'labels', 'secret', 'spread', 'defaults', 'backup'];
+const TOP_FIELDS = ['perSite', 'labels', 'secret', 'spread', 'defaults', 'backup', 'rollout'];
 
 /** Reads the top-level extension. `flags` come from the command line, and take precedence. */
 export function readTarget(
@@ -56,6 +56,10 @@ export function applyExtension(
     if (name === 'command')
       field.refuse('runs in one service; move it to x-tendril of that service');
   if (backup.value instanceof Map) merge(draft, ['backup'], backup);
+  const rollout = extension.at('rollout');
+  if (rollout.value !== undefined && !isPerSite)
+    rollout.refuse('needs --per-site, because waves consist of sites');
+  else if (rollout.value !== undefined) merge(draft, ['rollout'], rollout);
   for (const fields of [extension.at('defaults'), draft.field.at('x-tendril')])
     for (const [name, field] of fields.entries())
       if (name === 'runtime') field.refuse('a service of a Compose file is always a container');

@@ -40,6 +40,7 @@ const OF_SERVICES = {
   placement: true,
   disconnect: true,
   update: true,
+  rollout: true,
   restart: true,
   dependsOn: true,
   volumes: true,

@@ -7,6 +7,7 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
+import { isEqual } from '../../../core/base/equal.ts';
 import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { addUse, NO_USE } from '../../../core/capacity/quota-use.ts';
 import { programsThatUse, usersOf } from '../../../core/kinds/config/rules.ts';
@@ -57,6 +58,7 @@ export function checkMembers(
       checkRemovals(state, name, members) ??
       findFirst(services, (one) => refusePriority(state, one.name, one.spec)) ??
       refuseMixedPriorities(services) ??
+      checkRollouts(services) ??
       checkHostPorts(services) ??
       checkSpreadDependencies(services) ??
       checkServiceMembers(state, name, services)
@@ -136,6 +138,14 @@ function checkRemovals(
     const removal = `${describeMember(removed)} would be removed`;
     return refuseConflict(`${removal}, but ${user.singular} ${user.name} uses it`);
   });
+}
+
+function checkRollouts([first, ...rest]: readonly ServiceRequest[]): RequestRefusal | null {
+  const other = rest.find(({ spec }) => !isEqual(spec.rollout, first?.spec.rollout));
+  if (!other) return null;
+  return refuseConflict(
+    `${first?.name} and ${other.name} differ in rollout; set it only on the application`,
+  );
 }
 
 export function checkHostPorts(services: readonly ServiceRequest[]): RequestRefusal | null {

@@ -14,6 +14,7 @@ import { API_VERSION } from '../../../core/model/spec/service.ts';
 import { sharedBackupSchema } from '../../../core/model/spec/volume.ts';
 import { serviceViewSchema } from '../../../core/model/views/views.ts';
 import { FEATURE_KINDS } from '../../../features/kinds.ts';
+import { rolloutPolicySchema } from '../../waves/core/policy.ts';
 import { applicationLimits } from './limits.ts';
 import { projectSourceSchema } from './project-source.ts';
 
@@ -44,6 +45,8 @@ const applicationSpecSchema = z.strictObject({
   spread: z._default(z.boolean(), false),
   /** The defaults for `backup` in each service. */
   backup: z.optional(sharedBackupSchema),
+  /** The waves of sites through which all services pass together (ADR 0109). */
+  rollout: z.optional(rolloutPolicySchema),
   /** The members. `db` in the application `shop` gets the name `shop-db`. */
   resources: z._default(
     z.array(memberSchema).check(maxItems(applicationLimits.applicationMembers)),

@@ -11,6 +11,7 @@ import { mapReferences } from '../../../core/kinds/references.ts';
 import { fullNameOf } from '../../../core/model/names.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { type Finding, formatPath } from '../../../core/model/validation.ts';
+import { explainUnfitForWaves } from '../../waves/core/policy.ts';
 import { type ApplicationSpec, MEMBER_KINDS } from './schema.ts';
 
 /** Returns the name of a member. Neither argument has a namespace. */
@@ -45,10 +46,11 @@ export function resolveMembers(
       const path = ['spec', 'resources', index, ...inMember];
       findings.push({ path, field: formatPath(path), message });
     };
-    const scoped = names.scope(withBackup(written, spec));
+    const scoped = names.scope(withSharedSettings(written, spec));
     const { name } = scoped.metadata;
     const field = findFleetField(written);
     const member = resolve(scoped);
+    const unfit = findRolloutProblem(written, spec);
     if (namespaceOf(name) !== names.namespace)
       refuse(['metadata'], `a member must be in its application's namespace, ${names.namespace}`);
     else if (!NAME_PATTERN.test(shortName(name)))
@@ -59,6 +61,7 @@ export function resolveMembers(
       refuse(['kind'], 'an application with a source lists only artifacts');
     else if (field)
       refuse(['spec', field], 'concerns the whole fleet; declare it outside the application');
+    else if (unfit) refuse(['spec'], unfit);
     else if (member.ok) members.set(`${written.kind}/${name}`, member.value);
     else for (const { message, path } of member.error) refuse(path, message);
   }
@@ -70,10 +73,15 @@ export function resolveMembers(
   return ok({ ...application, spec: { ...spec, resources } });
 }
 
-function withBackup(member: Resource, { backup }: ApplicationSpec): Resource {
-  if (!backup || member.kind !== 'Service') return member;
+function withSharedSettings(member: Resource, { backup, rollout }: ApplicationSpec): Resource {
+  if (member.kind !== 'Service') return member;
   const spec = member.spec as ServiceSpec; // parsed with the schema of its kind
-  return { ...member, spec: { ...spec, backup: { ...backup, ...spec.backup } } };
+  const shared = backup && { backup: { ...backup, ...spec.backup } };
+  return { ...member, spec: { ...(rollout && { rollout }), ...spec, ...shared } };
+}
+
+function findRolloutProblem({ kind, spec }: Resource, { rollout }: ApplicationSpec): string | null {
+  return rollout && kind === 'Service' ? explainUnfitForWaves(spec as ServiceSpec) : null;
 }
 
 class MemberNames {

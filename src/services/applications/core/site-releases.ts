@@ -21,6 +21,7 @@ import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { canClusterUpdate, isPlaceless } from '../../rollouts/core/site-updates.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { currentVersion, isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
+import { pinOfChild } from '../../waves/core/orders.ts';
 import {
   isColocated,
   isOutdatedInstance,
@@ -76,7 +77,21 @@ function belongsAt(plan: ServicePlan, site: string): boolean {
   const { context, group, kept, service, spec } = plan;
   if (isRemoved(service)) return false;
   if (!isForEachPlace(spec)) return isColocated(spec) && kept.length === 0 && group.replicas > 0;
-  return !kept.some(({ place }) => place === site) && context.placesOf(spec).get(site) === 'open';
+  return pinOfChild(context.state, service, site)?.version !== null && freePlacesOf(plan).has(site);
+}
+
+/** Cached for the round, because waves send a version to all sites at once. */
+const freePlacesByPlan = new WeakMap<ServicePlan, ReadonlySet<string>>();
+
+function freePlacesOf(plan: ServicePlan): ReadonlySet<string> {
+  const known = freePlacesByPlan.get(plan);
+  if (known) return known;
+  const taken = new Set(plan.kept.map(({ place }) => place));
+  const free = new Set<string>();
+  for (const [place, need] of plan.context.placesOf(plan.spec))
+    if (need === 'open' && !taken.has(place)) free.add(place);
+  freePlacesByPlan.set(plan, free);
+  return free;
 }
 
 /**
@@ -87,6 +102,7 @@ export function awaitsRelease(plan: ServicePlan, place?: string): boolean {
   const { state } = plan.context;
   const { kept, service, spec } = plan;
   if (place === undefined && (!isColocated(spec) || kept.length > 0)) return false;
+  if (place !== undefined && pinOfChild(state, service, place)) return false;
   const instances =
     place === undefined
       ? siblingsOf(state, service).flatMap(({ key }) => state.instancesOf(key))

@@ -48,6 +48,7 @@ import {
 import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
 import { claimVolumes, keepVolumes, leaveVolumes } from '../../volumes/core/volumes.ts';
+import { keepBehind } from '../../waves/core/site-assignments.ts';
 import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
 
 /**
@@ -75,6 +76,9 @@ export function applyDecision(
   switch (decision.do) {
     case 'create':
       createInstance(state, decision, decider, changes);
+      return;
+    case 'keepBehind':
+      keepBehind(state, decision.instance, changes);
       return;
     case 'setHalt':
       applyHalt(state, decision, changes);

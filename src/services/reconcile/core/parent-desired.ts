@@ -179,6 +179,8 @@ function storeAssignment(
     assignment.lastCountChange = undefined;
   }
   service.allowedCopies = isForEachPlace(spec) ? allowedCopies : undefined;
+  if (version >= (service.parentVersion ?? 0) || isForEachPlace(spec))
+    service.parentOrders = sent.orders;
   passOrderOn(state, assignment, sent.migration, changes);
   followParentStop(state, service, sent.stop, changes);
   takeKnownVolumes(state, service, sent.knownVolumes, changes);

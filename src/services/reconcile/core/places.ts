@@ -34,6 +34,7 @@ import { groupCountOf } from '../../autoscaling/core/scaling-groups.ts';
 import { isRecreating } from '../../rollouts/core/update-progress.ts';
 import type { PlacementDemand } from '../../scheduling/core/demands.ts';
 import { isChildExcluded } from '../../values/core/child-specs.ts';
+import { pinOfChild } from '../../waves/core/orders.ts';
 import type { ServicePlan } from './service-plan.ts';
 
 /**
@@ -132,6 +133,7 @@ export function matchPlaces(plan: ServicePlan): void {
   for (const [place, need] of places) {
     if (!plan.mayPlaceMore) return;
     if (need !== 'open' || missingAt(place) <= 0 || awaitsRelease(plan, place)) continue;
+    if (pinOfChild(plan.context.state, plan.service, place)?.version === null) continue;
     const lost = place === OWN_NODES ? plan.lostWithoutSuccessor() : null;
     const isNew = lost === null && !isCounted(plan.context.state, plan.service, place);
     if (isNew && free === 0) waiting.push(place);

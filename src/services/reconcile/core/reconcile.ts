@@ -75,6 +75,11 @@ import {
 } from '../../rollouts/core/update-progress.ts';
 import { organiseForUsers } from '../../self-organising/core/self-organisation.ts';
 import { hasVolumes, isStateful, unusedVolumes } from '../../volumes/core/volumes.ts';
+import {
+  needsPreviousVersion,
+  supplyEmptySites,
+  supplyRemovedMember,
+} from '../../waves/core/held-sites.ts';
 import { groupsOf, selfOrganisingRules } from './assignments.ts';
 import { matchPlaces } from './places.ts';
 import { type ReconcileContext, ServicePlan } from './service-plan.ts';
@@ -86,7 +91,7 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   const all = new ServicePlan(service, context, { generation, replicas, instances }, decisions);
   forgetStopped(all);
   stopRemoved(all);
-  if (service.deleting) return decisions;
+  if (service.deleting || needsPreviousVersion(context.state, service)) return decisions;
   if (service.owner === 'user') reconcileGroup(all);
   else
     for (const group of groupsOf(service, context.state))
@@ -106,8 +111,10 @@ function reconcileGroup(plan: ServicePlan): void {
   if (judgeVersion(plan) || decidePostponement(plan) || refusePlacelessVersion(plan)) return;
   recordHalts(plan);
   adoptSameProgram(plan);
+  supplyEmptySites(plan);
   if (isAbsent(plan.spec)) {
     stopRemovedMember(plan);
+    supplyRemovedMember(plan);
     updateOutdated(plan);
     advanceStaging(plan);
     return;

@@ -25,11 +25,7 @@ import {
   useOfSpecs,
 } from '../../../core/quotas/namespace-use.ts';
 import { refusePriority } from '../../preemption/core/admission.ts';
-import {
-  promoteService,
-  restartService,
-  rollbackService,
-} from '../../rollouts/core/release-requests.ts';
+import { restartService, rollbackService } from '../../rollouts/core/release-requests.ts';
 import { startService, stopService } from '../../rollouts/core/stop-requests.ts';
 import { replicasAfterRollback, rollbackTarget, specOf } from '../../rollouts/core/versions.ts';
 import { withoutPatches } from '../../values/core/site-patches.ts';
@@ -124,14 +120,6 @@ export const SERVICE_REQUESTS = {
     quota: null,
     createsIn: null,
     apply: startService,
-  },
-  promoteService: {
-    since: 1,
-    needs,
-    audit: auditAs('service', 'promote'),
-    quota: null,
-    createsIn: null,
-    apply: promoteService,
   },
   migrateInstance: {
     since: 1,

@@ -18,6 +18,8 @@ import { describeStop, isStillRunning, stopOf, stoppedBy } from '../../rollouts/
 import { isOnTrial } from '../../rollouts/core/versions.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { findSkippedSites } from '../../values/core/skipped-sites.ts';
+import { explainWaves } from '../../waves/core/reasons.ts';
+import { rolloutOf } from '../../waves/core/records.ts';
 import { wantedGeneration } from './assignments.ts';
 import { explainDeletion } from './deletion-reasons.ts';
 import { explainNoPlace } from './places.ts';
@@ -75,7 +77,7 @@ export function phaseOf(
     reasons: [...(rest.skipped?.reasons ?? []), ...reasons].slice(0, SKIPPED_SHOWN),
   };
   // An operator may have stopped the very instance whose failure halts the rollout.
-  const halted = rest.halted || storedHaltOf(service, stopped);
+  const halted = rest.halted || storedHaltOf(context.state, service, stopped);
   if (halted && !rest.halted)
     return { phase: 'DEGRADED', reason: `${halted}; the rollout is halted`, halted, stoppedSites };
   const reason = [rest.reason, listNames(reasons)].filter((part) => part !== '').join('; ');
@@ -208,7 +210,8 @@ function causeOf({ context, isEverywhere, problems }: PhaseFacts): string {
 }
 
 function isOutdated(instance: InstanceRecord, { context, service }: PhaseFacts): boolean {
-  const generation = wantedGeneration(service, context.state.assignmentOf(instance));
+  const wanted = wantedGeneration(service, context.state.assignmentOf(instance));
+  const generation = instance.stays === 'pinned' ? instance.generation : wanted;
   return instance.generation !== generation || isUpdatingCopies(instance, context.observations);
 }
 
@@ -222,7 +225,10 @@ function phaseOfUpdate(facts: PhaseFacts, isDone: boolean): PhaseView | null {
       return problems[0]?.kind === 'starting'
         ? { phase: 'UPDATING', reason: causeOf(facts) }
         : null;
-    const reason = causeOf(facts) || 'waiting for the new version to stay ready everywhere';
+    const reason =
+      causeOf(facts) ||
+      explainWaves(rolloutOf(context.state, service)) ||
+      'waiting for the new version to stay ready everywhere';
     return { phase: 'UPDATING', reason };
   }
   const obstacle = findObstacle(facts);
@@ -233,7 +239,10 @@ function phaseOfUpdate(facts: PhaseFacts, isDone: boolean): PhaseView | null {
   if (canary !== '' && !site) return { phase, reason: canary };
   if (isEverywhere) return { phase, reason: reasonOfUpdate(facts, obstacle) };
   if (obstacle) return { phase, reason: describeProblem(obstacle, context, false) };
-  return { phase, reason: site ? reasonOfCopies(site, context) : causeOf(facts) };
+  return {
+    phase,
+    reason: site ? reasonOfCopies(site, context) : causeOf(facts) || explainWait([], facts),
+  };
 }
 
 /** The problem that an update is waiting for. An offline place is none, because it is skipped. */
@@ -264,10 +273,19 @@ function reasonOfUpdate(facts: PhaseFacts, obstacle: InstanceProblem | undefined
   const names = missing.map(({ child, place }) => child || place || 'its own nodes');
   const parts = [
     cause,
+    explainWait(missing, facts),
     `${places.length - missing.length} of ${places.length} have the new version`,
     names.length > 0 ? `not yet: ${listNames(names)}` : '',
   ];
   return parts.filter((part) => part !== '').join('; ');
+}
+
+function explainWait(missing: readonly InstanceRecord[], { context, service }: PhaseFacts): string {
+  const [held] = missing.flatMap((one) => {
+    const { hold } = context.observations.reportOf(one) ?? {};
+    return hold && hold.cause !== 'release' ? `${one.child}: ${hold.reason}` : [];
+  });
+  return held ?? explainWaves(rolloutOf(context.state, service));
 }
 
 function phaseWithoutUpdate(facts: PhaseFacts, instances: readonly InstanceRecord[]): PhaseView {
@@ -327,7 +345,7 @@ function isSkipped(instance: InstanceRecord, facts: PhaseFacts): boolean {
   const { context, isEverywhere, service } = facts;
   const { observations, state } = context;
   const kind = findProblem(instance, context)?.kind;
-  if (kind === 'down') return false;
+  if (kind === 'down' || instance.stays === 'behind') return false;
   const isAtSite = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
   if (!isEverywhere && !isAtSite) return false;
   const isCurrent = instance.generation === service.generation;
@@ -337,8 +355,9 @@ function isSkipped(instance: InstanceRecord, facts: PhaseFacts): boolean {
   return !canProgress(context, instance, isCurrent);
 }
 
-function explainSkipped(instance: InstanceRecord, context: ViewContext): string {
+export function explainSkipped(instance: InstanceRecord, context: ViewContext): string {
   const place = instance.child ?? instance.place ?? '';
+  if (instance.stays === 'pinned') return `${place || context.state.name} is pinned`;
   const lack = explainSkippedSite(context.state, instance);
   if (lack !== null) return `${place || context.state.name} ${lack}`;
   const service = must(context.state.services.get(instance.service), 'service');
@@ -360,6 +379,6 @@ function explainSkipped(instance: InstanceRecord, context: ViewContext): string 
 export function canaryReason({ generation, key, promoted, specs }: ServiceRecord): string {
   const isCanary = specs.get(generation)?.update.strategy === 'canary' && promoted !== generation;
   return isCanary
-    ? `paused after its canary instance: tendril promote ${key}, or tendril rollback ${key}`
+    ? `paused after its canary instance: tendril rollout promote ${key}, or tendril rollback ${key}`
     : '';
 }

@@ -43,6 +43,7 @@ import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { isUnaffected } from '../../values/core/rollouts.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
+import { isFailureAccepted } from '../../waves/core/held-sites.ts';
 import { groupsOf, type InstanceGroup, placementHintsOf, wantedCopies } from './assignments.ts';
 import { placeOfInstance } from './instance-place.ts';
 import type { Places } from './places.ts';
@@ -241,6 +242,7 @@ export class ServicePlan {
   isUpdatable(instance: InstanceRecord): boolean {
     const isCurrent = this.hasCurrentVersion(instance);
     if (isCurrent && isUnaffected(this.context.state, instance)) return false;
+    if (isCurrent && isFailureAccepted(this.context.state, instance)) return false;
     return this.isHere(instance) && canProgress(this.context, instance, isCurrent);
   }
 

@@ -22,6 +22,8 @@ import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
 import { currentVersion, specOf } from '../../rollouts/core/versions.ts';
 import { explainRevertedSources } from '../../values/core/rollouts.ts';
 import { explainSkippedSites } from '../../values/core/skipped-sites.ts';
+import { explainPins } from '../../waves/core/reasons.ts';
+import { rolloutOf } from '../../waves/core/records.ts';
 import { activeAssignments } from './assignments.ts';
 import { explainDeletedInstances } from './deletion-reasons.ts';
 import { canaryReason, phaseOf } from './service-phase.ts';
@@ -55,7 +57,8 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
       explainSkippedSites(context.state, service) ||
       explainRevertedSources(service) ||
       context.published.problemOf(service.key) ||
-      explainDeletedInstances(instances, context),
+      explainDeletedInstances(instances, context) ||
+      explainPins(rolloutOf(context.state, service)),
     wanted,
     running,
     createdAtMs: service.createdAtMs,

@@ -1,6 +1,11 @@
 /** `tendril restart SERVICE | APPLICATION` */
 import type { Command } from 'commander';
-import { addExamples, addUpdateWaitOptions, type UpdateWaitFlags } from '../../../cli/options.ts';
+import {
+  addExamples,
+  addNowOption,
+  addUpdateWaitOptions,
+  type UpdateWaitFlags,
+} from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { changeApplication } from '../../applications/cli/application-client.ts';
 import { addTargetArgument } from '../../applications/cli/find-target.ts';
@@ -11,7 +16,7 @@ export function register(program: Command, shell: Shell): void {
     'Replaces all instances of a service or an application one at a time, as in a rolling update. ' +
       'If a new instance does not become ready, the remaining old ones keep running. With --site, only that site restarts.',
   );
-  addUpdateWaitOptions(command, 'all instances are new');
+  addUpdateWaitOptions(addNowOption(command), 'all instances are new');
   addExamples(command, 'tendril restart web', 'tendril restart pos --site ulm --wait').action(
     (words: string[], flags: UpdateWaitFlags, called: Command) =>
       updateService(

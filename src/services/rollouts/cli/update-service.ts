@@ -1,5 +1,5 @@
 /**
- * Shared by `restart`, `rollback`, `promote` and `start`, which all change the instances of a
+ * Shared by `restart`, `rollback`, `rollout` and `start`, which all change the instances of a
  * service or an application.
  */
 
@@ -9,13 +9,14 @@ import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
 import { announceSite, withClient } from '../../../cli/connect.ts';
 import type { Reference } from '../../../cli/kinds.ts';
-import type { UpdateWaitFlags } from '../../../cli/options.ts';
+import type { NowFlag, UpdateWaitFlags } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { readApplication } from '../../applications/cli/application-client.ts';
 import { findTarget } from '../../applications/cli/find-target.ts';
 import type { ApplicationView } from '../../applications/core/schema.ts';
 import { printUndoOffers, readUndoOffers } from '../../volumes/cli/undo-offers.ts';
+import { steerRollout } from '../../waves/cli/rollout-client.ts';
 
 /**
  * Sends a request that changes the version of the target in `words`, and reports the outcome.
@@ -24,7 +25,7 @@ import { printUndoOffers, readUndoOffers } from '../../volumes/cli/undo-offers.t
 export async function updateService(
   { shell, command }: { readonly shell: Shell; readonly command: Command },
   words: readonly string[],
-  flags: UpdateWaitFlags & { readonly isRollback?: true },
+  flags: UpdateWaitFlags & NowFlag & { readonly isRollback?: true },
   changed: string | ((client: ApiClient, target: Reference) => Promise<string>),
   send: (client: ApiClient, target: Reference) => Promise<ApplyOutcome>,
 ): Promise<void> {
@@ -36,7 +37,9 @@ export async function updateService(
     const owner =
       flags.isRollback && (before ?? (await unlessForbidden(client.service(name), null)));
     const earlier = owner && (await readUndoOffers(client, owner));
-    const { effect } = await send(client, target);
+    const sent = await send(client, target);
+    const hurried = flags.now ? await steerRollout(client, target, 'expedite') : sent;
+    const { effect } = sent.effect === 'unchanged' ? hurried : sent;
     const offerUndo = async () => {
       if (owner && effect !== 'unchanged') await printUndoOffers(client, shell, owner, earlier);
     };

@@ -41,9 +41,9 @@ export function explainUnavailable(context: AvailabilityContext, name: string): 
 }
 
 /**
- * Whether a rollout should wait for the instance. It skips an instance that is stopped or
+ * Whether a rollout should wait for the instance. It skips an instance that is pinned, stopped or
  * preempted, whose volume is missing, or whose only place is offline, cordoned or faulty, at this
- * level or further down.
+ * level or further down. A site without a trusted clock may never open its window.
  */
 export function canProgress(
   context: AvailabilityContext,
@@ -52,6 +52,8 @@ export function canProgress(
 ): boolean {
   const { observations, state } = context;
   const updated = hasCurrentVersion ? instance : state.successorOf(instance.id);
+  if (instance.stays) return false;
+  if (hasCurrentVersion && observations.reportOf(instance)?.hold?.cause === 'clock') return false;
   if (updated && isDeferred(context, updated)) return false;
   if (updated && isDisplaced(state, updated)) return false;
   if (explainSkippedSite(state, instance) !== null) return false;

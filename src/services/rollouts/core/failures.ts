@@ -5,11 +5,13 @@ import { type InstanceRecord, sentGenerationOf } from '../../../core/orchestrato
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { findExcuse, isSuspect } from '../../conditions/core/excuses.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { isHeldAtSite, isJudgedByWaves } from '../../waves/core/held-sites.ts';
 import { hasReceivedUpdate } from './site-progress.ts';
 import { isJudgedAtSite } from './site-versions.ts';
 
 /** Why the instance does not work where it is. Null if it works or still has time to start. */
 export function failureOf(plan: ServicePlan, instance: InstanceRecord): string | null {
+  if (isHeldAtSite(plan, instance)) return null;
   const { nowMs, observations, problemOf } = plan.context;
   const { deadline, maxFailures, provenAfter } = plan.spec.update;
   // A staged member may be waiting for another one, which has a deadline of its own. An urgent
@@ -44,7 +46,11 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
 export function pauseDeadlines(plan: ServicePlan): void {
   const { context, kept } = plan;
   for (const instance of kept)
-    if (findExcuse(context, instance) || isPreparingAtSite(plan, instance))
+    if (
+      findExcuse(context, instance) ||
+      isPreparingAtSite(plan, instance) ||
+      isHeldAtSite(plan, instance)
+    )
       context.observations.restartDeadline(instance.id);
 }
 
@@ -53,6 +59,7 @@ export function pauseDeadlines(plan: ServicePlan): void {
  * the exception, because no parent limits its time.
  */
 function isPreparingAtSite(plan: ServicePlan, instance: InstanceRecord): boolean {
+  if (isJudgedByWaves(plan, instance)) return false;
   if (plan.service.owner !== 'parent' || instance.child === null || plan.isReady(instance))
     return false;
   return !isJudgedAtSite(plan, instance) && !plan.find(instance.replaces ?? '')?.move;

@@ -1,6 +1,7 @@
 /**
  * A rollout halts when a version fails and the service does not roll back: `update.rollback` is
- * `manual`, or the version has already worked at other sites (ADR 0066).
+ * `manual`, or the version has already worked at other sites (ADR 0066). With waves, the failures
+ * recorded here halt it only once a wave has too many of them (ADR 0109).
  *
  * Invariants:
  *  - halts/outlast-the-site: A halt lasts until its instance recovers or gets another version. It
@@ -15,6 +16,7 @@ import {
   type ServiceRecord,
   sentGenerationOf,
 } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { isSuspect } from '../../conditions/core/excuses.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
@@ -24,6 +26,14 @@ import {
   isChangedElsewhere,
   pathOfChild,
 } from '../../values/core/child-specs.ts';
+import {
+  isFailureAccepted,
+  isHeldAtSite,
+  isJudgedByWaves,
+  isWithheld,
+} from '../../waves/core/held-sites.ts';
+import { isInWaves } from '../../waves/core/orders.ts';
+import { rolloutOf } from '../../waves/core/records.ts';
 import { describeRollback } from './describe-rollback.ts';
 import { explainCausedFaults, failureOf, reportedRollback, rollbackAtSite } from './failures.ts';
 import { isUpdatingCopies } from './site-progress.ts';
@@ -34,10 +44,14 @@ import { currentVersion, isFallback, isOnTrial, isRollbackManual, versionOf } fr
 export function recordHalts(plan: ServicePlan): void {
   const { decisions, generation, kept, service } = plan;
   if (generation !== service.generation) return;
-  const isRollingOut = isOnTrial(service) || kept.some((one) => one.generation !== generation);
+  const isPending = (one: InstanceRecord) =>
+    (one.generation !== generation && !one.stays) ||
+    isHeldAtSite(plan, one) ||
+    isJudgedByWaves(plan, one);
+  const isRollingOut = isOnTrial(service) || kept.some(isPending);
   for (const instance of kept) {
     if (instance.generation !== generation) continue;
-    const reason = isRollingOut ? findHaltReason(plan, instance) : undefined;
+    const reason = isRollingOut && !instance.stays ? findHaltReason(plan, instance) : undefined;
     if (reason !== instance.haltReason)
       decisions.push({ do: 'setHalt', instance: instance.id, reason });
   }
@@ -56,6 +70,8 @@ function findHaltReason(plan: ServicePlan, instance: InstanceRecord): string | u
   }
   if (rollback !== null) return rollback;
   if (isSuspect(context, instance)) return explainCausedFaults(plan) ?? undefined;
+  if (isJudgedByWaves(plan, instance))
+    return (instance.child && plan.isUpdatable(instance) && failureOf(plan, instance)) || undefined;
   if (!isRollbackManual(service) || !plan.isUpdatable(instance)) return undefined;
   if (service.owner === 'parent' && !isJudgedAtSite(plan, instance)) return undefined;
   return failureOf(plan, instance) ?? undefined;
@@ -85,9 +101,12 @@ export function keepsRollback(plan: ServicePlan, instance: InstanceRecord): bool
  */
 export function withoutHalted(
   plan: ServicePlan,
-  outdated: readonly InstanceRecord[],
+  all: readonly InstanceRecord[],
 ): readonly InstanceRecord[] {
-  const { context, generation, kept, service, spec } = plan;
+  const { context, generation, service, spec } = plan;
+  if (isInWaves(context.state, service)) return all; // they are sent a held version
+  const outdated = all.filter((one) => !isWithheld(plan, one));
+  const kept = plan.kept.filter((one) => mayHalt(context.state, one));
   const isUnchanged = (one: InstanceRecord) =>
     one.generation !== generation &&
     plan.hasCurrentVersion(one) &&
@@ -108,22 +127,33 @@ export function withoutHalted(
   );
 }
 
+function mayHalt(state: OrchestratorState, instance: InstanceRecord): boolean {
+  return !instance.stays && !isFailureAccepted(state, instance);
+}
+
 /** The stored cause of a halt, or an empty string. */
-export function storedHaltOf(service: ServiceRecord, instances: readonly InstanceRecord[]): string {
+export function storedHaltOf(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  instances: readonly InstanceRecord[],
+): string {
+  if (isInWaves(state, service)) return rolloutOf(state, service)?.progress.halt?.reason ?? '';
   const isHalting = ({ generation, haltReason, leaving }: InstanceRecord) =>
     haltReason !== undefined && leaving === null && generation === service.generation;
-  return instances.find(isHalting)?.haltReason ?? '';
+  return instances.find((one) => isHalting(one) && mayHalt(state, one))?.haltReason ?? '';
 }
 
 /** Why the current version cannot reach all instances without an operator. Empty if it can. */
 export function explainHalt(
   service: ServiceRecord,
-  instances: readonly InstanceRecord[],
+  all: readonly InstanceRecord[],
   context: ViewContext,
 ): string {
   const { generation, specs } = service;
   const own = ownRollbackOf(service);
   if (own && currentVersion(service)?.cause === 'failure') return describeRollback(own);
+  if (isInWaves(context.state, service)) return storedHaltOf(context.state, service, all);
+  const instances = all.filter((one) => mayHalt(context.state, one));
   const isManual = isRollbackManual(service);
   if (isOnTrial(service) && !isManual) return ''; // a failure rolls the whole service back
   const spec = specs.get(generation);
@@ -132,7 +162,9 @@ export function explainHalt(
   const halting = instances.some(lacksProgram)
     ? instances
     : instances.filter((one) => sentGenerationOf(one) === generation);
-  return explainRollbacks(service, halting, context) || storedHaltOf(service, halting);
+  return (
+    explainRollbacks(service, halting, context) || storedHaltOf(context.state, service, halting)
+  );
 }
 
 /** Names the sites that have rolled back instead of running the current version. Empty if none. */

@@ -7,8 +7,10 @@ import {
   type RequestHandler,
   refuseRequest,
 } from '../../../core/orchestrator/requests/request-handler.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import { findOwnService } from '../../reconcile/core/services.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { currentSpecOf } from '../../applications/core/members.ts';
 import { forgetUndoneRollback } from './site-versions.ts';
 import { describeStop, stopOf } from './stops.ts';
 import { addVersion, dropUnusedSpecs, returnTo, rollbackTarget, specOf } from './versions.ts';
@@ -78,19 +80,20 @@ export const restartService: RequestHandler<'restartService'> = (
   return ok({ effect: 'changed', name });
 };
 
-export const promoteService: RequestHandler<'promoteService'> = (state, { name }, changes) => {
-  const service = findOwnService(state, name);
-  if (!service) return refuseRequest('not_found', `service ${name}`);
-  const { generation, promoted } = service;
-  const { update } = must(service.specs.get(generation), 'present spec');
-  const isUpdating = state
-    .instancesOf(name)
-    .some((instance) => instance.leaving === null && instance.generation !== generation);
-  if (update.strategy !== 'canary' || !isUpdating)
-    return refuseRequest('conflict', `service ${name} has no pending canary`);
-  if (promoted === generation) return ok({ effect: 'unchanged', name });
+export function hasCanary(state: OrchestratorState, service: ServiceRecord): boolean {
+  const { generation, key } = service;
+  return (
+    currentSpecOf(service).update.strategy === 'canary' &&
+    state.instancesOf(key).some((one) => one.leaving === null && one.generation !== generation)
+  );
+}
+
+/** Returns false if the canary has been promoted before. */
+export function promoteCanary(service: ServiceRecord, changes: Changes): boolean {
+  const { generation, key, promoted } = service;
+  if (promoted === generation) return false;
   service.promoted = generation;
-  changes.changedServices.add(name);
-  changes.event(`service/${name}`, `version ${generation} replaces all instances`);
-  return ok({ effect: 'changed', name });
-};
+  changes.changedServices.add(key);
+  changes.event(`service/${key}`, `version ${generation} replaces all instances`);
+  return true;
+}

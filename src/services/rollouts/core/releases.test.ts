@@ -175,15 +175,22 @@ describe('a canary', () => {
 
   test('waits until the user promotes it', () => {
     const release = new Release();
-    expect(release.site.request({ type: 'promoteService', name: 'web' })).toMatchObject({
+    expect(
+      release.site.request({
+        type: 'steerRollout',
+        action: 'promote',
+        kind: 'Service',
+        name: 'web',
+      }),
+    ).toMatchObject({
       error: { code: 'conflict' },
     });
     release.apply(canary);
     release.run(60_000);
     expect(release.ids).toEqual(['web-1', 'web-2', 'web-3']);
-    expect(release.view.reason).toContain('tendril promote web');
+    expect(release.view.reason).toContain('tendril rollout promote web');
     expect(release.view.isCanaryReady).toBe(true);
-    release.site.request({ type: 'promoteService', name: 'web' });
+    release.site.request({ type: 'steerRollout', action: 'promote', kind: 'Service', name: 'web' });
     release.run(20_000);
     expect(release.ids).toEqual(['web-3', 'web-4']);
   });
@@ -191,7 +198,7 @@ describe('a canary', () => {
   test('is not needed to return from a version that was promoted', () => {
     const release = new Release({ update: { strategy: 'canary' } });
     release.apply(canary);
-    release.site.request({ type: 'promoteService', name: 'web' });
+    release.site.request({ type: 'steerRollout', action: 'promote', kind: 'Service', name: 'web' });
     release.run(30_000);
     release.site.request({ type: 'rollbackService', name: 'web' });
     release.run(30_000);

@@ -24,6 +24,14 @@ import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
 import { hasData } from '../../volumes/core/reported-data.ts';
+import {
+  awaitsOwnMoment,
+  isFailureAccepted,
+  isJudgedByWaves,
+  isSentToAll,
+} from '../../waves/core/held-sites.ts';
+import { isInWaves, ordersOf } from '../../waves/core/orders.ts';
+import { rolloutOf, wavePolicyOf } from '../../waves/core/records.ts';
 import { explainCausedFaults, failureOf, rollbackAtSite } from './failures.ts';
 import { keepsRollback, withoutHalted } from './halts.ts';
 import { canClusterUpdate, isOnCluster, isPlaceless, runsAtOneChild } from './site-updates.ts';
@@ -45,12 +53,13 @@ export function judgeVersion(plan: ServicePlan): boolean {
   if (completeTrial(plan)) return false;
   const to = returnTarget(plan);
   if (to === undefined || isRollbackManual(service)) return false;
-  const caused = explainCausedFaults(plan);
+  const caused = explainFailedWaves(plan) ?? explainCausedFaults(plan);
   if (caused !== null) {
     decisions.push({ do: 'failVersion', service: key, generation, reason: caused, to });
     return true;
   }
   for (const instance of present) {
+    if (isJudgedByWaves(plan, instance)) continue;
     // The replacement for an offline site may have no place, which says nothing about the version.
     if (instance.child === null && plan.lost.has(instance.replaces ?? '')) continue;
     if (service.owner === 'parent' && !isJudgedAtSite(plan, instance)) continue;
@@ -60,6 +69,13 @@ export function judgeVersion(plan: ServicePlan): boolean {
     return true;
   }
   return false;
+}
+
+/** Why the waves have failed, if their policy asks for a rollback. */
+function explainFailedWaves({ context, service }: ServicePlan): string | null {
+  const rollout = isOnTrial(service) ? rolloutOf(context.state, service) : undefined;
+  if (!rollout || wavePolicyOf(rollout)?.onFailure !== 'rollback') return null;
+  return rollout.progress.halt?.reason ?? null;
 }
 
 /**
@@ -95,10 +111,17 @@ function runsWithoutData(plan: ServicePlan): boolean {
 }
 
 function hasProvedItself(plan: ServicePlan): boolean {
+  const { context, service } = plan;
+  if (!isInWaves(context.state, service)) return hasWorkedEverywhere(plan);
+  return ordersOf(context.state, service).waves === 'complete';
+}
+
+function hasWorkedEverywhere(plan: ServicePlan): boolean {
   const { context, generation, group, kept } = plan;
   const present = kept.filter((one) => one.generation === generation && plan.isUpdatable(one));
   // The last report of an offline site may be about an earlier version.
   const hasFailed = (one: InstanceRecord) => {
+    if (one.stays || isFailureAccepted(context.state, one)) return false;
     if (plan.isUpdatable(one)) return context.observations.reportOf(one)?.rolledBack;
     if (one.generation !== generation || isUnaffected(context.state, one)) return false;
     return one.haltReason ?? rollbackAtSite(plan, one);
@@ -170,6 +193,7 @@ function hasStayedReady(
 function returnTarget(plan: ServicePlan): number | undefined {
   const { kept, service } = plan;
   const isOfEarlier = (instance: InstanceRecord) =>
+    instance.orders?.released === undefined &&
     !plan.hasCurrentVersion(instance) &&
     plan.isReady(instance) &&
     versionOf(service, instance.generation)?.outcome === 'open';
@@ -178,8 +202,8 @@ function returnTarget(plan: ServicePlan): number | undefined {
 
 /** Whether the service's next step may depend on the time, or on its application. */
 export function isUpdating(state: OrchestratorState, service: ServiceRecord): boolean {
-  const isPending = ({ displaces, generation, isStaging }: InstanceRecord) =>
-    generation !== service.generation ||
+  const isPending = ({ displaces, generation, isStaging, stays }: InstanceRecord) =>
+    (generation !== service.generation && !stays) ||
     ((isStaging || displaces) && service.application !== undefined);
   return (
     currentVersion(service)?.outcome === 'open' ||
@@ -196,6 +220,7 @@ export function adoptSameProgram(plan: ServicePlan): void {
   const { context, service, spec } = plan;
   const isSameByGeneration = new Map<number, boolean>();
   for (const instance of plan.kept) {
+    if (instance.stays) continue;
     const { generation } = instance;
     if (generation === plan.generation || generation < (service.restartedAt ?? 0)) continue;
     const own = context.state.specOf(instance);
@@ -298,11 +323,16 @@ export function updateOutdated(plan: ServicePlan): void {
     .toSorted((a, b) => turnOf(a) - turnOf(b));
   if (outdated.length === 0) return;
   const released = new Set(withoutHalted(plan, outdated));
+  const isToAll = isSentToAll(plan);
   let slots = released.size > 0 ? slotsOf(plan) : 0;
   for (const instance of outdated) {
     if (released.size > 0 && !released.has(instance)) continue;
     // It was the successor of an earlier instance in this list, or is at the same cluster.
     if (plan.stopped.has(instance.id) || plan.adopted.has(instance.id)) continue;
+    if (isToAll && isOnCluster(plan, instance)) {
+      if (!plan.isFull && released.has(instance)) releaseToCluster(plan, instance, outdated, 1);
+      continue;
+    }
     if (
       isOnCluster(plan, instance) &&
       (slots > 0 || isForEachPlace(spec)) &&
@@ -384,7 +414,15 @@ function slotsOf(plan: ServicePlan): number {
   // A rollback has no deadline, and may free the very capacity that an additional instance lacks.
   const isRollback = versionOf(plan.service, plan.generation)?.sameAs !== undefined;
   const isSkipped = (one: InstanceRecord) => isRollback && !one.child && one.replaces === null;
-  const underWay = present.filter((one) => !isDone(one) && !isSkipped(one)).length;
+  // The first sites prove the version in their windows. The others then all get it before theirs.
+  const hasProof =
+    versionOf(plan.service, plan.generation)?.outcome === 'worked' || present.some(isDone);
+  const isToAll = isSentToAll(plan);
+  const needsNoSlot = (one: InstanceRecord) =>
+    isOnCluster(plan, one) && (isToAll || (hasProof && awaitsOwnMoment(plan, one)));
+  const underWay = present.filter(
+    (one) => !isDone(one) && !isSkipped(one) && !needsNoSlot(one),
+  ).length;
   // Count the staging instances from an earlier update whose predecessors have stopped, because
   // nothing is running in their place.
   const { length: gaps } = plan.kept.filter(

@@ -29,6 +29,7 @@ import { withCurrentPriority } from '../../preemption/core/admission.ts';
 import { recountReplicas } from '../../reconcile/core/assignments.ts';
 import { missingContents, withoutUnshared } from '../../reconcile/core/contents.ts';
 import { findRevertedSources, withRowsForRollback } from '../../values/core/rollouts.ts';
+import { retainedGenerations } from '../../waves/core/records.ts';
 
 interface NewVersion {
   readonly spec: ServiceSpec;
@@ -174,7 +175,7 @@ export function withMaximumOf({ autoscale }: ServiceSpec, spec: ServiceSpec): Se
   return { ...spec, autoscale: { ...spec.autoscale, min: Math.min(spec.autoscale.min, max), max } };
 }
 
-function withSharingOf({ sharedWith }: ServiceSpec, spec: ServiceSpec): ServiceSpec {
+export function withSharingOf({ sharedWith }: ServiceSpec, spec: ServiceSpec): ServiceSpec {
   return isEqual(sharedWith, spec.sharedWith) ? spec : { ...spec, sharedWith };
 }
 
@@ -246,6 +247,7 @@ export function dropUnusedSpecs(state: OrchestratorState, service: ServiceRecord
   for (const { generation } of service.assignments?.values() ?? []) used.add(generation);
   for (const { generation } of state.instancesOf(service.key)) used.add(generation);
   for (const { generation } of service.versions ?? []) used.add(generation);
+  for (const generation of retainedGenerations(state, service)) used.add(generation);
   for (const generation of service.specs.keys())
     if (!used.has(generation)) service.specs.delete(generation);
 }

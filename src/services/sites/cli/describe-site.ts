@@ -59,6 +59,11 @@ const SKIPPED_COLUMNS: readonly KindColumn<{ name: string; reason: string }>[] =
   { head: 'REASON', value: ({ reason }) => ({ reason }) },
 ];
 
+const PIN_COLUMNS: readonly KindColumn<NonNullable<SiteView['pins']>[number]>[] = [
+  { head: 'NAME', value: ({ kind, name }) => `${kind.toLowerCase()}/${name}` },
+  { head: 'VERSION', value: ({ version }) => String(version) },
+];
+
 export function formatSite(
   site: SiteView,
   events: readonly EventView[],
@@ -87,6 +92,7 @@ export function formatSite(
     declared('Values', VALUE_COLUMNS, inputs?.values),
     declared('Secrets', SECRET_COLUMNS, inputs?.secrets),
     formatExposure(site),
+    declared('Pins', PIN_COLUMNS, site.pins),
     declared('Skipped services', SKIPPED_COLUMNS, skippedServices),
     ...(site.state === 'never-connected' ? [] : reported),
     eventSection(events, new Set([`site/${name}`, `cluster/${name}`, `child/${name}`]), context),

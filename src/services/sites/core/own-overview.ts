@@ -183,7 +183,7 @@ function alertsOf({ state }: ViewContext): SiteOverview['alerts'] {
   return alerts.length > 0 ? alerts : undefined;
 }
 
-function shortReason(reason: string): string {
+export function shortReason(reason: string): string {
   const line = reportedReason(reason);
   const { reasonLength } = siteLimits;
   return line.length <= reasonLength ? line : `${line.slice(0, reasonLength - 4)} ...`;

@@ -188,6 +188,10 @@ export const siteViewSchema = z.strictObject({
     z.strictObject({ name: z.string(), state: z.string(), condition: z.optional(z.string()) }),
   ),
   services: z.array(siteServiceViewSchema),
+  /** The applications and services that are pinned at the site. Not in lists. */
+  pins: z.optional(
+    z.array(z.strictObject({ kind: z.string(), name: z.string(), version: z.int() })),
+  ),
   /** The services whose current version the site does not get, because it lacks an input. */
   skippedServices: z.optional(z.array(z.strictObject({ name: z.string(), reason: z.string() }))),
   /** The values and the names of the secrets that are declared for the site. Absent in lists. */

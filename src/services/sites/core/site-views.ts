@@ -17,6 +17,7 @@ import {
   inputsOfSite,
   type SkippedServices,
 } from '../../values/core/site-inputs.ts';
+import { pinsAtSite } from '../../waves/core/records.ts';
 import { declaredSite, declaredSites } from './declared-sites.ts';
 import { siteLimits } from './limits.ts';
 import { EMPTY_OVERVIEW, type OverviewService, type SiteStatus } from './overview.ts';
@@ -39,11 +40,13 @@ export function siteView(path: string, context: ViewContext): SiteView | null {
   const site = listedSite(path, context, findSkippedServices(context.state));
   if (!site) return null;
   const { state } = context;
+  const pins = pinsAtSite(state, path);
   const isSerialUsed = state.children.has(path) || findClaim(state, path) !== undefined;
   return {
     ...site,
     inputs: inputsOfSite(state, path),
     ...exposureOf(path, context),
+    ...(pins.length > 0 && { pins }),
     ...(site.spec.enrol && { isSerialUsed }),
   };
 }
@@ -171,6 +174,7 @@ export function visibleSite(site: SiteView, principal: Principal): SiteView {
       : { ...site.counts, services: services.length, readyServices },
     services,
     skippedServices: site.skippedServices?.filter(mayRead('services.read')),
+    pins: site.pins?.filter(mayRead('services.read')),
     inputs: site.inputs && {
       values: seesValues ? site.inputs.values : [],
       secrets: site.inputs.secrets.filter(mayRead('secrets.read')),

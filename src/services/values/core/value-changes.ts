@@ -21,6 +21,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { withContents } from '../../reconcile/core/contents.ts';
 import { changeService } from '../../reconcile/core/services.ts';
 import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
+import { passValuesOn } from '../../waves/core/site-assignments.ts';
 import { changeAtChild, pathOfChild } from './child-specs.ts';
 import {
   type PendingChange,
@@ -206,6 +207,7 @@ export function changeSiteTable(
     changes.event(`service/${key}`, `changed: version ${service.generation}`);
     dropUnusedSpecs(state, service);
   }
+  passValuesOn(state, service, present, changes);
   changes.changedServices.add(key);
 }
 

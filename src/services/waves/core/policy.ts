@@ -42,3 +42,14 @@ export const rolloutPolicySchema = z.strictObject({
   onFailure: z._default(z.enum(['halt', 'rollback']), 'halt'),
 });
 export type RolloutPolicy = z.output<typeof rolloutPolicySchema>;
+
+/** Why a service with these fields cannot have a `rollout`, or null if it can. */
+export function explainUnfitForWaves(spec: {
+  readonly replicas: number | string;
+  readonly update: { readonly strategy: string };
+}): string | null {
+  if (typeof spec.replicas === 'number' && spec.replicas > 0)
+    return 'waves consist of sites; set replicas to per-site or per-node, or remove rollout';
+  if (spec.update.strategy !== 'canary') return null;
+  return 'waves replace the canary strategy; remove it, and give a wave approval: manual';
+}

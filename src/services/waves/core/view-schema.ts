@@ -1,7 +1,7 @@
 /** What `tendril rollout status` and the dashboard show. */
 import * as z from 'zod/mini';
 
-const rolloutSiteViewSchema = z.strictObject({
+export const rolloutSiteViewSchema = z.strictObject({
   /** The site's path. */
   name: z.string(),
   /** `queued`: the site has not been sent the version. `skipped`: the site cannot update now. */
@@ -56,3 +56,8 @@ export const rolloutViewSchema = z.strictObject({
   ),
 });
 export type RolloutView = z.output<typeof rolloutViewSchema>;
+
+export const rolloutListSchema = z.strictObject({ items: z.array(rolloutViewSchema) });
+
+/** The last entry of `waves`, for sites that are pinned or that the version does not change. */
+export const NOT_UPDATED = 'not updated';

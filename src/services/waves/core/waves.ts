@@ -11,14 +11,16 @@ export interface WaveWithSites {
 
 /**
  * Puts each site in the first wave that selects it, and the others in a last wave. A share is taken
- * in the order of the paths, so that the same sites come first in every rollout.
+ * in the order of the paths, so that the same sites come first in every rollout. The `taken`
+ * sites count towards the size of a share, but get no wave.
  */
 export function assignWaves(
   { waves }: RolloutPolicy,
   labelsBySite: ReadonlyMap<string, Labels>,
+  taken: ReadonlySet<string> = new Set(),
 ): WaveWithSites[] {
   const all = [...labelsBySite.keys()].sort();
-  const free = new Set(all);
+  const free = new Set(all.filter((path) => !taken.has(path)));
   const assigned = waves.map((wave) => {
     const selector = parseSelector(wave.sites ?? '');
     const selected = all.filter(
@@ -32,7 +34,7 @@ export function assignWaves(
   return free.size > 0 ? [...assigned, { wave: REMAINING, sites: [...free] }] : assigned;
 }
 
-const REMAINING: Wave = {
+export const REMAINING: Wave = {
   name: REMAINING_WAVE,
   soak: 0,
   maxFailed: 0,

@@ -1,0 +1,127 @@
+/** What the reconciler does about sites that wait for a release or a maintenance window. */
+
+import type { InstanceReport } from '../../../core/model/messages/messages.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import { isSamePlace } from '../../../core/model/spec/spec-change.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { currentSpecOf } from '../../applications/core/members.ts';
+import { hasWorked } from '../../applications/core/trials.ts';
+import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { canProgress } from '../../rollouts/core/availability.ts';
+import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
+import { pathOfChild, problemAtChild } from '../../values/core/child-specs.ts';
+import { withCurrentValues } from '../../values/core/rollouts.ts';
+import {
+  clusterOfInstance,
+  ordersForChild,
+  ordersOf,
+  pinOfChild,
+  previousGenerationOf,
+} from './orders.ts';
+import { rolloutOf } from './records.ts';
+
+/** Whether the instance's site is not trying the version yet, so that it cannot fail there. */
+export function isHeldAtSite({ context }: ServicePlan, instance: InstanceRecord): boolean {
+  return context.observations.reportOf(instance)?.hold !== undefined;
+}
+
+/** Whether the instance's site has the release, and waits for its window or for a lock. */
+export function awaitsOwnMoment({ context }: ServicePlan, instance: InstanceRecord): boolean {
+  const { cause } = context.observations.reportOf(instance)?.hold ?? {};
+  return cause === 'window' || cause === 'lock';
+}
+
+/** Whether every site is sent the version at once, regardless of `update.maxParallel`. */
+export function isSentToAll({ context: { state }, service, spec }: ServicePlan): boolean {
+  return (
+    isForEachPlace(spec) && !!(ordersOf(state, service).waves ?? rolloutOf(state, service)?.policy)
+  );
+}
+
+/** Whether an operator has resumed the rollout despite the failure at the instance's site. */
+export function isFailureAccepted(state: OrchestratorState, instance: InstanceRecord): boolean {
+  const service = state.services.get(instance.service);
+  const accepted = service && rolloutOf(state, service)?.accepted;
+  return accepted?.includes(clusterOfInstance(state, instance) || state.name) === true;
+}
+
+/**
+ * Whether this cluster has been sent a held version, and has nothing that it could run meanwhile.
+ * It then starts nothing, and asks for the previous version (waves/working-version-first).
+ */
+export function needsPreviousVersion(state: OrchestratorState, service: ServiceRecord): boolean {
+  const isHeld = service.parentOrders?.released?.length === 0;
+  return isHeld && !hasWorked(service) && state.countOf(service.key) === 0;
+}
+
+/** The parent's side of `needsPreviousVersion`. An unplaced instance has nothing to run either. */
+export function supplyEmptySites(plan: ServicePlan): void {
+  const { context, decisions, service } = plan;
+  const { observations, state } = context;
+  const orders = ordersOf(state, service);
+  const previous = orders.released ? previousGenerationOf(state, service) : 0;
+  if (!service.specs.has(previous)) return;
+  for (const instance of plan.kept) {
+    const cluster = clusterOfInstance(state, instance);
+    const isEmpty = instance.child === null || observations.reportOf(instance)?.needsPrevious;
+    if (!isEmpty || instance.stays || cluster === '' || plan.isFull) continue;
+    if (ordersForChild(orders, cluster).released?.length !== 0) continue;
+    const spec = withCurrentValues(state, service, previous, cluster);
+    if (spec && !isAbsent(spec) && problemAtChild(spec, cluster) === null)
+      decisions.push({ do: 'keepBehind', instance: instance.id });
+  }
+}
+
+/** Gives a removed member to the sites that stay on a version which still has it. */
+export function supplyRemovedMember(plan: ServicePlan): void {
+  const { state } = plan.context;
+  const { kept, service, siblings, spec } = plan;
+  const covered = new Set(kept.map((one) => clusterOfInstance(state, one)));
+  const isHeld = ordersOf(state, service).released !== undefined;
+  for (const sibling of siblings.filter((one) => isSamePlace(one.spec, spec)))
+    for (const { child, stays } of sibling.kept) {
+      const cluster = pathOfChild(state, child);
+      if (!stays || cluster === '' || covered.has(cluster) || !isForEachPlace(spec)) continue;
+      if (stays === 'pinned' ? !pinOfChild(state, service, cluster)?.version : !isHeld) continue;
+      covered.add(cluster);
+      for (const part of plan.parts) part.createAt(cluster);
+    }
+}
+
+/** A region holds the version if all of its unfinished sites do. */
+export function reportWaiting(
+  service: ServiceRecord,
+  context: ViewContext,
+): Partial<InstanceReport> {
+  const { observations, state } = context;
+  if (needsPreviousVersion(state, service)) {
+    const reason = 'waiting for the previous version, or for the release of this one';
+    const hold = { cause: 'release', isStaged: false, reason } as const;
+    return { needsPrevious: true, isQueued: true, reason, hold };
+  }
+  if (!isForEachPlace(currentSpecOf(service))) return {};
+  const holds = state
+    .instancesOf(service.key)
+    .filter((one) => one.generation === service.generation && clusterOfInstance(state, one) !== '')
+    .filter((one) => !observations.isReady(one) || isUpdatingCopies(one, observations))
+    .filter((one) => one.leaving === null && canProgress(context, one, true))
+    .map((one) => observations.reportOf(one)?.hold);
+  return holds[0] && holds.every(Boolean) ? { hold: holds[0], isQueued: true } : {};
+}
+
+/** Whether a failure of the instance counts towards its wave, instead of failing the version. */
+export function isJudgedByWaves({ context, service }: ServicePlan, instance: InstanceRecord) {
+  const { state } = context;
+  return ordersOf(state, service).waves === 'running' && clusterOfInstance(state, instance) !== '';
+}
+
+/** Whether a pause or a halt keeps a version without waves from being sent to the instance. */
+export function isWithheld({ context, service }: ServicePlan, instance: InstanceRecord): boolean {
+  const cluster = clusterOfInstance(context.state, instance);
+  // A site stages a held version on its own nodes.
+  if (cluster === '' && service.owner === 'parent') return false;
+  return ordersForChild(ordersOf(context.state, service), cluster).released?.length === 0;
+}

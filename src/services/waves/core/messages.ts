@@ -1,0 +1,42 @@
+/** What a parent and a region exchange about the sites below that region (ADR 0109). */
+import * as z from 'zod/mini';
+import { maxItems } from '../../../core/base/length-checks.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { siteLimits } from '../../sites/core/limits.ts';
+import { printableString } from '../../sites/core/overview.ts';
+import { sitePathSchema } from '../../sites/core/site-path.ts';
+import { rolloutSiteViewSchema } from './view-schema.ts';
+
+/** Relative to the cluster. The empty path stands for its own nodes. */
+const pathSchema = z.union([z.literal(''), sitePathSchema]);
+
+export const rolloutOrdersSchema = z.strictObject({
+  /** The sites that may activate the version. By default, all of them. */
+  released: z.optional(z.array(pathSchema).check(maxItems(siteLimits.declaredSites))),
+  /** Set if waves judge the version, so that the failure of one site affects no other. */
+  waves: z.optional(z.enum(['running', 'complete'])),
+  /** The released sites do not wait for their maintenance windows. */
+  isUrgent: z.optional(z.literal(true)),
+  pins: z.optional(
+    z
+      .array(
+        z.strictObject({
+          site: pathSchema,
+          /** Null if the pinned version of the application does not have the service. */
+          version: z.nullable(z.int()),
+          isUrgent: z.optional(z.literal(true)),
+        }),
+      )
+      .check(maxItems(limits.pins)),
+  ),
+});
+export type RolloutOrders = z.output<typeof rolloutOrdersSchema>;
+
+const siteOutcomeSchema = z.strictObject({
+  site: pathSchema,
+  state: rolloutSiteViewSchema.shape.state,
+  reason: printableString(siteLimits.reasonLength),
+});
+export type SiteOutcome = z.output<typeof siteOutcomeSchema>;
+
+export const siteOutcomesSchema = z.array(siteOutcomeSchema).check(maxItems(limits.siteOutcomes));

@@ -1,0 +1,108 @@
+/**
+ * Which sites may activate the current version of a service. The orchestrator that declares the
+ * service derives these orders from its rollout, and a region receives them for its own sites.
+ */
+
+import type { SentAssignment } from '../../../core/model/messages/messages.ts';
+import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { lastWorking } from '../../rollouts/core/versions.ts';
+import { splitSitePath } from '../../sites/core/site-path.ts';
+import { pathOfChild } from '../../values/core/child-specs.ts';
+import type { RolloutOrders } from './messages.ts';
+import { REMAINING_WAVE } from './policy.ts';
+import type { RolloutRecord } from './records.ts';
+import { rolloutOf, wavePolicyOf } from './records.ts';
+
+const NO_ORDERS: RolloutOrders = {};
+const ordersByRollout = new WeakMap<RolloutRecord, Map<string, RolloutOrders>>();
+
+/** The versions of the pins are in the numbers of whoever has issued the orders. */
+export function ordersOf(state: OrchestratorState, service: ServiceRecord): RolloutOrders {
+  if (service.owner === 'parent') return service.parentOrders ?? NO_ORDERS;
+  const rollout = rolloutOf(state, service);
+  if (!rollout) return NO_ORDERS;
+  const known = ordersByRollout.get(rollout) ?? new Map<string, RolloutOrders>();
+  const orders = known.get(service.key) ?? deriveOrders(state, rollout, service.key);
+  ordersByRollout.set(rollout, known.set(service.key, orders));
+  return orders;
+}
+
+function deriveOrders(state: OrchestratorState, rollout: RolloutRecord, key: string) {
+  const relative = (site: string) => (site === state.name ? OWN_NODES : site);
+  const pins = rollout.pins.map(({ isUrgent, members, site }) => {
+    const version = members.find((one) => one.key === key)?.generation ?? null;
+    return { site: relative(site), version, isUrgent };
+  });
+  if (rollout.members.some((one) => one.key === key && one.previous === one.generation))
+    return { pins };
+  const waves = wavePolicyOf(rollout) && (rollout.progress.isComplete ? 'complete' : 'running');
+  const released = findReleasedSites(rollout)?.map(relative);
+  return { released, waves, isUrgent: rollout.isUrgent, pins } satisfies RolloutOrders;
+}
+
+/** Undefined if the version has been released to all sites. */
+export function findReleasedSites(rollout: RolloutRecord): readonly string[] | undefined {
+  const { halt, isComplete, released, switched = [] } = rollout.progress;
+  if (halt || rollout.isPaused) return switched;
+  if (!wavePolicyOf(rollout) || isComplete) return undefined;
+  if (released.at(-1)?.wave.name === REMAINING_WAVE) return undefined;
+  return released.flatMap(({ sites }) => sites);
+}
+
+const ordersByChild = new WeakMap<RolloutOrders, Map<string, RolloutOrders>>();
+
+/** The part of the orders that concerns one child, with paths relative to that child. */
+export function ordersForChild(orders: RolloutOrders, child: string): RolloutOrders {
+  const blank = (): RolloutOrders => ({
+    ...orders,
+    released: orders.released && [],
+    pins: undefined,
+  });
+  const known = ordersByChild.get(orders);
+  if (known) return known.get(child) ?? blank();
+  const all = new Map<string, RolloutOrders>();
+  const locate = (path: string) => {
+    const [name, below] = splitSitePath(path);
+    const own = all.get(name) ?? blank();
+    all.set(name, own);
+    return { own, below };
+  };
+  for (const { below, own } of orders.released?.map(locate) ?? []) own.released?.push(below);
+  for (const pin of orders.pins ?? []) {
+    const { below, own } = locate(pin.site);
+    own.pins = [...(own.pins ?? []), { ...pin, site: below }];
+  }
+  ordersByChild.set(orders, all);
+  return all.get(child) ?? blank();
+}
+
+/** What the orders mean for the own nodes of the cluster that has them. */
+export function activationIn(orders = NO_ORDERS): SentAssignment['activation'] {
+  const own = ordersForChild(orders, OWN_NODES);
+  if (own.released?.length === 0 || own.pins) return 'held';
+  return own.isUrgent && 'now';
+}
+
+export function pinOfChild(state: OrchestratorState, service: ServiceRecord, child: string) {
+  return ordersForChild(ordersOf(state, service), child).pins?.find(({ site }) => site === '');
+}
+
+/** The cluster that runs the instance or has to run it. Empty for the own nodes. */
+export function clusterOfInstance(state: OrchestratorState, { child, place }: InstanceRecord) {
+  return pathOfChild(state, child ?? place);
+}
+
+/** The generation that sites keep running until the current one is released to them, or 0. */
+export function previousGenerationOf(state: OrchestratorState, service: ServiceRecord): number {
+  if (service.owner === 'parent') return lastWorking(service)?.generation ?? 0;
+  return rolloutOf(state, service)?.members.find(({ key }) => key === service.key)?.previous ?? 0;
+}
+
+/** Whether waves judge the version here. A site still judges it for its own nodes. */
+export function isInWaves(state: OrchestratorState, service: ServiceRecord): boolean {
+  if (!ordersOf(state, service).waves || service.rejected) return false;
+  if (service.owner === 'user') return true;
+  return state.instancesOf(service.key).some((one) => clusterOfInstance(state, one) !== '');
+}

@@ -1,0 +1,101 @@
+/** Keeps one site on a version, whatever is released to the others. */
+
+import { must } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { Result } from '../../../core/base/result.ts';
+import { ok, refused } from '../../../core/base/result.ts';
+import type { RequestRefusal } from '../../../core/model/requests.ts';
+import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { currentSpecOf } from '../../applications/core/members.ts';
+import { historyOf } from '../../applications/core/records.ts';
+import { SERVICE_REQUESTS } from '../../reconcile/core/requests.ts';
+import { versionOf } from '../../rollouts/core/versions.ts';
+import { declaredSite } from '../../sites/core/declared-sites.ts';
+import { storedStatusOf } from '../../sites/core/site-index.ts';
+import { splitSitePath } from '../../sites/core/site-path.ts';
+import { problemAtChild } from '../../values/core/child-specs.ts';
+import { withCurrentValues } from '../../values/core/rollouts.ts';
+import { clusterOfInstance } from './orders.ts';
+import type { RolloutRecord, RolloutTarget, SitePin } from './records.ts';
+import { servicesOfRollout } from './records.ts';
+
+export interface PinRequest extends RolloutTarget {
+  readonly type: 'pinSite';
+  readonly site: string;
+  readonly version: number;
+}
+
+export function createPin(
+  state: OrchestratorState,
+  rollout: RolloutRecord,
+  request: PinRequest,
+): Result<SitePin, RequestRefusal> {
+  const { name, site, version } = request;
+  const refuse = (code: RequestRefusal['code'], what: string) =>
+    refused({ code, what, details: [] });
+  const services = servicesOfRollout(state, rollout);
+  if (services.some((one) => !isForEachPlace(currentSpecOf(one)) && one.replicas > 0))
+    return refuse('conflict', `${name} does not run per site, so no site can be pinned`);
+  if (site !== state.name && !storedStatusOf(state, site) && !declaredSite(state, site))
+    return refuse('not_found', `site ${site}`);
+  if (rollout.pins.filter((one) => one.site !== site).length >= limits.pins)
+    return refuse('limit_reached', `${name} can have at most ${limits.pins} pinned sites`);
+  const members = findPinnedMembers(state, request);
+  if (!members) return refuse('not_found', `version ${version} of ${name} with all its services`);
+  let isUrgent: true | undefined;
+  for (const { generation, key } of members) {
+    const service = must(state.services.get(key), key);
+    const path = site === state.name ? OWN_NODES : site;
+    const spec = withCurrentValues(state, service, generation, path);
+    const own = state
+      .instancesOf(key)
+      .filter((one) => one.leaving === null && !one.isStaging)
+      .filter((one) => clusterOfInstance(state, one) === splitSitePath(path)[0]);
+    const problem = spec && own.length > 0 && problemAtChild(spec, path);
+    if (problem) return refuse('conflict', `${site} ${problem} for version ${version}`);
+    if (path === OWN_NODES && own.some((one) => one.generation !== generation))
+      return refuse('conflict', `the nodes of ${site} can only be pinned to the version they run`);
+    if (own.some(({ releasedGeneration = 0 }) => releasedGeneration > generation)) isUrgent = true;
+  }
+  return ok({ site, version, members, isUrgent });
+}
+
+/** Undefined unless the specs of all services of that version are still stored. */
+function findPinnedMembers(
+  state: OrchestratorState,
+  { kind, name, version }: PinRequest,
+): SitePin['members'] | undefined {
+  const history = kind === 'Application' ? historyOf(state, name) : [];
+  const generations =
+    kind === 'Service'
+      ? { [name]: version }
+      : history.find((one) => one.version === version)?.generations;
+  const members = Object.entries(generations ?? {}).map(([key, first]) => {
+    // Restarts and changes of values continue a version of an application.
+    const next = history.find((one) => one.version === version + 1);
+    const isCurrent = history.at(-1)?.version === version;
+    const endMs = isCurrent ? Number.POSITIVE_INFINITY : (next?.createdAtMs ?? 0);
+    const latest = state.services
+      .get(key)
+      ?.versions?.findLast((one) => one.outcome === 'worked' && one.createdAtMs < endMs);
+    return { key, generation: Math.max(first, latest?.generation ?? 0) };
+  });
+  const services = servicesOfRollout(state, { kind, name });
+  const isStored = ({ generation, key }: SitePin['members'][number]) =>
+    services.some((one) => one.key === key && versionOf(one, generation));
+  return generations && members.every(isStored) ? members : undefined;
+}
+
+/** A pin starts the same programs as these rollbacks, so it has to pass their checks. */
+export function findPinRollbacks(state: OrchestratorState, request: PinRequest) {
+  return (findPinnedMembers(state, request) ?? []).map(
+    ({ generation, key }) => ({ type: 'rollbackService', name: key, to: generation }) as const,
+  );
+}
+
+export function refusePinnedSpecs(state: OrchestratorState, request: PinRequest) {
+  const { quota, refuse } = SERVICE_REQUESTS.rollbackService;
+  const rollbacks = findPinRollbacks(state, request);
+  return rollbacks.map((one) => refuse(state, one) ?? quota(state, one)).find(Boolean) ?? null;
+}

@@ -1,0 +1,195 @@
+/**
+ * The next step of a rollout: release a wave, let it soak, wait for an operator, halt or complete.
+ *
+ * Invariants:
+ *  - waves/released-is-fixed: A released wave keeps its sites, whatever happens to their labels or
+ *    to the policy. A site that appears later joins a later wave.
+ *  - waves/no-silent-skip: A wave that selects no site is passed only by an operator.
+ */
+
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { Labels } from '../../../core/model/labels.ts';
+import { reportedReason } from '../../../core/model/messages/messages.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { storedHaltOf } from '../../rollouts/core/halts.ts';
+import { declaredSite } from '../../sites/core/declared-sites.ts';
+import type { RolloutPolicy } from './policy.ts';
+import { REMAINING_WAVE } from './policy.ts';
+import type { RolloutProgress, RolloutRecord } from './records.ts';
+import { servicesOfRollout, wavePolicyOf } from './records.ts';
+import type { RolloutSite } from './site-states.ts';
+import { assessSites } from './site-states.ts';
+import type { WaveTally, WaveWithSites } from './waves.ts';
+import { assignWaves, judgeWave, REMAINING } from './waves.ts';
+
+type RolloutSites = ReadonlyMap<string, RolloutSite>;
+
+export interface PlannedWave extends WaveWithSites {
+  /** The wave would have no site even if no earlier wave had taken any. */
+  readonly selectsNone?: boolean;
+}
+
+/** The released waves with their current settings, followed by the waves to come. */
+export function planWaves(
+  state: OrchestratorState,
+  policy: RolloutPolicy,
+  { isComplete, released }: RolloutProgress,
+  sites: RolloutSites,
+): PlannedWave[] {
+  const affected = [...sites].flatMap(([path, { isAffected }]) => (isAffected ? path : []));
+  const labels = new Map<string, Labels>();
+  for (const path of affected) {
+    const declared = declaredSite(state, path);
+    // A child can invent sites below itself, which must not fill a wave and vouch for a version.
+    if (declared || !path.includes('/')) labels.set(path, declared?.labels ?? {});
+  }
+  const fixed = released
+    .filter(({ wave }) => wave.name !== REMAINING_WAVE)
+    .map((one) => ({
+      wave: policy.waves.find(({ name }) => name === one.wave.name) ?? one.wave,
+      sites: one.sites.filter((path) => sites.get(path)?.isAffected),
+    }));
+  const isAllReleased = fixed.length < released.length;
+  const waves = policy.waves.filter(
+    ({ name }) => !isAllReleased && !isComplete && !fixed.some(({ wave }) => wave.name === name),
+  );
+  const taken = new Set(fixed.flatMap((one) => one.sites));
+  const coming = assignWaves({ ...policy, waves }, labels, taken)
+    .slice(0, waves.length)
+    .map((one) => {
+      const alone =
+        one.sites[0] ?? assignWaves({ ...policy, waves: [one.wave] }, labels)[0]?.sites[0];
+      return { ...one, selectsNone: alone === undefined };
+    });
+  for (const path of coming.flatMap((one) => one.sites)) taken.add(path);
+  const rest = affected.filter((path) => !taken.has(path)).sort();
+  const last = rest.length > 0 || isAllReleased ? [{ wave: REMAINING, sites: rest }] : [];
+  return [...fixed, ...coming, ...last];
+}
+
+export function tallyWave(
+  { accepted }: RolloutRecord,
+  paths: readonly string[],
+  sites: RolloutSites,
+): WaveTally {
+  const tally = { succeeded: 0, failed: 0, pending: 0, unavailable: 0 };
+  const known = new Set(accepted);
+  for (const path of paths) {
+    const { state } = sites.get(path) ?? {};
+    if (state === 'active') tally.succeeded += 1;
+    else if (state === 'failed') tally.failed += known.has(path) ? 0 : 1;
+    else if (state === 'offline' || state === 'skipped') tally.unavailable += 1;
+    else tally.pending += 1;
+  }
+  return tally;
+}
+
+interface RolloutFacts {
+  readonly rollout: RolloutRecord;
+  readonly sites: RolloutSites;
+  readonly waves: readonly PlannedWave[];
+  /** The steady time since this replica first saw the stored `soak`. */
+  readonly soakedMs: number;
+  readonly nowMs: number;
+}
+
+export function decideProgress(
+  rollout: RolloutRecord,
+  context: ViewContext,
+  soakedMs: number,
+): RolloutProgress {
+  const { isPaused, progress } = rollout;
+  const policy = wavePolicyOf(rollout);
+  const sites = assessSites(rollout, context);
+  const waves = policy ? planWaves(context.state, policy, progress, sites) : [];
+  const facts = { rollout, sites, waves, soakedMs, nowMs: context.nowMs };
+  const halt = policy ? (progress.halt ?? findFailedWave(facts)) : findPlainHalt(facts, context);
+  if (!halt && !isPaused) {
+    const next = policy && !progress.isComplete ? advanceWaves(facts) : progress;
+    return { ...next, halt: undefined, switched: undefined };
+  }
+  const failed = sitesIn(sites, ['failed']);
+  // Without waves, a failed site retries as soon as its values have been corrected.
+  const done = [...sitesIn(sites, ['active']), ...(policy ? [] : failed)];
+  const switched = [...new Set([...(progress.switched ?? []), ...done])].filter((path) =>
+    sites.has(path),
+  );
+  if (!halt) return { ...progress, halt, switched };
+  return { ...progress, halt: { ...halt, sites: failed }, switched, soak: undefined };
+}
+
+function sitesIn(sites: RolloutSites, states: readonly RolloutSite['state'][]): string[] {
+  return [...sites].flatMap(([path, { state }]) => (states.includes(state) ? path : []));
+}
+
+function findFailedWave({ rollout, sites, waves }: RolloutFacts): { reason: string } | undefined {
+  const { isComplete, released } = rollout.progress;
+  const isOver = ({ isAffected, state }: RolloutSite) =>
+    !isAffected || state === 'active' || state === 'failed';
+  if (isComplete && [...sites.values()].every(isOver)) return undefined;
+  for (const { sites: paths, wave } of waves.slice(0, released.length)) {
+    const tally = tallyWave(rollout, paths, sites);
+    if (judgeWave(wave, tally) !== 'failed') continue;
+    const failed = paths.filter((path) => sites.get(path)?.state === 'failed');
+    const first = failed.find((path) => !rollout.accepted.includes(path)) ?? '';
+    const count = `${failed.length} of ${paths.length} failed in wave ${wave.name}`;
+    return { reason: reportedReason(`${first}: ${sites.get(first)?.reason} (${count})`) };
+  }
+  return undefined;
+}
+
+/** halts.ts stops sending the version, and this holds it at the sites that already have it. */
+function findPlainHalt({ rollout, sites }: RolloutFacts, { state }: ViewContext) {
+  const reason = findStoredHalt(state, rollout);
+  const waiting = sitesIn(sites, ['staging', 'staged', 'offline']);
+  return reason && (rollout.progress.halt || waiting.length > 0) ? { reason } : undefined;
+}
+
+export function findStoredHalt(state: OrchestratorState, rollout: RolloutRecord) {
+  if (rollout.cause !== 'update') return undefined;
+  return servicesOfRollout(state, rollout)
+    .map((service) => storedHaltOf(state, service, state.instancesOf(service.key)))
+    .find(Boolean);
+}
+
+function advanceWaves(facts: RolloutFacts): RolloutProgress {
+  const { rollout, sites, waves } = facts;
+  const progress = { ...rollout.progress, awaited: undefined };
+  const { passed, released } = progress;
+  const next = waves[passed];
+  if (next && passed < released.length) return { ...progress, ...watchWave(facts, next) };
+  const affected = [...sites.values()].filter(({ isAffected }) => isAffected);
+  if (!next) {
+    const hasRun = affected.some(({ state }) => state === 'active');
+    return hasRun || affected.length === 0 ? { ...progress, isComplete: true } : progress;
+  }
+  const { selectsNone, sites: paths, wave } = next;
+  const isOfValues = rollout.cause === 'values';
+  const isExempt = rollout.isApproved || (isOfValues && (selectsNone || affected.length === 1));
+  if (!isExempt && selectsNone) {
+    const selector = wave.sites ? ` (${wave.sites})` : '';
+    return { ...progress, awaited: `wave ${wave.name} selects no site to update${selector}` };
+  }
+  if (!isExempt && wave.approval === 'manual')
+    return { ...progress, awaited: `wave ${wave.name} needs approval` };
+  const added = [...released, { wave, sites: paths }];
+  return { ...progress, released: added, passed: passed + Number(paths.length === 0) };
+}
+
+function watchWave(facts: RolloutFacts, current: PlannedWave): Partial<RolloutProgress> {
+  const { nowMs, rollout, sites, soakedMs, waves } = facts;
+  const { passed, soak } = rollout.progress;
+  const { name, soak: soakMs } = current.wave;
+  const tally = tallyWave(rollout, current.sites, sites);
+  const isOfValues = rollout.cause === 'values';
+  if (current.sites.length === 0 && !isOfValues)
+    return { awaited: `wave ${name} has no site left to update` };
+  if (judgeWave(current.wave, tally) !== 'succeeded')
+    return tally.pending > 0 ? {} : { awaited: `wave ${name} waits for offline or skipped sites` };
+  const elapsedMs = soak ? soak.elapsedMs + soakedMs : 0;
+  const isLast = waves.slice(passed + 1).every((one) => one.sites.length === 0);
+  if (elapsedMs >= soakMs || (isOfValues && isLast)) return { passed: passed + 1, soak: undefined };
+  const isDue = !soak || soakedMs >= soakMs / limits.soakCheckpoints;
+  return isDue ? { soak: { elapsedMs, atMs: nowMs } } : {};
+}

@@ -1,0 +1,135 @@
+/** The replicated progress of the latest rollout of each application and single service. */
+
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
+import type { SiteView } from '../../sites/core/schema.ts';
+import type { RolloutPolicy } from './policy.ts';
+import type { WaveWithSites } from './waves.ts';
+
+export interface RolloutTarget {
+  readonly kind: 'Application' | 'Service';
+  readonly name: string;
+}
+
+export interface RolloutMember {
+  readonly key: string;
+  readonly generation: number;
+  /** The generation that the rollout replaces, or 0. Equals `generation` if nothing changes. */
+  readonly previous: number;
+}
+
+export interface SitePin {
+  readonly site: string;
+  readonly version: number;
+  readonly members: readonly Omit<RolloutMember, 'previous'>[];
+  /** The pin rolls the site back, so it waits for no maintenance window. */
+  readonly isUrgent?: true | undefined;
+}
+
+/** The part of a rollout that the leader decides. Sites are identified by their paths. */
+export interface RolloutProgress {
+  /** The waves that have been released, oldest first (waves/released-is-fixed). */
+  readonly released: readonly WaveWithSites[];
+  /** How many of the released waves have finished. */
+  readonly passed: number;
+  /** How long the current wave had soaked at `atMs`. */
+  readonly soak?: { readonly elapsedMs: number; readonly atMs: number } | undefined;
+  /** Why the rollout waits, if `tendril rollout promote` would end the wait. */
+  readonly awaited?: string | undefined;
+  readonly halt?: { readonly reason: string; readonly sites: readonly string[] } | undefined;
+  /** During a pause or a halt: the sites that are not held, because they have switched already. */
+  readonly switched?: readonly string[] | undefined;
+  readonly isComplete?: true | undefined;
+}
+
+/** A change creates a new object. */
+export interface RolloutRecord extends RolloutTarget {
+  /** Counts the changes, so that a decision about an earlier state is skipped. */
+  readonly revision: number;
+  readonly cause: 'creation' | 'update' | 'values' | 'rollback';
+  readonly startedAtMs: number;
+  readonly members: readonly RolloutMember[];
+  readonly policy?: RolloutPolicy | undefined;
+  readonly progress: RolloutProgress;
+  readonly pins: readonly SitePin[];
+  /** The failed sites despite which an operator has resumed the rollout. */
+  readonly accepted: readonly string[];
+  /** An operator has approved the next wave. */
+  readonly isApproved?: true | undefined;
+  readonly isPaused?: true | undefined;
+  readonly isUrgent?: true | undefined;
+}
+
+export class RolloutTable implements StatePart {
+  readonly bySubject = new Map<string, RolloutRecord>();
+
+  toJSON(): unknown {
+    return [...this.bySubject.values()];
+  }
+
+  restore(stored: unknown = []): void {
+    this.bySubject.clear();
+    for (const one of stored as RolloutRecord[]) this.bySubject.set(subjectOfRollout(one), one);
+  }
+}
+
+/** The subjects of the rollouts that one log entry has changed. */
+export class ChangedRollouts extends Set<string> {}
+
+/** For example, `application/shop`. */
+export function subjectOfRollout({ kind, name }: RolloutTarget): string {
+  return `${kind.toLowerCase()}/${name}`;
+}
+
+export function targetOfService({ application, key }: ServiceRecord): RolloutTarget {
+  return { kind: application === undefined ? 'Service' : 'Application', name: application ?? key };
+}
+
+/** Undefined for a service of the parent, which sends orders instead. */
+export function rolloutOf(state: OrchestratorState, service: ServiceRecord) {
+  return state.part(RolloutTable).bySubject.get(subjectOfRollout(targetOfService(service)));
+}
+
+/** Without a kind, an application comes first. A member stands for its application. */
+export function findRollout(
+  state: OrchestratorState,
+  { kind, name }: { readonly name: string; readonly kind?: RolloutTarget['kind'] | undefined },
+): RolloutRecord | undefined {
+  const application = state.part(RolloutTable).bySubject.get(`application/${name}`);
+  if (kind === 'Application' || (application && !kind)) return application;
+  const service = state.services.get(name);
+  return service && rolloutOf(state, service);
+}
+
+export function servicesOfRollout(state: OrchestratorState, { kind, name }: RolloutTarget) {
+  if (kind === 'Application') return state.servicesOfApplication(name);
+  const service = state.services.get(name);
+  return service && !service.deleting && service.application === undefined ? [service] : [];
+}
+
+export function storeRollout(state: OrchestratorState, rollout: RolloutRecord, changes: Changes) {
+  const subject = subjectOfRollout(rollout);
+  state.part(RolloutTable).bySubject.set(subject, { ...rollout, revision: rollout.revision + 1 });
+  changes.part(ChangedRollouts).add(subject);
+  for (const { key } of servicesOfRollout(state, rollout)) changes.changedServices.add(key);
+}
+
+/** The policy that the rollout follows. A first deployment and a rollback have no waves. */
+export function wavePolicyOf({ cause, policy }: RolloutRecord): RolloutPolicy | undefined {
+  return cause === 'update' || cause === 'values' ? policy : undefined;
+}
+
+/** The generations whose specs a held or a pinned site may still need. */
+export function retainedGenerations(state: OrchestratorState, service: ServiceRecord): number[] {
+  const { members = [], pins = [] } = rolloutOf(state, service) ?? {};
+  const isOwn = ({ key }: { readonly key: string }) => key === service.key;
+  const pinned = pins.flatMap((pin) => pin.members.find(isOwn)?.generation ?? []);
+  return [...pinned, ...members.filter(isOwn).map(({ previous }) => previous)];
+}
+
+export function pinsAtSite(state: OrchestratorState, path: string): NonNullable<SiteView['pins']> {
+  return [...state.part(RolloutTable).bySubject.values()].flatMap(({ kind, name, pins }) =>
+    pins.filter(({ site }) => site === path).map(({ version }) => ({ kind, name, version })),
+  );
+}

@@ -1,0 +1,188 @@
+/** What operators can do to a rollout. */
+
+import { scopeOfName } from '../../../core/access/scopes.ts';
+import { isEqual } from '../../../core/base/equal.ts';
+import { listNames } from '../../../core/base/list-names.ts';
+import { ok } from '../../../core/base/result.ts';
+import type { ClientRequest } from '../../../core/model/requests.ts';
+import type {
+  RequestDefinition,
+  RequestDefinitions,
+  RequiredPermission,
+} from '../../../core/orchestrator/requests/definition.ts';
+import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
+import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { applyVersionDecision } from '../../applications/core/verdicts.ts';
+import { hasCanary, promoteCanary } from '../../rollouts/core/release-requests.ts';
+import { isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
+import { clusterOfInstance } from './orders.ts';
+import type { PinRequest } from './pins.ts';
+import { createPin, findPinRollbacks, refusePinnedSpecs } from './pins.ts';
+import type { RolloutRecord, RolloutTarget } from './records.ts';
+import {
+  RolloutTable,
+  servicesOfRollout,
+  storeRollout,
+  subjectOfRollout,
+  wavePolicyOf,
+} from './records.ts';
+
+export const ROLLOUT_ACTIONS = ['pause', 'resume', 'promote', 'abort', 'expedite'] as const;
+export type RolloutAction = (typeof ROLLOUT_ACTIONS)[number];
+
+export type RolloutRequest =
+  | (RolloutTarget & { readonly type: 'steerRollout'; readonly action: RolloutAction })
+  | PinRequest
+  | (RolloutTarget & { readonly type: 'unpinSite'; readonly site: string });
+
+interface Steering {
+  readonly state: OrchestratorState;
+  readonly rollout: RolloutRecord;
+  readonly changes: Changes;
+  readonly atMs: number;
+}
+
+const common = {
+  since: 1,
+  needs: ({ name }: RolloutTarget): RequiredPermission[] => [['services.write', scopeOfName(name)]],
+  quota: null,
+  createsIn: null,
+};
+
+export const ROLLOUT_REQUESTS = {
+  steerRollout: {
+    ...common,
+    audit: (request) => ({ action: request.action, subject: subjectOfRollout(request) }),
+    apply: withRollout((steering, { action }) => ACTIONS[action](steering)),
+  },
+  pinSite: {
+    ...common,
+    audit: ({ site, version, ...target }) => ({
+      action: 'pin',
+      subject: subjectOfRollout(target),
+      details: { site, version },
+    }),
+    quota: refusePinnedSpecs,
+    apply: withRollout((steering, request) => {
+      const { rollout, state } = steering;
+      const pin = createPin(state, rollout, request);
+      if (!pin.ok) return pin;
+      const { site, version } = request;
+      const isKnown = rollout.pins.some((one) => one.site === site && one.version === version);
+      const others = rollout.pins.filter((one) => one.site !== site);
+      const pins = isKnown ? rollout.pins : [...others, pin.value];
+      return amend(steering, { pins }, `${site} is pinned to version ${version}`);
+    }),
+  },
+  unpinSite: {
+    ...common,
+    audit: ({ site, ...target }) => ({
+      action: 'unpin',
+      subject: subjectOfRollout(target),
+      details: { site },
+    }),
+    apply: withRollout((steering, { site }) => {
+      const pins = steering.rollout.pins.filter((one) => one.site !== site);
+      return amend(steering, { pins }, `${site} is no longer pinned`);
+    }),
+  },
+} satisfies RequestDefinitions<RolloutRequest>;
+
+/** The requests for single services whose host access the sender needs (ADR 0044). */
+export function findStartingRequests(
+  state: OrchestratorState,
+  request: RolloutRequest,
+): readonly ClientRequest[] {
+  if (request.type === 'pinSite') return findPinRollbacks(state, request);
+  const action = request.type === 'steerRollout' && request.action;
+  const services = action === 'pause' ? [] : servicesOfRollout(state, request);
+  if (action !== 'abort') return services.map(({ key }) => ({ type: 'startService', name: key }));
+  return services
+    .filter(isOnTrial)
+    .map((one) => ({ type: 'rollbackService', name: one.key, to: lastWorking(one)?.generation }));
+}
+
+function withRollout<Request extends RolloutTarget>(
+  handle: (steering: Steering, request: Request) => RequestResult,
+): RequestDefinition<Request>['apply'] {
+  return (state, request, changes, atMs) => {
+    const rollout = state.part(RolloutTable).bySubject.get(subjectOfRollout(request));
+    if (!rollout) return refuseRequest('not_found', `rollout of ${request.name}`);
+    return handle({ state, rollout, changes, atMs }, request);
+  };
+}
+
+function amend(steering: Steering, fields: Partial<RolloutRecord>, event: string): RequestResult {
+  const { changes, rollout, state } = steering;
+  const amended = { ...rollout, ...fields };
+  if (isEqual(amended, rollout)) return ok({ effect: 'unchanged', name: rollout.name });
+  storeRollout(state, amended, changes);
+  changes.event(subjectOfRollout(rollout), event);
+  return ok({ effect: 'changed', name: rollout.name });
+}
+
+function refuse({ rollout }: Steering, problem: string): RequestResult {
+  return refuseRequest('conflict', `the rollout of ${rollout.name} ${problem}`);
+}
+
+const ACTIONS: Readonly<Record<RolloutAction, (steering: Steering) => RequestResult>> = {
+  pause,
+  resume,
+  promote,
+  abort,
+  expedite: (steering) =>
+    amend(steering, { isUrgent: true }, 'the rollout ignores maintenance windows'),
+};
+
+function pause(steering: Steering): RequestResult {
+  const { cause } = steering.rollout;
+  if (cause === 'creation') return refuse(steering, 'is its first, so sites have nothing to keep');
+  if (cause === 'rollback') return refuse(steering, 'is a rollback, which cannot be paused');
+  return amend(steering, { isPaused: true }, 'the rollout is paused');
+}
+
+function resume(steering: Steering): RequestResult {
+  const { rollout, state } = steering;
+  const halting = (wavePolicyOf(rollout) ? [] : rollout.members)
+    .flatMap(({ key }) => state.instancesOf(key))
+    .filter(({ haltReason }) => haltReason !== undefined)
+    .map((one) => clusterOfInstance(state, one) || state.name);
+  const failed = [...new Set([...(rollout.progress.halt?.sites ?? []), ...halting])];
+  const accepted = [...new Set([...rollout.accepted, ...failed])];
+  const progress = { ...rollout.progress, halt: undefined, switched: undefined };
+  const despite = failed.length > 0 ? ` despite the failure at ${listNames(failed)}` : '';
+  const fields = { isPaused: undefined, accepted, progress };
+  return amend(steering, fields, `the rollout is resumed${despite}`);
+}
+
+function promote(steering: Steering): RequestResult {
+  const { changes, rollout, state } = steering;
+  const { awaited, halt, passed, released, soak } = rollout.progress;
+  if (halt || rollout.isPaused)
+    return refuse(steering, `is ${halt ? 'halted' : 'paused'}; use tendril rollout resume`);
+  const canaries = servicesOfRollout(state, rollout).filter((one) => hasCanary(state, one));
+  if (canaries.length > 0) {
+    const isChanged = canaries.map((one) => promoteCanary(one, changes)).includes(true);
+    return ok({ effect: isChanged ? 'changed' : 'unchanged', name: rollout.name });
+  }
+  // A repeated command must not skip a wave whose sites are still updating.
+  if (!awaited && !soak) return refuse(steering, 'has no canary or wave that waits for promotion');
+  const progress = { ...rollout.progress, awaited: undefined, soak: undefined };
+  const current = released[passed];
+  if (!current) return amend(steering, { isApproved: true, progress }, 'the next wave is approved');
+  const fields = { progress: { ...progress, passed: passed + 1 } };
+  return amend(steering, fields, `wave ${current.wave.name} is ended early`);
+}
+
+function abort(steering: Steering): RequestResult {
+  const { atMs, changes, rollout, state } = steering;
+  const service = servicesOfRollout(state, rollout).find(isOnTrial);
+  if (!service || rollout.cause === 'rollback')
+    return refuse(steering, 'has no unfinished update of a working version; use tendril rollback');
+  const { generation, key } = service;
+  const reason = `aborted by ${changes.actor ?? 'an operator'}`;
+  const failure = { do: 'failVersion', service: key, generation, reason } as const;
+  applyVersionDecision(state, failure, atMs, changes);
+  return ok({ effect: 'changed', name: rollout.name });
+}

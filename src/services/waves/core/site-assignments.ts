@@ -1,0 +1,193 @@
+/**
+ * Makes the assignments of sites follow the orders of their rollout.
+ *
+ * Invariants:
+ *  - waves/held-with-the-entry: The log entry that pauses, halts or supersedes a version also holds
+ *    it in the desired state of each site, for all members, whether or not the site is online.
+ *  - waves/working-version-first: A site that has nothing to run, and to which the version has not
+ *    been released, gets the version that the rollout replaces.
+ */
+
+import { must } from '../../../core/base/assert.ts';
+import { isEqual } from '../../../core/base/equal.ts';
+import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import { sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import {
+  currentSpecOf,
+  isOutdatedInstance,
+  siblingInstancesOn,
+} from '../../applications/core/members.ts';
+import { applyDecision } from '../../reconcile/core/apply-decision.ts';
+import { reviseAssignment } from '../../reconcile/core/services.ts';
+import { changeAtChild, problemAtChild } from '../../values/core/child-specs.ts';
+import { withCurrentValues } from '../../values/core/rollouts.ts';
+import type { RolloutOrders } from './messages.ts';
+import {
+  clusterOfInstance,
+  findReleasedSites,
+  ordersForChild,
+  ordersOf,
+  pinOfChild,
+  previousGenerationOf,
+} from './orders.ts';
+import { ChangedRollouts, RolloutTable, rolloutOf, storeRollout } from './records.ts';
+
+export function updateAssignments(state: OrchestratorState, atMs: number, changes: Changes): void {
+  const instances = new Set<InstanceRecord | undefined>();
+  for (const id of changes.changedInstances) instances.add(state.instances.get(id));
+  for (const id of changes.changedAssignments)
+    for (const one of state.instancesOfAssignment(id)) instances.add(one);
+  for (const subject of changes.part(ChangedRollouts))
+    for (const { key } of state.part(RolloutTable).bySubject.get(subject)?.members ?? [])
+      for (const one of state.instancesOf(key)) instances.add(one);
+  for (const instance of instances) {
+    const service = instance && state.services.get(instance.service);
+    if (!instance || !service || service.deleting || instance.leaving !== null) continue;
+    const cluster = clusterOfInstance(state, instance);
+    if (cluster !== '') updateAssignment({ state, service, instance, cluster, atMs, changes });
+    else {
+      instance.orders = undefined;
+      instance.stays = pinOfChild(state, service, OWN_NODES) && 'pinned';
+    }
+  }
+}
+
+interface AssignmentUpdate {
+  readonly state: OrchestratorState;
+  readonly service: ServiceRecord;
+  readonly instance: InstanceRecord;
+  readonly cluster: string;
+  readonly atMs: number;
+  readonly changes: Changes;
+}
+
+function updateAssignment(update: AssignmentUpdate): void {
+  const { changes, instance, state } = update;
+  const set = Object.entries(followOrders(update)).filter(([, value]) => value !== undefined);
+  const orders: RolloutOrders | undefined = set.length > 0 ? Object.fromEntries(set) : undefined;
+  if (orders?.released?.length !== 0 && instance.child !== null)
+    instance.releasedGeneration = instance.generation;
+  if (isEqual(orders, instance.orders)) return;
+  instance.orders = orders;
+  reviseAssignment(state, instance, changes);
+}
+
+/** Moves the instance to the generation on which it has to stay, if any. Returns its orders. */
+function followOrders(update: AssignmentUpdate): RolloutOrders {
+  const { cluster, instance, service, state } = update;
+  const given = ordersForChild(ordersOf(state, service), cluster);
+  const pins = given.pins?.map((one) => ({ ...one, version: toGeneration(service, one.version) }));
+  const pin = pins?.find(({ site }) => site === '');
+  if (pin) {
+    instance.stays = 'pinned';
+    return moveTo(update, pin.version) ? { isUrgent: pin.isUrgent } : { released: [] };
+  }
+  const previous = previousGenerationOf(state, service);
+  const isBehind = instance.stays === 'behind' && given.released?.length === 0;
+  if (isBehind && moveTo(update, previous)) return { pins };
+  instance.stays = undefined;
+  // Only an update in place can wait. Any other instance of a counted service is needed now.
+  if (!isForEachPlace(currentSpecOf(service)) && instance.updatedSince === undefined) return {};
+  if (isSuperseded(update, previous)) return { ...instance.orders, released: [], pins };
+  if (sentGenerationOf(instance) > previous)
+    return service.rejected ? { isUrgent: true, pins } : { ...given, pins };
+  // Sites that the version does not concern are sent nothing (values/affected-sites-only).
+  const isUrgent = previous === service.generation ? undefined : instance.orders?.isUrgent;
+  const released = isOutdatedInstance(state, instance) ? instance.orders?.released : undefined;
+  return { waves: instance.orders?.waves && 'complete', released, isUrgent, pins };
+}
+
+/** Whether the site has a version that it must no longer activate. */
+function isSuperseded({ cluster, instance, service, state }: AssignmentUpdate, previous: number) {
+  if (!isOutdatedInstance(state, instance)) return false;
+  const [own, current] = [state.specOf(instance), currentSpecOf(service)];
+  const isUnproven = previous > 0 && sentGenerationOf(instance) > previous;
+  const isUndone =
+    service.owner === 'user'
+      ? rolloutOf(state, service)?.cause === 'rollback' && previous !== service.generation
+      : service.rejected !== undefined || service.parentOrders?.isUrgent === true;
+  return (isUnproven || isUndone) && changeAtChild(own, current, cluster) === 'instances';
+}
+
+/** Converts the version of a pin. Returns 0 if this region does not have that version. */
+function toGeneration(service: ServiceRecord, version: number | null): number | null {
+  if (version === null || service.owner === 'user') return version;
+  return service.versions?.findLast((one) => one.parentVersion === version)?.generation ?? 0;
+}
+
+/** Returns false if the generation is not available for the site. Null removes the instance. */
+function moveTo(update: AssignmentUpdate, generation: number | null): boolean {
+  const { atMs, changes, cluster, instance, service, state } = update;
+  if (generation === instance.generation) return true;
+  const author = { atMs, term: 0, leader: state.name, votes: [] };
+  const { id } = instance;
+  if (generation === null) {
+    applyDecision(state, { do: 'stop', instance: id, leaving: 'scaling' }, author, changes);
+    return true;
+  }
+  const spec = withCurrentValues(state, service, generation, cluster);
+  if (!spec || problemAtChild(spec, cluster) !== null) return false;
+  service.specs.set(generation, spec);
+  applyDecision(state, { do: 'adopt', instance: id, generation }, author, changes);
+  return true;
+}
+
+/** Returns the held members at the instance's site to the version that the rollout replaces. */
+export function keepBehind(state: OrchestratorState, id: string, changes: Changes): void {
+  const instance = state.instances.get(id);
+  for (const one of instance ? withSiblingInstances(state, instance) : []) {
+    one.stays ??= 'behind';
+    changes.changedInstances.add(one.id);
+    changes.changedServices.add(one.service);
+  }
+}
+
+function withSiblingInstances(state: OrchestratorState, instance: InstanceRecord) {
+  const service = must(state.services.get(instance.service), 'a service');
+  return [instance, ...siblingInstancesOn(state, service, instance.child ?? '')];
+}
+
+/**
+ * Delivers a change of values to the sites that may not have the current program: to pinned sites,
+ * and to a held site if it is the only one affected. A wider change has to pass the waves.
+ */
+export function passValuesOn(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  before: ServiceSpec,
+  changes: Changes,
+): void {
+  const rollout = rolloutOf(state, service);
+  if (!rollout || (rollout.pins.length === 0 && !findReleasedSites(rollout))) return;
+  const affected = state.instancesOf(service.key).filter((one) => {
+    const cluster = clusterOfInstance(state, one);
+    return cluster !== '' && changeAtChild(before, currentSpecOf(service), cluster) !== 'none';
+  });
+  const isUnreleased = ({ releasedGeneration = 0, service: key }: InstanceRecord) =>
+    rollout.members.some((one) => one.key === key && releasedGeneration <= one.previous);
+  const mayStayBehind = (one: InstanceRecord) =>
+    rollout.cause === 'update' &&
+    affected.length === 1 &&
+    withSiblingInstances(state, one).every(isUnreleased);
+  const updated = new Set<string>();
+  for (const instance of affected.filter((one) => one.stays === 'pinned' || mayStayBehind(one))) {
+    const cluster = clusterOfInstance(state, instance);
+    const generation = instance.stays ? instance.generation : previousGenerationOf(state, service);
+    const spec = withCurrentValues(state, service, generation, cluster);
+    if (!spec || problemAtChild(spec, cluster) !== null) continue;
+    if (changeAtChild(service.specs.get(generation) ?? spec, spec, cluster) === 'none') continue;
+    service.specs.set(generation, spec);
+    keepBehind(state, instance.id, changes);
+    reviseAssignment(state, instance, changes);
+    updated.add(cluster);
+  }
+  // Unlike the rollback to the pinned version, new values wait for the maintenance window.
+  const pins = rollout.pins.map((one) =>
+    updated.has(one.site) ? { ...one, isUrgent: undefined } : one,
+  );
+  if (updated.size > 0) storeRollout(state, { ...rollout, pins }, changes);
+}

@@ -1,0 +1,219 @@
+/**
+ * How far each site has got with a rollout. A child reports on its own assignments. For the sites
+ * below a region there are their overviews, and the outcomes that only the region can know.
+ */
+
+import { limits } from '../../../core/base/limits/limits.ts';
+import type { InstanceReport } from '../../../core/model/messages/messages.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { stateOf } from '../../../core/orchestrator/views/views.ts';
+import { currentSpecOf, isRemoved, siblingsOf } from '../../applications/core/members.ts';
+import type { UpdateHold } from '../../maintenance/core/schema.ts';
+import { explainSkipped } from '../../reconcile/core/service-phase.ts';
+import { canProgress } from '../../rollouts/core/availability.ts';
+import { reportedRollback } from '../../rollouts/core/failures.ts';
+import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
+import { ownRollbackOf } from '../../rollouts/core/site-versions.ts';
+import { stopOf } from '../../rollouts/core/stops.ts';
+import type { OverviewService, SiteStatus } from '../../sites/core/overview.ts';
+import { shortReason } from '../../sites/core/own-overview.ts';
+import { SiteIndex } from '../../sites/core/site-index.ts';
+import { isSitePath, joinSitePath, regionOfSite } from '../../sites/core/site-path.ts';
+import { changeAtChild, pathOfChild } from '../../values/core/child-specs.ts';
+import type { SiteOutcome } from './messages.ts';
+import { activationIn, clusterOfInstance, ordersOf, previousGenerationOf } from './orders.ts';
+import type { RolloutRecord } from './records.ts';
+import { servicesOfRollout, wavePolicyOf } from './records.ts';
+import type { RolloutSiteView } from './view-schema.ts';
+
+export type SiteProgress = Pick<RolloutSiteView, 'state' | 'reason' | 'untilMs'>;
+
+export interface RolloutSite extends SiteProgress {
+  /** False if the rollout changes nothing at the site, which then proves nothing. */
+  readonly isAffected: boolean;
+}
+
+/** A site has the first of these states that one of its services has. */
+const STATE_ORDER: readonly SiteProgress['state'][] = [
+  'pinned',
+  'failed',
+  'offline',
+  'skipped',
+  'queued',
+  'staging',
+  'staged',
+  'updating',
+  'active',
+];
+
+const ACTIVE: SiteProgress = { state: 'active', reason: '' };
+const OFFLINE: SiteProgress = { state: 'offline', reason: 'the site is offline' };
+
+function worstOf<One extends SiteProgress>(one: One | undefined, other: One): One {
+  return one && STATE_ORDER.indexOf(one.state) <= STATE_ORDER.indexOf(other.state) ? one : other;
+}
+
+/** The sites that run any member, by path. The own nodes have the orchestrator's name. */
+export function assessSites(rollout: RolloutRecord, context: ViewContext) {
+  const { state } = context;
+  const sites = new Map<string, RolloutSite>();
+  const unaffected = new Set<string>();
+  const services = servicesOfRollout(state, rollout);
+  for (const service of services) {
+    const isAffected = testAffected(state, rollout, service);
+    for (const [path, progress] of assessService(service, context)) {
+      const name = path || state.name;
+      if (!isAffected(path)) unaffected.add(name);
+      else sites.set(name, worstOf(sites.get(name), { ...progress, isAffected: true }));
+    }
+  }
+  // An added member has no instance yet at a site that is offline, or that the round has not reached.
+  const isAdded = (one: ServiceRecord) =>
+    !isRemoved(one) && isAbsent(one.specs.get(previousGenerationOf(state, one)));
+  const rest: RolloutSite =
+    !rollout.progress.isComplete && wavePolicyOf(rollout) && services.some(isAdded)
+      ? { state: 'skipped', reason: 'has none of the added services', isAffected: true }
+      : { ...ACTIVE, isAffected: false };
+  for (const name of unaffected) if (!sites.has(name)) sites.set(name, rest);
+  const pins = new Map(rollout.pins.map(({ site, version }) => [site, version]));
+  for (const name of new Set([...sites.keys(), ...pins.keys()])) {
+    let path = name;
+    while (path !== '' && !pins.has(path)) path = regionOfSite(path);
+    const reason = `pinned to version ${pins.get(path)}`;
+    if (path !== '') sites.set(name, { state: 'pinned', reason, isAffected: false });
+  }
+  return sites;
+}
+
+function testAffected(state: OrchestratorState, { cause }: RolloutRecord, service: ServiceRecord) {
+  const previous = previousGenerationOf(state, service);
+  const before = service.specs.get(previous);
+  const isIdle = stopOf(service) && siblingsOf(state, service).some((one) => !stopOf(one));
+  return (path: string) => {
+    if (isIdle || previous === service.generation) return !isIdle && cause === 'creation';
+    if (cause !== 'values' || !before) return true;
+    return changeAtChild(before, currentSpecOf(service), path) === 'instances';
+  };
+}
+
+function* assessService(
+  service: ServiceRecord,
+  context: ViewContext,
+): Iterable<readonly [path: string, progress: SiteProgress]> {
+  const { observations, state } = context;
+  for (const instance of state.instancesOf(service.key)) {
+    if (instance.leaving !== null || (instance.lost && state.successorOf(instance.id))) continue;
+    const cluster = clusterOfInstance(state, instance);
+    const statuses = context.local(SiteIndex).statusesOf(cluster);
+    const regions = new Set([...statuses.keys()].filter(Boolean).map(regionOfSite));
+    if (regions.size === 0 || !isForEachPlace(currentSpecOf(service))) {
+      yield [cluster, assessInstance(service, instance, context)];
+      continue;
+    }
+    const isSent = instance.generation === service.generation;
+    const { outcomes = [] } = (isSent && observations.reportOf(instance)) || {};
+    const reported = new Map(outcomes.map(({ site, ...progress }) => [site, progress]));
+    for (const [below, status] of statuses) {
+      const path = joinSitePath(cluster, below);
+      const entry = findOverviewEntry(status, path, service);
+      const isListed = !regions.has(below) && (entry || hasSiblingAt(state, status, path, service));
+      const own = reported.get(below) ?? (isListed && assessOverview(service, path, entry));
+      if (own) yield [path, status.contact === 'online' ? own : worstOf(own, OFFLINE)];
+    }
+  }
+}
+
+/** A site no longer lists a removed member once it has stopped it. */
+function hasSiblingAt(
+  state: OrchestratorState,
+  status: SiteStatus,
+  path: string,
+  service: ServiceRecord,
+): boolean {
+  const siblings = isRemoved(service) ? siblingsOf(state, service) : [];
+  return siblings.some((one) => findOverviewEntry(status, path, one));
+}
+
+export function findOverviewEntry(status: SiteStatus | null, path: string, service: ServiceRecord) {
+  const depth = path.split('/').length;
+  return status?.overview.services.find((one) => one.name === service.key && one.level === depth);
+}
+
+function assessOverview(
+  service: ServiceRecord,
+  path: string,
+  entry: OverviewService | undefined,
+): SiteProgress {
+  if (!entry) return ACTIVE;
+  const { hold, reason, state, version } = entry;
+  if (hold) return progressOfHold(hold);
+  const running = (version ?? 0) >= (service.restartedAt ?? 0) && service.specs.get(version ?? 0);
+  const isCurrent = running && changeAtChild(running, currentSpecOf(service), path) !== 'instances';
+  if (isCurrent && (state === 'RUNNING' || state === 'COMPLETED')) return ACTIVE;
+  return { state: state === 'RUNNING' ? 'queued' : 'updating', reason };
+}
+
+function progressOfHold({ cause, isStaged, reason, untilMs }: UpdateHold): SiteProgress {
+  if (cause === 'clock') return { state: 'skipped', reason };
+  return { state: isStaged ? 'staged' : 'staging', reason, untilMs };
+}
+
+function assessInstance(
+  service: ServiceRecord,
+  instance: InstanceRecord,
+  context: ViewContext,
+): SiteProgress {
+  const { observations, state } = context;
+  const cluster = clusterOfInstance(state, instance);
+  const isCurrent = instance.generation === service.generation;
+  const rollback = reportedRollback(context, instance);
+  const failure = rollback ? `rolled back: ${rollback.reason}` : instance.haltReason;
+  if (isCurrent && failure !== undefined) return { state: 'failed', reason: failure };
+  if (cluster !== '' && !observations.hasSession(cluster)) return OFFLINE;
+  const hold = isCurrent && observations.reportOf(instance)?.hold;
+  if (hold) return progressOfHold(hold);
+  const isHeld = cluster === '' && activationIn(ordersOf(state, service)) === 'held';
+  if (instance.stays || (isHeld && !isCurrent))
+    return { state: 'queued', reason: 'the version has not been released to this site' };
+  const isProven = observations.isProven(instance, currentSpecOf(service).update.provenAfter);
+  if (isCurrent && isProven && !isUpdatingCopies(instance, observations)) return ACTIVE;
+  if (!canProgress(context, instance, isCurrent) || (cluster !== '' && instance.child === null))
+    return { state: 'skipped', reason: explainSkipped(instance, context) };
+  if (!isCurrent && !state.successorOf(instance.id)) return { state: 'queued', reason: '' };
+  return { state: 'updating', reason: stateOf(instance, context).reason };
+}
+
+/** What a region reports beyond the overviews: its own nodes, and its failed and skipped sites. */
+export function reportOutcomes(
+  service: ServiceRecord,
+  copies: readonly InstanceRecord[],
+  context: ViewContext,
+): Pick<InstanceReport, 'outcomes'> {
+  const { observations, state } = context;
+  const kept = copies.filter(({ leaving }) => leaving === null);
+  const hasSites = () => [...state.children.keys()].some((one) => pathOfChild(state, one) !== '');
+  if (!isForEachPlace(currentSpecOf(service)) || !hasSites()) return {};
+  const rollback = ownRollbackOf(service);
+  const outcomes = new Map<string, SiteOutcome>();
+  const add = (site: string, { reason, state }: SiteProgress) => {
+    if (site !== '' && !isSitePath(site)) return;
+    outcomes.set(site, worstOf(outcomes.get(site), { site, state, reason: shortReason(reason) }));
+  };
+  for (const instance of kept) {
+    const cluster = clusterOfInstance(state, instance);
+    const below = cluster === '' ? undefined : observations.reportOf(instance)?.outcomes;
+    const own = assessInstance(service, instance, context);
+    if (rollback) add(cluster, { state: 'failed', reason: `rolled back: ${rollback.reason}` });
+    else if (below && instance.generation === service.generation)
+      for (const one of below) add(joinSitePath(cluster, one.site), one);
+    else if (cluster === '' || own.state === 'failed' || own.state === 'skipped') add(cluster, own);
+  }
+  // The nearest sites come first, so that a child cannot displace its neighbours.
+  const depthOf = ({ site }: SiteOutcome) => (site === '' ? 0 : site.split('/').length);
+  const sorted = [...outcomes.values()].sort((a, b) => depthOf(a) - depthOf(b));
+  return { outcomes: sorted.slice(0, limits.siteOutcomes) };
+}
