@@ -8,6 +8,7 @@ import { EnrolmentTable, enrolmentQueries } from '../services/enrolment/core/sta
 import { InheritedLinks } from '../services/links/core/declared-links.ts';
 import { MaintenanceState } from '../services/maintenance/core/schedules.ts';
 import { VolumeMoveTable } from '../services/volume-moves/core/records.ts';
+import { RolloutTable } from '../services/waves/core/records.ts';
 import { AlertTable } from './alerts/core/alerts.ts';
 import { alertQueries } from './alerts/core/queries.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
@@ -37,6 +38,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   maintenance: MaintenanceState,
   objects: ObjectTable,
   recovery: RecoveryState,
+  rollouts: RolloutTable,
   tasks: TaskQueue,
   volumeMoves: VolumeMoveTable,
 };

@@ -81,6 +81,11 @@ import {
 import { organiseForUsers } from '../../self-organising/core/self-organisation.ts';
 import { settleLocks } from '../../update-locks/core/handshake.ts';
 import { hasVolumes, isStateful, unusedVolumes } from '../../volumes/core/volumes.ts';
+import {
+  needsPreviousVersion,
+  supplyEmptySites,
+  supplyRemovedMember,
+} from '../../waves/core/held-sites.ts';
 import { groupsOf, selfOrganisingRules } from './assignments.ts';
 import { matchPlaces } from './places.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
@@ -93,7 +98,7 @@ export function reconcileService(service: ServiceRecord, context: ReconcileConte
   const all = new ServicePlan(service, context, { generation, replicas, instances }, decisions);
   forgetStopped(all);
   stopRemoved(all);
-  if (service.deleting) return decisions;
+  if (service.deleting || needsPreviousVersion(context.state, service)) return decisions;
   if (service.owner === 'user') reconcileGroup(all);
   else
     for (const group of groupsOf(service, context.state))
@@ -116,8 +121,10 @@ function reconcileGroup(plan: ServicePlan): void {
   recordHalts(plan);
   adoptSameProgram(plan);
   makeWayForRepairs(plan);
+  supplyEmptySites(plan);
   if (isAbsent(plan.servingSpec)) {
     stopRemovedMember(plan);
+    supplyRemovedMember(plan);
     updateOutdated(plan);
     advanceStaging(plan);
     return;
