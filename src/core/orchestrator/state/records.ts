@@ -143,8 +143,8 @@ export interface ServiceRecord {
         readonly isRollback?: true;
       }
     | undefined;
-  /** The parent has held a version before, so it may halt one that is still downloading. */
-  isInWaves?: true | undefined;
+  /** The parent has used waves or a pause, so it may hold a version that is still downloading. */
+  mayBeHeld?: true | undefined;
   /** Set while this site has rolled back from the generation that the parent has assigned. */
   rejected?:
     | {

@@ -49,8 +49,8 @@ export function isUrgent(service: ServiceRecord): boolean {
 /** Whether the current version may only be staged on the own nodes, until `beginSwitch`. */
 export function awaitsSwitch(state: OrchestratorState, service: ServiceRecord): boolean {
   if (!service.pendingSwitch || service.deleting) return false;
-  const isInWaves = pendingMembersOf(state, service).some((one) => one.isInWaves);
-  if (!isInWaves && !ownScheduleOf(state)) return false;
+  const mayBeHeld = pendingMembersOf(state, service).some((one) => one.mayBeHeld);
+  if (!mayBeHeld && !ownScheduleOf(state)) return false;
   // A region only passes the version on, and each of its sites chooses the moment.
   const kept = state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
   if (kept.length > 0 && ownInstancesOf(state, service).length === 0) return false;

@@ -187,7 +187,7 @@ function storeAssignment(
   assignment.removal = undefined;
   assignment.isStaging = isStaging;
   assignment.activation = sent.activation;
-  if (sent.activation === 'held') service.isInWaves = true;
+  if (sent.activation === 'held' || sent.orders?.waves) service.mayBeHeld = true;
   assignment.node = node;
   assignment.near = near;
   assignment.replaces = replaces ?? assignment.replaces;

@@ -13,14 +13,14 @@ export type MemberSpecs = Readonly<Record<string, object>>;
 
 const CIPHER = { seal: (text: string) => `sealed ${text.length}`, digest: (text: string) => text };
 
-export function applicationManifest(name: string, members: MemberSpecs, spread = false): Resource {
+export function applicationManifest(name: string, members: MemberSpecs, spread = false, rollout?: object): Resource {
   const resources = Object.entries(members).map(([key, own]) => {
     const [member, kind = 'Service'] = key.split('/').reverse();
     const isProgram = kind === 'Service' || kind === 'Task';
     const spec = isProgram ? { runtime: 'process', command: ['serve'], ...own } : own;
     return { apiVersion: API_VERSION, kind, metadata: { name: member }, spec };
   });
-  const spec = { spread, resources };
+  const spec = { spread, resources, rollout };
   return applicationSchema.parse({
     apiVersion: API_VERSION,
     kind: 'Application',
@@ -33,8 +33,9 @@ export function applicationRequest(
   name: string,
   members: MemberSpecs,
   spread = false,
+  rollout?: object,
 ): ClientRequest {
-  const resolved = resolveNames(applicationManifest(name, members, spread), 'default');
+  const resolved = resolveNames(applicationManifest(name, members, spread, rollout), 'default');
   assert(resolved.ok, JSON.stringify(resolved));
   const { metadata, spec } = resolved.value as Resource<ApplicationSpec>;
   const declaration = { ...metadata, spec };
