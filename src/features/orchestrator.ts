@@ -5,6 +5,8 @@ import { type LinkTypes, links } from '../services/links/core/feature.ts';
 import { type MaintenanceCommand, maintenance } from '../services/maintenance/core/feature.ts';
 import { sites } from '../services/sites/core/feature.ts';
 import type { StoreSites } from '../services/sites/core/site-store.ts';
+import type { AdvanceRollout } from '../services/waves/core/controller.ts';
+import { waves } from '../services/waves/core/controller.ts';
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
 import { artifacts } from './artifacts/core/feature.ts';
 import { backupStores } from './backups/core/copies/feature.ts';
@@ -16,6 +18,7 @@ import { type InheritExport, telemetry } from './telemetry/core/feature.ts';
 export const ORCHESTRATOR_FEATURES = [
   microClouds,
   sites,
+  waves,
   alerts,
   tasks,
   artifacts,
@@ -38,6 +41,7 @@ export type FeatureCommand =
   | FeatureTypes[keyof FeatureTypes]['command']
   | StoreSites
   | MaintenanceCommand
+  | AdvanceRollout
   | InheritRevocations
   | InheritExport;
 export type FeatureInput = FeatureTypes[keyof FeatureTypes]['input'];

@@ -4,6 +4,7 @@
  * (state/unique-versions), so a long list can be split at any version.
  */
 
+import { isHeldInstance } from '../../../services/maintenance/core/switches.ts';
 import { placementHintsOf } from '../../../services/reconcile/core/assignments.ts';
 import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
 import { stopOf } from '../../../services/rollouts/core/stops.ts';
@@ -15,6 +16,7 @@ import {
 import { closeLockOf } from '../../../services/update-locks/core/closings.ts';
 import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
+import { activationIn } from '../../../services/waves/core/orders.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { FeatureFields } from '../../model/messages/feature-fields.ts';
@@ -53,11 +55,12 @@ export function assignmentFor(
   return {
     id: instance.id,
     service: service.service,
-    spec,
+    spec: spec.rollout ? withoutPolicy(spec) : spec,
     ...(old && (isNear || (instance.isStaging && !instance.startsBeside))
       ? { replaces: old.id }
       : {}),
     ...((instance.isStaging || instance.displaces) && { isStaging: true as const }),
+    ...(!isCluster && isHeldInstance(state, instance) && { activation: 'held' as const }),
     ...(instance.displaces && { displaces: [...instance.displaces] }),
     ...(!isCluster && isRollback(service, instance) && { isRollback: true as const }),
     ...(knownVolumes && { knownVolumes }),
@@ -66,6 +69,11 @@ export function assignmentFor(
     ...(instance.migration && { migration: instance.migration }),
     ...(isCluster && fieldsForCluster(state, service, instance)),
   };
+}
+
+/** A site has no use for the waves, whose selectors describe other sites. */
+function withoutPolicy({ rollout: _, ...spec }: ServiceSpec): ServiceSpec {
+  return spec;
 }
 
 function isRollback(service: ServiceRecord, { generation }: InstanceRecord): boolean {
@@ -79,7 +87,8 @@ function fieldsForCluster(
   service: ServiceRecord,
   instance: InstanceRecord,
 ): Partial<SentAssignment> {
-  const { share = 1 } = instance;
+  const { orders, share = 1 } = instance;
+  const activation = activationIn(orders);
   const version = sentGenerationOf(instance);
   const { manualGeneration, restartedAt: restart = Number.POSITIVE_INFINITY } = service;
   const { application, sameReleaseSince = version } = service;
@@ -87,6 +96,8 @@ function fieldsForCluster(
   const { selfOrganising } = state.specOf(instance);
   return {
     version,
+    ...(activation && { activation }),
+    ...(orders && { orders }),
     // Pass a restart on only once the rollout has reached this instance.
     ...(version >= restart && { restart }),
     ...(manualGeneration && manualGeneration <= version && { manualVersion: manualGeneration }),

@@ -6,6 +6,7 @@
 import type { MemberMachines } from '../../../services/enrolment/core/member-machines.ts';
 import type { SiteStatus } from '../../../services/sites/core/overview.ts';
 import type { LockClosing } from '../../../services/update-locks/core/closings.ts';
+import type { RolloutOrders } from '../../../services/waves/core/messages.ts';
 import type { ClockHistory } from '../../base/clock-history.ts';
 import type { CountChange } from '../../model/autoscale.ts';
 import type { LabelChanges } from '../../model/labels.ts';
@@ -125,6 +126,8 @@ export interface ServiceRecord {
   stop?: ServiceStop | undefined;
   /** For a service of the parent: the stop in its latest assignment. */
   parentStop?: ServiceStop | undefined;
+  /** For a service of the parent: the orders in its latest assignment. */
+  parentOrders?: RolloutOrders | undefined;
   /** The id of `parentStop`, once an operator has started the service here despite it. */
   overriddenStop?: number | undefined;
   /** For a service of the parent: the restart number from its latest assignment. */
@@ -140,8 +143,8 @@ export interface ServiceRecord {
         readonly isRollback?: true;
       }
     | undefined;
-  /** The parent has held a version before, so it may halt one that is still downloading. */
-  isInWaves?: true | undefined;
+  /** The parent has used waves or a pause, so it may hold a version that is still downloading. */
+  mayBeHeld?: true | undefined;
   /** Set while this site has rolled back from the generation that the parent has assigned. */
   rejected?:
     | {
@@ -390,6 +393,12 @@ export interface InstanceRecord {
   skippedGenerations?: readonly number[] | undefined;
   /** Why the instance's version has failed here, while that halts the rollout (halts.ts). */
   haltReason?: string | undefined;
+  /** What the instance's cluster may do with the version (site-assignments.ts). */
+  orders?: RolloutOrders | undefined;
+  /** The last generation that the instance's cluster was allowed to activate. */
+  releasedGeneration?: number | undefined;
+  /** It keeps its generation: because of a pin, or until the current one is released to it. */
+  stays?: 'pinned' | 'behind' | undefined;
   leaving: StopReason | null;
   /**
    * Whether the instance counts as lost, because its child has been silent for too long. A

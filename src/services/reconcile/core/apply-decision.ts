@@ -52,6 +52,7 @@ import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { setLock } from '../../update-locks/core/closings.ts';
 import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
 import { claimVolumes, keepVolumes, leaveVolumes } from '../../volumes/core/volumes.ts';
+import { keepBehind } from '../../waves/core/site-assignments.ts';
 import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
 
 /**
@@ -79,6 +80,9 @@ export function applyDecision(
   switch (decision.do) {
     case 'create':
       createInstance(state, decision, decider, changes);
+      return;
+    case 'keepBehind':
+      keepBehind(state, decision.instance, changes);
       return;
     case 'setHalt':
       applyHalt(state, decision, changes);

@@ -187,7 +187,7 @@ function storeAssignment(
   assignment.removal = undefined;
   assignment.isStaging = isStaging;
   assignment.activation = sent.activation;
-  if (sent.activation === 'held') service.isInWaves = true;
+  if (sent.activation === 'held' || sent.orders?.waves) service.mayBeHeld = true;
   assignment.node = node;
   assignment.near = near;
   assignment.replaces = replaces ?? assignment.replaces;
@@ -197,6 +197,8 @@ function storeAssignment(
     assignment.lastCountChange = undefined;
   }
   service.allowedCopies = isForEachPlace(spec) ? allowedCopies : undefined;
+  if (version >= (service.parentVersion ?? 0) || isForEachPlace(spec))
+    service.parentOrders = sent.orders;
   passOrderOn(state, assignment, sent.migration, changes);
   followParentStop(state, service, sent.stop, changes);
   takeKnownVolumes(state, service, sent.knownVolumes, changes);

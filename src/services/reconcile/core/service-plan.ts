@@ -37,6 +37,7 @@ import { positionOfInstance } from '../../self-organising/core/destinations.ts';
 import { isUnaffected } from '../../values/core/rollouts.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
+import { isFailureAccepted } from '../../waves/core/held-sites.ts';
 import { groupsOf, type InstanceGroup, placementHintsOf, wantedCopies } from './assignments.ts';
 import { placeOfInstance } from './instance-place.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
@@ -192,6 +193,7 @@ export class ServicePlan {
   isUpdatable(instance: InstanceRecord): boolean {
     const isCurrent = this.hasCurrentVersion(instance);
     if (isCurrent && isUnaffected(this.context.state, instance)) return false;
+    if (isCurrent && isFailureAccepted(this.context.state, instance)) return false;
     return this.isHere(instance) && canProgress(this.context, instance, isCurrent);
   }
 
@@ -307,6 +309,7 @@ export class ServicePlan {
     const found = this.kept.find(
       (instance) =>
         this.lost.has(instance.id) &&
+        !this.isHeld(instance) &&
         !this.successors.has(instance.id) &&
         !this.replacedNow.has(instance.id) &&
         this.isReplaceable(instance),

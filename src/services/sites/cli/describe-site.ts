@@ -1,4 +1,5 @@
 /** Formats the output of `tendril describe site`. */
+import { windowFields } from '../../maintenance/cli/window-fields.ts';
 import { eventSection } from '../../../cli/describe.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
 import { type CellContext, gridOf, toColumn } from '../../../cli/output/columns.ts';
@@ -59,6 +60,11 @@ const SKIPPED_COLUMNS: readonly KindColumn<{ name: string; reason: string }>[] =
   { head: 'REASON', value: ({ reason }) => ({ reason }) },
 ];
 
+const PIN_COLUMNS: readonly KindColumn<NonNullable<SiteView['pins']>[number]>[] = [
+  { head: 'NAME', value: ({ kind, name }) => `${kind.toLowerCase()}/${name}` },
+  { head: 'VERSION', value: ({ version }) => String(version) },
+];
+
 export function formatSite(
   site: SiteView,
   events: readonly EventView[],
@@ -87,6 +93,7 @@ export function formatSite(
     declared('Values', VALUE_COLUMNS, inputs?.values),
     declared('Secrets', SECRET_COLUMNS, inputs?.secrets),
     formatExposure(site),
+    declared('Pins', PIN_COLUMNS, site.pins),
     declared('Skipped services', SKIPPED_COLUMNS, skippedServices),
     ...(site.state === 'never-connected' ? [] : reported),
     eventSection(events, new Set([`site/${name}`, `cluster/${name}`, `child/${name}`]), context),
@@ -116,6 +123,7 @@ function fieldsOf(site: SiteView, context: CellContext): Field[] {
     ['Declared', site.isDeclared ? '' : 'no; apply a Site to give it labels and values'],
     ['Labels', formatLabels(site.labels)],
     ['Time zone', spec.timeZone ?? ''],
+    ...windowFields(spec, context.nowMs),
     [
       'Serial number',
       spec.enrol
