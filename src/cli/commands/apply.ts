@@ -26,6 +26,7 @@ import { consequenceOf } from '../texts/consequence.ts';
 
 interface ApplyFlags extends UpdateWaitFlags, PreparationFlags {
   readonly output: 'text' | 'json' | 'name';
+  readonly commit?: string;
 }
 
 export function register(program: Command, shell: Shell): void {
@@ -37,6 +38,10 @@ export function register(program: Command, shell: Shell): void {
         'All files are checked before the first request is sent.',
     )
     .requiredOption('-f, --filename <file>', FILES, fileOption)
+    .option(
+      '--commit <revision>',
+      "record this Git commit, such as HEAD, in the application's history",
+    )
     .option('--dry-run', 'show what would change, and change nothing');
   addProjectOptions(command)
     .option('--no-build', 'Compose: pull named images, and keep the others as they are')
@@ -56,7 +61,13 @@ export function register(program: Command, shell: Shell): void {
     'sed s/TAG/1.4/ web.yaml | tendril apply -f -',
   ).action(async (flags: ApplyFlags & { readonly filename: string[] }, called: Command) => {
     const { manifestsOf } = await import('../manifest/command-manifests.ts');
-    const manifests = await manifestsOf(shell, called, flags.filename);
+    let manifests = await manifestsOf(shell, called, flags.filename);
+    if (flags.commit !== undefined) {
+      const { readLocalCommit, withCommit } = await import(
+        '../../services/applications/cli/record-commit.ts'
+      );
+      manifests = withCommit(manifests, await readLocalCommit(shell, flags.commit));
+    }
     await withClient(shell, called, (client) => {
       const context = { client, shell, command: called };
       return withPrepared(context, manifests, flags, (prepared) =>

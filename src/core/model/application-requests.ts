@@ -14,6 +14,14 @@ export interface ApplyApplication {
   readonly members: readonly MemberRequest[];
   /** Set for a per-site project. Each service then has `sitePatches`. */
   readonly project?: StoredProject | undefined;
+  readonly commit?: GitCommit | undefined;
+}
+
+export interface GitCommit {
+  readonly id: string;
+  /** As the commit states it. Git does not verify authors. */
+  readonly author: string;
+  readonly subject: string;
 }
 
 /** The source of a per-site project, as a version of its application stores it. */

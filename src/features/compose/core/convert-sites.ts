@@ -286,6 +286,7 @@ export function* expandProject(
   const text = JSON.stringify({ source, secretKeys } satisfies SealedProject);
   const digest = cipher.digest(JSON.stringify([name, text]));
   return ok({
+    commit: spec.commit,
     spread: baseSpec.spread,
     resources: [...spec.resources, ...members],
     project: { text: cipher.seal(text), digest, labels, hostPermissions, converted },

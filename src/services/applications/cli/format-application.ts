@@ -12,6 +12,7 @@ import { versionState } from '../../../cli/texts/services.ts';
 import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
 import { describeOrigin } from '../../../core/kinds/service/columns.ts';
 import type { EventView, VolumeView } from '../../../core/model/views/views.ts';
+import { describeCommit } from '../core/commit.ts';
 import type { ApplicationVersionView, ApplicationView, MemberChange } from '../core/schema.ts';
 
 /** The changed fields of one member that `history` shows without `-o wide`. */
@@ -50,7 +51,7 @@ export function formatApplication(
 
 function fieldsOf(view: ApplicationView, { nowMs, paint }: CellContext): Field[] {
   const { createdAtMs, failedUpdate: failed, phase, updatedAtMs, version } = view;
-  const { author } = view.versions.at(-1) ?? {};
+  const { author, commit } = view.versions.at(-1) ?? {};
   const change = `changed ${formatAge(nowMs - updatedAtMs)} ago${author ? ` by ${author}` : ''}`;
   const origin = `the ${describeOrigin(view)}; change or delete the application there`;
   return [
@@ -60,6 +61,7 @@ function fieldsOf(view: ApplicationView, { nowMs, paint }: CellContext): Field[]
     ['Labels', formatLabels(view.labels)],
     ['From', view.owner === 'parent' ? origin : ''],
     ['Version', version > 0 ? printable(`${version}, ${change}`) : 'none has worked here yet'],
+    ['Commit', commit ? describeCommit(commit) : ''],
     [
       'Last update',
       failed ? printable(`version ${failed.generation} failed: ${failed.reason}`) : '',
@@ -81,8 +83,11 @@ export function formatHistory(
   });
   const head = ['VERSION', 'STATE', 'AGE', 'AUTHOR', 'CAUSE'];
   const [header, ...lines] = formatTable({ head, rows }).split('\n');
-  const blocks = versions.flatMap(({ changes, reason }, at) => [
+  const blocks = versions.flatMap(({ changes, commit, reason }, at) => [
     lines[at],
+    ...(commit
+      ? [`  commit ${wrapText(describeCommit(commit), LINE_WIDTH - 9).join('\n         ')}`]
+      : []),
     ...changes.flatMap((change) => describeChange(change, wide)),
     ...(reason
       ? [`  failed: ${wrapText(onOneLine(reason), LINE_WIDTH - 10).join('\n          ')}`]

@@ -34,7 +34,7 @@ export const applyApplication: RequestHandler<'applyApplication'> = (
   request,
   changes,
   atMs,
-) => storeVersion(state, request, { cause: 'apply', atMs }, changes);
+) => storeVersion(state, request, { cause: 'apply', commit: request.commit, atMs }, changes);
 
 export const rollbackApplication: RequestHandler<'rollbackApplication'> = (
   state,
@@ -59,7 +59,12 @@ export const rollbackApplication: RequestHandler<'rollbackApplication'> = (
   const restored = { type: 'applyApplication', name, labels, isSpread, members, project } as const;
   const refusal = checkMembers(state, name, members);
   if (refusal) return refused(refusal);
-  const origin = { cause: 'rollback', sameAs: target.version, atMs } as const;
+  const origin = {
+    cause: 'rollback',
+    sameAs: target.version,
+    commit: target.commit,
+    atMs,
+  } as const;
   const result = storeVersion(state, restored, origin, changes);
   for (const service of state.servicesOfApplication(name)) service.promoted = service.generation;
   return result;
@@ -68,7 +73,10 @@ export const rollbackApplication: RequestHandler<'rollbackApplication'> = (
 function storeVersion(
   state: OrchestratorState,
   wanted: ApplyApplication,
-  { atMs, ...origin }: Pick<ApplicationVersion, 'cause' | 'sameAs'> & { readonly atMs: number },
+  {
+    atMs,
+    ...origin
+  }: Pick<ApplicationVersion, 'cause' | 'commit' | 'sameAs'> & { readonly atMs: number },
   changes: Changes,
 ): RequestResult {
   const request = withoutStalePatches(state, wanted);
@@ -82,9 +90,15 @@ function storeVersion(
   const contents = { isSpread, members, project };
   if (current && update.changed.size === 0 && hasSameMembers(current, contents)) {
     const hasSameLabels = isEqual(state.resource(APPLICATION_KIND, key)?.labels, labels);
+    const commit = current.commit ?? origin.commit;
     // Applying the version that a failure has restored is the user's own choice now.
-    const versions = history.with(-1, { ...current, ...(project && contents), reason: undefined });
-    if (!hasSameLabels || current.cause === 'failure' || project)
+    const versions = history.with(-1, {
+      ...current,
+      ...(project && contents),
+      commit,
+      reason: undefined,
+    });
+    if (!hasSameLabels || current.cause === 'failure' || project || commit !== current.commit)
       storeHistory(state, { key, labels, versions, atMs }, changes);
     return ok({ effect: hasSameLabels ? 'unchanged' : 'changed', name: key });
   }

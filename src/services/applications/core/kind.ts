@@ -113,8 +113,8 @@ function applyRequest({ labels, name, spec }: Declaration<ApplicationSpec>): App
       return { ...request, spec: { ...request.spec, application } };
     return must(request.type === 'applyResource' ? request : null, 'the request of a member');
   });
-  const { project, spread: isSpread } = spec;
-  return { type: 'applyApplication', name, labels, isSpread, members, project };
+  const { commit, project, spread: isSpread } = spec;
+  return { type: 'applyApplication', name, labels, isSpread, members, project, commit };
 }
 
 /** How many of the application's services have all of their instances, such as `6/7`. */

@@ -12,4 +12,6 @@ export const applicationLimits = {
   projectSourceLength: 768 * 1024,
   /** Characters in the distinct patches of a per-site project. Protects the size of a log entry. */
   projectPatchesLength: 1024 * 1024,
+  /** The author or the subject of a commit. Protects the size of snapshots. */
+  commitTextLength: 200,
 } as const;

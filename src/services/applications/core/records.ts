@@ -3,7 +3,11 @@
 import { isEqual } from '../../../core/base/equal.ts';
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
-import type { MemberRequest, StoredProject } from '../../../core/model/application-requests.ts';
+import type {
+  GitCommit,
+  MemberRequest,
+  StoredProject,
+} from '../../../core/model/application-requests.ts';
 import type { Labels } from '../../../core/model/labels.ts';
 import { readSpec, writeSpec } from '../../../core/model/spec/stored-spec.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
@@ -27,6 +31,8 @@ export interface ApplicationVersion {
   readonly version: number;
   readonly createdAtMs: number;
   readonly author?: string | undefined;
+  /** The commit that introduced these contents. A rollback has the commit that it restores. */
+  readonly commit?: GitCommit | undefined;
   readonly cause: 'apply' | 'rollback' | 'failure';
   /** For a rollback: the version whose members this one has. */
   readonly sameAs?: number | undefined;

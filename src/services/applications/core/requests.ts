@@ -29,6 +29,7 @@ import {
   rollbackApplication,
 } from './application-requests.ts';
 import { checkMembers, findUnlisted } from './check-members.ts';
+import { describeCommit } from './commit.ts';
 import { idOfMember, isServiceMember } from './member-requests.ts';
 import { isRemoved } from './members.ts';
 import { APPLICATION_KIND, findRollbackVersion, historyOf, readMembers } from './records.ts';
@@ -115,7 +116,10 @@ function auditMembers({ name }: { readonly name: string }): AuditedAction {
         : applyResource.audit(member);
       return [idOfMember(member).toLowerCase(), audit.read?.(state)];
     });
+    const { commit } = historyOf(state, name).at(-1) ?? {};
     return {
+      // A record lists only its first fields, and this key sorts before all members.
+      application: { commit: commit && describeCommit(commit) },
       labels: state.resource(APPLICATION_KIND, name)?.labels,
       ...Object.fromEntries(members),
     };

@@ -14,6 +14,7 @@ import { API_VERSION } from '../../../core/model/spec/service.ts';
 import { sharedBackupSchema } from '../../../core/model/spec/volume.ts';
 import { serviceViewSchema } from '../../../core/model/views/views.ts';
 import { FEATURE_KINDS } from '../../../features/kinds.ts';
+import { commitSchema } from './commit.ts';
 import { applicationLimits } from './limits.ts';
 import { projectSourceSchema } from './project-source.ts';
 
@@ -51,6 +52,8 @@ const applicationSpecSchema = z.strictObject({
   ),
   /** A Compose project that the orchestrator converts for each site. `tendril apply` writes it. */
   source: z.optional(projectSourceSchema),
+  /** Where the manifests come from. A GitSource or `tendril apply --commit` writes it. */
+  commit: z.optional(commitSchema),
 });
 export type ApplicationSpec = z.output<typeof applicationSpecSchema> & {
   /** The API replaces `source` with this field, and adds the converted members. */
@@ -86,6 +89,8 @@ const applicationVersionViewSchema = z.strictObject({
   createdAtMs: z.number(),
   /** Who has applied the version. Absent for an automatic rollback, and at a site. */
   author: z.optional(z.string()),
+  /** The commit that introduced these contents. A rollback has the commit that it restores. */
+  commit: z.optional(commitSchema),
   cause: z.enum(['apply', 'rollback', 'failure']),
   /** For a rollback: the version that was restored. */
   sameAs: z.optional(z.int()),

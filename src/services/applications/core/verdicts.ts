@@ -118,7 +118,13 @@ function failTrial(
     // target that has worked, because another one could fail again without end.
     const isRestored = (one: ServiceRecord) => outcome !== 'worked' || isDeclaredIn(members, one);
     update.storePrograms([service, ...siblings].filter(isRestored));
-    const origin = { cause: 'failure', sameAs, reason, createdAtMs: atMs } as const;
+    const origin = {
+      cause: 'failure',
+      sameAs,
+      reason,
+      commit: target.commit,
+      createdAtMs: atMs,
+    } as const;
     const version = nextVersionOf(history);
     const contents = { isSpread, members: members.map(writeMember), project };
     const generations = generationsOf(state, key);

@@ -130,11 +130,22 @@ function versionViews(history: readonly ApplicationVersion[]): ApplicationVersio
   const views =
     knownViews.get(history) ??
     history.map((one, at) => {
-      const { author, cause, createdAtMs, generations, outcome, sameAs, version } = one;
+      const { author, cause, commit, createdAtMs, generations, outcome, sameAs, version } = one;
       const before = history[at - 1];
       const changes = before ? findChanges(comparedOf(before), comparedOf(one)) : [];
       const reason = outcome === 'failed' ? one.reason : undefined;
-      return { version, createdAtMs, author, cause, sameAs, outcome, reason, generations, changes };
+      return {
+        version,
+        createdAtMs,
+        author,
+        commit,
+        cause,
+        sameAs,
+        outcome,
+        reason,
+        generations,
+        changes,
+      };
     });
   knownViews.set(history, views);
   return views;

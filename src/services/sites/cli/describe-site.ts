@@ -7,6 +7,7 @@ import { toneOf } from '../../../cli/output/painter.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
 import type { ChildView, EventView } from '../../../core/model/views/views.ts';
+import { describeCommit } from '../../applications/core/commit.ts';
 import { linkSection } from '../../links/cli/link-fields.ts';
 import type { SiteServiceView, SiteView } from '../core/schema.ts';
 
@@ -30,6 +31,11 @@ const SERVICE_COLUMNS: readonly KindColumn<SiteServiceView>[] = [
   { head: 'VERSION', value: ({ version }) => String(version ?? '') },
   { head: 'DECLARED', value: ({ declaredAt }) => DECLARED_AT[declaredAt] },
   { head: 'REASON', value: ({ reason }) => ({ reason }) },
+];
+
+const COMMIT_COLUMNS: readonly KindColumn<NonNullable<SiteView['commits']>[number]>[] = [
+  { head: 'APPLICATION', value: ({ name }) => name },
+  { head: 'COMMIT', value: ({ commit }) => ({ reason: describeCommit(commit) }) },
 ];
 
 const TASK_COLUMNS: readonly KindColumn<SiteView['failedTasks'][number]>[] = [
@@ -79,6 +85,7 @@ export function formatSite(
   const reported = [
     list('Nodes', NODE_COLUMNS, nodes, counts.nodes),
     list('Services', SERVICE_COLUMNS, services, counts.services),
+    declared('Commits', COMMIT_COLUMNS, site.commits),
     failedTasks.length > 0 ? list('Failed tasks', TASK_COLUMNS, failedTasks) : '',
   ];
   return [

@@ -5,6 +5,7 @@ import { boundedString } from '../../../core/base/length-checks.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { linkFields, linkViewFields } from '../../../core/model/messages/link-settings.ts';
 import { API_VERSION, positionSchema } from '../../../core/model/spec/service.ts';
+import { commitSchema } from '../../applications/core/commit.ts';
 import { maintenanceWindowsSchema } from '../../maintenance/core/schema.ts';
 import { siteLimits } from './limits.ts';
 import { serialSchema } from './serial.ts';
@@ -188,6 +189,8 @@ export const siteViewSchema = z.strictObject({
     z.strictObject({ name: z.string(), state: z.string(), condition: z.optional(z.string()) }),
   ),
   services: z.array(siteServiceViewSchema),
+  /** The commit that each application runs at the site. Absent below a region. */
+  commits: z.optional(z.array(z.strictObject({ name: z.string(), commit: commitSchema }))),
   /** The services whose current version the site does not get, because it lacks an input. */
   skippedServices: z.optional(z.array(z.strictObject({ name: z.string(), reason: z.string() }))),
   /** The values and the names of the secrets that are declared for the site. Absent in lists. */

@@ -11,6 +11,7 @@ import { isAllowed, type Principal } from '../../../core/access/principal.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { findSiteCommits } from '../../applications/core/site-commits.ts';
 import { findClaim } from '../../enrolment/core/state.ts';
 import {
   findSkippedServices,
@@ -42,6 +43,7 @@ export function siteView(path: string, context: ViewContext): SiteView | null {
   const isSerialUsed = state.children.has(path) || findClaim(state, path) !== undefined;
   return {
     ...site,
+    commits: findSiteCommits(state, site),
     inputs: inputsOfSite(state, path),
     ...exposureOf(path, context),
     ...(site.spec.enrol && { isSerialUsed }),
@@ -170,6 +172,7 @@ export function visibleSite(site: SiteView, principal: Principal): SiteView {
       ? site.counts
       : { ...site.counts, services: services.length, readyServices },
     services,
+    commits: site.commits?.filter(mayRead('services.read')),
     skippedServices: site.skippedServices?.filter(mayRead('services.read')),
     inputs: site.inputs && {
       values: seesValues ? site.inputs.values : [],
