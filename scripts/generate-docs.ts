@@ -47,7 +47,8 @@ interface NamedCommand {
 
 function commandsOf(command: Command, parent = ''): readonly NamedCommand[] {
   const name = `${parent}${command.name()}`;
-  return [{ name, command }, ...command.commands.flatMap((sub) => commandsOf(sub, `${name} `))];
+  const visible = command.commands.filter((sub) => !sub.name().startsWith('_'));
+  return [{ name, command }, ...visible.flatMap((sub) => commandsOf(sub, `${name} `))];
 }
 
 /** Help texts need only its output. */

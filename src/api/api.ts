@@ -46,6 +46,7 @@ import type { Backend } from './backend.ts';
 import { schemaController } from './compilers.ts';
 import type { Api, ApiComponents, ApiLimits, RouteContext } from './context.ts';
 import { errorBody, knownError, statusOf } from './errors.ts';
+import { InternalRequests, type RequestAsUser } from './internal-requests.ts';
 import { addLargeBodyTurns } from './large-bodies.ts';
 import { addRateLimits } from './rate-limits.ts';
 import { hasUnreadBody, limitBody, parseJson, refuseUnread } from './request-body.ts';
@@ -81,6 +82,7 @@ export interface ApiServer {
   acceptsUpgrade(path: string): boolean;
   /** Handles a request in memory, without a network. Used by tests. */
   inject(options: InjectOptions): Promise<LightMyRequestResponse>;
+  readonly requestAs: RequestAsUser;
   /** All routes, such as `GET /v1/services/:name`. */
   readonly routes: readonly string[];
   /** The number of open streams. */
@@ -156,6 +158,7 @@ export async function createApi(
     isTrusted: senders.isTrusted,
     acceptsUpgrade: (path) => acceptsUpgrade(context, path),
     inject: (options) => app.inject(options),
+    requestAs: (user, request) => senders.internal.send(app, user, request),
     openStreams: () => context.streams.count,
     async close() {
       context.streams.closeAll();
@@ -230,6 +233,7 @@ function addBodyParser(app: Api): void {
 
 interface Senders {
   readonly backend: Backend;
+  readonly internal: InternalRequests;
   readonly isTrusted: (request: IncomingMessage) => boolean;
   /**
    * Returns the sender of a request, or throws a CodedError. Pass the client's `address` to record
@@ -240,11 +244,15 @@ interface Senders {
 
 function sendersOf(backend: Backend, trusted: WeakSet<object>): Senders {
   const isTrusted = (request: IncomingMessage) => trusted.has(request.socket);
-  const identify: Senders['identify'] = ({ headers, raw }, address) =>
-    isTrusted(raw)
-      ? principalFromParent(backend, headers)
+  const internal = new InternalRequests();
+  const identify: Senders['identify'] = ({ headers, raw }, address) => {
+    if (isTrusted(raw)) return principalFromParent(backend, headers);
+    const identity = internal.identityOf(headers.authorization);
+    return identity
+      ? backend.principalOf(identity)
       : authenticateUser(backend, headers.authorization, address);
-  return { backend, isTrusted, identify };
+  };
+  return { backend, internal, isTrusted, identify };
 }
 
 function addHooks(
@@ -278,7 +286,8 @@ function addHooks(
   const unauthenticatedLimits = { ...limits, requestBodyBytes: limits.unauthenticatedBodyBytes };
   app.addHook('preParsing', async (request, _reply, payload) => {
     const { config } = request.routeOptions;
-    const isUnauthenticated = isBeforeToken(config) && !config.checksSenderFirst;
+    const isUnauthenticated =
+      isBeforeToken(config) && !config.checksSenderFirst && !config.discardsBody;
     return limitBody(
       request,
       payload,

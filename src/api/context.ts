@@ -61,6 +61,8 @@ declare module 'fastify' {
      * body may be as large as a user's.
      */
     checksSenderFirst?: true;
+    /** The route neither parses nor keeps the body, so the body may be as large as a user's. */
+    discardsBody?: true;
     /** Programs send this write by the thousand, so it is traced only on request. */
     isFrequent?: true;
     /** Errors of this route, in addition to those of all routes. For the OpenAPI document. */

@@ -49,7 +49,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   label: 'for a service, change its file; for a node: tendril node label NAME KEY=VALUE',
   plan: PREVIEW,
   validate: PREVIEW,
-  secret: 'tendril apply -f FILE, with kind: Secret (docs/how-to/secrets.md)',
+  'secret create': 'tendril apply -f FILE, with kind: Secret (docs/how-to/secrets.md)',
   // Changing
   kill: 'tendril stop NAME, or tendril delete service NAME',
   rm: 'tendril delete service NAME',

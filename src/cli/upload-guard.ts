@@ -16,6 +16,12 @@ import { printable, type Shell } from './shell.ts';
 
 export type UploadShell = Pick<Shell, 'cwd' | 'env' | 'home' | 'stderr'>;
 
+export interface UploadOptions {
+  readonly token?: string | undefined;
+  /** A folder without links. Paths outside it are refused, because no user would see a note. */
+  readonly confinedTo?: string;
+}
+
 /**
  * Shorter secrets are ignored, because they are not real credentials and could match ordinary data.
  */
@@ -26,23 +32,23 @@ export class UploadGuard {
   readonly #secrets: readonly string[];
   /** The device and inode of each config file, which also identify a hard link to it. */
   readonly #configFiles: readonly (string | null)[];
+  readonly #confinedTo: string | undefined;
   readonly #notes = new Set<string>();
 
   private constructor(
     shell: UploadShell,
     secrets: readonly string[],
     configFiles: readonly (string | null)[],
+    confinedTo: string | undefined,
   ) {
+    this.#confinedTo = confinedTo;
     this.#shell = shell;
     this.#secrets = secrets;
     this.#configFiles = configFiles;
   }
 
   /** `flags` are the global options of the command. */
-  static async open(
-    shell: UploadShell,
-    flags: { readonly token?: string | undefined } = {},
-  ): Promise<UploadGuard> {
+  static async open(shell: UploadShell, flags: UploadOptions = {}): Promise<UploadGuard> {
     // The default file has tokens too, even while TENDRIL_CONFIG names another one.
     const places = [shell, { ...shell, env: { ...shell.env, TENDRIL_CONFIG: undefined } }];
     const tokens = [flags.token, shell.env.TENDRIL_TOKEN];
@@ -56,7 +62,14 @@ export class UploadGuard {
       .map((token = '') => token.trim().split('.').at(-1) ?? '')
       .filter(({ length }) => length >= SECRET_LENGTH_MIN);
     const configFiles = await Promise.all(places.map((place) => identityOf(configPath(place))));
-    return new UploadGuard(shell, [...new Set(secrets)], configFiles);
+    return new UploadGuard(shell, [...new Set(secrets)], configFiles, flags.confinedTo);
+  }
+
+  /** Resolves a path, and throws if it is outside `confinedTo`, whether or not it exists. */
+  confine(folder: string, written: string): string {
+    const path = resolve(folder, written);
+    if (this.#confinedTo === undefined || isWithin(this.#confinedTo, path)) return path;
+    throw new CodedError('invalid_manifest', `${written} is outside the application's folder`);
   }
 
   /**
@@ -64,7 +77,7 @@ export class UploadGuard {
    * form. If it is a link, shows the user its target.
    */
   async admitArgument(written: string, cwd = this.#shell.cwd): Promise<string> {
-    const path = resolve(cwd, written);
+    const path = this.confine(cwd, written);
     await this.refuseConfigFile(path);
     const real = await realpath(path).catch(() => path);
     if (real !== path && real !== resolve(await realpath(cwd), written))
@@ -78,7 +91,7 @@ export class UploadGuard {
    * path that explicitly points outside.
    */
   async admitFrom(folder: string, written: string): Promise<string> {
-    const path = resolve(folder, written);
+    const path = this.confine(folder, written);
     await this.refuseConfigFile(path);
     const real = await realpath(path).catch(() => null);
     if (real === null || isWithin(await realpath(folder), real)) return path;

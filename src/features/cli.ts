@@ -16,6 +16,7 @@ import { alertCli } from './alerts/cli/feature.ts';
 import { artifactCli } from './artifacts/cli/feature.ts';
 import { backupCli } from './backups/cli/feature.ts';
 import { debugCli } from './debug/cli/feature.ts';
+import { gitCli } from './git/cli/feature.ts';
 import { imageCli } from './images/cli/feature.ts';
 import type { TokenToInstall } from './install/cli/install-command.ts';
 import { microCloudCli } from './micro-clouds/cli/feature.ts';
@@ -28,6 +29,7 @@ export const CLI_FEATURES: readonly CliFeature[] = [
   taskCli,
   artifactCli,
   imageCli,
+  gitCli,
   backupCli,
   debugCli,
   rebootCli,

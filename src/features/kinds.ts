@@ -4,6 +4,7 @@ import type { ResourceKind } from '../core/kinds/kind.ts';
 import { alertKind } from './alerts/core/kind.ts';
 import { artifactKind } from './artifacts/core/kind/kind.ts';
 import { backupStoreKind } from './backups/core/copies/kind.ts';
+import { gitSourceKind } from './git/core/kind.ts';
 import { scalingPolicyKind } from './micro-clouds/core/kinds/scaling-policy/kind.ts';
 import { topologyKind } from './micro-clouds/core/kinds/topology/kind.ts';
 import { queueKind } from './tasks/core/kinds/queue/kind.ts';
@@ -19,4 +20,5 @@ export const FEATURE_KINDS: readonly ResourceKind[] = [
   taskKind,
   exporterKind,
   backupStoreKind,
+  gitSourceKind,
 ];

@@ -7,6 +7,7 @@ import type { StoreSites } from '../services/sites/core/site-store.ts';
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
 import { artifacts } from './artifacts/core/feature.ts';
 import { backupStores } from './backups/core/copies/feature.ts';
+import { gitSources } from './git/core/feature.ts';
 import { type MicroCloudTypes, microClouds } from './micro-clouds/core/orchestrator/feature.ts';
 import { type InheritRevocations, recovery } from './recovery/core/feature.ts';
 import { type TaskTypes, tasks } from './tasks/core/orchestrator/feature.ts';
@@ -18,6 +19,7 @@ export const ORCHESTRATOR_FEATURES = [
   alerts,
   tasks,
   artifacts,
+  gitSources,
   telemetry,
   links,
   authority,

@@ -13,6 +13,7 @@ import { copiesOnReplica } from './backups/node/copies/replica.ts';
 import { backupsOnReplica } from './backups/node/replica.ts';
 import { composeOnReplica } from './compose/node/replica.ts';
 import { debugOnReplica } from './debug/node/replica.ts';
+import { gitOnReplica } from './git/node/replica.ts';
 import { imagesOnReplica } from './images/node/replica.ts';
 import { installOnReplica } from './install/node/replica.ts';
 import { microCloudsOnReplica } from './micro-clouds/node/replica.ts';
@@ -30,6 +31,7 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   composeOnReplica,
   debugOnReplica,
   enrolmentOnReplica,
+  gitOnReplica,
   imagesOnReplica,
   microCloudsOnReplica,
   tasksOnReplica,

@@ -9,6 +9,7 @@ import {
 import type { ObjectRequest } from './artifacts/core/requests.ts';
 import { OBJECT_REQUESTS } from './artifacts/core/requests.ts';
 import { type AccessVolumes, BACKUP_REQUESTS } from './backups/core/requests.ts';
+import { GIT_REQUESTS, type RecordGitSync } from './git/core/requests.ts';
 import { IMAGE_REQUESTS, type ImageTableRequest } from './images/core/requests.ts';
 import { INSTALL_REQUESTS, type PutInstallPackage } from './install/core/packages.ts';
 import type { MicroCloudRequest } from './micro-clouds/core/orchestrator/requests.ts';
@@ -25,6 +26,7 @@ export type FeatureRequest =
   | MicroCloudRequest
   | ObjectRequest
   | PutInstallPackage
+  | RecordGitSync
   | RecoveryRequest
   | TaskRequest
   | VolumeMoveRequest;
@@ -33,6 +35,7 @@ export const FEATURE_REQUESTS = {
   ...AUTHORITY_REQUESTS,
   ...BACKUP_REQUESTS,
   ...ENROLMENT_REQUESTS,
+  ...GIT_REQUESTS,
   ...IMAGE_REQUESTS,
   ...MICRO_CLOUD_REQUESTS,
   ...INSTALL_REQUESTS,

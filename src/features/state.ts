@@ -11,6 +11,7 @@ import { AlertTable } from './alerts/core/alerts.ts';
 import { alertQueries } from './alerts/core/queries.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
 import { artifactQueries } from './artifacts/core/queries.ts';
+import { GitStatusTable, gitQueries } from './git/core/state.ts';
 import { DownloadedImages } from './images/core/downloaded-images.ts';
 import { ImageTable, imageQueries } from './images/core/image-table.ts';
 import { InstallPackages, installQueries } from './install/core/packages.ts';
@@ -30,6 +31,7 @@ export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   enrolment: EnrolmentTable,
   exports: InheritedExport,
   formations: Formations,
+  git: GitStatusTable,
   images: ImageTable,
   installPackages: InstallPackages,
   links: InheritedLinks,
@@ -45,6 +47,7 @@ export const FEATURE_QUERIES: readonly StateQueries[] = [
   artifactQueries,
   enrolmentQueries,
   formationQueries,
+  gitQueries,
   imageQueries,
   installQueries,
   recoveryQueries,

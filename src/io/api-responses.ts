@@ -40,10 +40,14 @@ export async function readResponse(response: IncomingMessage, host: string): Pro
       ? new CodedError('too_large', `the response from ${host} exceeds the size limit`)
       : error;
   });
-  const status = response.statusCode ?? 0;
+  return parseResponse(response.statusCode ?? 0, body.toString(), host);
+}
+
+/** Like `readResponse`, for a body that has been read. */
+export function parseResponse(status: number, body: string, host: string): unknown {
   const succeeded = status >= 200 && status < 300;
   if (succeeded && body.length === 0) return undefined;
-  const answer = parseJson(body.toString());
+  const answer = parseJson(body);
   if (succeeded && answer !== undefined) return answer;
   const failure = errorBodySchema.safeParse(answer);
   if (succeeded || !failure.success)

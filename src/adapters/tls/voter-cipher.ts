@@ -3,9 +3,11 @@
  * share. The key is derived by HKDF (RFC 5869) from the authority's key, which only voters hold.
  */
 
-import { createHmac, createPrivateKey, hkdfSync } from 'node:crypto';
+import { createHmac, createPrivateKey, hkdfSync, type KeyObject } from 'node:crypto';
+import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { GossipKeySource, SecretCipher } from '../../core/model/spec/secrets.ts';
+import { createValueKey, decryptValues, formatPublicKey } from '../../formats/encrypted-values.ts';
 import { decryptText, encryptText, KEY_BYTES, NONCE_BYTES, TAG_BYTES } from './aes-gcm.ts';
 import { keysOf, openWithAny } from './key-ring.ts';
 
@@ -19,6 +21,8 @@ export class VoterCipher implements SecretCipher, GossipKeySource {
   readonly #sealingKey: Buffer;
   /** The current sealing key and the former ones. */
   readonly #openingKeys: readonly Buffer[];
+  /** The keys for the values that users have encrypted, the current one first. */
+  readonly #valueKeys: readonly KeyObject[];
   readonly #digestKey: Buffer;
   readonly #gossipKey: Buffer;
   readonly #backupKey: Buffer;
@@ -28,6 +32,9 @@ export class VoterCipher implements SecretCipher, GossipKeySource {
     const sealingKeyOf = (pem: string) => deriveKey(secretOf(pem), 'tendril service secrets 1');
     this.#sealingKey = sealingKeyOf(caKeyPem);
     this.#openingKeys = ring.map(sealingKeyOf);
+    this.#valueKeys = ring.map((pem) =>
+      createValueKey(deriveKey(secretOf(pem), 'tendril encrypted values 1')),
+    );
     // The other keys outlast rotations (ADR 0102).
     const first = secretOf(ring.at(-1) ?? caKeyPem);
     const derive = (purpose: string) => deriveKey(first, purpose);
@@ -64,6 +71,15 @@ export class VoterCipher implements SecretCipher, GossipKeySource {
   digest(text: string): string {
     const digest = createHmac('sha256', this.#digestKey).update(text).digest();
     return digest.subarray(0, DIGEST_BYTES).toString('base64');
+  }
+
+  /** The key for `tendril secret encrypt`. */
+  get publicKey(): string {
+    return formatPublicKey(must(this.#valueKeys[0], 'a key'));
+  }
+
+  decrypt(secret: string, value: string): string {
+    return decryptValues(this.#valueKeys, secret, value);
   }
 
   /** The backup key of the site with this path, in hex. The orchestrator's own path is empty. */

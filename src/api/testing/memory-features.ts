@@ -13,6 +13,7 @@ import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory
 import { createCopyApi } from '../../features/backups/api/copies/routes.ts';
 import { createBackupApi } from '../../features/backups/api/index.ts';
 import { createDebugApi } from '../../features/debug/api/index.ts';
+import { createGitApi } from '../../features/git/api/index.ts';
 import { createImageApi, type ImageBackend } from '../../features/images/api/routes.ts';
 import { createInstallApi } from '../../features/install/api/index.ts';
 import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
@@ -67,6 +68,12 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
       enrol: fail,
       list: () => ({ items: [], overflowingTokens: [] }),
       self: () => ({ url: 'https://root:7443', caFingerprint: '0'.repeat(64) }),
+    }),
+    createGitApi({
+      findSource: () => undefined,
+      webhookTokenOf: fail,
+      loadScheduler: fail,
+      publicKey: () => '',
     }),
     createImageApi({ access: artifacts.access, blobs, load: async () => NO_IMAGES }),
     createRebootApi(fail),

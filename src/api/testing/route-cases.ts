@@ -94,6 +94,11 @@ const KIND_CASES: Readonly<Record<string, KindCase>> = {
     ...ofTeam(({ name }) => ({ cluster: `${name}/north/one`, min: 1, max: 2 })),
     write: OPERATORS,
   },
+  // Other writers can name only themselves.
+  GitSource: {
+    ...ofAdmin({ repository: 'https://127.0.0.1:9/shop', user: 'deployer' }),
+    read: READERS,
+  },
   Namespace: { ...ofAdmin({}), read: READERS },
   Alert: { read: PROVIDERS, write: PROVIDERS, spec: () => ({ metric: 'silent' }) },
   CleanupPolicy: { ...ofAdmin({}), read: PROVIDERS },
@@ -177,6 +182,8 @@ const WORK_ROWS = [
   row('POST /v1/apply', WRITERS, { body: (one) => ({ resources: [manifestOf('Config', one)] }) }),
   row('POST /v1/rebalance', WRITERS, { body: (one) => ({ service: fullNameOf(one) }) }),
   row('POST /v1/rebalance', ADMIN, { query: 'dryRun=true', body: {} }),
+  row('POST /v1/gitsources/:name/sync', WRITERS, { ...service, body: {} }),
+  row('GET /v1/encryption-key', READERS),
   row('GET /v1/instances', READERS),
   row('GET /v1/instances/:id', READERS, instance),
   row('GET /v1/instances/:id/logs', READERS, instance),
@@ -352,6 +359,7 @@ const MACHINE_ROWS = [
     'GET /v1/install/packages/:sha256',
     'GET /v1/login',
     'POST /v1/enrol',
+    'POST /v1/gitsources/:name/webhook',
     'POST /v1/join',
     'POST /v1/replicas/join',
   ].map((route) => row(route, 'anyone')),

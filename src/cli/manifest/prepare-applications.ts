@@ -14,8 +14,8 @@ export interface PreparationFlags {
   readonly projectName?: string;
   /** False with `--no-build`. */
   readonly build?: boolean;
-  /** False with `--no-seed`. */
-  readonly seed?: boolean;
+  /** False with `--no-seed`. `always` skips the question, without confirming renames. */
+  readonly seed?: boolean | 'always';
 }
 
 export interface Preparation extends HookContext {

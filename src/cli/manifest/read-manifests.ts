@@ -14,7 +14,7 @@ import { toSlashes } from '../../io/local-paths.ts';
 import { hashOf } from '../file-hash.ts';
 import { printable, type Shell } from '../shell.ts';
 import { formatDetail } from '../texts/error-details.ts';
-import { UploadGuard } from '../upload-guard.ts';
+import { UploadGuard, type UploadOptions } from '../upload-guard.ts';
 import { DiskTree } from './disk-tree.ts';
 import type { LocalFiles, ManifestSource } from './manifest-source.ts';
 import { type Manifest, parseManifests } from './parse-manifests.ts';
@@ -32,7 +32,7 @@ const MANIFEST_FILE = /\.(ya?ml|json)$/i;
 export async function readManifests(
   shell: ManifestShell,
   paths: readonly string[],
-  options: ProjectFlags & { readonly namespace?: string; readonly token?: string | undefined } = {},
+  options: ProjectFlags & UploadOptions & { readonly namespace?: string } = {},
 ): Promise<Manifest[]> {
   const guard = await UploadGuard.open(shell, options);
   const manifests = await parseManifests(
@@ -96,6 +96,7 @@ function filesIn(directory: string, guard: UploadGuard): LocalFiles {
       hash: (path, isFolder) => hashContents(guard, path, isFolder),
     },
     async typeOf(path) {
+      guard.confine(directory, path);
       const found = await stat(resolve(directory, path)).catch(() => null);
       return found && (found.isFile() ? 'file' : 'other');
     },
@@ -166,7 +167,7 @@ async function readFileBounded(absolute: string, name: string, maxBytes: number)
   }
 }
 
-async function readBounded(
+export async function readBounded(
   stream: Readable,
   name: string,
   maxBytes: number = limits.manifestBytes,

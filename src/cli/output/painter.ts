@@ -49,6 +49,7 @@ const STATE_TONES: Readonly<Record<string, Tone>> = {
   ready: 'good',
   healthy: 'good',
   online: 'good',
+  synced: 'good',
   failed: 'bad',
   offline: 'bad',
   'never-connected': 'dim',

@@ -67,6 +67,7 @@ const SCOPE_OF_SUBJECT: ReadonlyMap<string, (name: string) => Scope> = new Map([
     'application',
     'artifact',
     'config',
+    'gitsource',
     'queue',
     'scalingpolicy',
     'secret',

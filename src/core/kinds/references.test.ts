@@ -36,7 +36,7 @@ function textFields(schema: z.core.$ZodType, path: readonly string[] = []): stri
 /** Texts that name no resource of a namespace. A new field goes here, or into references.ts. */
 const OTHER_TEXTS = `
   command.* args.* entrypoint.* script image module commandLine workingDir user env.* parameters.*
-  imageDigest
+  imageDigest repository ref path files.* knownHosts ca compose.labels.* compose.profiles.*
   volumes.*.owner volumes.*.subpath networkOf networks.*.name networks.*.aliases.* networks.*.driver
   networks.*.ipv4Address networks.*.ipv6Address networks.*.driverOptions.* networks.*.subnets.*.subnet
   networks.*.subnets.*.gateway networks.*.subnets.*.range hostname domainname dns.* dnsSearch.*

@@ -75,6 +75,7 @@ export const REFERENCE_FIELDS: Readonly<Record<string, ReferenceFields>> = {
   Application: {},
   Artifact: {},
   Config: {},
+  GitSource: { credentials: 'secret', webhookSecret: 'secret' },
   Queue: {},
   Secret: { provides: 'secret' },
 };

@@ -11,6 +11,7 @@ import { isCertified } from '../../adapters/tls/secure-server.ts';
 import { makeToken } from '../../adapters/tls/token-secret.ts';
 import { bearerToken } from '../../api/access/authentication.ts';
 import { type ApiServer, createApi } from '../../api/api.ts';
+import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { OidcSettings } from '../../core/model/oidc.ts';
 import type { Position } from '../../core/model/spec/service.ts';
@@ -123,6 +124,10 @@ export class OrchestratorApi implements Subsystem {
   handle(request: IncomingMessage, response: ServerResponse): void {
     this.#routing?.handle(request, response);
   }
+
+  /** May be called once the API has started. */
+  readonly requestAs: ApiServer['requestAs'] = (user, request) =>
+    must(this.#api, 'a started API').requestAs(user, request);
 
   /** See `ApiServer`. */
   acceptsUpgrade(path: string): boolean {

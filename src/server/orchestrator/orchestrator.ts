@@ -88,7 +88,13 @@ export async function startOrchestrator(
   const wakeService = (name: string) => api.wakeService(name, null);
   const relay = new Relay({ ...shared, parent, wakeService });
   const features: ReplicaFeatures = new ReplicaFeatures(
-    { ...shared, parent, relay, outputs: (id, query) => api.readOutput(id, query) },
+    {
+      ...shared,
+      parent,
+      relay,
+      outputs: (id, query) => api.readOutput(id, query),
+      requestAs: (user, request) => api.requestAs(user, request),
+    },
     REPLICA_FEATURES,
     settings,
   );

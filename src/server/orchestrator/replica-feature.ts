@@ -3,6 +3,7 @@
 import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
 import type { StreamRequest } from '../../adapters/streams/tunnel.ts';
 import type { ApiFeature } from '../../api/feature.ts';
+import type { RequestAsUser } from '../../api/internal-requests.ts';
 import { must } from '../../core/base/assert.ts';
 import type { DownMessage } from '../../core/model/messages/messages.ts';
 import type { OrchestratorInit } from '../../core/orchestrator/contract.ts';
@@ -50,6 +51,8 @@ export interface ReplicaFeatureComponents {
   readonly reserve: Pick<DiskReserve, 'isLow'>;
   /** Reads the output of an instance, wherever it runs. Not to be called before `start`. */
   readonly outputs: (id: string, query: LogQuery) => Promise<AsyncIterable<Uint8Array>>;
+  /** Calls this replica's API with the current rights of a user. */
+  readonly requestAs: RequestAsUser;
   /** Gives access to the features that come earlier in the list. */
   readonly features: Pick<ReplicaFeatures, 'get'>;
 }

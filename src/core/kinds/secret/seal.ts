@@ -7,9 +7,12 @@ import type { SealedSecretSpec, SecretSpec } from './schema.ts';
  */
 export function sealSecret(
   name: string,
-  { data, ...scope }: SecretSpec,
+  { data: written, ...scope }: SecretSpec,
   cipher: SecretCipher,
 ): SealedSecretSpec {
+  const data = Object.fromEntries(
+    Object.entries(written).map(([key, value]) => [key, cipher.decrypt?.(name, value) ?? value]),
+  );
   const digests = Object.fromEntries(
     Object.entries(data)
       .toSorted(([one], [other]) => (one < other ? -1 : 1))

@@ -59,7 +59,12 @@ export interface SecretCipher {
   open(sealed: string): string;
   /** A keyed digest, from which nothing can be guessed without the key. */
   digest(text: string): string;
+  /** Replaces the output of `tendril secret encrypt` in a value of this secret, or throws. */
+  decrypt?(secret: string, value: string): string;
 }
+
+/** How the output of `tendril secret encrypt` begins. */
+export const ENCRYPTED_VALUE_START = 'tendril-encrypted(';
 
 /**
  * Derives the gossip keys of a formed cluster. All of its voters derive the same keys (ADR 0026).

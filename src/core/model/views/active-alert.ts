@@ -14,6 +14,7 @@ export const ALERT_TYPES = [
   'BackupOverdue',
   'BackupVerifyFailed',
   'OrchestratorBackupFailed',
+  'GitSyncFailed',
   'SiteContested',
   'SiteCloned',
   'NodeCloned',

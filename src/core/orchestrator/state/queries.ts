@@ -46,6 +46,8 @@ export interface StateQueries {
   runningTasks?(state: OrchestratorState): readonly string[];
   /** Why the last scheduled backup of this orchestrator has failed, or null if it has not. */
   backupProblem?(state: OrchestratorState): string | null;
+  /** The applications that cannot be updated from their source. */
+  failedSources?(state: OrchestratorState): readonly FailedSource[];
   /** The sites whose serial number a second machine has presented. */
   contestedSites?(state: OrchestratorState): readonly { name: string; reason: string }[];
   /** The alerts that fire for what this orchestrator observes itself, oldest first. */
@@ -60,6 +62,13 @@ interface OwnAlert {
   readonly name: string;
   readonly level: number;
   readonly reason: string;
+}
+
+interface FailedSource {
+  readonly name: string;
+  readonly reason: string;
+  /** The source could not be polled, which often ends by itself. */
+  readonly mayBeOutage: boolean;
 }
 
 interface FailedTask {

@@ -60,6 +60,12 @@ export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
   NodeTraffic: { ...traffic, kind: 'node' },
   BackupOverdue: { ...backup, predicate: 'has an overdue backup' },
   BackupVerifyFailed: { ...backup, predicate: 'failed a backup verification' },
+  GitSyncFailed: {
+    ...service,
+    kind: 'application',
+    severity: 'warning',
+    predicate: 'cannot be updated from Git',
+  },
   SiteContested: {
     ...machine,
     kind: 'site',

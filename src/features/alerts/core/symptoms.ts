@@ -53,6 +53,7 @@ const SITE_ROLLBACK_MS = 30_000;
 const GROUP_MS = 10_000;
 /** The service works again after a rollback, so its alert ends even without another update. */
 const ROLLBACK_SHOWN_MS = 24 * 60 * MINUTE_MS;
+const SOURCE_OUTAGE_MS = 2 * MINUTE_MS;
 
 export interface Symptom extends ProblemSubject {
   readonly source: string;
@@ -99,6 +100,7 @@ export class SymptomFinder {
     const symptoms = [
       ...findFailedTasks(views),
       ...findFailedBackup(views),
+      ...findFailedSources(views),
       ...findContestedSites(views),
       ...findBackupSymptoms(views.state, this.#context.referenceClock.nowMs),
       ...findDeclared(views),
@@ -285,6 +287,15 @@ function findFailedBackup({ state }: ViewContext): Symptom[] {
     const reason = feature.backupProblem?.(state) ?? null;
     return reason === null ? [] : { ...subject, source: OWN_SOURCE, reason, delayMs: 0 };
   });
+}
+
+function findFailedSources({ state }: ViewContext): Symptom[] {
+  return state.queries
+    .flatMap((feature) => feature.failedSources?.(state) ?? [])
+    .map(({ mayBeOutage, name, reason }) => {
+      const delayMs = mayBeOutage ? SOURCE_OUTAGE_MS : 0;
+      return { type: 'GitSyncFailed', name, level: 0, source: OWN_SOURCE, reason, delayMs };
+    });
 }
 
 function findContestedSites({ state }: ViewContext): Symptom[] {

@@ -58,7 +58,7 @@ function seedsByVolume(services: ReadonlyMap<string, ComposeServiceSpec>) {
 async function shouldSeed(preparation: Preparation, seed: VolumeSeed): Promise<boolean> {
   const { flags, shell } = preparation;
   if (flags.seed === false) return false;
-  if (flags.yes || seed.isEmpty) return true;
+  if (flags.yes || flags.seed === 'always' || seed.isEmpty) return true;
   const { path, volume } = seed;
   if (flags.dryRun) {
     writeNote(

@@ -1,7 +1,7 @@
 /** The variables and the labels of a container. */
-import { VARIABLE_PATTERN } from '../../../core/model/spec/secrets.ts';
+import { ENCRYPTED_VALUE_START, VARIABLE_PATTERN } from '../../../core/model/spec/secrets.ts';
 import { escapeTemplates } from '../../../core/model/spec/templates.ts';
-import type { ApplicationDraft, ManifestDraft } from './draft.ts';
+import { type ApplicationDraft, ManifestDraft } from './draft.ts';
 import { readEnvFile } from './env-file.ts';
 import type { ComposeField } from './field.ts';
 import { describeSecretMisuse, toTemplate, type VariableValue } from './variables.ts';
@@ -26,19 +26,40 @@ export function convertEnvironment(draft: ManifestDraft, application: Applicatio
     else values.set(name, value);
   }
   const templates = new Map<string, string>();
+  let encrypted: ManifestDraft | undefined;
   for (const [name, { isSecret, text }] of values) {
     const field = environment.has(name) ? environment.at(name) : files;
     field.count(text);
-    if (!isSecret) draft.set(['env', name], escapeTemplates(text), field);
+    const isEncrypted = text.includes(ENCRYPTED_VALUE_START);
+    if (!isSecret && !isEncrypted) draft.set(['env', name], escapeTemplates(text), field);
     else if (!VARIABLE_PATTERN.test(name))
       field.refuse(
         `${name} has a secret value, so its name may contain only letters, digits and "_"`,
       );
-    else templates.set(name, toTemplate(text));
+    else if (isSecret && isEncrypted)
+      field.refuse(`${name} cannot combine an encrypted value with one from x-tendril.secret`);
+    else if (isEncrypted) {
+      encrypted ??= addSecret(draft, application, field);
+      encrypted.set(['data', name], text, field);
+    } else templates.set(name, toTemplate(text));
   }
   if (templates.size === 0) return;
   const use = { name: application.variableSecret, templates: Object.fromEntries(templates) };
   draft.add('secrets', use, environment.or(files));
+}
+
+/** The orchestrator decrypts only the values of secrets, which no view shows. */
+function addSecret(draft: ManifestDraft, application: ApplicationDraft, field: ComposeField) {
+  const name = application.claim(
+    'secret',
+    `${draft.name}-env`,
+    `the encrypted variables of ${draft.name}`,
+    field,
+  );
+  const secret = new ManifestDraft('Secret', name, field);
+  application.secrets.set(name, secret);
+  draft.add('secrets', { name }, field);
+  return secret;
 }
 
 /**

@@ -1,0 +1,191 @@
+/** Decides when the leader syncs each source, and records the outcomes that are new. */
+import { backOffMs } from '../../../core/base/back-off.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { areAllHeld } from '../../../core/orchestrator/children/children.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { shouldRevert } from '../core/drift.ts';
+import { gitLimits } from '../core/limits.ts';
+import { needsRecord, type RecordGitSync } from '../core/requests.ts';
+import { type GitSource, listActiveSources, type SyncOutcome } from '../core/state.ts';
+
+/** Often enough to keep a leadership on demand for the length of a sync. */
+const CHECK_MS = 500;
+/** A commit can fail for a passing reason, such as an image that CI has yet to push. */
+const RETRY_MIN_MS = 10_000;
+const RETRY_MAX_MS = 600_000;
+
+export interface SyncOrder {
+  readonly source: GitSource;
+  /** Applies the commit even if it is unchanged, was rolled back or was force-pushed. */
+  readonly isForced: boolean;
+  /** A commit that has failed, and whose back-off has not ended. */
+  readonly skippedCommitId: string | undefined;
+  readonly signal: AbortSignal;
+}
+
+interface SyncSchedulerComponents {
+  readonly clock: Clock;
+  readonly state: OrchestratorState;
+  /** Whether this replica leads. With leadership on demand, each call also asks to lead. */
+  readonly claimLead: () => boolean;
+  readonly sync: (order: SyncOrder) => Promise<SyncOutcome | null>;
+  readonly record: (request: RecordGitSync) => Promise<{ readonly ok: boolean }>;
+}
+
+interface SyncWaiter {
+  readonly isForced: boolean;
+  readonly resolve: (isFinished: boolean) => void;
+}
+
+/** The schedule for one revision of a source, on the monotonic clock. */
+class SourceSchedule {
+  startedAtMs = -Infinity;
+  retryAtMs = 0;
+  failures = 0;
+  isRequested = false;
+  hadDrift = false;
+  readonly waiters = new Set<SyncWaiter>();
+
+  dueAtMs({ problem, spec }: GitSource): number {
+    const earliestMs = this.startedAtMs + gitLimits.gitPollGapMs;
+    if (this.isRequested) return earliestMs;
+    const retryMs = problem ? Math.max(earliestMs, this.retryAtMs) : Infinity;
+    return Math.min(this.startedAtMs + spec.interval, retryMs);
+  }
+}
+
+interface RunningSync {
+  readonly revision: number;
+  readonly abort: AbortController;
+  readonly ended: Promise<void>;
+}
+
+export class SyncScheduler {
+  readonly #components: SyncSchedulerComponents;
+  /** By the revision of the source. */
+  readonly #schedules = new Map<number, SourceSchedule>();
+  readonly #running = new Map<string, RunningSync>();
+  #cancelTimer: (() => void) | null = null;
+  #isStopped = false;
+
+  constructor(components: SyncSchedulerComponents) {
+    this.#components = components;
+  }
+
+  /** Call this when a source may have been added. */
+  wake(): void {
+    if (!this.#cancelTimer) this.#check();
+  }
+
+  /** Any number of calls during a sync cause one more poll. */
+  pollSoon(source: GitSource): void {
+    const schedule = this.#scheduleOf(source);
+    if (schedule.isRequested) return;
+    schedule.isRequested = true;
+    this.#check();
+  }
+
+  /** Resolves to true once a sync that starts after this call has ended, or to false at `waitMs`. */
+  syncNow(source: GitSource, isForced: boolean, waitMs: number): Promise<boolean> {
+    const { waiters } = this.#scheduleOf(source);
+    return new Promise((respond) => {
+      // A forced sync that has not begun expires, so that it cannot accept a later force-push.
+      const resolve = (isFinished: boolean) => {
+        cancelTimer();
+        waiters.delete(waiter);
+        respond(isFinished);
+      };
+      const waiter = { isForced, resolve };
+      const cancelTimer = this.#components.clock.startTimer(waitMs, () => resolve(false));
+      waiters.add(waiter);
+      this.pollSoon(source);
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#check();
+    await Promise.all([...this.#running.values()].map(({ ended }) => ended));
+  }
+
+  #scheduleOf({ revision }: GitSource): SourceSchedule {
+    const schedule = this.#schedules.get(revision) ?? new SourceSchedule();
+    this.#schedules.set(revision, schedule);
+    return schedule;
+  }
+
+  #check(): void {
+    const { claimLead, clock, state } = this.#components;
+    // An unaccepted restore may be only a test, and its review must not change meanwhile.
+    const sources = this.#isStopped || areAllHeld(state) ? [] : listActiveSources(state);
+    this.#cancelTimer?.();
+    this.#cancelTimer = sources.length > 0 ? clock.startTimer(CHECK_MS, () => this.#check()) : null;
+    const revisions = new Set(sources.map(({ revision }) => revision));
+    for (const [revision, { waiters }] of this.#schedules)
+      if (!revisions.has(revision)) {
+        for (const { resolve } of waiters) resolve(false);
+        this.#schedules.delete(revision);
+      }
+    const due = this.#findDue(sources.filter(({ name }) => !this.#running.has(name)));
+    const leads = !this.#isStopped && due.length + this.#running.size > 0 && claimLead();
+    for (const { abort, revision } of this.#running.values())
+      if (!leads || !revisions.has(revision)) abort.abort();
+    for (const source of leads ? due : []) if (this.#hasCapacity(source)) this.#start(source);
+  }
+
+  /** The source that has waited longest comes first. */
+  #findDue(sources: readonly GitSource[]): GitSource[] {
+    const { clock, state } = this.#components;
+    for (const source of sources) {
+      const schedule = this.#scheduleOf(source);
+      const hasDrift = shouldRevert(state, source);
+      schedule.isRequested ||= hasDrift && !schedule.hadDrift;
+      schedule.hadDrift = hasDrift;
+    }
+    const dueAtMs = (source: GitSource) => Math.max(0, this.#scheduleOf(source).dueAtMs(source));
+    return sources
+      .filter((one) => dueAtMs(one) <= clock.elapsedMs())
+      .sort((a, b) => dueAtMs(a) - dueAtMs(b));
+  }
+
+  #hasCapacity({ name }: GitSource): boolean {
+    const own = [...this.#running.keys()].filter((one) => namespaceOf(one) === namespaceOf(name));
+    return this.#running.size < gitLimits.gitSyncs && own.length < gitLimits.gitSyncs / 2;
+  }
+
+  #start(source: GitSource): void {
+    const schedule = this.#scheduleOf(source);
+    const waiters = [...schedule.waiters];
+    const abort = new AbortController();
+    schedule.isRequested = false;
+    schedule.startedAtMs = this.#components.clock.elapsedMs();
+    const isBackingOff = waiters.length === 0 && schedule.startedAtMs < schedule.retryAtMs;
+    const order = {
+      source,
+      isForced: waiters.some(({ isForced }) => isForced),
+      skippedCommitId: isBackingOff ? source.problem?.commitId : undefined,
+      signal: abort.signal,
+    };
+    const ended = this.#sync(order, schedule).then((isFinished) => {
+      for (const { resolve } of waiters) resolve(isFinished);
+      schedule.isRequested ||= abort.signal.aborted;
+      this.#running.delete(source.name);
+      this.#check();
+    });
+    this.#running.set(source.name, { revision: source.revision, abort, ended });
+  }
+
+  async #sync(order: SyncOrder, schedule: SourceSchedule): Promise<boolean> {
+    const { clock, record, sync } = this.#components;
+    const { name, problem, revision } = order.source;
+    const outcome = await sync(order);
+    if (outcome === null || order.signal.aborted) return false;
+    const isRepeated = problem && problem.commitId === outcome.problem?.commitId;
+    schedule.failures = isRepeated ? schedule.failures + 1 : 0;
+    schedule.retryAtMs =
+      clock.elapsedMs() + backOffMs(schedule.failures, RETRY_MIN_MS, RETRY_MAX_MS);
+    if (!needsRecord(order.source, outcome)) return true;
+    return (await record({ type: 'recordGitSync', name, revision, ...outcome })).ok;
+  }
+}
