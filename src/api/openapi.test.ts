@@ -93,6 +93,7 @@ test('only public routes and the routes for certificates need no token', () => {
     '/v1/formation',
     '/v1/formation/found',
     '/v1/formation/problem',
+    '/v1/gitsources/{name}/webhook',
     '/v1/health',
     '/v1/install/packages/{sha256}',
     '/v1/install/script',

@@ -16,7 +16,7 @@ test('a former key decrypts a file, and parts of a string', () => {
   expect(decrypt('plain\n')).toBe('plain\n');
 });
 
-test.each(['shop', 'shop.other', 'shopping.team'])('secrets/bound-to-owner: not for %s', (name) => {
+test.each(['shop', 'shop.other', 'shopping.team'])('git/values-have-owners: not for %s', (name) => {
   expect(() => decryptValues([OLD], name, VALUE)).toThrow('another name or namespace');
 });
 

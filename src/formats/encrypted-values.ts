@@ -3,7 +3,7 @@
  * (RFC 7748), HKDF with SHA-256 (RFC 5869) and AES-256-GCM. The text is `tendril-encrypted(...)`
  * around the new public key, the tag and the ciphertext, in base64url.
  *
- *  - secrets/bound-to-owner: A value that was encrypted for `shop` is decrypted only for the
+ *  - git/values-have-owners: A value that was encrypted for `shop` is decrypted only for the
  *    secrets `shop` and `shop-*` of the same namespace.
  */
 import {

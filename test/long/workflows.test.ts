@@ -1,13 +1,19 @@
 /** Checks the GitHub Actions workflows with actionlint. */
 import { spawnSync } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
 const FOLDER = join(import.meta.dirname, '../../.github/workflows');
 
-test('actionlint accepts every workflow', () => {
-  const { error, status, stdout, stderr } = spawnSync('actionlint', readdirSync(FOLDER), {
+const GUIDE = readFileSync(join(FOLDER, '../../docs/how-to/deploying-from-ci.md'), 'utf8');
+
+test.each([
+  ['every workflow', readdirSync(FOLDER), undefined],
+  ['the workflow in the guide', ['-'], /```yaml\n([^`]+)/.exec(GUIDE)?.[1]],
+])('actionlint accepts %s', (_name, files, input) => {
+  const { error, status, stdout, stderr } = spawnSync('actionlint', files, {
+    input,
     cwd: FOLDER,
     encoding: 'utf8',
   });

@@ -1,6 +1,6 @@
 import * as z from 'zod/mini';
 
-/** Shorter than the time for which replicas and parents wait for a forwarded request. */
+/** Shorter than the time for which a replica waits for a forwarded request. */
 export const SYNC_WAIT_MS = 25_000;
 
 export const syncBodySchema = z.strictObject({ force: z._default(z.boolean(), false) });

@@ -4,7 +4,7 @@ import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { areAllHeld } from '../../../core/orchestrator/children/children.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { shouldRevert } from '../core/drift.ts';
+import { findDrift, shouldRevert } from '../core/drift.ts';
 import { gitLimits } from '../core/limits.ts';
 import { needsRecord, type RecordGitSync } from '../core/requests.ts';
 import { type GitSource, listActiveSources, type SyncOutcome } from '../core/state.ts';
@@ -44,7 +44,8 @@ class SourceSchedule {
   retryAtMs = 0;
   failures = 0;
   isRequested = false;
-  hadDrift = false;
+  /** Each new drift causes one sync, so a revert that does not help cannot loop. */
+  lastDrift: string | undefined;
   readonly waiters = new Set<SyncWaiter>();
 
   dueAtMs({ problem, spec }: GitSource): number {
@@ -86,7 +87,7 @@ export class SyncScheduler {
     this.#check();
   }
 
-  /** Resolves to true once a sync that starts after this call has ended, or to false at `waitMs`. */
+  /** Resolves to true once the next sync has started and ended, or to false after `waitMs`. */
   syncNow(source: GitSource, isForced: boolean, waitMs: number): Promise<boolean> {
     const { waiters } = this.#scheduleOf(source);
     return new Promise((respond) => {
@@ -139,9 +140,9 @@ export class SyncScheduler {
     const { clock, state } = this.#components;
     for (const source of sources) {
       const schedule = this.#scheduleOf(source);
-      const hasDrift = shouldRevert(state, source);
-      schedule.isRequested ||= hasDrift && !schedule.hadDrift;
-      schedule.hadDrift = hasDrift;
+      const drift = shouldRevert(state, source) ? findDrift(state, source)?.reason : undefined;
+      schedule.isRequested ||= drift !== undefined && drift !== schedule.lastDrift;
+      schedule.lastDrift = drift;
     }
     const dueAtMs = (source: GitSource) => Math.max(0, this.#scheduleOf(source).dueAtMs(source));
     return sources
