@@ -119,3 +119,11 @@ export interface WaitFlags {
   readonly wait?: boolean;
   readonly timeout: number;
 }
+
+/** The options with which `apply` and `plan` turn files into resources. */
+export function addPreparationOptions(command: Command): Command {
+  return addProjectOptions(command)
+    .option('--no-build', 'Compose: pull named images, and keep the others as they are')
+    .option('--no-seed', "Compose: start new volumes without the files of the project's folders")
+    .option('-y, --yes', 'answer yes to all questions about volumes');
+}

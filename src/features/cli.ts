@@ -19,12 +19,14 @@ import { debugCli } from './debug/cli/feature.ts';
 import { imageCli } from './images/cli/feature.ts';
 import type { TokenToInstall } from './install/cli/install-command.ts';
 import { microCloudCli } from './micro-clouds/cli/feature.ts';
+import { planCli } from './plans/cli/feature.ts';
 import { rebootCli } from './reboots/cli/feature.ts';
 import { recoveryCli } from './recovery/cli/feature.ts';
 import { taskCli } from './tasks/cli/feature.ts';
 import { telemetryCli } from './telemetry/cli/feature.ts';
 
 export const CLI_FEATURES: readonly CliFeature[] = [
+  planCli,
   taskCli,
   artifactCli,
   imageCli,

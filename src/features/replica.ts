@@ -16,6 +16,7 @@ import { debugOnReplica } from './debug/node/replica.ts';
 import { imagesOnReplica } from './images/node/replica.ts';
 import { installOnReplica } from './install/node/replica.ts';
 import { microCloudsOnReplica } from './micro-clouds/node/replica.ts';
+import { plansOnReplica } from './plans/node/replica.ts';
 import { rebootsOnReplica } from './reboots/node/replica.ts';
 import { recoveryOnReplica } from './recovery/node/replica.ts';
 import { tasksOnReplica } from './tasks/node/replica.ts';
@@ -36,6 +37,7 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   telemetryOnReplica,
   upgradesOnReplica,
   rebootsOnReplica,
+  plansOnReplica,
   installOnReplica,
   recoveryOnReplica,
   backupsOnReplica,

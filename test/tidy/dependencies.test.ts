@@ -170,6 +170,7 @@ const FEATURE_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   install: ['artifacts', 'upgrades'],
   // Operations on topologies wait in the queues that `kind: Queue` declares.
   'micro-clouds': ['tasks'],
+  plans: ['artifacts', 'compose', 'images'],
   recovery: ['artifacts', 'backups'],
   tasks: ['artifacts'],
   upgrades: ['artifacts'],

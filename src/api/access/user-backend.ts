@@ -335,13 +335,18 @@ export class UserBackend implements Omit<Backend, Internal> {
     return this.#backend.precheck(request);
   }
 
-  async submit(request: ClientRequest, idempotencyKey?: string): ReturnType<Backend['submit']> {
+  /** Like `checkRequest`, and then yields the reasons for which features refuse the user. */
+  async *refusalsOf(request: ClientRequest) {
     this.checkRequest(request);
     for (const part of partsOf(request))
       for (const feature of this.#features) {
         const refusal = await feature.refuseRequest?.(this, part);
-        if (refusal) return refused(refusal);
+        if (refusal) yield refusal;
       }
+  }
+
+  async submit(request: ClientRequest, idempotencyKey?: string): ReturnType<Backend['submit']> {
+    for await (const refusal of this.refusalsOf(request)) return refused(refusal);
     // Scope the idempotency key to the user. Otherwise one user could read the response to
     // another's request, or suppress that request.
     const isShared = idempotencyKey === undefined || this.may('system.write');

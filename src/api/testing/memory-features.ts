@@ -16,6 +16,7 @@ import { createDebugApi } from '../../features/debug/api/index.ts';
 import { createImageApi, type ImageBackend } from '../../features/images/api/routes.ts';
 import { createInstallApi } from '../../features/install/api/index.ts';
 import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
+import { createPlanApi } from '../../features/plans/api/index.ts';
 import { createRebootApi } from '../../features/reboots/api/index.ts';
 import { createRecoveryApi } from '../../features/recovery/api/index.ts';
 import { createTaskApi } from '../../features/tasks/api/index.ts';
@@ -70,6 +71,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
     }),
     createImageApi({ access: artifacts.access, blobs, load: async () => NO_IMAGES }),
     createRebootApi(fail),
+    createPlanApi(fail),
     createMicroCloudApi({
       formations: { formationOf: fail, found: fail, reportProblem: fail },
       pool: () => backend.pool(),

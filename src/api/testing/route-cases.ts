@@ -174,6 +174,8 @@ const WORK_ROWS = [
   ...['restart', 'stop', 'start'].map((word) =>
     row(`POST /v1/applications/:name/${word}`, WRITERS, service),
   ),
+  row('POST /v1/plan', WRITERS, { body: (one) => ({ resources: [manifestOf('Service', one)] }) }),
+  row('POST /v1/rehearsal', ADMIN, { body: { messages: [], isPaced: true, withinMs: 5_000 } }),
   row('POST /v1/apply', WRITERS, { body: (one) => ({ resources: [manifestOf('Config', one)] }) }),
   row('POST /v1/rebalance', WRITERS, { body: (one) => ({ service: fullNameOf(one) }) }),
   row('POST /v1/rebalance', ADMIN, { query: 'dryRun=true', body: {} }),

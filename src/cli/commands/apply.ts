@@ -14,7 +14,7 @@ import { type PreparationFlags, withPrepared } from '../manifest/prepare-applica
 import {
   addExamples,
   addOutputOption,
-  addProjectOptions,
+  addPreparationOptions,
   addUpdateWaitOptions,
   FILES,
   fileOption,
@@ -38,10 +38,7 @@ export function register(program: Command, shell: Shell): void {
     )
     .requiredOption('-f, --filename <file>', FILES, fileOption)
     .option('--dry-run', 'show what would change, and change nothing');
-  addProjectOptions(command)
-    .option('--no-build', 'Compose: pull named images, and keep the others as they are')
-    .option('--no-seed', "Compose: start new volumes without the files of the project's folders")
-    .option('-y, --yes', 'answer yes to all questions about volumes');
+  addPreparationOptions(command);
   addOutputOption(addUpdateWaitOptions(command, 'all services are running'), [
     'text',
     'json',

@@ -14,6 +14,7 @@ import type { Sender } from '../model/views/audit.ts';
 import type { LeadershipMode, ReplicaRecord } from '../model/views/replicas.ts';
 import type { EventView } from '../model/views/views.ts';
 import type { Verdict } from '../swim/contract.ts';
+import type { OrchestratorFeature } from './feature.ts';
 import type { NewEvent, RequestResult } from './state/changes.ts';
 import type { Hash } from './state/hash-chain.ts';
 import type { OpenTrace, TraceHop } from './state/open-traces.ts';
@@ -140,6 +141,10 @@ export interface OrchestratorInit extends FeatureInit {
   readonly snapshotPartLength?: number | undefined;
   /** Overrides `limits.recordsPerStep` for simulations, whose states are small. */
   readonly recordsPerStep?: number | undefined;
+  /** For a rehearsal: the features whose controllers run. By default, all of them. */
+  readonly controllers?: readonly Pick<OrchestratorFeature, 'createController'>[] | undefined;
+  /** For a rehearsal: raises `update.maxParallel` of per-site and per-node services to this. */
+  readonly minParallel?: number | undefined;
   /** The hash function for decision records. */
   readonly hash: Hash;
   /**

@@ -38,7 +38,7 @@ import { chooseMoveTarget } from '../../services/volume-moves/core/choose-target
 import type { VolumeMove } from '../../services/volume-moves/core/records.ts';
 import { VolumeDecider } from '../../services/volumes/core/volume-decider.ts';
 import type { Result } from '../base/result.ts';
-import type { Leadership } from '../model/messages/leadership.ts';
+import { ALONE, type Leadership } from '../model/messages/leadership.ts';
 import type { DesiredMessage } from '../model/messages/messages.ts';
 import type { PeerReport } from '../model/messages/peer-report.ts';
 import type { RequestRefusal } from '../model/requests.ts';
@@ -106,7 +106,7 @@ export class Orchestrator {
     this.#proposals = new ProposalTracker(context);
     this.#services = new ServiceDecider(context, this.#queue);
     this.#serviceRounds = new Rounds(this.#services, this.#proposals);
-    this.#features = ORCHESTRATOR_FEATURES.flatMap(
+    this.#features = (init.controllers ?? ORCHESTRATOR_FEATURES).flatMap(
       (feature) => feature.createController?.(context, () => this.viewContext(context.nowMs)) ?? [],
     );
     const self = context.self ?? null;
@@ -271,6 +271,30 @@ export class Orchestrator {
 
   eventsAfter(sequence: number): readonly EventView[] {
     return this.#context.eventsAfter(sequence);
+  }
+
+  /**
+   * Copies the state and the observations now, and returns a function that builds a leader from
+   * them, so that the caller can do other work in between. The copy continues the sessions with the
+   * children, and shares only what never changes, such as their reports (ADR 0114).
+   */
+  fork(nowMs: number, changes: Partial<OrchestratorInit>): () => Orchestrator {
+    const { init, observations, observingSinceMs } = this.#context;
+    const copy = new Orchestrator({ ...init, leading: undefined, events: [], ...changes });
+    // These records can be most of the state, and no decision depends on them.
+    const { audit, decisions } = copy.state;
+    const snapshot = JSON.stringify({ ...this.state.toJSON(), audit, decisions, remembered: [] });
+    const observed = observations.copy();
+    return () => {
+      const context = copy.#context;
+      context.beginStep(nowMs);
+      copy.#snapshotRestored(snapshot, 0);
+      copy.#leadershipChanged(ALONE);
+      context.observingSinceMs = observingSinceMs;
+      for (const [child, link] of observed) context.observations.children.set(child, link);
+      for (const child of observed.keys()) context.feed.childChanged(child);
+      return copy;
+    };
   }
 
   /** `elapsedMs` is the monotonic time, which reveals steps of the wall clock. */

@@ -66,7 +66,7 @@ interface StatusViewComponents {
 }
 
 export interface BackendComponents
-  extends Omit<RequestCheckerComponents, 'children'>,
+  extends Omit<RequestCheckerComponents, 'children' | 'driver'>,
     Pick<AuthenticatorComponents, 'oidcUserOf' | 'verifySiteToken'>,
     InstanceOutputsComponents,
     StatusViewComponents,

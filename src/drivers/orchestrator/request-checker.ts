@@ -36,7 +36,7 @@ export interface RequestHooks {
 }
 
 export interface RequestCheckerComponents {
-  readonly driver: OrchestratorDriver;
+  readonly driver: Pick<OrchestratorDriver, 'core'>;
   readonly clock: Clock;
   readonly children: () => readonly ChildView[];
   readonly hooks: readonly RequestHooks[];

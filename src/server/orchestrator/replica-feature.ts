@@ -50,8 +50,8 @@ export interface ReplicaFeatureComponents {
   readonly reserve: Pick<DiskReserve, 'isLow'>;
   /** Reads the output of an instance, wherever it runs. Not to be called before `start`. */
   readonly outputs: (id: string, query: LogQuery) => Promise<AsyncIterable<Uint8Array>>;
-  /** Gives access to the features that come earlier in the list. */
-  readonly features: Pick<ReplicaFeatures, 'get'>;
+  /** Gives access to the features that come earlier in the list, and to all after `create`. */
+  readonly features: Pick<ReplicaFeatures, 'all' | 'get'>;
 }
 
 /**

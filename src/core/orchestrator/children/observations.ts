@@ -104,6 +104,18 @@ export class Observations {
     this.#refusalsCheckedMs = 0;
   }
 
+  /** Returns independent records of the children, as if all sessions were with this replica. */
+  copy(): Map<string, ObservedChild> {
+    const copyOf = (link: ObservedChild): ObservedChild => ({
+      ...link,
+      via: null,
+      sentContents: new Map(link.sentContents),
+      instances: new Map(link.instances),
+      runs: new Map([...link.runs].map(([id, run]) => [id, { ...run }])),
+    });
+    return new Map([...this.children].map(([child, link]) => [child, copyOf(link)]));
+  }
+
   getOrCreate(child: string, startedAtMs: number): ObservedChild {
     const known = this.children.get(child);
     if (known) return known;

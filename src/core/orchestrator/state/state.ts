@@ -393,7 +393,7 @@ export class OrchestratorState {
     );
   }
 
-  toJSON(): unknown {
+  toJSON(): object {
     return {
       epoch: this.epoch,
       firstEpoch: this.firstEpoch,

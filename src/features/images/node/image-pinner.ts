@@ -78,13 +78,19 @@ export class ImagePinner {
     return warnings.size > 0 ? { ...pinned, warning: [...warnings].join('; ') } : pinned;
   }
 
-  /** Resolves to the request to propose. */
-  async prepare(request: ClientRequest): Promise<ClientRequest> {
-    if (request.type === 'storeSitePatches') return this.#preparePatches(request);
+  /** The image with this digest, which may have been resolved but not recorded yet. */
+  find(id: ImageId, name: string): ResolvedImage | undefined {
+    const { state } = this.#components.driver.core;
+    return this.#unrecorded.get(keyOf(id, name)) ?? state.part(ImageTable).get(id);
+  }
+
+  /** Resolves to the request to propose. A dry run makes the same checks, but records nothing. */
+  async prepare(request: ClientRequest, isDryRun = false): Promise<ClientRequest> {
+    if (request.type === 'storeSitePatches') return this.#preparePatches(request, isDryRun);
     if (request.type === 'submitRuns') return this.#prepareRuns(request);
     if (request.type === 'applyService' || request.type === 'applyResource') {
       const program = programOfMember(request);
-      if (program) await this.#admit(namespaceOf(request.name), program);
+      if (program) await this.#admit(namespaceOf(request.name), program, isDryRun);
     }
     return request;
   }
@@ -113,7 +119,7 @@ export class ImagePinner {
   }
 
   /** A wrong image in one site's values skips that site, instead of blocking the others. */
-  async #preparePatches(request: StoreSitePatches): Promise<StoreSitePatches> {
+  async #preparePatches(request: StoreSitePatches, isDryRun: boolean): Promise<StoreSitePatches> {
     const namespace = namespaceOf(request.name);
     const find = this.#createFinder(namespace);
     // Changing a value is not a release, so a tag keeps the digest that the version has for it.
@@ -126,7 +132,7 @@ export class ImagePinner {
       try {
         const patch = await pinWith(findIn(base), (digestOf) => pinPatch(base, text, digestOf));
         if (readPatch(patch).fields)
-          await this.#admit(namespace, withPatch(withoutPatches(base), readPatch(patch)));
+          await this.#admit(namespace, withPatch(withoutPatches(base), readPatch(patch)), isDryRun);
         return patch;
       } catch (error) {
         if (!(error instanceof CodedError) || !LASTING_ERRORS.includes(error.code)) throw error;
@@ -170,7 +176,7 @@ export class ImagePinner {
   }
 
   /** Checks the pinned images of a program, and records the new ones. */
-  async #admit(namespace: string, program: ServiceSpec): Promise<void> {
+  async #admit(namespace: string, program: ServiceSpec, isDryRun = false): Promise<void> {
     const { driver, resolver } = this.#components;
     for (const spec of containersOf(program)) {
       if (spec.imageDigest === undefined) {
@@ -180,7 +186,7 @@ export class ImagePinner {
       const id = { namespace, digest: spec.imageDigest };
       const key = keyOf(id, spec.image);
       const stored = driver.core.state.part(ImageTable).get(id);
-      const known = this.#unrecorded.get(key) ?? stored;
+      const known = this.find(id, spec.image);
       if (!known) throw new CodedError('unavailable', `${spec.image} has just been removed`);
       // The same file may have added a key to the namespace since the image was resolved.
       const image = await resolver.complete(known, {
@@ -189,6 +195,7 @@ export class ImagePinner {
         imageLogin: spec.imageLogin,
       });
       this.#checkPusher(image, spec);
+      if (isDryRun) continue;
       if (this.#needsRecord(image, known !== stored)) {
         const outcome = await driver.submit({ type: 'tagImage', image });
         if (!outcome.ok) throw refusalError(outcome.error);

@@ -26,7 +26,7 @@ import type { DownloadStatus, ImageKey, ImagePull, ImagePush, ImageView } from '
 import { listContainerNodes, listImages, type StoredParentImage } from '../core/views.ts';
 import { ImagePinner } from './image-pinner.ts';
 import { ImageResolver } from './image-resolver.ts';
-import { ImageStore } from './image-store.ts';
+import { type FileSizes, ImageStore, measureInRegistry } from './image-store.ts';
 import { ImageUpkeep } from './image-upkeep.ts';
 import { type ImageIndex, ParentImages } from './parent-images.ts';
 import { Registries } from './registry-client.ts';
@@ -83,6 +83,21 @@ export class ImageService implements ImageBackend {
 
   pinManifest(resource: Resource, pending: readonly ClientRequest[]): Promise<Resource> {
     return this.pinner.pinManifest(resource, pending);
+  }
+
+  /**
+   * The uncompressed size of each of the image's files, by a prefix of its hash, without
+   * downloading a layer. Null stands for a size, or a whole image, that is unknown.
+   */
+  async measure(key: ImageKey, name: string): Promise<FileSizes | null> {
+    const stored = this.#components.core.state.part(ImageTable).get(key);
+    const { sizes } = choosePlatform(stored?.platforms ?? [], key.architecture) ?? {};
+    if (sizes) return sizes;
+    const image = this.pinner.find(key, name);
+    const { manifest } = choosePlatform(image?.platforms ?? [], key.architecture) ?? {};
+    if (!image || !manifest) return null;
+    const query = { namespace: key.namespace, image: image.name, imageLogin: image.login };
+    return measureInRegistry(this.#resolver.connect(query), manifest);
   }
 
   async list(): Promise<readonly ImageView[]> {

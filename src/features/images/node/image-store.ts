@@ -104,10 +104,7 @@ export class ImageStore {
     report: ReportProgress,
   ): Promise<ImagePlatform> {
     const { image: name } = client;
-    const listed = await client.read('manifests', digest);
-    const manifest = parseDocument(ociManifestSchema, listed.text, `the manifest of ${name}`);
-    const config = await client.read('blobs', manifest.config.digest);
-    const { rootfs } = parseDocument(ociConfigSchema, config.text, `the configuration of ${name}`);
+    const { config, manifest, rootfs } = await readDocuments(client, digest);
     const known = await this.listFiles(namespace);
     await mkdir(this.#directory, { recursive: true, mode: 0o700 });
     const totalBytes = manifest.layers.reduce((sum, { size }) => sum + size, 0);
@@ -206,6 +203,42 @@ export class ImageStore {
   }
 }
 
-function sizesOf(files: readonly FileBlob[]): Record<string, number> {
+async function readDocuments(client: RegistryClient, digest: string) {
+  const { image: name } = client;
+    const listed = await client.read('manifests', digest);
+    const manifest = parseDocument(ociManifestSchema, listed.text, `the manifest of ${name}`);
+    const config = await client.read('blobs', manifest.config.digest);
+    const { rootfs } = parseDocument(ociConfigSchema, config.text, `the configuration of ${name}`);
+  return { config, manifest, rootfs };
+}
+
+export type FileSizes = Readonly<Record<string, number | null>>;
+
+/** The `sizes` that a download of the manifest would record. */
+export async function measureInRegistry(client: RegistryClient, digest: string): Promise<FileSizes> {
+  const { manifest, rootfs } = await readDocuments(client, digest);
+  const layers = rootfs.diff_ids.map(async (id, at) => {
+    const layer = manifest.layers[at];
+    const bytes = layer?.digest === id ? layer.size : layer && (await measureGzip(client, layer));
+    return { sha256: hashOfDigest(id), bytes: bytes ?? null };
+  });
+  const config = { sha256: hashOfDigest(manifest.config.digest), bytes: manifest.config.size };
+  return sizesOf([config, ...(await Promise.all(layers))]);
+}
+
+/** A larger layer could plausibly expand to more than the 4 GiB that gzip can count. */
+const MEASURABLE_BYTES = 512 * 2 ** 20;
+
+/**
+ * A manifest has only compressed sizes, but a gzip member ends with the size of its contents (RFC
+ * 1952, ISIZE). If that is implausibly small, the layer has several members, as in eStargz.
+ */
+async function measureGzip(client: RegistryClient, { digest, mediaType, size }: OciDescriptor) {
+  if (!mediaType?.endsWith('gzip') || size > MEASURABLE_BYTES) return null;
+  const bytes = (await client.readRange(digest, size - 4, 4))?.readUInt32LE() ?? 0;
+  return bytes >= 0.99 * size ? bytes : null;
+}
+
+function sizesOf<Size>(files: readonly { sha256: string; bytes: Size }[]): Record<string, Size> {
   return Object.fromEntries(files.map(({ bytes, sha256 }) => [sha256.slice(0, 24), bytes]));
 }

@@ -135,6 +135,15 @@ export class RegistryClient {
     }
   }
 
+  /** Reads a few bytes of a blob. Returns null if the registry sends anything else. */
+  async readRange(digest: string, from: number, length: number): Promise<Buffer | null> {
+    const range = `bytes=${from}-${from + length - 1}`;
+    const response = await this.#get(`blobs/${digest}`, { range });
+    const bytes = await readBody(response, length).catch(() => null);
+    response.destroy();
+    return response.statusCode === 206 && bytes?.length === length ? bytes : null;
+  }
+
   async #get(path: string, headers: OutgoingHttpHeaders): Promise<IncomingMessage> {
     this.#checkBackOff();
     const send = () => this.#follow(new URL(path, this.#base), headers, this.#authorization);

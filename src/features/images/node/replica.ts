@@ -1,8 +1,8 @@
 /** Images on a replica. The service is loaded for the first container. */
 
-import { ok, refused } from '../../../core/base/result.ts';
+import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
-import type { ClientRequest } from '../../../core/model/requests.ts';
+import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { ReplicaFeature, ReplicaHooks } from '../../../server/orchestrator/replica-feature.ts';
 import { artifactsOnReplica } from '../../artifacts/node/replica.ts';
@@ -13,7 +13,10 @@ import { findAssignedImages, findUsedDownloads } from '../core/image-uses.ts';
 import { mayNameImage } from '../core/pin-specs.ts';
 import type { ImageService } from './image-service.ts';
 
-type ImageHooks = ReplicaHooks & Required<Pick<ReplicaHooks, 'prepareRequest'>>;
+interface ImageHooks extends ReplicaHooks {
+  prepareRequest(request: ClientRequest, isDryRun?: boolean): Promise<Result<ClientRequest, RequestRefusal>>;
+  readonly measure: ImageService['measure'];
+}
 
 export const imagesOnReplica: ReplicaFeature<ImageHooks> = {
   create(components, { machine }) {
@@ -56,9 +59,10 @@ export const imagesOnReplica: ReplicaFeature<ImageHooks> = {
         follow();
       },
       api: createImageApi({ access: api.access, blobs, load }),
-      async prepareRequest(request) {
+      measure: async (key, name) => (await load()).measure(key, name),
+      async prepareRequest(request, isDryRun) {
         try {
-          return ok(hasImages(request) ? await (await load()).pinner.prepare(request) : request);
+          return ok(hasImages(request) ? await (await load()).pinner.prepare(request, isDryRun) : request);
         } catch (error) {
           if (!(error instanceof CodedError)) throw error;
           const { code, details, message } = error;

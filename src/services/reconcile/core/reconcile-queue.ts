@@ -41,6 +41,7 @@ const PAUSE_MS_PER_INSTANCE = 0.05;
 export interface ReconcileQueueComponents {
   readonly state: OrchestratorState;
   readonly observations: Observations;
+  readonly init: Pick<ReconcileContext, 'minParallel'>;
   readonly feed: ChangeFeed;
   readonly clock: ClockHistory;
   readonly budget: StepBudget;
@@ -226,6 +227,7 @@ export class ReconcileQueue {
       clock: this.#components.clock,
       nowMs,
       unseenLostAfterMs: round.unseenLostAfterMs,
+      minParallel: this.#components.init.minParallel,
       nextNumber: round.nextNumber,
       placementBudget: round.placementBudget,
       findPreemption: (...asked) => this.#findPreemption(...asked),

@@ -50,6 +50,8 @@ import type { Places } from './places.ts';
 export interface ReconcileContext extends Pick<OrchestratorContext, 'clock' | 'nowMs'> {
   readonly state: OrchestratorState;
   readonly observations: Observations;
+  /** See `OrchestratorInit.minParallel`. */
+  readonly minParallel?: number | undefined;
   /** How long a child that has not connected yet may stay offline. */
   readonly unseenLostAfterMs: number;
   /**

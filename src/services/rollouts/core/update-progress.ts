@@ -394,5 +394,6 @@ function slotsOf(plan: ServicePlan): number {
       plan.isUpdatable(one) &&
       !plan.isSuccessor(one),
   );
-  return plan.spec.update.maxParallel - underWay - gaps - plan.created;
+  const minParallel = isForEachPlace(plan.spec) ? (plan.context.minParallel ?? 0) : 0;
+  return Math.max(plan.spec.update.maxParallel, minParallel) - underWay - gaps - plan.created;
 }

@@ -1,0 +1,79 @@
+/**
+ * A child cluster in a rehearsal. It collects the messages for the real cluster, and replays the
+ * reports of that cluster's own rehearsal at their virtual times.
+ *
+ *  - plans/no-secrets: A child is sent no sealed value for a plan. The keyed digests in a spec are
+ *    enough to tell whether an instance restarts.
+ */
+import { withoutCiphertexts } from '../../../core/model/messages/inventory.ts';
+import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
+import type { RehearsalRequest, RehearsalResponse, SiteOutcome, TimedReport } from './schema.ts';
+
+export const PLAN_SESSION = 'plan';
+
+export class ModelledCluster {
+  readonly messages: RehearsalRequest['messages'] = [];
+  /** The path below the cluster that is lost. */
+  lose: string | undefined;
+  sites: readonly SiteOutcome[] = [];
+  /** Why the cluster has not responded. */
+  failure: string | undefined;
+  #reports: TimedReport[] = [];
+
+  /** Returns whether the message matters, so that the cluster has to be asked again. */
+  receive(afterMs: number, sent: DesiredMessage): boolean {
+    // Fields are copied by name, because many of the others carry secrets.
+    const { epoch, from, heartbeatMs, more, to, type, unset, unused, withdrawn } = sent;
+    if (from === to) return false;
+    const set = sent.set.map((one) => ({ ...one, spec: withoutCiphertexts(one.spec) }));
+    const message = { type, session: PLAN_SESSION, epoch, heartbeatMs, from, to, more, set, unset, unused, withdrawn };
+    this.messages.push({ afterMs, message });
+    this.#reports = []; // they did not foresee this message
+    return true;
+  }
+
+  responded({ reports, sites }: RehearsalResponse): void {
+    this.#reports = [...reports];
+    this.sites = sites;
+  }
+
+  get nextReportAfterMs(): number {
+    return this.#reports[0]?.afterMs ?? Infinity;
+  }
+
+  takeReport(afterMs: number): TimedReport['report'] | undefined {
+    return this.nextReportAfterMs <= afterMs ? this.#reports.shift()?.report : undefined;
+  }
+}
+
+/** Appends a report, and merges it with the previous one if both are for the same time. */
+export function addReport(reports: TimedReport[], { afterMs, report }: TimedReport): void {
+  const earlier = reports.at(-1)?.afterMs === afterMs ? reports.pop()?.report : undefined;
+  const sites = report.sites && mergeChanges(earlier?.sites, report.sites, ({ path }) => path);
+  reports.push({
+    afterMs,
+    report: {
+      version: report.version,
+      summary: report.summary ?? earlier?.summary,
+      sites: sites ?? earlier?.sites,
+      ...mergeChanges(earlier, report, ({ id }) => id),
+    },
+  });
+}
+
+interface ListChanges<Item> {
+  readonly changed: Item[];
+  readonly gone: string[];
+}
+
+function mergeChanges<Item>(
+  earlier: ListChanges<Item> | undefined,
+  { changed, gone }: ListChanges<Item>,
+  keyOf: (item: Item) => string,
+): ListChanges<Item> {
+  const newer = new Set([...changed.map(keyOf), ...gone]);
+  return {
+    changed: [...(earlier?.changed ?? []).filter((one) => !newer.has(keyOf(one))), ...changed],
+    gone: [...(earlier?.gone ?? []).filter((key) => !newer.has(key)), ...gone],
+  };
+}

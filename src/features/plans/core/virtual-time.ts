@@ -1,0 +1,47 @@
+/**
+ * Chooses the ticks of a rehearsal. The core keeps no list of timers, but each of its timeouts
+ * begins with some progress, so the rehearsal ticks once after each duration that a spec names.
+ */
+import { lostAfterMs } from '../../../core/orchestrator/children/failure-detection.ts';
+import { lossGraceMs } from '../../../core/orchestrator/children/outages.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import { decodeCommand } from '../../../core/orchestrator/state/commands.ts';
+import { wantedSpec } from '../../../services/reconcile/core/assignments.ts';
+
+/** A timeout may begin only with the tick that follows the progress. */
+const MARGIN_MS = 2_000;
+
+/** Whether a log entry does more than retry a refused instance, which can go on forever. */
+export function isProgress(entry: string): boolean {
+  const { command } = decodeCommand(entry);
+  if (command.type !== 'decide') return command.type !== 'storeSites';
+  return command.decisions.some((one) => one.do !== 'place' && one.do !== 'unplace');
+}
+
+/** The next time at which a timeout may expire, or infinity if all of them have. */
+export function findNextTimeout(context: OrchestratorContext, progressAtMs: number): number {
+  let nextMs = Infinity;
+  for (const atMs of listTimeouts(context, progressAtMs))
+    if (atMs > context.nowMs) nextMs = Math.min(nextMs, atMs);
+  return nextMs;
+}
+
+function* listTimeouts(context: OrchestratorContext, progressAtMs: number): Iterable<number> {
+  const { nowMs, observations, state } = context;
+  yield progressAtMs + 1;
+  for (const service of state.services.values()) {
+    const { deadline, provenAfter } = wantedSpec(service).update;
+    yield progressAtMs + provenAfter + MARGIN_MS;
+    yield progressAtMs + deadline + MARGIN_MS;
+  }
+  for (const [name, { record }] of state.children) {
+    const link = observations.children.get(name);
+    // A cluster that has not responded to the plan has no session, but keeps its heartbeat.
+    if (!link || link.session !== null || (link.lastHeardMs === nowMs && progressAtMs < nowMs)) continue;
+    for (const instance of state.instancesOn(name)) {
+      const spec = state.specOf(instance);
+      const { lostAfter = lostAfterMs(record.kind, link) + lossGraceMs(link, spec, nowMs) } = spec.disconnect;
+      yield link.lastHeardMs + lostAfter + MARGIN_MS;
+    }
+  }
+}

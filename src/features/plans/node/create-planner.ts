@@ -1,0 +1,74 @@
+/** Connects a planner to a replica's children, checks, images and Compose projects. */
+import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { ClientRequest } from '../../../core/model/requests.ts';
+import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { childView } from '../../../core/orchestrator/views/views.ts';
+import { RequestChecker } from '../../../drivers/orchestrator/request-checker.ts';
+import { callNode } from '../../../io/node-client.ts';
+import { dialChild } from '../../../server/orchestrator/dial-child.ts';
+import type { ReplicaFeatureComponents } from '../../../server/orchestrator/replica-feature.ts';
+import { APPLICATION_KIND } from '../../../services/applications/core/records.ts';
+import { findStaleSites } from '../../../services/applications/core/site-conversions.ts';
+import { imagesOnReplica } from '../../images/node/replica.ts';
+import { encodeRehearsal, REHEARSE } from '../core/call.ts';
+import type { PlanRun } from './plan-run.ts';
+import { Planner } from './planner.ts';
+
+export function createPlanner(components: ReplicaFeatureComponents): Planner {
+  const { clock, core, features, identity, reserve } = components;
+  const images = features.get(imagesOnReplica);
+  const dial = (child: string) => dialChild(components, child);
+  // The other features prepare a request by storing something.
+  const hooks = [
+    ...features.all.map((one) => ({ refuseRequest: (request: ClientRequest) => one.refuseRequest?.(request) ?? null })),
+    { prepareRequest: (request: ClientRequest) => images.prepareRequest(request, true) },
+  ];
+  const checks = { clock, hooks, cipher: () => identity.cipher, isReserveLow: () => reserve.isLow };
+  return new Planner({
+    clock,
+    core,
+    callChild: (child, request, options) =>
+      callNode({ clock, dial }, child, REHEARSE, encodeRehearsal(request), options),
+    async prepare(copy, request) {
+      const views = copy.viewContext(clock.nowMs());
+      const children = () => [...copy.state.children.keys()].map((name) => childView(name, views));
+      const checker = new RequestChecker({ ...checks, driver: { core: copy }, children }, null);
+      const result = checker.precheck(request);
+      return result && !result.ok ? result : checker.prepare(request);
+    },
+    followUp: (state, run) => convertProjects(state, identity.cipher, run),
+    async measure({ blob, image, service }, state) {
+      const namespace = namespaceOf(service);
+      if (blob) return { [blob.sha256]: blob.folder ? sizeOfFolder(state, namespace, blob) : blob.bytes };
+      if (!image?.digest) return null;
+      const { architecture, digest, name } = image;
+      return images.measure({ namespace, digest, architecture }, name).catch((error: unknown) => {
+        if (error instanceof CodedError) return null;
+        throw error;
+      });
+    },
+  });
+}
+
+/** A changed value reaches a per-site Compose project only when the project is converted again. */
+async function convertProjects(state: OrchestratorState, cipher: SecretCipher | null, run: PlanRun) {
+  const requests: ClientRequest[] = [];
+  for (const { name } of state.resourcesOf(APPLICATION_KIND)) {
+    if (!cipher || findStaleSites(state, name).length === 0) continue;
+    const { convertStaleSites } = await import('../../compose/core/convert-sites.ts');
+    const request = await run.compute(convertStaleSites(state, name, cipher));
+    if (request) requests.push(request);
+  }
+  return requests;
+}
+
+function sizeOfFolder(state: OrchestratorState, namespace: string, { sha256 }: BlobReference) {
+  // The cast is safe, because the spec was parsed with the schema of its kind.
+  const artifact = state
+    .resourcesOf('Artifact')
+    .find(({ name, spec }) => namespaceOf(name) === namespace && (spec as BlobReference).sha256 === sha256);
+  return artifact?.folderBytes ?? null;
+}

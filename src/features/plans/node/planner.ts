@@ -1,0 +1,169 @@
+/**
+ * Makes plans for users, and rehearses for the parent (ADR 0114).
+ *
+ * A plan first releases the version to all sites at once, which asks them in parallel. If no site
+ * has a problem or a window, the order makes no difference. Otherwise a second pass takes turns.
+ */
+import { LimitedQueue } from '../../../async/limited-queue.ts';
+import type { Principal } from '../../../core/access/principal.ts';
+import type { Result } from '../../../core/base/result.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+import type { RequestResult } from '../../../core/orchestrator/state/changes.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { wantedSpec } from '../../../services/reconcile/core/assignments.ts';
+import { type ContentSizes, countMissingBytes, keyOfContent } from '../core/downloads.ts';
+import { childrenPerTurn, contextOf } from '../core/fork.ts';
+import { planLimits } from '../core/limits.ts';
+import { addProblem, outcomeAt } from '../core/outcomes.ts';
+import type { PlanQuery, PlanResult } from '../core/query.ts';
+import { PlannedRollouts } from '../core/rollouts.ts';
+import type { FleetPlan, PlannedFailure, RehearsalRequest, RehearsalResponse, SiteContent, SiteOutcome } from '../core/schema.ts';
+import { mayReadService, visibleOutcome } from '../core/visibility.ts';
+import { type PlanPass, PlanRun, type PlanRunComponents } from './plan-run.ts';
+
+export interface PlannerComponents extends PlanRunComponents {
+  /** Checks a request against the copy as `apply` would, and resolves to the request to commit. */
+  readonly prepare: (copy: Orchestrator, request: ClientRequest) => Promise<Result<ClientRequest, RequestRefusal>>;
+  /** The requests that the leader would submit by itself once the user's are committed. */
+  readonly followUp: (state: OrchestratorState, run: PlanRun) => Promise<ClientRequest[]>;
+  readonly measure: (content: SiteContent, state: OrchestratorState) => Promise<ContentSizes | null>;
+}
+
+interface Prediction {
+  readonly state: OrchestratorState;
+  readonly results: readonly RequestResult[];
+  readonly sites: readonly SiteOutcome[];
+  readonly failures: readonly PlannedFailure[];
+  /** The lowest `update.maxParallel` of the changed per-site and per-node services. */
+  readonly maxParallel: number;
+  readonly notes: readonly string[];
+}
+
+/** A defect in a rehearsal only rejects its promise, because the live core takes no part in it. */
+export class Planner {
+  readonly #components: PlannerComponents;
+  #running = 0;
+
+  constructor(components: PlannerComponents) {
+    this.#components = components;
+  }
+
+  plan(query: PlanQuery, signal: AbortSignal): Promise<PlanResult> {
+    return this.#admit(planLimits.planMs, signal, async (run) => {
+      const survey = await this.#predict(run, query, false);
+      const dependsOnOrder =
+        survey.maxParallel < Infinity &&
+        survey.sites.length > 2 &&
+        (survey.failures.length > 0 || survey.sites.some((one) => one.problems.length > 0 || one.windowClosesAtMs));
+      const prediction = dependsOnOrder ? await this.#takeTurns(run, query, survey) : survey;
+      return { results: prediction.results, plan: await this.#present(prediction, query.principal) };
+    });
+  }
+
+  rehearse(request: RehearsalRequest, signal: AbortSignal): Promise<RehearsalResponse> {
+    return this.#admit(request.withinMs, signal, async (run) => {
+      const pass = await run.begin(request);
+      await run.finish(pass);
+      return { reports: pass.rehearsal.reports, sites: pass.outcomes.list() };
+    });
+  }
+
+  async #admit<Value>(withinMs: number, signal: AbortSignal, work: (run: PlanRun) => Promise<Value>): Promise<Value> {
+    const { areChildrenKnown, state } = this.#components.core;
+    const { concurrentPlans, copiedInstances } = planLimits;
+    if (this.#running >= concurrentPlans)
+      throw new CodedError('limit_reached', `${state.name} is computing ${concurrentPlans} other plans; try again`);
+    if (state.instances.size > copiedInstances)
+      throw new CodedError('limit_reached', `${state.name} has more than ${copiedInstances} instances, too many for a plan`);
+    if (!areChildrenKnown && state.children.size > 0)
+      throw new CodedError('unavailable', `${state.name} is waiting for its children to reconnect`);
+    this.#running += 1;
+    try {
+      return await work(new PlanRun(this.#components, withinMs, signal));
+    } finally {
+      this.#running -= 1;
+    }
+  }
+
+  async #predict(run: PlanRun, { lose, requests }: PlanQuery, isPaced: boolean): Promise<Prediction> {
+    const pass = await run.begin({ messages: [], lose, isPaced });
+    const { outcomes, rehearsal } = pass;
+    const { state } = rehearsal.core;
+    const views = () => rehearsal.core.viewContext(rehearsal.context.nowMs);
+    const results = await this.#submit(run, pass, requests);
+    await this.#submit(run, pass, await this.#components.followUp(state, run));
+    const rollouts = new PlannedRollouts(outcomes.changedServices);
+    const specs = outcomes.changedServices.map((one) => wantedSpec(one)).filter(isForEachPlace);
+    const maxParallel = Math.min(...specs.map(({ update }) => update.maxParallel));
+    const notes = new Set<string>();
+    for (;;) {
+      await run.finish(pass);
+      const approvals = await this.#submit(run, pass, rollouts.findApprovals(views()));
+      if (!approvals.some((one) => one.ok && one.value.effect !== 'unchanged')) break;
+      notes.add('The plan assumes that the rollout is promoted whenever it waits for that.');
+    }
+    if (contextOf(this.#components.core).init.hasPolicyModule)
+      notes.add('The policy module was not consulted, and may choose other nodes.');
+    const failures = rollouts.listFailures(views());
+    return { state, results, sites: outcomes.list(), failures, maxParallel, notes: [...notes] };
+  }
+
+  async #submit(run: PlanRun, { rehearsal }: PlanPass, requests: readonly ClientRequest[]) {
+    const results: RequestResult[] = [];
+    for (const request of requests) {
+      const prepared = await this.#components.prepare(rehearsal.core, request);
+      results.push(prepared.ok ? await run.compute(rehearsal.submit(prepared.value)) : prepared);
+    }
+    return results;
+  }
+
+  async #takeTurns(run: PlanRun, query: PlanQuery, survey: Prediction): Promise<Prediction> {
+    const paced = await this.#predict(run, query, true).catch((error: unknown) => {
+      if (error instanceof CodedError && error.code === 'timed_out') return null;
+      throw error;
+    });
+    const countUnknown = ({ sites }: Prediction) => sites.filter((one) => one.unknown).length;
+    if (!paced || countUnknown(paced) > countUnknown(survey))
+      return { ...survey, notes: [...survey.notes, explainPace('all')] };
+    const sites = new Map(paced.sites.map((site) => [site.path, site]));
+    // A rollout ends at its first failure, but the user needs to know about the later sites too.
+    for (const { path, problems } of survey.sites)
+      for (const problem of problems) addProblem(outcomeAt(sites, path), problem);
+    const perTurn = childrenPerTurn(this.#components.core);
+    const notes = perTurn > paced.maxParallel ? [...paced.notes, explainPace(perTurn)] : paced.notes;
+    return { ...paced, sites: [...sites.values()], notes };
+  }
+
+  async #present({ failures, notes, sites: all, state }: Prediction, principal: Principal): Promise<FleetPlan> {
+    const visible = all.flatMap((site) => visibleOutcome(principal, state, site) ?? []);
+    const distinct = new Map(visible.flatMap(({ contents }) => contents).map((one) => [keyOfContent(one), one]));
+    const sizes = new Map<string, ContentSizes | null>();
+    const queue = new LimitedQueue(planLimits.concurrentImages);
+    await Promise.all(
+      [...distinct].map(async ([key, content]) =>
+        sizes.set(key, await queue.run(() => this.#components.measure(content, state))),
+      ),
+    );
+    const sites = visible
+      .sort((a, b) => (a.path < b.path ? -1 : 1))
+      .map(({ contents, path, ...site }) => ({
+        name: path || state.name,
+        ...site,
+        downloadBytes: site.unknown ? null : countMissingBytes(contents, sizes),
+      }));
+    const closings = sites.flatMap(({ windowClosesAtMs }) => windowClosesAtMs ?? []);
+    return {
+      sites,
+      failures: failures.filter(({ name }) => mayReadService(principal, name)),
+      lastWindowClosesAtMs: closings.length > 0 ? Math.max(...closings) : null,
+      notes: [...notes],
+    };
+  }
+}
+
+function explainPace(count: number | 'all'): string {
+  return `To finish in time, the plan updates ${count} sites at once. The real rollout keeps to update.maxParallel, so it may stop at an earlier site, or need later windows.`;
+}
