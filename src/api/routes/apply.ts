@@ -14,6 +14,8 @@ import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
+import type { ClientRequest } from '../../core/model/requests.ts';
+import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { UserBackend } from '../access/user-backend.ts';
 import { acceptFiles } from '../apply-body.ts';
 import { type Api, idempotencyKey } from '../context.ts';
@@ -52,13 +54,8 @@ function applyRoute(api: Api): void {
       config: { permission: 'any', errors: ['invalid_manifest', 'unknown_kind'] },
     },
     async (request) => {
-      const written = readResources(request.body.resources);
       const { backend } = request;
-      const resources = await Promise.all(written.map((one) => backend.expand(one, written)));
-      for (const resource of resources) {
-        const { metadata, spec } = resource;
-        backend.checkRequest(ofResource(resource).applyRequest({ ...metadata, spec }));
-      }
+      const resources = await admitResources(backend, request.body.resources);
       const respond = (results: ApplyResult[]) => {
         // The status is 200 even if a resource is refused, so the trace needs the error code.
         const code = results.find(({ error }) => error)?.error?.code;
@@ -74,7 +71,7 @@ function applyRoute(api: Api): void {
         const ownKey = key && first && `${key}/${resources.indexOf(first)}`;
         const results =
           group.length > 1
-            ? await applyTogether(backend, group, ownKey)
+            ? resultsOf(group, await backend.submit(requestFor(backend, group), ownKey))
             : [await apply(backend, must(first, 'a resource'), ownKey)];
         for (const [index, result] of results.entries())
           items.set(must(group[index], 'a resource'), result);
@@ -84,11 +81,22 @@ function applyRoute(api: Api): void {
   );
 }
 
+/** Parses and completes the manifests. Throws unless the user may apply all of them. */
+export async function admitResources(backend: UserBackend, inputs: readonly unknown[]): Promise<Resource[]> {
+  const written = readResources(inputs);
+  const resources = await Promise.all(written.map((one) => backend.expand(one, written)));
+  for (const resource of resources) {
+    const { metadata, spec } = resource;
+    backend.checkRequest(ofResource(resource).applyRequest({ ...metadata, spec }));
+  }
+  return resources;
+}
+
 /**
  * Splits the resources into groups that are applied together, ordered so that dependencies come
  * first.
  */
-function inOrder(resources: readonly Resource[]): readonly (readonly Resource[])[] {
+export function inOrder(resources: readonly Resource[]): readonly (readonly Resource[])[] {
   return KINDS.flatMap((kind) => {
     const ofKind = resources.filter((resource) => resource.kind === kind.kind);
     if (kind.applyAllRequest && ofKind.length > 0) return [ofKind];
@@ -172,18 +180,18 @@ function compareMembers(backend: UserBackend, kind: ResourceKind, declaration: D
   );
 }
 
-async function applyTogether(
-  backend: UserBackend,
-  resources: readonly Resource[],
-  key: string | undefined,
-): Promise<readonly ApplyResult[]> {
+/** The request for one group of `inOrder`. */
+export function requestFor(backend: UserBackend, resources: readonly Resource[]): ClientRequest {
   const shared = ofResource(must(resources[0], 'a resource'));
   const declarations = resources.map(({ metadata, spec }) =>
     backend.seal(shared, { ...metadata, spec }),
   );
-  const request = must(shared.applyAllRequest?.(declarations), 'a request for the group');
-  const outcome = await backend.submit(request, key);
-  return resources.map(({ kind, metadata: { name } }, index) => {
+  if (declarations.length === 1) return shared.applyRequest(must(declarations[0], 'a resource'));
+  return must(shared.applyAllRequest?.(declarations), 'a request for the group');
+}
+
+export function resultsOf(resources: readonly Resource[], outcome: RequestResult): ApplyResult[] {
+  return resources.map(({ kind, metadata: { name }, warning }, index) => {
     if (!outcome.ok)
       return {
         kind,
@@ -191,8 +199,8 @@ async function applyTogether(
         effect: 'refused',
         error: errorBody(refusalError(outcome.error)).error,
       };
-    const effect = outcome.value.effects?.[index] ?? 'unchanged';
-    return { kind, name, effect: effect === 'deleted' ? 'unchanged' : effect };
+    const effect = outcome.value.effects?.[index] ?? outcome.value.effect;
+    return { kind, name, effect: effect === 'deleted' ? 'unchanged' : effect, warning };
   });
 }
 

@@ -39,9 +39,7 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
     super(knobs, print);
     this.root = this.#newOrchestrator('root', null);
     for (let c = 1; c <= knobs.clusters; c++) {
-      const cluster = this.#newOrchestrator(`c${c}`, { machine: 'root', child: `c${c}` });
-      this.network.addPath('root', cluster.name, this.#latencyMs());
-      this.clusters.push(cluster);
+      const cluster = this.addCluster(this.root, `c${c}`);
       for (let n = 1; n <= knobs.nodesPerCluster; n++) this.addNode(cluster, `n${n}`);
     }
     if (knobs.clusters === 0)
@@ -137,6 +135,15 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
     this.#nodesByName.delete(node.name);
   }
 
+  /** The checkers know only one level of clusters, so a region needs `isUnchecked`. */
+  addCluster(parent: OrchestratorMachine, child: string): OrchestratorMachine {
+    const address = { machine: parent.name, child };
+    const cluster = this.#newOrchestrator(machineName(parent.name, child), address);
+    this.network.addPath(parent.name, child, this.#latencyMs());
+    this.clusters.push(cluster);
+    return cluster;
+  }
+
   addNode(parent: OrchestratorMachine, child: string, own: Partial<AgentInit> = {}): NodeMachine {
     const { random } = this;
     const total = {
@@ -181,7 +188,7 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
       parent,
       this.newMachineComponents(),
       {
-        name,
+        name: parent?.child ?? name,
         epoch: `epoch-of-${name}`,
         software: 'simulated',
         random: new Prng(integerBetween(this.random, 0, 2 ** 31)),
