@@ -37,13 +37,13 @@ export function createPlanApi(load: () => Promise<PlanService>): ApiFeature {
           },
           config: { permission: 'any', errors: ['invalid_manifest', 'unknown_kind', ...errors] },
         },
-        async ({ backend, body: { folderBytes = {}, lose, resources }, principal }, reply) => {
+        async ({ backend, body: { folderBytes = {}, lose, now, resources }, principal }, reply) => {
           const { signal } = callSignal(reply, clock);
           if (lose !== undefined || resources.length === 0) backend.require('nodes.read');
           const groups = inOrder(await admitResources(backend, resources));
           const requests = groups.map((group) => withSizes(requestFor(backend, group), folderBytes));
           for (const request of requests) await requireAccepted(backend, request);
-          const { plan, results } = await (await load()).plan({ principal, requests, lose }, signal);
+          const { plan, results } = await (await load()).plan({ principal, requests, lose, now }, signal);
           const items = groups.flatMap((group, at) => resultsOf(group, must(results[at], 'a result')));
           return { resources: items, ...plan };
         },

@@ -8,6 +8,8 @@ import { planSchema } from '../core/schema.ts';
 export const planBodySchema = z.extend(applyBodySchema, {
   /** A node or a site that fails, such as `n1`, `ulm` or `ulm/n1`. */
   lose: z.optional(sitePathSchema),
+  /** Ignores maintenance windows, as `apply --now` does. */
+  now: z.optional(z.boolean()),
   /** The size of each folder Artifact that has not been uploaded, by its hash. */
   folderBytes: z.optional(z.record(hashSchema, z.int().check(z.minimum(0)))),
 });

@@ -17,7 +17,9 @@ const PROBLEM_LABELS: Readonly<Record<PlannedProblem['kind'], string>> = {
   placement: 'not placed',
   value: 'skipped',
   data: 'data',
+  clock: 'clock',
 };
+const OUTCOMES = { halts: 'halt', waits: 'wait', 'rolls-back': 'be rolled back' } as const;
 
 export function hasProblem({ isLost, problems }: PlannedSite): boolean {
   return problems.length > 0 || isLost === true;
@@ -50,7 +52,8 @@ function rowsOf(site: PlannedSite, showsNodes: boolean): PlanRow[] {
     `${service}${count > 1 ? ` (${count} times)` : ''}${showsNodes ? ` on ${listNames(nodes)}` : ''}`;
   const download = downloadBytes === null ? 'unknown' : `up to ${readableBytes(downloadBytes)}`;
   const rows: PlanRow[] = [
-    ['wave', wave],
+    ['wave', wave && changes.length === 0 && !unknown ? `${wave} (not updated)` : wave],
+    ['pinned', site.pinnedVersion ? `to version ${site.pinnedVersion}` : ''],
     ['unknown', unknown],
     ['lost', isLost ? 'its orchestrator stops, so nothing is replaced there' : ''],
     ...(['start', 'restart', 'stop'] as const).map((action): PlanRow => [
@@ -77,7 +80,7 @@ function summarise({ failures, lastWindowClosesAtMs, notes, sites }: PlanRespons
       ? 'No instance would start or stop.'
       : `Sites: ${count((one) => one.changes.length)} with changes, ${count(hasProblem)} with problems, ${count((one) => one.unknown)} unknown.`,
     ...failures.map(({ name, outcome, reason }) =>
-      `The rollout of ${name} would ${outcome === 'halts' ? 'halt' : 'be rolled back'}: ${reason}`,
+      `The rollout of ${name} would ${OUTCOMES[outcome]}: ${reason}`,
     ),
     ...(lastWindowClosesAtMs ? [`The last window closes at ${formatTime(lastWindowClosesAtMs)}.`] : []),
     ...notes,

@@ -7,7 +7,7 @@ import type { HookContext } from '../../../cli/feature.ts';
 import { refuse } from '../../../cli/manifest/apply-all.ts';
 import type { Manifest } from '../../../cli/manifest/parse-manifests.ts';
 import { type PreparationFlags, withPrepared } from '../../../cli/manifest/prepare-applications.ts';
-import { addExamples, addOutputOption, addPreparationOptions, FILES, fileOption } from '../../../cli/options.ts';
+import { addExamples, addNowOption, type NowFlag, addOutputOption, addPreparationOptions, FILES, fileOption } from '../../../cli/options.ts';
 import { painter } from '../../../cli/output/painter.ts';
 import { type Shell, wantsColour } from '../../../cli/shell.ts';
 import { UploadGuard } from '../../../cli/upload-guard.ts';
@@ -20,7 +20,7 @@ import { planResponseSchema } from '../api/schemas.ts';
 import { planLimits } from '../core/limits.ts';
 import { formatPlan, hasProblem } from './format-plan.ts';
 
-interface PlanFlags extends PreparationFlags {
+interface PlanFlags extends PreparationFlags, NowFlag {
   readonly filename?: readonly string[];
   readonly lose?: string;
   readonly strict?: boolean;
@@ -38,7 +38,7 @@ export function register(program: Command, shell: Shell): void {
     .option('-f, --filename <file>', FILES, fileOption)
     .option('--lose <node>', 'assume that NODE, SITE/NODE or a whole SITE fails')
     .option('--strict', 'also exit with 1 if a site is unknown, such as an offline one');
-  addOutputOption(addPreparationOptions(command), ['text', 'json']);
+  addOutputOption(addNowOption(addPreparationOptions(command)), ['text', 'json']);
   addExamples(
     command,
     'tendril plan -f app.yaml',
@@ -63,9 +63,9 @@ export function register(program: Command, shell: Shell): void {
   });
 }
 
-async function requestPlan(context: HookContext, manifests: readonly Manifest[], { lose }: PlanFlags) {
+async function requestPlan(context: HookContext, manifests: readonly Manifest[], { lose, now }: PlanFlags) {
   const resources = manifests.map(({ resource }) => encodeResource(resource));
-  const body = { resources, lose, folderBytes: await measureFolders(context, manifests) };
+  const body = { resources, lose, now, folderBytes: await measureFolders(context, manifests) };
   const waitMs = planLimits.planMs + limits.imageResolveMs;
   const path = '/v1/plan?dryRun=true';
   return accept(planResponseSchema, await context.client.transport.json('POST', path, { body, waitMs }));

@@ -5,6 +5,8 @@ import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import { sites } from '../../../services/sites/core/feature.ts';
 import { toSiteReport } from '../../../services/sites/core/message-fields.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
+import { maintenance } from '../../../services/maintenance/core/feature.ts';
+import { waves } from '../../../services/waves/core/controller.ts';
 import { planLimits } from './limits.ts';
 
 class OwnContext {
@@ -30,7 +32,7 @@ export function* forkCore(live: Orchestrator, nowMs: number, isPaced: boolean): 
   );
   const build = live.fork(nowMs, {
     // The others would start scheduled tasks and form clusters as the days pass.
-    controllers: [sites],
+    controllers: [sites, maintenance, waves],
     minParallel: isPaced || clusters.length === 0 ? childrenPerTurn(live) : Infinity,
     hasPolicyModule: false,
     entriesPerSnapshot: Infinity,

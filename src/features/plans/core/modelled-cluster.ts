@@ -7,7 +7,7 @@
  */
 import { withoutCiphertexts } from '../../../core/model/messages/inventory.ts';
 import type { DesiredMessage } from '../../../core/model/messages/messages.ts';
-import type { RehearsalRequest, RehearsalResponse, SiteOutcome, TimedReport } from './schema.ts';
+import type { RehearsalRequest, RehearsalResponse, RehearsedSite, TimedReport } from './schema.ts';
 
 export const PLAN_SESSION = 'plan';
 
@@ -15,7 +15,7 @@ export class ModelledCluster {
   readonly messages: RehearsalRequest['messages'] = [];
   /** The path below the cluster that is lost. */
   lose: string | undefined;
-  sites: readonly SiteOutcome[] = [];
+  sites: readonly RehearsedSite[] = [];
   /** Why the cluster has not responded. */
   failure: string | undefined;
   #reports: TimedReport[] = [];
@@ -24,10 +24,11 @@ export class ModelledCluster {
   receive(afterMs: number, sent: DesiredMessage): boolean {
     // Fields are copied by name, because many of the others carry secrets.
     const { epoch, from, heartbeatMs, more, to, type, unset, unused, withdrawn } = sent;
-    if (from === to) return false;
+    const { schedules } = sent;
+    if (from === to && !schedules) return false;
     const set = sent.set.map((one) => ({ ...one, spec: withoutCiphertexts(one.spec) }));
     const message = { type, session: PLAN_SESSION, epoch, heartbeatMs, from, to, more, set, unset, unused, withdrawn };
-    this.messages.push({ afterMs, message });
+    this.messages.push({ afterMs, message: { ...message, schedules } });
     this.#reports = []; // they did not foresee this message
     return true;
   }

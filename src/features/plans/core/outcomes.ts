@@ -7,6 +7,9 @@ import { contentsOf } from '../../../core/model/spec/artifact.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf } from '../../../core/orchestrator/views/views.ts';
 import { isLackOfCapacity } from '../../../core/placement/explain.ts';
+import { findHold } from '../../../services/maintenance/core/holds.ts';
+import { ownScheduleOf } from '../../../services/maintenance/core/schedules.ts';
+import { findOpenPeriod } from '../../../services/maintenance/core/windows.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { joinSitePath } from '../../../services/sites/core/site-path.ts';
 import { pathOfChild } from '../../../services/values/core/child-specs.ts';
@@ -14,7 +17,7 @@ import { findSkippedSites } from '../../../services/values/core/skipped-sites.ts
 import { planLimits } from './limits.ts';
 import type { ModelledNode } from './modelled-node.ts';
 import type { Rehearsal } from './rehearsal.ts';
-import type { PlannedChange, PlannedProblem, SiteContent, SiteOutcome } from './schema.ts';
+import type { PlannedChange, PlannedProblem, SiteContent, RehearsedSite } from './schema.ts';
 
 interface Obstacle extends Pick<PlannedProblem, 'kind' | 'reason'> {
   readonly path: string;
@@ -29,6 +32,8 @@ export class SiteOutcomes {
   readonly #offline: readonly string[];
   readonly #unplaced = new Map<InstanceRecord, Obstacle>();
   readonly #skipped = new Map<string, Obstacle>();
+  #changeCount = 0;
+  #windowClosesAtMs: number | undefined;
 
   /** Call this before the rehearsal changes anything. */
   constructor(rehearsal: Rehearsal) {
@@ -69,9 +74,25 @@ export class SiteOutcomes {
         const path = site === state.name && !state.children.has(site) ? '' : site;
         this.#skipped.set(`${path} ${service.key}`, { path, service, kind: 'value', reason });
       }
+    this.#observeWindow();
   }
 
-  list(): SiteOutcome[] {
+  #observeWindow(): void {
+    const { context, lostNodes, nodes } = this.#rehearsal;
+    const schedule = ownScheduleOf(context.state);
+    if (!schedule || lostNodes.size > 0) return;
+    for (const service of context.state.services.values()) {
+      const { cause, reason = '' } = findHold(context, service) ?? {};
+      if (cause === 'clock') this.#skipped.set(service.key, { path: '', service, kind: cause, reason });
+    }
+    const { length } = [...nodes.values()].flatMap(({ started, stopped }) => [...started, ...stopped]);
+    if (length === this.#changeCount) return;
+    this.#changeCount = length;
+    const { closesAtMs, opensAtMs } = findOpenPeriod(schedule, context.nowMs);
+    if (opensAtMs <= context.nowMs && closesAtMs < Infinity) this.#windowClosesAtMs = closesAtMs;
+  }
+
+  list(): RehearsedSite[] {
     const { clusters, context } = this.#rehearsal;
     const sites = new Map([['', this.#ownOutcome()]]);
     for (const [child, { failure, sites: below }] of clusters)
@@ -83,6 +104,7 @@ export class SiteOutcomes {
           const path = joinSitePath(child, site.path);
           sites.set(path, { ...site, path });
         }
+    for (const path of context.local(SiteIndex).statuses().keys()) outcomeAt(sites, path);
     for (const path of this.#offline) outcomeAt(sites, path).unknown = 'offline';
     // An instance that is gone although its version still stands was merely no longer needed.
     const unplaced = [...this.#unplaced].flatMap(([{ generation, id }, obstacle]) =>
@@ -97,7 +119,7 @@ export class SiteOutcomes {
     return [...sites.values()];
   }
 
-  #ownOutcome(): SiteOutcome {
+  #ownOutcome(): RehearsedSite {
     const { context, isLost, lostNodes } = this.#rehearsal;
     const nodes = [...this.#rehearsal.nodes.values()];
     const problems = context.state.volumes
@@ -109,7 +131,7 @@ export class SiteOutcomes {
         return { service, level, kind: 'data', reason } as const;
       });
     const own = { path: '', changes: listChanges(nodes), problems, contents: listContents(nodes) };
-    return isLost ? { ...own, isLost } : own;
+    return isLost ? { ...own, isLost } : { ...own, windowClosesAtMs: this.#windowClosesAtMs };
   }
 }
 
@@ -117,14 +139,14 @@ export function depthOf(path: string): number {
   return path === '' ? 0 : path.split('/').length;
 }
 
-export function outcomeAt(sites: Map<string, SiteOutcome>, path: string): SiteOutcome {
+export function outcomeAt(sites: Map<string, RehearsedSite>, path: string): RehearsedSite {
   const site = sites.get(path) ?? { path, changes: [], problems: [], contents: [] };
   sites.set(path, site);
   return site;
 }
 
 /** A service has one problem at each site. A missing value also explains a missing place. */
-export function addProblem(site: SiteOutcome, problem: PlannedProblem): void {
+export function addProblem(site: RehearsedSite, problem: PlannedProblem): void {
   const others = site.problems.filter(
     ({ level, service }) => service !== problem.service || level !== problem.level,
   );

@@ -7,6 +7,8 @@ import type { FleetPlan } from './schema.ts';
 export interface PlanQuery {
   readonly principal: Principal;
   readonly requests: readonly ClientRequest[];
+  /** Whether the rollouts ignore maintenance windows. */
+  readonly now?: boolean | undefined;
   readonly lose?: string | undefined;
 }
 

@@ -39,7 +39,7 @@ export type PlannedChange = z.output<typeof changeSchema>;
 
 const problemSchema = z.extend(subjectSchema, {
   /** `value` includes secrets, and `data` is a volume on a lost node. */
-  kind: z.enum(['capacity', 'placement', 'value', 'data']),
+  kind: z.enum(['capacity', 'placement', 'value', 'data', 'clock']),
   reason,
 });
 export type PlannedProblem = z.output<typeof problemSchema>;
@@ -70,12 +70,12 @@ const siteFields = {
   windowClosesAtMs: z.optional(time),
 };
 
-const siteOutcomeSchema = z.strictObject({
+const rehearsedSiteSchema = z.strictObject({
   path: relativePath,
   ...siteFields,
   contents: z.array(contentSchema).check(perSite),
 });
-export type SiteOutcome = z.output<typeof siteOutcomeSchema>;
+export type RehearsedSite = z.output<typeof rehearsedSiteSchema>;
 
 /** A child keeps nothing between calls, so each call repeats the earlier messages. */
 export const rehearsalRequestSchema = z.strictObject({
@@ -99,7 +99,7 @@ export const rehearsalResponseSchema = z.strictObject({
       }),
     )
     .check(maxItems(planLimits.messages)),
-  sites: z.array(siteOutcomeSchema).check(maxItems(limits.children)),
+  sites: z.array(rehearsedSiteSchema).check(maxItems(limits.children)),
 });
 export type RehearsalResponse = z.output<typeof rehearsalResponseSchema>;
 export type TimedReport = RehearsalResponse['reports'][number];
@@ -108,6 +108,7 @@ const plannedSiteSchema = z.strictObject({
   /** The site's path. The orchestrator's own nodes appear under its name. */
   name: z.string(),
   wave: z.optional(z.string()),
+  pinnedVersion: z.optional(z.int()),
   ...siteFields,
   /** The size of the missing images and artifacts before compression and deltas, if it is known. */
   downloadBytes: z.nullable(z.number()),
@@ -117,7 +118,7 @@ export type PlannedSite = z.output<typeof plannedSiteSchema>;
 const failureSchema = z.strictObject({
   /** An application, or a service that belongs to none. */
   name: z.string(),
-  outcome: z.enum(['rolls-back', 'halts']),
+  outcome: z.enum(['rolls-back', 'halts', 'waits']),
   reason: z.string(),
 });
 export type PlannedFailure = z.output<typeof failureSchema>;

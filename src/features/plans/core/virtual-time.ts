@@ -6,6 +6,8 @@ import { lostAfterMs } from '../../../core/orchestrator/children/failure-detecti
 import { lossGraceMs } from '../../../core/orchestrator/children/outages.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import { decodeCommand } from '../../../core/orchestrator/state/commands.ts';
+import { findHold } from '../../../services/maintenance/core/holds.ts';
+import { RolloutTable } from '../../../services/waves/core/records.ts';
 import { wantedSpec } from '../../../services/reconcile/core/assignments.ts';
 
 /** A timeout may begin only with the tick that follows the progress. */
@@ -33,6 +35,11 @@ function* listTimeouts(context: OrchestratorContext, progressAtMs: number): Iter
     const { deadline, provenAfter } = wantedSpec(service).update;
     yield progressAtMs + provenAfter + MARGIN_MS;
     yield progressAtMs + deadline + MARGIN_MS;
+    yield findHold(context, service)?.untilMs ?? Infinity;
+  }
+  for (const { progress } of state.part(RolloutTable).bySubject.values()) {
+    const { passed, released, soak } = progress;
+    if (soak) yield soak.atMs + (released[passed]?.wave.soak ?? 0) - soak.elapsedMs + MARGIN_MS;
   }
   for (const [name, { record }] of state.children) {
     const link = observations.children.get(name);

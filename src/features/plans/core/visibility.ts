@@ -10,14 +10,14 @@ import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { splitSitePath } from '../../../services/sites/core/site-path.ts';
 import { depthOf } from './outcomes.ts';
-import type { PlanSubject, SiteOutcome } from './schema.ts';
+import type { PlanSubject, RehearsedSite } from './schema.ts';
 
 export function mayReadService(principal: Principal, key: string): boolean {
   return isAllowed(principal, 'services.read', scopeOfName(key));
 }
 
 /** Returns null if nothing remains to be said about the site. */
-export function visibleOutcome(principal: Principal, state: OrchestratorState, site: SiteOutcome): SiteOutcome | null {
+export function visibleOutcome(principal: Principal, state: OrchestratorState, site: RehearsedSite, isInRollout: boolean): RehearsedSite | null {
   const isVisible = (subject: PlanSubject) => {
     const level = subject.level - depthOf(site.path);
     // A site's own namespace may have the same name as one of this orchestrator.
@@ -31,6 +31,6 @@ export function visibleOutcome(principal: Principal, state: OrchestratorState, s
   const isKnown = () =>
     isAllowed(principal, 'nodes.read') ||
     state.instancesOn(splitSitePath(site.path)[0]).some(({ service }) => mayReadService(principal, service));
-  const isListed = isAffected || ((site.unknown ?? site.isLost) && isKnown());
+  const isListed = isInRollout || isAffected || ((site.unknown ?? site.isLost) && isKnown());
   return isListed ? { ...site, changes, problems, contents } : null;
 }

@@ -9,18 +9,16 @@ import type { Principal } from '../../../core/access/principal.ts';
 import type { Result } from '../../../core/base/result.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
-import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import type { RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { wantedSpec } from '../../../services/reconcile/core/assignments.ts';
 import { type ContentSizes, countMissingBytes, keyOfContent } from '../core/downloads.ts';
 import { childrenPerTurn, contextOf } from '../core/fork.ts';
 import { planLimits } from '../core/limits.ts';
 import { addProblem, outcomeAt } from '../core/outcomes.ts';
 import type { PlanQuery, PlanResult } from '../core/query.ts';
-import { PlannedRollouts } from '../core/rollouts.ts';
-import type { FleetPlan, PlannedFailure, RehearsalRequest, RehearsalResponse, SiteContent, SiteOutcome } from '../core/schema.ts';
+import { PlannedRollouts, type WavePlace } from '../core/rollouts.ts';
+import type { FleetPlan, PlannedFailure, RehearsalRequest, RehearsalResponse, SiteContent, RehearsedSite } from '../core/schema.ts';
 import { mayReadService, visibleOutcome } from '../core/visibility.ts';
 import { type PlanPass, PlanRun, type PlanRunComponents } from './plan-run.ts';
 
@@ -35,9 +33,9 @@ export interface PlannerComponents extends PlanRunComponents {
 interface Prediction {
   readonly state: OrchestratorState;
   readonly results: readonly RequestResult[];
-  readonly sites: readonly SiteOutcome[];
+  readonly sites: readonly RehearsedSite[];
   readonly failures: readonly PlannedFailure[];
-  /** The lowest `update.maxParallel` of the changed per-site and per-node services. */
+  readonly places: ReadonlyMap<string, WavePlace>;
   readonly maxParallel: number;
   readonly notes: readonly string[];
 }
@@ -55,8 +53,7 @@ export class Planner {
     return this.#admit(planLimits.planMs, signal, async (run) => {
       const survey = await this.#predict(run, query, false);
       const dependsOnOrder =
-        survey.maxParallel < Infinity &&
-        survey.sites.length > 2 &&
+        survey.maxParallel < survey.sites.length - 1 &&
         (survey.failures.length > 0 || survey.sites.some((one) => one.problems.length > 0 || one.windowClosesAtMs));
       const prediction = dependsOnOrder ? await this.#takeTurns(run, query, survey) : survey;
       return { results: prediction.results, plan: await this.#present(prediction, query.principal) };
@@ -88,27 +85,28 @@ export class Planner {
     }
   }
 
-  async #predict(run: PlanRun, { lose, requests }: PlanQuery, isPaced: boolean): Promise<Prediction> {
+  async #predict(run: PlanRun, { lose, now, principal, requests }: PlanQuery, isPaced: boolean): Promise<Prediction> {
     const pass = await run.begin({ messages: [], lose, isPaced });
     const { outcomes, rehearsal } = pass;
     const { state } = rehearsal.core;
     const views = () => rehearsal.core.viewContext(rehearsal.context.nowMs);
     const results = await this.#submit(run, pass, requests);
     await this.#submit(run, pass, await this.#components.followUp(state, run));
-    const rollouts = new PlannedRollouts(outcomes.changedServices);
-    const specs = outcomes.changedServices.map((one) => wantedSpec(one)).filter(isForEachPlace);
-    const maxParallel = Math.min(...specs.map(({ update }) => update.maxParallel));
+    const rollouts = new PlannedRollouts(views, outcomes.changedServices);
+    const { maxParallel } = rollouts;
+    const places = rollouts.listPlaces((name) => mayReadService(principal, name));
+    if (now) await this.#submit(run, pass, rollouts.expedite());
     const notes = new Set<string>();
     for (;;) {
       await run.finish(pass);
-      const approvals = await this.#submit(run, pass, rollouts.findApprovals(views()));
+      const approvals = await this.#submit(run, pass, rollouts.findApprovals());
       if (!approvals.some((one) => one.ok && one.value.effect !== 'unchanged')) break;
-      notes.add('The plan assumes that the rollout is promoted whenever it waits for that.');
+      notes.add('The plan assumes that each approval is given within minutes.');
     }
     if (contextOf(this.#components.core).init.hasPolicyModule)
       notes.add('The policy module was not consulted, and may choose other nodes.');
-    const failures = rollouts.listFailures(views());
-    return { state, results, sites: outcomes.list(), failures, maxParallel, notes: [...notes] };
+    const failures = rollouts.listFailures();
+    return { state, results, sites: outcomes.list(), failures, places, maxParallel, notes: [...notes] };
   }
 
   async #submit(run: PlanRun, { rehearsal }: PlanPass, requests: readonly ClientRequest[]) {
@@ -137,8 +135,8 @@ export class Planner {
     return { ...paced, sites: [...sites.values()], notes };
   }
 
-  async #present({ failures, notes, sites: all, state }: Prediction, principal: Principal): Promise<FleetPlan> {
-    const visible = all.flatMap((site) => visibleOutcome(principal, state, site) ?? []);
+  async #present({ failures, notes, places, sites: all, state }: Prediction, principal: Principal): Promise<FleetPlan> {
+    const visible = all.flatMap((site) => visibleOutcome(principal, state, site, places.has(site.path || state.name)) ?? []);
     const distinct = new Map(visible.flatMap(({ contents }) => contents).map((one) => [keyOfContent(one), one]));
     const sizes = new Map<string, ContentSizes | null>();
     const queue = new LimitedQueue(planLimits.concurrentImages);
@@ -151,6 +149,7 @@ export class Planner {
       .sort((a, b) => (a.path < b.path ? -1 : 1))
       .map(({ contents, path, ...site }) => ({
         name: path || state.name,
+        ...places.get(path || state.name),
         ...site,
         downloadBytes: site.unknown ? null : countMissingBytes(contents, sizes),
       }));
