@@ -3,12 +3,15 @@ import { isDeepStrictEqual } from 'node:util';
 import { chance, integerBetween, Prng, pick, type Random } from '../../../src/core/base/prng.ts';
 import type { ClientRequest } from '../../../src/core/model/requests.ts';
 import type { FleetPlan } from '../../../src/features/plans/core/schema.ts';
-import { applicationRequest } from '../../../src/services/applications/core/testing/manifests.ts';
+import { RolloutTable } from '../../../src/services/waves/core/records.ts';
+import { rolloutView } from '../../../src/services/waves/core/views.ts';
 import { specOf } from '../scenario.ts';
-import { PlannedFleet, type SiteLayout, tallyOf } from './planned-fleet.ts';
+import { PlannedFleet, type SiteLayout, shopRequest, tallyOf } from './planned-fleet.ts';
 
 const UPDATE = { provenAfter: '2s', deadline: '20s' };
 const VOLUME = { volumes: [{ name: 'data', path: 'data' }] };
+/** Simulations start at midnight. */
+const WINDOW = { timeZone: 'UTC', maintenanceWindows: [{ from: '00:01', to: '02:00' }] };
 
 export interface PlanComparison {
   readonly plan: FleetPlan;
@@ -28,12 +31,13 @@ export async function comparePlan(seed: number): Promise<PlanComparison> {
   const requests = kind === 'lose' ? [] : [release(2)];
   const lose = kind === 'lose' ? `${pick(random, sites).path}${pick(random, ['', '/n1', '/n1'])}` : undefined;
   const before = fleet.dump();
-  const plan = await fleet.plan(requests, lose);
+  const plan = await fleet.plan(requests, { lose });
   const isUntouched = fleet.dump() === before;
   const predicted = {
     isUntouched: true,
     changes: tallyOf(plan),
     isRolledBack: plan.failures.some(({ outcome }) => outcome === 'rolls-back'),
+    isHalted: plan.failures.some(({ outcome }) => outcome === 'halts'),
   };
   const actual = { isUntouched, ...(await carryOut(fleet, requests, lose)) };
   return { plan, predicted, actual, agrees: isDeepStrictEqual(predicted, actual) };
@@ -42,14 +46,25 @@ export async function comparePlan(seed: number): Promise<PlanComparison> {
 async function carryOut(fleet: PlannedFleet, requests: readonly ClientRequest[], lose: string | undefined) {
   const { world } = fleet;
   const { state } = fleet.coreOf();
+  const rollouts = () =>
+    [...state.part(RolloutTable).bySubject.values()].map((one) =>
+      rolloutView(one, fleet.coreOf().viewContext(world.clock.nowMs())),
+    );
   const changes = await fleet.watch(async () => {
     for (const machine of world.machines())
       if (`${machine.name}/`.startsWith(`${lose}/`)) machine.cutPower();
     await fleet.apply(...requests);
-    await world.run(150_000);
+    for (let round = 0; round < 16; round++) {
+      await world.run(10_000);
+      for (const { kind, name, reason } of rollouts())
+        if (reason.includes('needs approval'))
+          await fleet.apply({ type: 'steerRollout', action: 'promote', kind, name });
+    }
   });
   const versions = [...state.services.values()].flatMap((one) => one.versions ?? []);
-  return { changes, isRolledBack: versions.some(({ outcome }) => outcome === 'failed') };
+  const isRolledBack = versions.some(({ outcome }) => outcome === 'failed');
+  const isHalted = !isRolledBack && rollouts().some((one) => one.state === 'halted');
+  return { changes, isRolledBack, isHalted };
 }
 
 function randomSites(random: Random): SiteLayout[] {
@@ -59,7 +74,7 @@ function randomSites(random: Random): SiteLayout[] {
     return {
       path: `${chance(random, inRegion) ? 'south/' : ''}s${at + 1}`,
       nodes: Array.from({ length: pick(random, [1, 1, 2, 3]) }, () => memory),
-      spec: { values: chance(random, 0.8) ? { VAT: '19' } : {} },
+      spec: { values: chance(random, 0.8) ? { VAT: '19' } : {}, ...(chance(random, 0.2) && WINDOW) },
     };
   });
 }
@@ -82,8 +97,18 @@ function randomReleases(random: Random): (version: 1 | 2) => ClientRequest {
     ...(chance(random, 0.6) && { web: common }),
     ...(chance(random, 0.4) && { sync: common }),
   };
+  const rollout = replicas === 'per-site' && chance(random, 0.6) ? randomWaves(random) : undefined;
   return (version) =>
     isApplication
-      ? applicationRequest('shop', version === 1 ? { db, till, web: common } : members)
-      : { type: 'applyService', name: 'till', labels: {}, spec: specOf(version === 1 ? till : next) };
+      ? shopRequest(version === 1 ? { db, till, web: common } : members, rollout)
+      : { type: 'applyService', name: 'till', labels: {}, spec: specOf({ ...(version === 1 ? till : next), rollout }) };
+}
+
+function randomWaves(random: Random): object {
+  const maxFailed = pick(random, ['0%', '50%']);
+  const waves = [
+    { name: 'pilot', share: '30%', soak: '10s', maxFailed },
+    { name: 'rest', approval: pick(random, ['automatic', 'manual']), maxFailed },
+  ];
+  return { waves, onFailure: pick(random, ['halt', 'rollback']) };
 }

@@ -1,5 +1,5 @@
 /** A simulated fleet with real cores and agents, and a planner at each orchestrator. */
-import { type Principal, principalOfRole } from '../../../src/core/access/principal.ts';
+import { principalOfRole } from '../../../src/core/access/principal.ts';
 import { assert, must } from '../../../src/core/base/assert.ts';
 import { serviceOfId } from '../../../src/core/base/ids.ts';
 import { ok } from '../../../src/core/base/result.ts';
@@ -8,6 +8,13 @@ import { encodeRehearsal } from '../../../src/features/plans/core/call.ts';
 import { type FleetPlan, rehearsalRequestSchema, rehearsalResponseSchema } from '../../../src/features/plans/core/schema.ts';
 import { Planner } from '../../../src/features/plans/node/planner.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
+import type { Resource } from '../../../src/core/kinds/kind.ts';
+import { resolveNames } from '../../../src/core/kinds/resolve-names.ts';
+import { applicationKind } from '../../../src/services/applications/core/kind.ts';
+import type { ApplicationSpec } from '../../../src/services/applications/core/schema.ts';
+import { applicationManifest, type MemberSpecs } from '../../../src/services/applications/core/testing/manifests.ts';
+import { rolloutPolicySchema } from '../../../src/services/waves/core/policy.ts';
+import type { PlanQuery } from '../../../src/features/plans/core/query.ts';
 import { siteKind } from '../../../src/services/sites/core/kind.ts';
 import { siteSchema } from '../../../src/services/sites/core/schema.ts';
 import { regionOfSite } from '../../../src/services/sites/core/site-path.ts';
@@ -71,9 +78,9 @@ export class PlannedFleet {
     for (const result of await results) assert(result.ok, JSON.stringify(result));
   }
 
-  async plan(requests: readonly ClientRequest[], lose?: string, principal: Principal = ADMIN): Promise<FleetPlan> {
+  async plan(requests: readonly ClientRequest[], more: Partial<PlanQuery> = {}): Promise<FleetPlan> {
     const { signal } = new AbortController();
-    const { plan, results } = await this.#plannerOf('root').plan({ principal, requests, lose }, signal);
+    const { plan, results } = await this.#plannerOf('root').plan({ principal: ADMIN, requests, ...more }, signal);
     for (const result of results) assert(result.ok, JSON.stringify(result));
     return plan;
   }
@@ -130,6 +137,14 @@ export function siteRequest({ labels = {}, path, spec = {} }: Omit<SiteLayout, '
   const metadata = { name: path, labels };
   const site = siteSchema.parse({ apiVersion: 'tendril/v1', kind: 'Site', metadata, spec });
   return siteKind.applyRequest({ ...site.metadata, spec: site.spec });
+}
+
+export function shopRequest(members: MemberSpecs, policy?: object): ClientRequest {
+  const resolved = resolveNames(applicationManifest('shop', members), 'default');
+  assert(resolved.ok, JSON.stringify(resolved));
+  const { metadata, spec } = resolved.value as Resource<ApplicationSpec>;
+  const rollout = policy && rolloutPolicySchema.parse(policy);
+  return applicationKind.applyRequest({ ...metadata, spec: { ...spec, rollout } });
 }
 
 export function tallyOf({ sites }: FleetPlan): Tally {

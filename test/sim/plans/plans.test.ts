@@ -1,0 +1,146 @@
+import { expect, test } from 'vitest';
+import { painter } from '../../../src/cli/output/painter.ts';
+import type { Principal } from '../../../src/core/access/principal.ts';
+import { CodedError } from '../../../src/core/model/errors.ts';
+import type { ClientRequest } from '../../../src/core/model/requests.ts';
+import { formatPlan } from '../../../src/features/plans/cli/format-plan.ts';
+import { applicationRequest } from '../../../src/services/applications/core/testing/manifests.ts';
+import { series } from '../../rig/series.ts';
+import { specOf } from '../scenario.ts';
+import { comparePlan } from './agreement.ts';
+import { measurePlan } from './large-fleet.ts';
+import { PlannedFleet, siteRequest, tallyOf } from './planned-fleet.ts';
+
+const NIGHTS = { timeZone: 'Europe/Berlin', maintenanceWindows: [{ from: '02:00', to: '04:00' }] };
+
+function till(memory: string, more: object = {}, name = 'till'): ClientRequest {
+  const spec = specOf({ replicas: 'per-site', resources: { memory }, ...more });
+  return { type: 'applyService', name, labels: {}, spec };
+}
+
+/** Sites with nodes of this much memory, which run the first version of the till. */
+async function start(sites: Record<string, number[]>, more: object = {}): Promise<PlannedFleet> {
+  const fleet = await PlannedFleet.start(Object.entries(sites).map(([path, nodes]) => ({ path, nodes })));
+  await fleet.apply(till('100Mi', more));
+  await fleet.world.run(15_000);
+  return fleet;
+}
+
+test.each(Array.from({ length: series(8, 200) }, (_, at) => at + 1))(
+  'the plan of seed %i comes true (plans/change-nothing)',
+  async (seed) => {
+    const { actual, predicted } = await comparePlan(seed);
+    expect(predicted).toEqual(actual);
+  },
+);
+
+test('names every site that is too small, although the rollout ends at the first', async () => {
+  const fleet = await start({ a: [1_024], b: [1_024], c: [512], d: [1_024], e: [512], f: [512] });
+  fleet.world.orchestrator('f').cutPower();
+  await fleet.world.run(10_000);
+  const plan = await fleet.plan([till('600Mi')]);
+  expect(formatPlan({ ...plan, resources: [] }, painter(false))).toMatchInlineSnapshot();
+});
+
+test('passes through soak times, approvals and windows, and leaves a pinned site alone', async () => {
+  const fleet = await start({ a: [512], b: [512], 'south/c': [512] });
+  await fleet.apply({ type: 'pinSite', kind: 'Service', name: 'till', site: 'b', version: 1 });
+  const waves = [
+    { name: 'pilot', share: '1%', soak: '36h' },
+    { name: 'rest', approval: 'manual' },
+  ];
+  const windows = ['a', 'south/c'].map((path) => siteRequest({ path, spec: NIGHTS }));
+  const requests = [...windows, till('200Mi', { rollout: { waves } })];
+  const changes = [{ action: 'restart', count: 1 }];
+  expect(await fleet.plan(requests)).toMatchObject({
+    sites: [
+      { name: 'a', wave: 'pilot', changes, windowClosesAtMs: Date.UTC(2026, 0, 1, 3) },
+      { name: 'b', pinnedVersion: 1, changes: [] },
+      { name: 'south/c', wave: 'rest', changes },
+    ],
+    failures: [],
+    lastWindowClosesAtMs: Date.UTC(2026, 0, 3, 3),
+  });
+  const urgent = await fleet.plan(requests, { now: true });
+  expect(urgent.lastWindowClosesAtMs).toBeNull();
+  expect(Object.keys(tallyOf(urgent))).toEqual(['a till', 'south/c till']);
+});
+
+test('says that a rollout would wait at a wave without sites', async () => {
+  const fleet = await start({ a: [512] });
+  const rollout = { waves: [{ name: 'pilot', sites: 'tier=tset' }] };
+  expect((await fleet.plan([till('200Mi', { rollout })])).failures).toMatchObject([{ outcome: 'waits' }]);
+});
+
+test('a lost node keeps the service whose data it has', async () => {
+  const fleet = await start({ a: [512, 512] }, { volumes: [{ name: 'data', path: 'data' }] });
+  const lose = fleet.world.nodes.find(({ host }) => host.running().length > 0)?.name;
+  expect((await fleet.plan([], { lose })).sites).toMatchObject([
+    { name: 'a', changes: [{ action: 'stop' }], problems: [{ service: 'till', kind: 'data' }] },
+  ]);
+});
+
+test('a new secret restarts its users without being sent (plans/no-secrets)', async () => {
+  const fleet = await start({ a: [512] });
+  const shop = (KEY: string) =>
+    applicationRequest('shop', {
+      'Secret/key': { data: { KEY } },
+      web: { replicas: 'per-site', secrets: [{ name: 'key' }] },
+    });
+  await fleet.apply(shop('old'));
+  await fleet.world.run(15_000);
+  expect(JSON.stringify(fleet.coreOf('a').state)).toContain('"sealed ');
+  fleet.wire = (_site, body, serve) => {
+    expect(body).not.toContain('"sealed ');
+    return serve(body);
+  };
+  expect(tallyOf(await fleet.plan([shop('new')]))).toEqual({ 'a shop-web': [1, 1] });
+});
+
+test('a user sees only the own namespace (plans/own-namespaces-only)', async () => {
+  const fleet = await start({ a: [512], b: [512] });
+  fleet.world.orchestrator('b').cutPower();
+  await fleet.world.run(10_000);
+  const sitesFor = async (namespace: string) => {
+    const grants: Principal['grants'] = [{ permissions: ['services.read'], namespaces: [namespace], level: 0 }];
+    const { sites } = await fleet.plan([till('200Mi')], { principal: { name: 'ada', grants } });
+    return sites.map(({ name }) => name);
+  };
+  expect(await sitesFor('default')).toEqual(['a', 'b']);
+  expect(await sitesFor('other')).toEqual([]);
+});
+
+test('a silent site is unknown, and no site can speak for another', async () => {
+  const fleet = await start({ a: [512], b: [512] });
+  fleet.wire = async (site, body, serve) => {
+    if (site === 'a') throw new CodedError('unreachable', 'a did not respond');
+    const { reports, sites } = JSON.parse(await serve(body));
+    return JSON.stringify({ reports, sites: [...sites, { ...sites[0], path: 'invented' }] });
+  };
+  expect(await fleet.plan([till('200Mi')])).toMatchObject({
+    sites: [
+      { name: 'a', unknown: 'a did not respond', downloadBytes: null },
+      { name: 'b', changes: [{ action: 'restart' }] },
+    ],
+    failures: [],
+  });
+});
+
+test('limits concurrent plans, and recovers from a defect', async () => {
+  const fleet = await start({ a: [512] });
+  const [before, { wire }] = [fleet.dump(), fleet];
+  fleet.wire = () => Promise.reject(new TypeError('a defect'));
+  const results = await Promise.allSettled([1, 2, 3].map(() => fleet.plan([till('200Mi')])));
+  const defect = { reason: { message: 'a defect' } };
+  expect(results).toMatchObject([defect, defect, { reason: { code: 'limit_reached' } }]);
+  expect(fleet.dump()).toBe(before);
+  fleet.wire = wire;
+  expect(tallyOf(await fleet.plan([till('200Mi')]))).toEqual({ 'a till': [1, 1] });
+});
+
+test('asks each site of a large fleet once, although they update one by one', async () => {
+  const count = series(30, 300);
+  const { calls, plan } = await measurePlan(count, false);
+  expect(Object.values(tallyOf(plan))).toEqual(Array(count).fill([1, 1]));
+  expect(calls).toBe(count);
+});
