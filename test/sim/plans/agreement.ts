@@ -9,6 +9,8 @@ import { specOf } from '../scenario.ts';
 import { PlannedFleet, type SiteLayout, shopRequest, tallyOf } from './planned-fleet.ts';
 
 const UPDATE = { provenAfter: '2s', deadline: '20s' };
+/** Longer than the deadline and the soak time. */
+const QUIET_MS = 30_000;
 const VOLUME = { volumes: [{ name: 'data', path: 'data' }] };
 /** Simulations start at midnight. */
 const WINDOW = { timeZone: 'UTC', maintenanceWindows: [{ from: '00:01', to: '02:00' }] };
@@ -50,12 +52,21 @@ async function carryOut(fleet: PlannedFleet, requests: readonly ClientRequest[],
     [...state.part(RolloutTable).bySubject.values()].map((one) =>
       rolloutView(one, fleet.coreOf().viewContext(world.clock.nowMs())),
     );
+  const progress = () =>
+    JSON.stringify([
+      state.part(RolloutTable),
+      world.orchestrators.map(({ driver }) => [...(driver?.core.state.instances.keys() ?? [])]),
+    ]);
   const changes = await fleet.watch(async () => {
     for (const machine of world.machines())
       if (`${machine.name}/`.startsWith(`${lose}/`)) machine.cutPower();
     await fleet.apply(...requests);
-    for (let round = 0; round < 16; round++) {
-      await world.run(10_000);
+    // A site counts as lost after a minute, and a window opens before that.
+    let endMs = world.clock.nowMs() + (lose ? 70_000 : 50_000);
+    while (world.clock.nowMs() < endMs) {
+      const before = progress();
+      await world.run(5_000);
+      if (progress() !== before) endMs = Math.max(endMs, world.clock.nowMs() + QUIET_MS);
       for (const { kind, name, reason } of rollouts())
         if (reason.includes('needs approval'))
           await fleet.apply({ type: 'steerRollout', action: 'promote', kind, name });

@@ -1,5 +1,6 @@
 /** A simulated fleet with real cores and agents, and a planner at each orchestrator. */
 import { principalOfRole } from '../../../src/core/access/principal.ts';
+import { systemClock } from '../../../src/adapters/system-clock/clock.ts';
 import { assert, must } from '../../../src/core/base/assert.ts';
 import { serviceOfId } from '../../../src/core/base/ids.ts';
 import { ok } from '../../../src/core/base/result.ts';
@@ -37,10 +38,11 @@ const ADMIN = principalOfRole('admin', 'admin');
 
 export class PlannedFleet {
   readonly world: DeploymentWorld;
-  /** By default a plan takes no time, so that a seed does not depend on the machine. */
-  timers: Omit<Clock, 'nowMs'> = { elapsedMs: () => 0, startTimer: () => () => undefined };
+  /** By default each step of a plan takes the same time, so that a seed does not depend on the machine. */
+  timers: Omit<Clock, 'nowMs'> = { ...systemClock, elapsedMs: () => ++this.#steps / 10 };
   /** Carries the JSON of a call to a site, and of its response. */
   wire = (_site: string, body: string, serve: (body: string) => Promise<string>) => serve(body);
+  #steps = 0;
   readonly #planners = new Map<string, Planner>();
 
   private constructor(world: DeploymentWorld) {
