@@ -17,6 +17,7 @@ import { createGitApi } from '../../features/git/api/index.ts';
 import { createImageApi, type ImageBackend } from '../../features/images/api/routes.ts';
 import { createInstallApi } from '../../features/install/api/index.ts';
 import { createMicroCloudApi } from '../../features/micro-clouds/api/index.ts';
+import { createPlanApi } from '../../features/plans/api/index.ts';
 import { createRebootApi } from '../../features/reboots/api/index.ts';
 import { createRecoveryApi } from '../../features/recovery/api/index.ts';
 import { createTaskApi } from '../../features/tasks/api/index.ts';
@@ -78,6 +79,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
     }),
     createImageApi({ access: artifacts.access, blobs, load: async () => NO_IMAGES }),
     createRebootApi(fail),
+    createPlanApi(fail),
     createMicroCloudApi({
       formations: { formationOf: fail, found: fail, reportProblem: fail },
       pool: () => backend.pool(),

@@ -16,7 +16,7 @@ import {
   addExamples,
   addNowOption,
   addOutputOption,
-  addProjectOptions,
+  addPreparationOptions,
   addUpdateWaitOptions,
   FILES,
   fileOption,
@@ -45,10 +45,7 @@ export function register(program: Command, shell: Shell): void {
       "record this Git commit, such as HEAD, in the application's history",
     )
     .option('--dry-run', 'show what would change, and change nothing');
-  addNowOption(addProjectOptions(command))
-    .option('--no-build', 'Compose: pull named images, and keep the others as they are')
-    .option('--no-seed', "Compose: start new volumes without the files of the project's folders")
-    .option('-y, --yes', 'answer yes to all questions about volumes');
+  addNowOption(addPreparationOptions(command));
   addOutputOption(addUpdateWaitOptions(command, 'all services are running'), [
     'text',
     'json',

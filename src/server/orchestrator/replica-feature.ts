@@ -53,8 +53,8 @@ export interface ReplicaFeatureComponents {
   readonly outputs: (id: string, query: LogQuery) => Promise<AsyncIterable<Uint8Array>>;
   /** Calls this replica's API with the current rights of a user. */
   readonly requestAs: RequestAsUser;
-  /** Gives access to the features that come earlier in the list. */
-  readonly features: Pick<ReplicaFeatures, 'get'>;
+  /** Gives access to the features that come earlier in the list, and to all after `create`. */
+  readonly features: Pick<ReplicaFeatures, 'all' | 'get'>;
 }
 
 /**

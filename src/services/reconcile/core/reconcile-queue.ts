@@ -43,6 +43,7 @@ const PAUSE_MS_PER_INSTANCE = 0.05;
 export interface ReconcileQueueComponents {
   readonly state: OrchestratorState;
   readonly observations: Observations;
+  readonly init: Pick<ReconcileContext, 'minParallel'>;
   readonly feed: ChangeFeed;
   readonly clock: ClockHistory;
   readonly local: ReconcileContext['local'];
@@ -190,6 +191,7 @@ export class ReconcileQueue {
     this.#placer.addPartners(this.#dirty);
     this.#addSiblings();
     const decided = new Set<string | undefined>();
+    const begun = new Set<string | undefined>();
     const decisions: Decision[] = [];
     for (const key of this.#turns()) {
       const placementBudget = limits.decisionsPerRound - decisions.length;
@@ -200,10 +202,13 @@ export class ReconcileQueue {
         continue;
       }
       if (this.#isPausing(key, nowMs) || decided.has(service.application)) continue;
-      if (budget.isSpent) {
+      // A member that was left for the next step would bring its siblings back, without end.
+      if (budget.isSpent && !begun.has(service.application)) {
         budget.continueLater();
-        break;
+        if (begun.size === 0) break;
+        continue;
       }
+      if (service.application !== undefined) begun.add(service.application);
       budget.spend(this.#state.countOf(key));
       this.#waiting.delete(key);
       if (isForEachPlace(must(service.specs.get(service.generation), 'present spec')))
@@ -233,6 +238,7 @@ export class ReconcileQueue {
       local: this.#components.local,
       nowMs,
       unseenLostAfterMs: round.unseenLostAfterMs,
+      minParallel: this.#components.init.minParallel,
       nextNumber: round.nextNumber,
       placementBudget: round.placementBudget,
       findPreemption: (...asked) => this.#findPreemption(...asked),
