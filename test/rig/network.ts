@@ -9,7 +9,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
-import { type AddressInfo, connect, createServer, type Server } from 'node:net';
+import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -171,6 +171,19 @@ export class Network {
     return this.#entrance(name, { command: enter(this.#space(name)), address: '127.0.0.1', port });
   }
 
+  /** Forwards a port on the host's loopback to the same port on the test's loopback. */
+  async forwardToTest(name: string, port: number): Promise<void> {
+    // A socket stays in the namespace that it was created in, whichever process holds it.
+    const script = `const server = net.createServer();
+server.listen(${port}, '127.0.0.1', () => process.send('listening', server));`;
+    const [program = '', ...words] = [...enter(this.#space(name)), process.execPath, '-e', script];
+    const child = spawn(program, words, { stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
+    const server: Server = (await once(child, 'message'))[1];
+    this.#servers.push(server.on('connection', (near) => splice(near, connect(port, '127.0.0.1'))));
+    child.kill();
+    await once(child, 'exit');
+  }
+
   async #addRouter(name: string): Promise<void> {
     await this.add(name);
     const space = this.#space(name);
@@ -245,12 +258,7 @@ export class Network {
     });
     this.#relays.push(relay);
     await once(relay.stdout, 'data');
-    const server = createServer((near) => {
-      const far = connect(path);
-      near.on('error', () => undefined).on('close', () => far.destroy());
-      far.on('error', () => undefined).on('close', () => near.destroySoon());
-      near.pipe(far).pipe(near);
-    });
+    const server = createServer((near) => splice(near, connect(path)));
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     this.#servers.push(server);
@@ -378,6 +386,12 @@ class SwitchProcess {
     this.#process.stdin?.end();
     await ended;
   }
+}
+
+function splice(near: Socket, far: Socket): void {
+  near.on('error', () => undefined).on('close', () => far.destroy());
+  far.on('error', () => undefined).on('close', () => near.destroySoon());
+  near.pipe(far).pipe(near);
 }
 
 /** Runs the following program in this network namespace. */

@@ -26,7 +26,7 @@ const METERED = { link: 'metered', downloadRate: '20Mi', monthlyBudget: '1Gi' };
 const URGENT_PRIORITY = 100;
 
 /** Each release has an artifact of this size, which takes several seconds on a slow link. */
-const PAYLOAD_BYTES = 256 * 1024;
+export const PAYLOAD_BYTES = 256 * 1024;
 
 export interface ShopSettings {
   readonly format: ShopFormat;
@@ -56,6 +56,7 @@ export class Application {
   /** Holds the till's program if it runs in a container on boxes without Docker. */
   readonly tillImage: TillImage;
   readonly #editions: Record<ShopName, number> = { ulm: 1, graz: 1, jena: 1 };
+  readonly #schedules: Partial<Record<ShopName, object>> = {};
   readonly #chain: ShopChain;
   readonly #init: ShopSettings & { readonly folder: string; readonly evidence: string };
   #releases = 0;
@@ -172,6 +173,18 @@ done`;
     return this.#apply(site, this.#manifestsOf(site));
   }
 
+  /** Declares the time zone and the maintenance windows of these shops. */
+  scheduleMaintenance(schedules: Partial<Record<ShopName, object>>): Promise<void> {
+    Object.assign(this.#schedules, schedules);
+    return this.#apply('sites', SITES.flatMap((site) => this.#manifestsOf(site)));
+  }
+
+  /** Lets developers mount the folder of the tills' receipts. */
+  allowEvidenceMount(): Promise<void> {
+    const allow = { mounts: [{ path: this.#init.evidence }] };
+    return this.#apply('namespace', [manifestOf('Namespace', 'default', { allow })]);
+  }
+
   /** The secret and the value that are declared for the shop. */
   settingsOf(site: ShopName): readonly [key: string, vat: string] {
     const edition = this.#editions[site];
@@ -182,12 +195,14 @@ done`;
     const [PAYMENT_KEY, VAT] = this.settingsOf(site);
     const tomorrow = new Date(Date.now() + 86_400_000).toISOString().slice(0, 10);
     const enrol = this.serialOf && { serial: this.serialOf(site), until: tomorrow };
+    const spec = {
+      values: { SHOP: site, VAT },
+      enrol,
+      ...(site === 'ulm' && METERED),
+      ...this.#schedules[site],
+    };
     return [
-      manifestOf('Site', site, {
-        values: { SHOP: site, VAT },
-        enrol,
-        ...(site === 'ulm' && METERED),
-      }),
+      manifestOf('Site', site, spec, { shop: site }),
       manifestOf('Secret', `payment-${site}`, { provides: 'payment', site, data: { PAYMENT_KEY } }),
     ];
   }
@@ -251,8 +266,8 @@ export function largeCommandOf(name: LargeService): readonly string[] {
   return ['/usr/bin/sleep', name === 'batch' ? '1d' : '2d'];
 }
 
-function manifestOf(kind: string, name: string, spec: object): string {
-  return JSON.stringify({ apiVersion: 'tendril/v1', kind, metadata: { name }, spec });
+function manifestOf(kind: string, name: string, spec: object, labels?: object): string {
+  return JSON.stringify({ apiVersion: 'tendril/v1', kind, metadata: { name, labels }, spec });
 }
 
 type ProgramFields = (isBroken: boolean, storage: ShopSettings['storage']) => object;

@@ -61,6 +61,7 @@ interface ShopChainInit {
   readonly containers: ContainerBackend;
   /** See `ShopMachineInit`. The root has no limit. */
   readonly cores: number | undefined;
+  readonly smallSite: ShopName | undefined;
 }
 
 export class ShopChain {
@@ -158,9 +159,10 @@ export class ShopChain {
 
   async #joinSite(site: ShopName): Promise<void> {
     const siteToken = await this.tendril('token', 'create', '--role', 'site', '--name', site);
+    const memory = site === this.#init.smallSite ? '2Gi' : '4Gi';
     const start = (name: BoxName, token: string, ...flags: string[]) =>
       this.machine(name).startTendril(
-        ...['--name', name, '--cpu', '8', '--memory', '4Gi', '--token', token.trim(), ...flags],
+        ...['--name', name, '--cpu', '8', '--memory', memory, '--token', token.trim(), ...flags],
         ...(this.hasDocker ? [] : ['--containers', 'builtin']),
         ...(listSuitableBoxes(site, 'mqtt').includes(name)
           ? ['--label', `${BROKER_LABEL}=yes`]
@@ -218,7 +220,7 @@ export class ShopChain {
       const { stdout = '', stderr = String(error) } = error as Record<string, string>;
       const failure = `${command} failed: ${stdout}${stderr}`.trim().replaceAll('\n', ' | ');
       this.#timeline.note(failure);
-      throw new Error(failure);
+      throw new Error(failure, { cause: error });
     }
   }
 

@@ -14,6 +14,8 @@ import { HOST_FOLDERS } from './machine.ts';
 
 export type Releases = Readonly<Record<ShopService, number>>;
 
+export const COMPOSE_FILES = ['compose.yaml', 'tendril.yaml'];
+
 /** The variables that make each service crash. */
 const CRASHES: Readonly<Partial<Record<ShopService, object>>> = {
   db: { DB_BROKEN: 'yes', DB_SETTING: 'shared_bufers' },
@@ -23,6 +25,8 @@ const CRASHES: Readonly<Partial<Record<ShopService, object>>> = {
 
 export class ComposeProject {
   backupSchedule: string | undefined;
+  /** If set, a release is not applied. This gets the project's files, relative to `folder`. */
+  commit: ((folder: string, paths: readonly string[]) => void) | undefined;
   readonly #chain: ShopChain;
   readonly #init: ShopSettings & { readonly folder: string; readonly evidence: string };
   /** The releases in each good version of the application. */
@@ -71,7 +75,12 @@ export class ComposeProject {
     await cp(join(import.meta.dirname, 'project'), folder, { recursive: true });
     await writeFile(join(folder, '.env'), lines.join(''));
     await writeFile(join(folder, 'tendril.yaml'), JSON.stringify(extension));
-    const files = ['compose.yaml', 'tendril.yaml'].flatMap((name) => ['-f', join(folder, name)]);
+    if (this.commit) {
+      const payloads = MEMBERS.map((one) => `${one}-${releases[one]}/payload`);
+      const program = `till-${releases.till}/till.py`;
+      return this.commit(folder, [...COMPOSE_FILES, '.env', 'sales.sql', program, ...payloads]);
+    }
+    const files = COMPOSE_FILES.flatMap((name) => ['-f', join(folder, name)]);
     await this.#chain.tendril('apply', ...files, '--per-site');
     if (!bad) this.#versions.set((await this.#read()).version, { ...releases });
   }

@@ -283,7 +283,7 @@ function reboot(site: ShopName): Pick<ShopFault, 'locks' | 'outage'> {
   return { locks: BOXES[site], outage: 'box' };
 }
 
-async function bootWith(
+export async function bootWith(
   journey: Journey,
   name: BoxName,
   change: (machine: ShopMachine) => Promise<unknown>,

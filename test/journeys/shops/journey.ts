@@ -58,6 +58,10 @@ export interface JourneyOptions {
   readonly cores?: number | undefined;
   /** How the boxes run containers. By default, each has Docker with all images. */
   readonly containers?: ContainerBackend;
+  /** The boxes of this site have 2 GiB of memory instead of 4. */
+  readonly smallSite?: ShopName;
+  /** Multiplies the time limits of the journey and of each wait. */
+  readonly limitFactor?: number;
   /** Boots the machines and deploys the shops. By default, each box joins with its own token. */
   readonly opening?: (journey: Journey) => Promise<void>;
   /** Runs after the rounds. The properties have to hold afterwards. */
@@ -66,9 +70,9 @@ export interface JourneyOptions {
 
 export async function runJourney(seed: number, options: JourneyOptions = {}): Promise<void> {
   const { cores, ending, onlyRounds, opening = deploy, program = PROGRAM } = options;
-  const { containers = 'engine' } = options;
+  const { containers = 'engine', smallSite } = options;
   // Without an engine, four boxes also have to download and unpack all images.
-  const limitFactor = containers === 'engine' ? 1 : 3;
+  const { limitFactor = containers === 'engine' ? 1 : 3 } = options;
   if (program === PROGRAM) await ensureBuilt();
   const { rounds, settings } = planJourney(seed);
   const folder = await mkdtemp(join(tmpdir(), `tendril-shops-${seed}-`));
@@ -78,7 +82,7 @@ export async function runJourney(seed: number, options: JourneyOptions = {}): Pr
   const timeline = new Timeline(join(logs, 'timeline'), limitFactor * WAIT_LIMIT_MS);
   const chain = new ShopChain(
     { network: await Network.open(), timeline },
-    { disks, logs, program, cores, containers },
+    { disks, logs, program, cores, containers, smallSite },
   );
   let journey: Journey | undefined;
   const play = async () => {

@@ -165,6 +165,17 @@ export class ShopMachine {
     this.#clockVariables = fakeClockVariables(file);
   }
 
+  /** Shows a battery-backed clock in sysfs until the next power cut, even if the host has none. */
+  async addHardwareClock(): Promise<void> {
+    const script = `mount --mkdir --bind /sys /run/sys
+mount -t tmpfs tmpfs /sys/class
+ln -s /run/sys/class/* /sys/class
+rm -f /sys/class/rtc
+mkdir -p /sys/class/rtc/rtc0
+date +%s > /sys/class/rtc/rtc0/since_epoch`;
+    await this.run('sh', '-ec', script);
+  }
+
   /** By default, the cuts of a machine alternate between the two kinds of loss. */
   async powerOff(loss: DiskLoss = this.#cuts % 2 ? 'everything' : 'content'): Promise<void> {
     if (!this.#power || !this.#disk) return;

@@ -232,7 +232,7 @@ const SOURCES = { receipts: 'its database', broker: 'its broker' } as const;
 export function readEvidence(
   { evidence }: Journey,
   site: ShopName,
-  kind: keyof typeof SOURCES | 'ledger' | 'nightly',
+  kind: keyof typeof SOURCES | 'leases' | 'ledger' | 'nightly' | 'starts',
 ): string[] {
   const path = join(evidence, `${site}.${kind}`);
   return existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : [];

@@ -56,13 +56,28 @@ def announce(sale):
         broker.sendall(b'\xe0\0')
 
 
+def lock(_sale):
+    """Holds an update lock for as long as the journey keeps a payment open."""
+    is_paying = os.path.exists(f"{os.environ['EVIDENCE']}/{SHOP}.payment")
+    request = 'PUT /lock?ttl=5m&reason=payment' if is_paying else 'DELETE /lock'
+    with socket.socket(socket.AF_UNIX) as tendril, tendril.makefile('rb') as stream:
+        tendril.settimeout(10)
+        tendril.connect(os.environ['TENDRIL_SOCKET'])
+        tendril.sendall(f'{request} HTTP/1.0\r\n\r\n'.encode())
+        head, _, body = stream.read().decode().partition('\r\n\r\n')
+    if is_paying and head.startswith('HTTP/1.1 200'):
+        record('leases', body.strip())
+
+
+os.umask(0)  # Each instance has its own user id, and all append to the same files.
+record('starts', os.environ['RELEASE'])
 if os.environ.get('BROKEN'):
     sys.exit('migration 42 failed')
-os.umask(0)  # Each instance has its own user id, and all append to the same files.
+steps = (lock, book, announce) if 'TENDRIL_SOCKET' in os.environ else (book, announce)
 listener = socket.create_server(('', int(os.environ['PORT'])))  # Makes the instance ready.
 while True:
     sale = str(uuid.uuid4().int)
-    for step in (book, announce):
+    for step in steps:
         try:
             step(sale)
         except (OSError, struct.error) as error:
