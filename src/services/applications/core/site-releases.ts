@@ -30,6 +30,7 @@ import {
   siblingsOf,
 } from './members.ts';
 import { isLocalPlace } from './switchover.ts';
+import { isOmittedAt } from '../../waves/core/orders.ts';
 
 /**
  * Releases the current versions of the other members to the site. Returns false, and decides
@@ -77,7 +78,7 @@ function belongsAt(plan: ServicePlan, site: string): boolean {
   const { context, group, kept, service, spec } = plan;
   if (isRemoved(service)) return false;
   if (!isForEachPlace(spec)) return isColocated(spec) && kept.length === 0 && group.replicas > 0;
-  return pinOfChild(context.state, service, site)?.version !== null && freePlacesOf(plan).has(site);
+  return !isOmittedAt(context.state, service, site) && freePlacesOf(plan).has(site);
 }
 
 /** Cached for the round, because waves send a version to all sites at once. */

@@ -57,6 +57,11 @@ import {
 } from '../../conditions/core/steering.ts';
 import { idleHeartbeatMs } from '../../links/core/heartbeats.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
+import {
+  decideSwitch,
+  makeWayForRepairs,
+  stageSuccessors,
+} from '../../maintenance/core/held-updates.ts';
 import { advancePreemptions } from '../../preemption/core/evictions.ts';
 import { failureOf, pauseDeadlines } from '../../rollouts/core/failures.ts';
 import { recordHalts } from '../../rollouts/core/halts.ts';
@@ -82,7 +87,8 @@ import {
 } from '../../waves/core/held-sites.ts';
 import { groupsOf, selfOrganisingRules } from './assignments.ts';
 import { matchPlaces } from './places.ts';
-import { type ReconcileContext, ServicePlan } from './service-plan.ts';
+import type { ReconcileContext } from './reconcile-context.ts';
+import { ServicePlan } from './service-plan.ts';
 
 export function reconcileService(service: ServiceRecord, context: ReconcileContext): Decision[] {
   const { generation, key, replicas } = service;
@@ -106,13 +112,15 @@ function reconcileGroup(plan: ServicePlan): void {
   keepUsedVolumes(plan);
   pauseDeadlines(plan);
   if (isRegainingSiblings(plan) && isUpdating(plan.context.state, plan.service)) return;
+  if (decideSwitch(plan)) return;
   // A failed version changes the desired state of every instance, so all other decisions wait for
   // it.
   if (judgeVersion(plan) || decidePostponement(plan) || refusePlacelessVersion(plan)) return;
   recordHalts(plan);
   adoptSameProgram(plan);
   supplyEmptySites(plan);
-  if (isAbsent(plan.spec)) {
+  makeWayForRepairs(plan);
+  if (isAbsent(plan.servingSpec)) {
     stopRemovedMember(plan);
     supplyRemovedMember(plan);
     updateOutdated(plan);
@@ -126,6 +134,7 @@ function reconcileGroup(plan: ServicePlan): void {
   beginMoves(plan);
   const { parts } = plan;
   for (const part of parts) (isForEachPlace(plan.spec) ? matchPlaces : matchCount)(part);
+  stageSuccessors(plan);
   updateOutdated(plan);
   advanceStaging(plan);
   for (const part of parts) resumeWaiting(part);
@@ -168,7 +177,8 @@ function stopRemoved(plan: ServicePlan): void {
 function endWaiting(plan: ServicePlan): void {
   for (const instance of plan.waitingForUsers) {
     if (plan.isDraining(instance)) plan.stop(instance, 'migrating');
-    else if (!plan.hasCurrentVersion(instance)) plan.stop(instance, 'updating');
+    else if (!plan.hasCurrentVersion(instance) && !plan.awaitsSwitch)
+      plan.stop(instance, 'updating');
   }
 }
 

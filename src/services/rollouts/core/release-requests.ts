@@ -11,6 +11,7 @@ import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { currentSpecOf } from '../../applications/core/members.ts';
+import { awaitsSwitch, membersWith, setPendingAside } from '../../maintenance/core/switches.ts';
 import { forgetUndoneRollback } from './site-versions.ts';
 import { describeStop, stopOf } from './stops.ts';
 import { addVersion, dropUnusedSpecs, returnTo, rollbackTarget, specOf } from './versions.ts';
@@ -62,6 +63,9 @@ export const restartService: RequestHandler<'restartService'> = (
       'conflict',
       `service ${service.service} was ${describeStop(stop.by)}; use tendril start`,
     );
+  // The restart is for the version that serves (maintenance/repair-with-serving).
+  if (membersWith(state, service).some((one) => awaitsSwitch(state, one)))
+    setPendingAside(state, service, atMs, changes);
   const spec = must(service.specs.get(service.generation), 'present spec');
   // A site does not put its parent's version on trial again, because a failure would count as a
   // rollback and halt the parent's rollout.
