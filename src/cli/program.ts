@@ -27,7 +27,7 @@ export async function buildProgram(
   words: readonly string[],
   options: ProgramOptions = {},
 ): Promise<Command> {
-  const program = programWithFlags(shell);
+  const program = programWithFlags(shell, words);
   const entries = [...(options.more ?? []), ...COMMANDS];
   for (const entry of entries.sort((a, b) => GROUPS.indexOf(a.group) - GROUPS.indexOf(b.group))) {
     if (options.whole || isCalled(entry, words)) {
@@ -49,13 +49,15 @@ export async function buildProgram(
   return program;
 }
 
-function programWithFlags(shell: Shell): Command {
+function programWithFlags(shell: Shell, words: readonly string[]): Command {
+  // `rollout pin` has a `--version` of its own.
+  const versionFlags = calledCommand(words) === 'rollout' ? '-V' : '-V, --version';
   return new Command('tendril')
     .description(
       'Tendril runs services on machines at the edge. It places them, restarts them and moves them.',
     )
     .usage('COMMAND [options]')
-    .version(shell.software, '-V, --version', 'print the version')
+    .version(shell.software, versionFlags, 'print the version')
     .option('--context <name>', 'use the orchestrator of this context (TENDRIL_CONTEXT)')
     .option(
       '--site <path>',

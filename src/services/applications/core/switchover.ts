@@ -155,7 +155,7 @@ export function stopRemovedMember(plan: ServicePlan): void {
       const isConfirmed = plan.isProven(instance) && context.observations.isCompleted(instance);
       if (hasWorked && instance.generation === generation && isConfirmed)
         plan.stop(instance, 'deleting');
-    } else if (isAvailable(context, child) || plan.isDraining(instance)) {
+    } else if ((isAvailable(context, child) && !instance.stays) || plan.isDraining(instance)) {
       areStaged ??= areSiblingsStaged(plan);
       if (areStaged && !awaitsLocks(plan, [instance])) plan.stop(instance, 'updating');
     }

@@ -247,7 +247,7 @@ function phaseOfUpdate(facts: PhaseFacts, isDone: boolean): PhaseView | null {
   if (obstacle) return { phase, reason: describeProblem(obstacle, context, false) };
   return {
     phase,
-    reason: site ? reasonOfCopies(site, context) : causeOf(facts) || explainWait([], facts),
+    reason: site ? reasonOfCopies(site, context) : causeOf(facts) || explainWaves(rolloutOf(context.state, service)),
   };
 }
 
@@ -269,7 +269,7 @@ function findWaitAtSite(
   const place = instance.child ?? '';
   const { hold, isDeferred, reason = '', updateFailures } = observations.reportOf(instance) ?? {};
   const isWaiting = hold || (isEverywhere && updateFailures !== undefined && !isDeferred);
-  if (!isWaiting || !observations.hasSession(place)) return undefined;
+  if (!isWaiting || hold?.cause === 'release' || !observations.hasSession(place)) return undefined;
   return { kind: updateFailures ? 'down' : 'starting', instance, place, reason };
 }
 
@@ -292,19 +292,11 @@ function reasonOfUpdate(facts: PhaseFacts, obstacle: InstanceProblem | undefined
   const names = missing.map(({ child, place }) => child || place || 'its own nodes');
   const parts = [
     cause,
-    explainWait(missing, facts),
+    explainWaves(rolloutOf(context.state, facts.service)),
     `${places.length - missing.length} of ${places.length} have the new version`,
     names.length > 0 ? `not yet: ${listNames(names)}` : '',
   ];
   return parts.filter((part) => part !== '').join('; ');
-}
-
-function explainWait(missing: readonly InstanceRecord[], { context, service }: PhaseFacts): string {
-  const [held] = missing.flatMap((one) => {
-    const { hold } = context.observations.reportOf(one) ?? {};
-    return hold && hold.cause !== 'release' ? `${one.child}: ${hold.reason}` : [];
-  });
-  return held ?? explainWaves(rolloutOf(context.state, service));
 }
 
 function phaseWithoutUpdate(facts: PhaseFacts, instances: readonly InstanceRecord[]): PhaseView {

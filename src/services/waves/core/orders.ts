@@ -14,6 +14,7 @@ import type { RolloutOrders } from './messages.ts';
 import { REMAINING_WAVE } from './policy.ts';
 import type { RolloutRecord } from './records.ts';
 import { rolloutOf, wavePolicyOf } from './records.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
 
 const NO_ORDERS: RolloutOrders = {};
 const ordersByRollout = new WeakMap<RolloutRecord, Map<string, RolloutOrders>>();
@@ -105,4 +106,23 @@ export function isInWaves(state: OrchestratorState, service: ServiceRecord): boo
   if (!ordersOf(state, service).waves || service.rejected) return false;
   if (service.owner === 'user') return true;
   return state.instancesOf(service.key).some((one) => clusterOfInstance(state, one) !== '');
+}
+
+/**
+ * The generation that the declaring orchestrator's own nodes must keep running. Null if they must
+ * not run the service, and undefined if they follow its current version.
+ */
+export function keptOwnGeneration(state: OrchestratorState, service: ServiceRecord) {
+  if (service.owner === 'parent' || activationIn(ordersOf(state, service)) !== 'held')
+    return undefined;
+  const pin = pinOfChild(state, service, OWN_NODES);
+  const generation = pin ? pin.version : previousGenerationOf(state, service);
+  const spec = service.specs.get(generation ?? 0);
+  return spec && !isAbsent(spec) ? generation : null;
+}
+
+/** Whether the place stays on a version of the application that does not have the service. */
+export function isOmittedAt(state: OrchestratorState, service: ServiceRecord, place: string) {
+  if (pathOfChild(state, place) === '') return keptOwnGeneration(state, service) === null;
+  return pinOfChild(state, service, place)?.version === null;
 }
