@@ -9,7 +9,7 @@
  */
 import { realpath, stat } from 'node:fs/promises';
 import { isAbsolute, relative, resolve, sep } from 'node:path';
-import type { CodedError } from '../core/model/errors.ts';
+import { CodedError } from '../core/model/errors.ts';
 import { configPath, loadConfig } from './context/config-file.ts';
 import { HintedError } from './hinted-error.ts';
 import { printable, type Shell } from './shell.ts';

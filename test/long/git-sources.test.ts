@@ -139,8 +139,12 @@ test('a per-site Compose project gets its files, values and encrypted secrets ov
   expect(await team.sync('till')).toMatchObject(failed('not in spec.knownHosts'));
   await team.declare('till', url, spec, { sshKey });
   expect(await team.sync('till')).toMatchObject({ reason: '', state: 'synced' });
-  const logs = () =>
-    expect.poll(() => team.run('logs till'), { timeout: 150_000, interval: 2_000 });
+  await team.until(() => team.application('till'), { phase: 'RUNNING', reason: '' });
+  const read = async () => {
+    const [instance] = await fleet.api('root').instances('till-web.team');
+    return fleet.output('root', instance?.id ?? '');
+  };
+  const logs = () => expect.poll(read, { timeout: 150_000, interval: 500 });
   await logs().toContain('db://hunter2@Ulm/own pin:soup seeded');
   await team.run('apply -f -', teamManifest('Site', 'ulm', { values: { CITY: 'Neu-Ulm' } }));
   await logs().toContain('db://hunter2@Neu-Ulm/own');

@@ -1,5 +1,5 @@
 /** A team that deploys from Git with the command line, as the user `deployer` in `team`. */
-import { expect } from 'vitest';
+import { expect, vi } from 'vitest';
 import { gitSourceKind } from '../../src/features/git/core/kind.ts';
 import type { GitSourceView } from '../../src/features/git/core/schema.ts';
 import { readApplication } from '../../src/services/applications/cli/application-client.ts';
@@ -81,6 +81,7 @@ export class GitTeam {
   }
 
   until(read: () => Promise<unknown>, expected: object): Promise<void> {
-    return expect.poll(read, { timeout: 150_000, interval: 200 }).toMatchObject(expected);
+    const check = async () => expect(await read()).toMatchObject(expected);
+    return vi.waitFor(check, { timeout: 150_000, interval: 200 });
   }
 }

@@ -370,6 +370,7 @@ export class MemoryBackend implements Backend {
       case 'configureBackup':
       case 'downloadBackup':
       case 'recordBackupRun':
+      case 'recordGitSync':
       case 'admitUnknownMember':
       case 'acceptRestore':
         return changed('root');

@@ -26,7 +26,7 @@ export function convertEnvironment(draft: ManifestDraft, application: Applicatio
     else values.set(name, value);
   }
   const templates = new Map<string, string>();
-  let encrypted: ManifestDraft | undefined;
+  const encrypted = new Map<string, string>();
   for (const [name, { isSecret, text }] of values) {
     const field = environment.has(name) ? environment.at(name) : files;
     field.count(text);
@@ -38,28 +38,39 @@ export function convertEnvironment(draft: ManifestDraft, application: Applicatio
       );
     else if (isSecret && isEncrypted)
       field.refuse(`${name} cannot combine an encrypted value with one from x-tendril.secret`);
-    else if (isEncrypted) {
-      encrypted ??= addSecret(draft, application, field);
-      encrypted.set(['data', name], text, field);
-    } else templates.set(name, toTemplate(text));
+    else if (isEncrypted) encrypted.set(name, text);
+    else templates.set(name, toTemplate(text));
   }
+  if (encrypted.size > 0) addEncrypted(draft, application, encrypted, environment.or(files));
   if (templates.size === 0) return;
   const use = { name: application.variableSecret, templates: Object.fromEntries(templates) };
   draft.add('secrets', use, environment.or(files));
 }
 
-/** The orchestrator decrypts only the values of secrets, which no view shows. */
-function addSecret(draft: ManifestDraft, application: ApplicationDraft, field: ComposeField) {
-  const name = application.claim(
-    'secret',
-    `${draft.name}-env`,
-    `the encrypted variables of ${draft.name}`,
-    field,
-  );
+/**
+ * Moves the encrypted parts of variables into a secret, where the orchestrator decrypts them. The
+ * text around them stays in templates, because it may differ by site.
+ */
+function addEncrypted(
+  draft: ManifestDraft,
+  application: ApplicationDraft,
+  variables: ReadonlyMap<string, string>,
+  field: ComposeField,
+): void {
+  const identity = `the encrypted variables of ${draft.name}`;
+  const name = application.claim('secret', `${draft.name}-env`, identity, field);
   const secret = new ManifestDraft('Secret', name, field);
+  const templates = [...variables].map(([variable, text]) => {
+    const [start, ...parts] = text.split(ENCRYPTED_VALUE_START);
+    const placeholders = parts.map((part, at) => {
+      const [key, end] = [`${variable}_${at + 1}`, part.indexOf(')') + 1];
+      secret.set(['data', key], ENCRYPTED_VALUE_START + part.slice(0, end), field);
+      return `\0${key}\0${part.slice(end)}`;
+    });
+    return [variable, toTemplate(start + placeholders.join(''))];
+  });
   application.secrets.set(name, secret);
-  draft.add('secrets', { name }, field);
-  return secret;
+  draft.add('secrets', { name, templates: Object.fromEntries(templates) }, field);
 }
 
 /**
