@@ -8,6 +8,7 @@ import { toneOf } from '../../../cli/output/painter.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { gridOf } from '../../../cli/output/columns.ts';
 import type { KindColumn } from '../../../core/kinds/kind.ts';
+import { shortCommitId } from '../../applications/core/commit.ts';
 import type { RolloutSiteView, RolloutView } from '../core/view-schema.ts';
 import { NOT_UPDATED } from '../core/view-schema.ts';
 
@@ -27,7 +28,7 @@ const SITE_COLUMNS: readonly KindColumn<RolloutSiteView>[] = [
 ];
 
 function describeVersion({ commit, version }: Pick<RolloutSiteView, 'commit' | 'version'>): string {
-  return `${version ?? ''}${commit ? ` (${commit.slice(0, 7)})` : ''}`;
+  return `${version ?? ''}${commit ? ` (${shortCommitId(commit)})` : ''}`;
 }
 
 export function formatRollouts(rollouts: readonly RolloutView[], context: CellContext): string {
