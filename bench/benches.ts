@@ -56,6 +56,11 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./updates.ts')).updates,
   },
   {
+    name: 'rollouts',
+    summary: 'waves, windows, locks and plans in simulation; time from a Git webhook to a site',
+    load: async () => (await import('./rollouts.ts')).rollouts,
+  },
+  {
     name: 'everywhere',
     summary: 'time until a service is ready at 200 simulated sites',
     load: async () => (await import('./everywhere.ts')).everywhere,

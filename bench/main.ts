@@ -11,7 +11,7 @@ npm run bench -- NAME [NAME ...]         run them; "all" runs every benchmark
   --json           print one JSON object for each benchmark
   --record         save the results in bench/results/
   --quick          a short trial of handover, preemption, cities, two-cities,
-                   trees or uplink
+                   trees, uplink or rollouts
   --minutes N      duration of the idle measurement of footprint (default 10)
   --replicas N     replicas of the orchestrator with 1 to 30 workers in footprint (default 1)
   --sites N        sites in upgrade (default 20, which need about 6 GB of memory)
