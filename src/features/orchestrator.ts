@@ -2,6 +2,7 @@
 
 import { authority } from '../services/authority/core/feature.ts';
 import { type LinkTypes, links } from '../services/links/core/feature.ts';
+import { type MaintenanceCommand, maintenance } from '../services/maintenance/core/feature.ts';
 import { sites } from '../services/sites/core/feature.ts';
 import type { StoreSites } from '../services/sites/core/site-store.ts';
 import type { AdvanceRollout } from '../services/waves/core/controller.ts';
@@ -23,6 +24,7 @@ export const ORCHESTRATOR_FEATURES = [
   artifacts,
   telemetry,
   links,
+  maintenance,
   authority,
   recovery,
   backupStores,
@@ -39,6 +41,7 @@ export type FeatureCommand =
   | FeatureTypes[keyof FeatureTypes]['command']
   | StoreSites
   | AdvanceRollout
+  | MaintenanceCommand
   | InheritRevocations
   | InheritExport;
 export type FeatureInput = FeatureTypes[keyof FeatureTypes]['input'];

@@ -15,7 +15,7 @@ import { hasUnknownNodes } from '../../../core/capacity/summaries.ts';
 import { engineNeedOf } from '../../../core/model/engine-need.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
-import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { nameOfVariant } from '../../../core/model/spec/variant-schema.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
@@ -34,7 +34,7 @@ import { groupCountOf } from '../../autoscaling/core/scaling-groups.ts';
 import { isRecreating } from '../../rollouts/core/update-progress.ts';
 import type { PlacementDemand } from '../../scheduling/core/demands.ts';
 import { isChildExcluded } from '../../values/core/child-specs.ts';
-import { pinOfChild } from '../../waves/core/orders.ts';
+import { isOmittedAt } from '../../waves/core/orders.ts';
 import type { ServicePlan } from './service-plan.ts';
 
 /**
@@ -113,7 +113,9 @@ function stateOfPlace(demand: Demand, candidate: Candidate): PlaceState | null {
 
 /** Creates missing instances, and stops those whose place does not need them. */
 export function matchPlaces(plan: ServicePlan): void {
-  const places = plan.context.placesOf(plan.spec);
+  const places = plan.context.placesOf(
+    isForEachPlace(plan.servingSpec) ? plan.servingSpec : plan.spec,
+  );
   const covered = new Map<string, number>();
   const ownCount = groupCountOf(plan.service, plan.assignment);
   const missingAt = (place: string) =>
@@ -133,7 +135,7 @@ export function matchPlaces(plan: ServicePlan): void {
   for (const [place, need] of places) {
     if (!plan.mayPlaceMore) return;
     if (need !== 'open' || missingAt(place) <= 0 || awaitsRelease(plan, place)) continue;
-    if (pinOfChild(plan.context.state, plan.service, place)?.version === null) continue;
+    if (isOmittedAt(plan.context.state, plan.service, place)) continue;
     const lost = place === OWN_NODES ? plan.lostWithoutSuccessor() : null;
     const isNew = lost === null && !isCounted(plan.context.state, plan.service, place);
     if (isNew && free === 0) waiting.push(place);
