@@ -3,7 +3,11 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { systemClock } from '../../../src/adapters/system-clock/clock.ts';
 import { LimitedQueue } from '../../../src/async/limited-queue.ts';
 import type { FleetPlan } from '../../../src/features/plans/core/schema.ts';
-import { PlannedFleet, shopRequest } from './planned-fleet.ts';
+import { must } from '../../../src/core/base/assert.ts';
+import { summaryOfNode } from '../../../src/core/capacity/summaries.ts';
+import type { ClientRequest } from '../../../src/core/model/requests.ts';
+import { TestOrchestrator } from '../../../src/core/orchestrator/testing/site.ts';
+import { PlannerTree, shopRequest } from './planned-fleet.ts';
 
 export interface PlanFigures {
   readonly plan: FleetPlan;
@@ -23,20 +27,59 @@ const WAVES = {
   ],
 };
 
+/** Real cores with one box each, but no agents or networks, which would take minutes to start. */
+class LargeFleet extends PlannerTree {
+  readonly #root = new TestOrchestrator({ name: 'root', entriesPerSnapshot: Infinity });
+  readonly #sites = new Map<string, TestOrchestrator>();
+
+  constructor(count: number, isSmall: (at: number) => boolean, first: ClientRequest) {
+    super();
+    this.#root.isChecked = false;
+    for (let at = 0; at < count; at++) {
+      const name = `s${String(at).padStart(4, '0')}`;
+      const site = new TestOrchestrator({ name });
+      const total = { cpuMilli: 4_000, memoryBytes: isSmall(at) ? 2 ** 29 : 2 ** 32, diskBytes: 0 };
+      const box = { name: 'box', architecture: 'amd64', runtimes: ['process'], labels: {}, load: 0 };
+      site.node('box');
+      site.report('box', [], [], { summary: summaryOfNode({ ...box, total, free: total }) });
+      site.step({ type: 'uplinkOpened', session: name });
+      this.#root.cluster(name, []);
+      this.#sites.set(name, site);
+    }
+    this.#exchange();
+    this.#root.request(first);
+    for (let round = 0; round < 4; round++) this.#exchange();
+  }
+
+  get nowMs(): number {
+    return this.#root.nowMs;
+  }
+
+  coreOf(name: string) {
+    return (name === 'root' ? this.#root : must(this.#sites.get(name), name)).core;
+  }
+
+  #exchange(): void {
+    for (const message of this.#root.saidToChildren.splice(0))
+      this.#sites.get(message.session)?.step({ type: 'uplinkMessageReceived', message });
+    for (const [child, site] of this.#sites) {
+      site.converge('box');
+      site.pass(500);
+      for (const message of site.saidToParent.splice(0))
+        this.#root.step({ type: 'childMessageReceived', child, message });
+    }
+    this.#root.pass(500);
+  }
+}
+
 /** Updates an application of two services. With waves, every fiftieth site is too small. */
 export async function measurePlan(count: number, hasWaves: boolean): Promise<PlanFigures> {
-  const sites = Array.from({ length: count }, (_, at) => ({
-    path: `s${String(at).padStart(4, '0')}`,
-    nodes: [hasWaves && at % 50 === 49 ? 512 : 4_096],
-  }));
   const release = (memory: string) => {
     const db = { replicas: 'per-site', volumes: [{ name: 'data', path: 'data' }] };
     const till = { replicas: 'per-site', resources: { memory } };
     return shopRequest({ db, till }, hasWaves ? WAVES : undefined);
   };
-  const fleet = await PlannedFleet.start(sites);
-  await fleet.apply(release('100Mi'));
-  await fleet.world.run(12_000);
+  const fleet = new LargeFleet(count, (at) => hasWaves && at % 50 === 49, release('100Mi'));
   let [calls, sitesCpuMs, longestSliceMs, isDone] = [0, 0, 0, false];
   // Slices and timeouts follow the CPU time, so that a busy machine does not change the plan.
   fleet.timers = { ...systemClock, elapsedMs: () => cpuMs() - sitesCpuMs };

@@ -7,6 +7,7 @@ import { ok } from '../../../src/core/base/result.ts';
 import type { ClientRequest } from '../../../src/core/model/requests.ts';
 import { encodeRehearsal } from '../../../src/features/plans/core/call.ts';
 import { type FleetPlan, rehearsalRequestSchema, rehearsalResponseSchema } from '../../../src/features/plans/core/schema.ts';
+import type { Orchestrator } from '../../../src/core/orchestrator/orchestrator.ts';
 import { Planner } from '../../../src/features/plans/node/planner.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import type { Resource } from '../../../src/core/kinds/kind.ts';
@@ -36,8 +37,8 @@ export type Tally = Record<string, [starts: number, stops: number]>;
 
 const ADMIN = principalOfRole('admin', 'admin');
 
-export class PlannedFleet {
-  readonly world: DeploymentWorld;
+/** A planner for each core of a tree, whose calls pass through the real schemas. */
+export abstract class PlannerTree {
   /** By default each step of a plan takes the same time, so that a seed does not depend on the machine. */
   timers: Omit<Clock, 'nowMs'> = { ...systemClock, elapsedMs: () => ++this.#steps / 10 };
   /** Carries the JSON of a call to a site, and of its response. */
@@ -45,7 +46,44 @@ export class PlannedFleet {
   #steps = 0;
   readonly #planners = new Map<string, Planner>();
 
+  abstract get nowMs(): number;
+  abstract coreOf(name: string): Orchestrator;
+
+  async plan(requests: readonly ClientRequest[], more: Partial<PlanQuery> = {}): Promise<FleetPlan> {
+    const { signal } = new AbortController();
+    const { plan, results } = await this.#plannerOf('root').plan({ principal: ADMIN, requests, ...more }, signal);
+    for (const result of results) assert(result.ok, JSON.stringify(result));
+    return plan;
+  }
+
+  #plannerOf(name: string): Planner {
+    const known = this.#planners.get(name);
+    if (known) return known;
+    const planner = new Planner({
+      clock: { ...this.timers, nowMs: () => this.nowMs },
+      core: this.coreOf(name),
+      prepare: async (_copy, request) => ok(request),
+      followUp: async () => [],
+      measure: async () => null,
+      callChild: async (child, request, { signal }) => {
+        const site = machineName(name, child);
+        const response = await this.wire(site, JSON.stringify(encodeRehearsal(request)), async (body) => {
+          const received = rehearsalRequestSchema.parse(JSON.parse(body));
+          return JSON.stringify(await this.#plannerOf(site).rehearse(received, signal));
+        });
+        return rehearsalResponseSchema.parse(JSON.parse(response));
+      },
+    });
+    this.#planners.set(name, planner);
+    return planner;
+  }
+}
+
+export class PlannedFleet extends PlannerTree {
+  readonly world: DeploymentWorld;
+
   private constructor(world: DeploymentWorld) {
+    super();
     this.world = world;
   }
 
@@ -69,6 +107,10 @@ export class PlannedFleet {
     return fleet;
   }
 
+  get nowMs(): number {
+    return this.world.clock.nowMs();
+  }
+
   coreOf(name = 'root') {
     return must(this.world.orchestrator(name).driver, name).core;
   }
@@ -78,13 +120,6 @@ export class PlannedFleet {
     const results = Promise.all(requests.map((one) => driver.submit(one)));
     await this.world.run(100);
     for (const result of await results) assert(result.ok, JSON.stringify(result));
-  }
-
-  async plan(requests: readonly ClientRequest[], more: Partial<PlanQuery> = {}): Promise<FleetPlan> {
-    const { signal } = new AbortController();
-    const { plan, results } = await this.#plannerOf('root').plan({ principal: ADMIN, requests, ...more }, signal);
-    for (const result of results) assert(result.ok, JSON.stringify(result));
-    return plan;
   }
 
   /** Everything that a plan must leave as it is (plans/change-nothing). */
@@ -112,27 +147,6 @@ export class PlannedFleet {
     return tally;
   }
 
-  #plannerOf(name: string): Planner {
-    const known = this.#planners.get(name);
-    if (known) return known;
-    const planner = new Planner({
-      clock: { ...this.timers, nowMs: () => this.world.clock.nowMs() },
-      core: this.coreOf(name),
-      prepare: async (_copy, request) => ok(request),
-      followUp: async () => [],
-      measure: async () => null,
-      callChild: async (child, request, { signal }) => {
-        const site = machineName(name, child);
-        const response = await this.wire(site, JSON.stringify(encodeRehearsal(request)), async (body) => {
-          const received = rehearsalRequestSchema.parse(JSON.parse(body));
-          return JSON.stringify(await this.#plannerOf(site).rehearse(received, signal));
-        });
-        return rehearsalResponseSchema.parse(JSON.parse(response));
-      },
-    });
-    this.#planners.set(name, planner);
-    return planner;
-  }
 }
 
 export function siteRequest({ labels = {}, path, spec = {} }: Omit<SiteLayout, 'nodes'>): ClientRequest {

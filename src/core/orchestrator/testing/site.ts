@@ -56,6 +56,8 @@ export class TestOrchestrator {
   /** What it does while the leadership is handed over, or while no quorum takes part. */
   log: 'commits' | 'drops' | 'keeps' = 'commits';
   dropped = 0;
+  /** Whether each step checks the whole state, which is too slow for a large one. */
+  isChecked = true;
   /** The sum of all steps of the wall clock. Null before the first. */
   #clockStepsMs: number | null = null;
   #index = 0;
@@ -92,7 +94,7 @@ export class TestOrchestrator {
     const elapsedMs = this.#clockStepsMs === null ? undefined : this.nowMs - this.#clockStepsMs;
     for (let next = inputs.shift(); next !== undefined; next = inputs.shift()) {
       for (const effect of this.core.step(this.nowMs, next, elapsedMs)) this.#take(effect, inputs);
-      assertState(this.core.state);
+      if (this.isChecked) assertState(this.core.state);
     }
   }
 
