@@ -26,7 +26,7 @@ export class WaveFleet extends Scenario {
 
   /** Each path gets one node and the label `name`. `root` stands for the root's own node. */
   static async start(paths: readonly string[], common: object, hasSnapshots = true) {
-    const knobs = { seed: 7, clusters: 0, nodesPerCluster: 0, isUnchecked: true };
+    const knobs = { seed: 7, clusters: 0, nodesPerCluster: 0, isUnchecked: true } as const;
     const snapshots = hasSnapshots && { entriesPerSnapshot: 5 };
     const fleet = new WaveFleet(new DeploymentWorld({ ...CALM_DEPLOYMENT, ...knobs, ...snapshots }));
     for (const path of paths) fleet.#addBox(path);

@@ -4,7 +4,8 @@
  * Invariants:
  *  - values/affected-sites-only: A change restarts instances, and sends messages, only at the sites
  *    for which it changes an input that the service uses.
- *  - values/sent-specs-are-final: A version is never amended for a child that has been sent it.
+ *  - values/sent-specs-are-final: A version is never amended for a child that has been sent it,
+ *    unless a pin or a wave keeps that child from the current version (`passValuesOn`).
  */
 
 import { must } from '../../../core/base/assert.ts';

@@ -71,7 +71,7 @@ function deriveRollout(
     return isAmended ? { ...before, policy, isApproved: undefined } : before;
   }
   const cause = before ? findCause(state, before, changed) : 'creation';
-  const isContinued = before && cause === 'values' && isUnfinished(before);
+  const isContinued = before && cause === 'values' && isUnfinished(before, services);
   const members = services.map((service) => {
     const { generation, key } = service;
     const known = memberIn(before, service);
@@ -81,12 +81,10 @@ function deriveRollout(
     return { key, generation, previous: findWorkingGeneration(before, service) };
   });
   if (isContinued) return { ...before, members };
-  const isOnlyValues = () =>
-    services.every((one, at) => hasOnlyNewValues(one, members[at]?.previous));
   return {
     ...target,
     revision: before?.revision ?? 0,
-    cause: cause === 'values' && !isOnlyValues() ? 'update' : cause,
+    cause,
     startedAtMs: atMs,
     members,
     policy: cause === 'rollback' ? (policy ?? before?.policy) : policy,
@@ -101,9 +99,10 @@ function memberIn(rollout: RolloutRecord | undefined, { key }: ServiceRecord) {
   return rollout?.members.find((one) => one.key === key);
 }
 
-function isUnfinished(rollout: RolloutRecord): boolean {
+function isUnfinished(rollout: RolloutRecord, services: readonly ServiceRecord[]): boolean {
   const { halt, isComplete } = rollout.progress;
-  return !!halt || !!rollout.isPaused || (!!wavePolicyOf(rollout) && !isComplete);
+  if (halt || rollout.isPaused || (wavePolicyOf(rollout) && !isComplete)) return true;
+  return services.some((one) => !hasOnlyNewValues(one, findWorkingGeneration(rollout, one)));
 }
 
 /** One broken site can keep a first version from counting as working, so that counts regardless. */

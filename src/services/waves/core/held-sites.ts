@@ -41,11 +41,16 @@ export function isSentToAll({ context: { state }, service, spec }: ServicePlan):
   );
 }
 
+const acceptedSets = new WeakMap<readonly string[], ReadonlySet<string>>();
+
 /** Whether an operator has resumed the rollout despite the failure at the instance's site. */
 export function isFailureAccepted(state: OrchestratorState, instance: InstanceRecord): boolean {
   const service = state.services.get(instance.service);
   const accepted = service && rolloutOf(state, service)?.accepted;
-  return accepted?.includes(clusterOfInstance(state, instance) || state.name) === true;
+  if (!accepted?.length) return false;
+  const sites = acceptedSets.get(accepted) ?? new Set(accepted);
+  acceptedSets.set(accepted, sites);
+  return sites.has(clusterOfInstance(state, instance) || state.name);
 }
 
 /**
@@ -69,6 +74,7 @@ export function supplyEmptySites(plan: ServicePlan): void {
     const isEmpty = instance.child === null || observations.reportOf(instance)?.needsPrevious;
     if (!isEmpty || instance.stays || cluster === '' || plan.isFull) continue;
     if (ordersForChild(orders, cluster).released?.length !== 0) continue;
+    if (problemAtChild(plan.spec, cluster) !== null) continue; // values/skip-if-missing
     const spec = withCurrentValues(state, service, previous, cluster);
     if (spec && !isAbsent(spec) && problemAtChild(spec, cluster) === null)
       decisions.push({ do: 'keepBehind', instance: instance.id });

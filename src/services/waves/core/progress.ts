@@ -162,7 +162,8 @@ function advanceWaves(facts: RolloutFacts): RolloutProgress {
   const affected = [...sites.values()].filter(({ isAffected }) => isAffected);
   if (!next) {
     const hasRun = affected.some(({ state }) => state === 'active');
-    return hasRun || affected.length === 0 ? { ...progress, isComplete: true } : progress;
+    const isDone = hasRun || (affected.length === 0 && rollout.cause === 'values');
+    return isDone ? { ...progress, isComplete: true } : progress;
   }
   const { selectsNone, sites: paths, wave } = next;
   const isOfValues = rollout.cause === 'values';
