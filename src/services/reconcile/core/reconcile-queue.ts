@@ -190,6 +190,7 @@ export class ReconcileQueue {
     this.#placer.addPartners(this.#dirty);
     this.#addSiblings();
     const decided = new Set<string | undefined>();
+    const begun = new Set<string | undefined>();
     const decisions: Decision[] = [];
     for (const key of this.#turns()) {
       const placementBudget = limits.decisionsPerRound - decisions.length;
@@ -200,10 +201,13 @@ export class ReconcileQueue {
         continue;
       }
       if (this.#isPausing(key, nowMs) || decided.has(service.application)) continue;
-      if (budget.isSpent) {
+      // A member that was left for the next step would bring its siblings back, without end.
+      if (budget.isSpent && !begun.has(service.application)) {
         budget.continueLater();
-        break;
+        if (begun.size === 0) break;
+        continue;
       }
+      if (service.application !== undefined) begun.add(service.application);
       budget.spend(this.#state.countOf(key));
       this.#waiting.delete(key);
       if (isForEachPlace(must(service.specs.get(service.generation), 'present spec')))
