@@ -39,9 +39,7 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
     super(knobs, print);
     this.root = this.#newOrchestrator('root', null);
     for (let c = 1; c <= knobs.clusters; c++) {
-      const cluster = this.#newOrchestrator(`c${c}`, { machine: 'root', child: `c${c}` });
-      this.network.addPath('root', cluster.name, this.#latencyMs());
-      this.clusters.push(cluster);
+      const cluster = this.addCluster(this.root, `c${c}`);
       for (let n = 1; n <= knobs.nodesPerCluster; n++) this.addNode(cluster, `n${n}`);
     }
     if (knobs.clusters === 0)
@@ -135,6 +133,13 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
     node.remove();
     this.nodes.splice(this.nodes.indexOf(node), 1);
     this.#nodesByName.delete(node.name);
+  }
+
+  addCluster({ name }: OrchestratorMachine, child: string): OrchestratorMachine {
+    const cluster = this.#newOrchestrator(machineName(name, child), { machine: name, child });
+    this.network.addPath(name, child, this.#latencyMs());
+    this.clusters.push(cluster);
+    return cluster;
   }
 
   addNode(parent: OrchestratorMachine, child: string, own: Partial<AgentInit> = {}): NodeMachine {

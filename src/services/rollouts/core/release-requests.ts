@@ -9,9 +9,9 @@ import {
 } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import { awaitsSwitch, membersWith, setPendingAside } from '../../maintenance/core/switches.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { currentSpecOf } from '../../applications/core/members.ts';
+import { awaitsSwitch, membersWith, setPendingAside } from '../../maintenance/core/switches.ts';
 import { forgetUndoneRollback } from './site-versions.ts';
 import { describeStop, stopOf } from './stops.ts';
 import { addVersion, dropUnusedSpecs, returnTo, rollbackTarget, specOf } from './versions.ts';
