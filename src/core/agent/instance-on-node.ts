@@ -7,6 +7,7 @@ import type { LoadSample } from '../../services/autoscaling/core/load-monitor.ts
 import type { InstanceMigration } from '../../services/live-migration/core/migration-orders.ts';
 import type { InstanceUsers } from '../../services/self-organising/core/instance-users.ts';
 import type { ClockHistory } from '../base/clock-history.ts';
+import { isEqual } from '../base/equal.ts';
 import type { InstanceLoad } from '../model/autoscale.ts';
 import { assertFollows, type InstanceState } from '../model/instance-state.ts';
 import type { MigrationReport } from '../model/messages/live-migration.ts';
@@ -68,6 +69,8 @@ export class InstanceOnNode {
   isDownloadInterrupted = false;
   /** The progress that downloads have reported. Null until there is any. */
   #downloadProgress: Set<string> | null = null;
+  /** Whether the running program has to restart, because a dependency has been replaced. */
+  isRestartDue = false;
   /** Why the instance was restarted. */
   restartReason = '';
   /** A warning about something that this node cannot provide for the instance. */
@@ -228,6 +231,7 @@ export class InstanceOnNode {
     assertFollows(before.state, state, this.id);
     this.#hasRun ||= this.isProcessRunning;
     if (state !== 'STARTING' && state !== 'RUNNING') this.health = null;
+    this.isRestartDue &&= this.isProcessRunning;
     const isUnready = state === 'STARTING' || state === 'FAILED' || changes.ready === false;
     const isSame = state === before.state && changes.ready === before.ready;
     if (!isSame) this.users = this.loadSample = null;
@@ -298,6 +302,10 @@ export class InstanceOnNode {
 
   reportLoad(load: InstanceLoad | undefined): void {
     this.#report = { ...this.#report, load };
+  }
+
+  reportLock(lock: InstanceReport['lock']): void {
+    if (!isEqual(lock, this.#report.lock)) this.#report = { ...this.#report, lock };
   }
 
   reportMigration(migration: MigrationReport | undefined): void {

@@ -1,6 +1,7 @@
 /** The last desired state from the parent, as a node keeps it on disk (`assignments.json`). */
 
 import * as z from 'zod/mini';
+import { closeLockSchema } from '../../services/update-locks/core/schema.ts';
 import { CodedError } from '../model/errors.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';
 import { type Assignment, serviceStopSchema } from '../model/messages/messages.ts';
@@ -49,10 +50,12 @@ const storedAssignmentsList = z.array(
     spec: z.unknown(),
     migration: z.optional(migrationOrderSchema),
     replaces: z.optional(z.string()),
+    activation: z.optional(z.enum(['held', 'now'])),
     isStaging: z.optional(z.literal(true)),
     displaces: z.optional(z.array(z.string())),
     isRollback: z.optional(z.literal(true)),
     knownVolumes: z.optional(knownVolumesSchema),
+    closeLock: z.optional(closeLockSchema),
     stop: z.optional(serviceStopSchema),
   }),
 );
@@ -77,9 +80,11 @@ const storedAssignmentsSchema = z.object({
 
 export function writeStoredAssignments(stored: StoredAssignments): string {
   const write = ({
+    closeLock,
     displaces,
     id,
     isRollback,
+    activation,
     isStaging,
     knownVolumes,
     migration,
@@ -93,9 +98,11 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
     spec: writeSpec(spec),
     migration,
     replaces,
+    activation,
     isStaging,
     displaces,
     isRollback,
+    closeLock,
     knownVolumes,
     stop,
   });

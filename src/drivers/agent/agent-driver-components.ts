@@ -16,6 +16,7 @@ import type { VolumeFolders } from '../../ports/volume-folders.ts';
 import type { LoadSamplerComponents } from '../../services/autoscaling/node/sample-loads.ts';
 import type { ServiceProxySupport } from '../../services/connections/node/service-proxy.ts';
 import type { MovedUsers } from '../../services/self-organising/node/moved-users.ts';
+import type { LeaseStore } from '../../services/update-locks/core/node-locks.ts';
 import type { ParentLinkComponents } from '../parent-link.ts';
 import type { SecretOpenerComponents } from '../secrets/secret-opener.ts';
 import type { InstanceHook } from './instance-hooks.ts';
@@ -41,6 +42,7 @@ export interface AgentDriverComponents {
   readonly loadUserSockets: () => Promise<UserSockets>;
   readonly countConnections: LoadSamplerComponents['countConnections'];
   readonly movedUsers: MovedUsers;
+  readonly leases?: LeaseStore;
   readonly startNotes: StartNotes;
   readonly removedOutputs: RemovedOutputs;
   readonly secrets: SecretOpenerComponents;

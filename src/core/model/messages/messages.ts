@@ -19,6 +19,7 @@
 import * as z from 'zod/mini';
 import { FEATURE_FIELDS, MESSAGE_FEATURES } from '../../../features/messages.ts';
 import { updateHoldSchema } from '../../../services/maintenance/core/schema.ts';
+import { closeLockSchema, lockReportSchema } from '../../../services/update-locks/core/schema.ts';
 import { rolloutOrdersSchema, siteOutcomesSchema } from '../../../services/waves/core/messages.ts';
 import { ID_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
@@ -135,6 +136,8 @@ export const instanceReportSchema = z.strictObject({
   outcomes: z.optional(siteOutcomesSchema),
   /** Set by a cluster from a preemption until the victim's replacement has a place. */
   preemption: z.optional(preemptionSchema),
+  /** A node's reply to `closeLock`. */
+  lock: z.optional(lockReportSchema),
   /** Set by a node while an instance is not ready, if its program has been started before. */
   hasRun: z.optional(z.literal(true)),
   /**
@@ -253,7 +256,8 @@ export const assignmentSchema = z.strictObject({
   version: z.optional(version),
   /**
    * For a cluster: with `held` it only stages the version, and with `now` it activates the version
-   * without waiting for a maintenance window (ADR 0109).
+   * without waiting for a maintenance window (ADR 0109). For a node, `held` means that no other
+   * instance should wait for this one.
    */
   activation: z.optional(z.enum(['held', 'now'])),
   /** For a cluster: which of the sites below it are released or pinned. */
@@ -278,6 +282,8 @@ export const assignmentSchema = z.strictObject({
    * a `per-node` or `per-site` service, or of the `max` of a self-organising one.
    */
   allowedCopies: z.optional(copyCount),
+  /** For a node: it grants the program no new update lock (ADR 0111). */
+  closeLock: z.optional(closeLockSchema),
   /** Set while the service is stopped: the child keeps the instance, but ends its program. */
   stop: z.optional(serviceStopSchema),
   /** The instance's role in a live migration. Present only while one is in progress. */

@@ -4,6 +4,7 @@
  * (state/unique-versions), so a long list can be split at any version.
  */
 
+import { isHeldInstance } from '../../../services/maintenance/core/switches.ts';
 import { placementHintsOf } from '../../../services/reconcile/core/assignments.ts';
 import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
 import { stopOf } from '../../../services/rollouts/core/stops.ts';
@@ -12,6 +13,7 @@ import {
   replacedInstances,
   versionOf,
 } from '../../../services/rollouts/core/versions.ts';
+import { closeLockOf } from '../../../services/update-locks/core/closings.ts';
 import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
 import { activationIn } from '../../../services/waves/core/orders.ts';
@@ -58,10 +60,12 @@ export function assignmentFor(
       ? { replaces: old.id }
       : {}),
     ...((instance.isStaging || instance.displaces) && { isStaging: true as const }),
+    ...(!isCluster && isHeldInstance(state, instance) && { activation: 'held' as const }),
     ...(instance.displaces && { displaces: [...instance.displaces] }),
     ...(!isCluster && isRollback(service, instance) && { isRollback: true as const }),
     ...(knownVolumes && { knownVolumes }),
     ...(stop && { stop }),
+    ...(instance.lockClosings && { closeLock: closeLockOf(instance) }),
     ...(instance.migration && { migration: instance.migration }),
     ...(isCluster && fieldsForCluster(state, service, instance)),
   };

@@ -31,6 +31,7 @@ import {
   siblingInstancesOn,
   siblingsOf,
 } from './members.ts';
+import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 
 /** Whether a child or a place is not a cluster. Without one, a node may still be chosen. */
 export function isLocalPlace(state: OrchestratorState, place: string | null | undefined): boolean {
@@ -156,7 +157,7 @@ export function stopRemovedMember(plan: ServicePlan): void {
         plan.stop(instance, 'deleting');
     } else if ((isAvailable(context, child) && !instance.stays) || plan.isDraining(instance)) {
       areStaged ??= areSiblingsStaged(plan);
-      if (areStaged) plan.stop(instance, 'updating');
+      if (areStaged && !awaitsLocks(plan, [instance])) plan.stop(instance, 'updating');
     }
   }
   if (hasWorked && service.owner === 'user' && group.instances.length === 0)

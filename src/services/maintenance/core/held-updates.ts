@@ -20,21 +20,32 @@ import { stopOf } from '../../rollouts/core/stops.ts';
 import { hasToLeave, keepsProcess } from '../../rollouts/core/update-progress.ts';
 import { findHold } from './holds.ts';
 import { ownInstancesOf, servingGenerationOf } from './switches.ts';
+import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 
 /** Begins the switch if nothing holds it and all members are staged, and returns true if so. */
 export function decideSwitch(plan: ServicePlan): boolean {
   const { context, decisions, generation, service } = plan;
   if (!plan.awaitsSwitch || stopOf(service)) return false;
-  if (findHold(context, service)) {
+  const hold = findHold(context, service);
+  if (hold) {
     for (const { id } of plan.kept.filter((one) => plan.isHeld(one)))
       context.observations.restartDeadline(id);
-    return false;
+    if (hold.cause !== 'lock') return false;
   }
   const others = plan.siblings.filter((one) => one.awaitsSwitch);
-  if (decisions.length > 0 || ![plan, ...others].every(canSwitch)) return false;
+  const members = [plan, ...others];
+  if (!members.every(canSwitch)) return false;
+  if (members.some((one) => awaitsLocks(one, firstToSwitch(one))) || decisions.length > 0) return false;
   const siblings = others.map((one) => ({ service: one.service.key, generation: one.generation }));
   decisions.push({ do: 'beginSwitch', service: service.key, generation, siblings });
   return true;
+}
+
+/** The instances that the switch begins by replacing, removing or adding. */
+function firstToSwitch(plan: ServicePlan): readonly InstanceRecord[] {
+  if (stopOf(plan.service)) return [];
+  if (isAbsent(plan.spec)) return plan.kept;
+  return plan.kept.filter((one) => plan.isHeld(one)).map((one) => plan.find(one.replaces ?? '') ?? one);
 }
 
 /** Whether the member could switch at once. A switch that had to wait could outlast the window. */

@@ -23,14 +23,17 @@ import {
   ownInstancesOf,
   pendingMembersOf,
 } from './switches.ts';
+import { findLockHold, hasClosedLocks } from '../../update-locks/core/handshake.ts';
 
 type HoldContext = Pick<OrchestratorContext, 'local' | 'observations' | 'state'>;
 
 /** Why the service and its application may not switch to their current versions now. */
 export function findHold(context: HoldContext, service: ServiceRecord): UpdateHold | undefined {
-  if (!awaitsSwitch(context.state, service)) return undefined;
+  // Locks also hold rollbacks, the later steps of a switch, and sites without windows.
+  const lock = findLockHold(context, service);
+  if (!awaitsSwitch(context.state, service)) return lock && { ...lock, isStaged: true };
   const isStaged = !findUnstaged(context, service);
-  const cause = findCause(context, service, isStaged);
+  const cause = findCause(context, service, isStaged) ?? lock;
   return cause && { ...cause, isStaged };
 }
 
@@ -55,10 +58,12 @@ export function findUnstaged(
   { observations, state }: HoldContext,
   service: ServiceRecord,
 ): InstanceRecord | undefined {
-  return pendingMembersOf(state, service)
+  const unstaged = pendingMembersOf(state, service)
     .filter((member) => !stopOf(member))
     .flatMap((member) => ownInstancesOf(state, member))
-    .find((one) => one.isStaging && !one.lost && !observations.reportOf(one)?.isStaged);
+    .filter((one) => one.isStaging && !one.lost && !observations.reportOf(one)?.isStaged);
+  // An added member may lack a place only because another member does not fit.
+  return unstaged.find(({ replaces }) => replaces !== null) ?? unstaged[0];
 }
 
 /** The times are steady times. */
@@ -78,7 +83,8 @@ export class HoldWatch {
     this.#context = context;
     context.feed.subscribe({
       serviceChanged: (key) => {
-        if (!context.state.services.get(key)?.pendingSwitch) this.#switches.delete(key);
+        const service = context.state.services.get(key);
+ if (!service || !(service.pendingSwitch || hasClosedLocks(context.state, service))) this.#switches.delete(key);
         else if (!this.#switches.has(key)) this.#switches.set(key, {});
       },
       serviceRemoved: (key) => this.#switches.delete(key),
@@ -103,7 +109,7 @@ export class HoldWatch {
     const { clock, feed, state } = context;
     for (const [key, watched] of this.#switches) {
       const service = state.services.get(key);
-      if (!service || !(watched.hold || awaitsSwitch(state, service))) continue;
+      if (!service || !(watched.hold || awaitsSwitch(state, service) || hasClosedLocks(state, service))) continue;
       const [down] = membersWith(state, service).flatMap((one) => findOutage(context, one));
       if (down) watched.brokenAtMs ??= clock.steadyMs + state.specOf(down).update.deadline;
       else watched.brokenAtMs = undefined;

@@ -30,6 +30,7 @@ import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.ts';
 import { reconcileService } from './reconcile.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
+import { hasClosedLocks } from '../../update-locks/core/handshake.ts';
 
 /**
  * Debounces the reconciliation of large services, because each instance report causes a scan of all
@@ -165,6 +166,7 @@ export class ReconcileQueue {
       // A hold may last for days, and `HoldWatch` announces its end.
       if (service && isUpdating(this.#state, service) && !findHold(this.#components, service))
         this.#dirty.add(key);
+      else if (service && hasClosedLocks(this.#state, service)) this.#dirty.add(key);
       else this.#updating.delete(key);
     }
     if (this.#hasCapacityFreed || this.#observed.refusalsExpired(nowMs)) {
@@ -188,6 +190,7 @@ export class ReconcileQueue {
     this.#placer.addPartners(this.#dirty);
     this.#addSiblings();
     const decided = new Set<string | undefined>();
+    const begun = new Set<string | undefined>();
     const decisions: Decision[] = [];
     for (const key of this.#turns()) {
       const placementBudget = limits.decisionsPerRound - decisions.length;
@@ -198,10 +201,13 @@ export class ReconcileQueue {
         continue;
       }
       if (this.#isPausing(key, nowMs) || decided.has(service.application)) continue;
-      if (budget.isSpent) {
+      // A member that was left for the next step would bring its siblings back, without end.
+      if (budget.isSpent && !begun.has(service.application)) {
         budget.continueLater();
-        break;
+        if (begun.size === 0) break;
+        continue;
       }
+      if (service.application !== undefined) begun.add(service.application);
       budget.spend(this.#state.countOf(key));
       this.#waiting.delete(key);
       if (isForEachPlace(must(service.specs.get(service.generation), 'present spec')))
@@ -239,6 +245,7 @@ export class ReconcileQueue {
         const found = this.#placer.findPlace(spec, keepInGroup(state, request));
         return found.ok ? found.value : null;
       },
+      neededLocks: new Set(),
       users: this.#components.users,
       autoscaler: this.#components.autoscaler,
       isParentConnected: this.#components.isParentConnected,

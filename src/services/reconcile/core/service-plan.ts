@@ -41,6 +41,7 @@ import { isFailureAccepted } from '../../waves/core/held-sites.ts';
 import { groupsOf, type InstanceGroup, placementHintsOf, wantedCopies } from './assignments.ts';
 import { placeOfInstance } from './instance-place.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
+import { holdersOf } from '../../update-locks/core/handshake.ts';
 import { keptOwnGeneration } from '../../waves/core/orders.ts';
 
 type Creation = Extract<Decision, { do: 'create' }>;
@@ -309,6 +310,7 @@ export class ServicePlan {
     const found = this.kept.find(
       (instance) =>
         this.lost.has(instance.id) &&
+        !this.isHeld(instance) &&
         !this.successors.has(instance.id) &&
         !this.replacedNow.has(instance.id) &&
         this.isReplaceable(instance),
@@ -397,7 +399,7 @@ export class ServicePlan {
     const isNew = isUpdate || (replaces === null && this.service.isArriving === true);
     const mustWait = this.awaitsSwitch
       ? generation === this.generation
-      : isNew && isJointUpdate(this);
+      : isNew && (isJointUpdate(this) || (isUpdate && holdersOf(state, this.service).length > 0));
     const isJoint = !isOrdered && mustWait && isLocalPlace(state, replaces?.child ?? place);
     const [isStaging, startsBeside] = [isOrdered || isJoint || undefined, isJoint || undefined];
     // A staging instance is created unplaced. The next round places it, possibly where the old
