@@ -52,6 +52,7 @@ const STATE_TONES: Readonly<Record<string, Tone>> = {
   active: 'good',
   complete: 'good',
   halted: 'bad',
+  synced: 'good',
   failed: 'bad',
   offline: 'bad',
   'never-connected': 'dim',

@@ -1,7 +1,7 @@
 /** The variables and the labels of a container. */
-import { VARIABLE_PATTERN } from '../../../core/model/spec/secrets.ts';
+import { ENCRYPTED_VALUE_START, VARIABLE_PATTERN } from '../../../core/model/spec/secrets.ts';
 import { escapeTemplates } from '../../../core/model/spec/templates.ts';
-import type { ApplicationDraft, ManifestDraft } from './draft.ts';
+import { type ApplicationDraft, ManifestDraft } from './draft.ts';
 import { readEnvFile } from './env-file.ts';
 import type { ComposeField } from './field.ts';
 import { describeSecretMisuse, toTemplate, type VariableValue } from './variables.ts';
@@ -26,19 +26,51 @@ export function convertEnvironment(draft: ManifestDraft, application: Applicatio
     else values.set(name, value);
   }
   const templates = new Map<string, string>();
+  const encrypted = new Map<string, string>();
   for (const [name, { isSecret, text }] of values) {
     const field = environment.has(name) ? environment.at(name) : files;
     field.count(text);
-    if (!isSecret) draft.set(['env', name], escapeTemplates(text), field);
+    const isEncrypted = text.includes(ENCRYPTED_VALUE_START);
+    if (!isSecret && !isEncrypted) draft.set(['env', name], escapeTemplates(text), field);
     else if (!VARIABLE_PATTERN.test(name))
       field.refuse(
         `${name} has a secret value, so its name may contain only letters, digits and "_"`,
       );
+    else if (isSecret && isEncrypted)
+      field.refuse(`${name} cannot combine an encrypted value with one from x-tendril.secret`);
+    else if (isEncrypted) encrypted.set(name, text);
     else templates.set(name, toTemplate(text));
   }
+  if (encrypted.size > 0) addEncrypted(draft, application, encrypted, environment.or(files));
   if (templates.size === 0) return;
   const use = { name: application.variableSecret, templates: Object.fromEntries(templates) };
   draft.add('secrets', use, environment.or(files));
+}
+
+/**
+ * Moves the encrypted parts of variables into a secret, where the orchestrator decrypts them. The
+ * text around them stays in templates, because it may differ by site.
+ */
+function addEncrypted(
+  draft: ManifestDraft,
+  application: ApplicationDraft,
+  variables: ReadonlyMap<string, string>,
+  field: ComposeField,
+): void {
+  const identity = `the encrypted variables of ${draft.name}`;
+  const name = application.claim('secret', `${draft.name}-env`, identity, field);
+  const secret = new ManifestDraft('Secret', name, field);
+  const templates = [...variables].map(([variable, text]) => {
+    const [start, ...parts] = text.split(ENCRYPTED_VALUE_START);
+    const placeholders = parts.map((part, at) => {
+      const [key, end] = [`${variable}_${at + 1}`, part.indexOf(')') + 1];
+      secret.set(['data', key], ENCRYPTED_VALUE_START + part.slice(0, end), field);
+      return `\0${key}\0${part.slice(end)}`;
+    });
+    return [variable, toTemplate(start + placeholders.join(''))];
+  });
+  application.secrets.set(name, secret);
+  draft.add('secrets', { name, templates: Object.fromEntries(templates) }, field);
 }
 
 /**

@@ -6,6 +6,7 @@ import { labelsSchema } from '../../../core/model/labels.ts';
 import { linkFields, linkViewFields } from '../../../core/model/messages/link-settings.ts';
 import { API_VERSION, positionSchema } from '../../../core/model/spec/service.ts';
 import { isTimeZone, maintenanceWindowsSchema, updateHoldSchema } from '../../maintenance/core/schema.ts';
+import { commitSchema } from '../../applications/core/commit.ts';
 import { siteLimits } from './limits.ts';
 import { serialSchema } from './serial.ts';
 import { isSitePath, regionOfSite, sitePathSchema } from './site-path.ts';
@@ -188,6 +189,8 @@ export const siteViewSchema = z.strictObject({
   pins: z.optional(
     z.array(z.strictObject({ kind: z.string(), name: z.string(), version: z.int() })),
   ),
+  /** The commit that each application runs at the site. Absent below a region. */
+  commits: z.optional(z.array(z.strictObject({ name: z.string(), commit: commitSchema }))),
   /** The services whose current version the site does not get, because it lacks an input. */
   skippedServices: z.optional(z.array(z.strictObject({ name: z.string(), reason: z.string() }))),
   /** The values and the names of the secrets that are declared for the site. Absent in lists. */
