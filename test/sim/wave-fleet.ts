@@ -25,7 +25,7 @@ export class WaveFleet extends Scenario {
   readonly #started = new Map<string, Set<string>>();
 
   /** Each path gets one node and the label `name`. `root` stands for the root's own node. */
-  static async start(paths: readonly string[], common: object, hasSnapshots = true) {
+  static async start(paths: readonly string[], common: object, hasSnapshots = false) {
     const knobs = { seed: 7, clusters: 0, nodesPerCluster: 0, isUnchecked: true } as const;
     const snapshots = hasSnapshots && { entriesPerSnapshot: 5 };
     const fleet = new WaveFleet(new DeploymentWorld({ ...CALM_DEPLOYMENT, ...knobs, ...snapshots }));
@@ -97,8 +97,8 @@ export class WaveFleet extends Scenario {
   }
 
   async run(seconds: number): Promise<void> {
-    for (let step = 0; step < seconds * 10; step++) {
-      await this.world.run(100);
+    for (let step = 0; step < seconds * 4; step++) {
+      await this.world.run(250);
       for (const { host, id, site, spec } of this.#programs()) {
         const version = spec.env.VERSION ?? '';
         this.#started.set(version, (this.#started.get(version) ?? new Set<string>()).add(site));
@@ -153,7 +153,7 @@ export class WaveFleet extends Scenario {
 export async function releaseBadVersion(count: number, share = '1%') {
   const paths = Array.from({ length: count }, (_, at) => `s${at}`);
   const rollout = { waves: [{ name: 'first', share }, { name: 'half', share: '50%' }] };
-  const fleet = await WaveFleet.start(paths, { rollout }, false);
+  const fleet = await WaveFleet.start(paths, { rollout });
   await fleet.release('bad', 30);
   const { state, waves } = fleet.view;
   const firstWave = waves[0]?.sites.map(({ name }) => name) ?? [];

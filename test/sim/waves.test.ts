@@ -39,7 +39,7 @@ describe('a working version', () => {
   });
 
   it('waves/soak-in-steady-time: soaks through a clock step and a power cut', async () => {
-    const fleet = await start([{ ...TEST, soak: '60s' }]);
+    const fleet = await WaveFleet.start(['a', 'b', 'c'], policy([{ ...TEST, soak: '60s' }]), true);
     await fleet.release('2', 30);
     fleet.root.clock.skewMs += 120_000;
     await fleet.run(5);
