@@ -10,6 +10,7 @@ import { waves } from '../services/waves/core/controller.ts';
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
 import { artifacts } from './artifacts/core/feature.ts';
 import { backupStores } from './backups/core/copies/feature.ts';
+import { gitSources } from './git/core/feature.ts';
 import { type MicroCloudTypes, microClouds } from './micro-clouds/core/orchestrator/feature.ts';
 import { type InheritRevocations, recovery } from './recovery/core/feature.ts';
 import { type TaskTypes, tasks } from './tasks/core/orchestrator/feature.ts';
@@ -22,6 +23,7 @@ export const ORCHESTRATOR_FEATURES = [
   alerts,
   tasks,
   artifacts,
+  gitSources,
   telemetry,
   links,
   maintenance,

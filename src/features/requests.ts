@@ -11,6 +11,7 @@ import { ROLLOUT_REQUESTS } from '../services/waves/core/requests.ts';
 import type { ObjectRequest } from './artifacts/core/requests.ts';
 import { OBJECT_REQUESTS } from './artifacts/core/requests.ts';
 import { type AccessVolumes, BACKUP_REQUESTS } from './backups/core/requests.ts';
+import { GIT_REQUESTS, type RecordGitSync } from './git/core/requests.ts';
 import { IMAGE_REQUESTS, type ImageTableRequest } from './images/core/requests.ts';
 import { INSTALL_REQUESTS, type PutInstallPackage } from './install/core/packages.ts';
 import type { MicroCloudRequest } from './micro-clouds/core/orchestrator/requests.ts';
@@ -27,6 +28,7 @@ export type FeatureRequest =
   | MicroCloudRequest
   | ObjectRequest
   | PutInstallPackage
+  | RecordGitSync
   | RecoveryRequest
   | RolloutRequest
   | TaskRequest
@@ -36,6 +38,7 @@ export const FEATURE_REQUESTS = {
   ...AUTHORITY_REQUESTS,
   ...BACKUP_REQUESTS,
   ...ENROLMENT_REQUESTS,
+  ...GIT_REQUESTS,
   ...IMAGE_REQUESTS,
   ...MICRO_CLOUD_REQUESTS,
   ...INSTALL_REQUESTS,

@@ -24,6 +24,7 @@ import type { Clock } from '../ports/clock.ts';
 import { silentLogger } from '../ports/logger.ts';
 import { withoutRules } from '../ports/network-rules.ts';
 import { MovedUsers } from '../services/self-organising/node/moved-users.ts';
+import { shiftLeases } from '../services/update-locks/core/node-locks.ts';
 import { SimulatedHostPorts } from './host-ports.ts';
 import { Machine, type MachineComponents } from './kernel/machine.ts';
 import type { ProcessLifetime } from './kernel/machine-clock.ts';
@@ -159,6 +160,12 @@ export function newAgent(
         read: () => ({ crashes: new Map(), unready: host.unready }),
         write: ({ unready }) => {
           host.unready = new Set(unready);
+        },
+      },
+      leases: {
+        read: () => shiftLeases(host.leases, -clock.elapsedMs()),
+        write: (leases) => {
+          host.leases = shiftLeases(leases, clock.elapsedMs());
         },
       },
       removedOutputs: { keep: async () => undefined, read: () => null },

@@ -5,6 +5,7 @@
 
 import type { MemberMachines } from '../../../services/enrolment/core/member-machines.ts';
 import type { SiteStatus } from '../../../services/sites/core/overview.ts';
+import type { LockClosing } from '../../../services/update-locks/core/closings.ts';
 import type { RolloutOrders } from '../../../services/waves/core/messages.ts';
 import type { ClockHistory } from '../../base/clock-history.ts';
 import type { CountChange } from '../../model/autoscale.ts';
@@ -142,8 +143,8 @@ export interface ServiceRecord {
         readonly isRollback?: true;
       }
     | undefined;
-  /** The parent has held a version before, so it may halt one that is still downloading. */
-  isInWaves?: true | undefined;
+  /** The parent has used waves or a pause, so it may hold a version that is still downloading. */
+  mayBeHeld?: true | undefined;
   /** Set while this site has rolled back from the generation that the parent has assigned. */
   rejected?:
     | {
@@ -343,6 +344,8 @@ export interface InstanceRecord {
   isCommitted?: true | undefined;
   /** The instances on its node that have to be gone before it starts (evictions.ts). */
   displaces?: readonly string[] | undefined;
+  /** Set while the instance's update lock is closed. Never empty. */
+  lockClosings?: readonly LockClosing[] | undefined;
   /** Set if another instance may list this one in `displaces`. */
   isAwaited?: true | undefined;
   target: MigrationTarget | null;

@@ -49,12 +49,18 @@ export function isUrgent(service: ServiceRecord): boolean {
 /** Whether the current version may only be staged on the own nodes, until `beginSwitch`. */
 export function awaitsSwitch(state: OrchestratorState, service: ServiceRecord): boolean {
   if (!service.pendingSwitch || service.deleting) return false;
-  const isInWaves = pendingMembersOf(state, service).some((one) => one.isInWaves);
-  if (!isInWaves && !ownScheduleOf(state)) return false;
+  const mayBeHeld = pendingMembersOf(state, service).some((one) => one.mayBeHeld);
+  if (!mayBeHeld && !ownScheduleOf(state)) return false;
   // A region only passes the version on, and each of its sites chooses the moment.
   const kept = state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
   if (kept.length > 0 && ownInstancesOf(state, service).length === 0) return false;
   return [...state.children.values()].some(({ record }) => record.kind === 'node');
+}
+
+/** Whether the instance is staged for a switch that may be days away. */
+export function isHeldInstance(state: OrchestratorState, instance: InstanceRecord): boolean {
+  const service = instance.isStaging && state.services.get(instance.service);
+  return service?.generation === instance.generation && awaitsSwitch(state, service);
 }
 
 /** The generation that serves until the switch. Undefined if the service is new at this site. */

@@ -49,6 +49,7 @@ import {
   redirectUsers,
 } from '../../self-organising/core/apply-users.ts';
 import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
+import { setLock } from '../../update-locks/core/closings.ts';
 import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
 import { claimVolumes, keepVolumes, leaveVolumes } from '../../volumes/core/volumes.ts';
 import { keepBehind } from '../../waves/core/site-assignments.ts';
@@ -88,6 +89,9 @@ export function applyDecision(
       return;
     case 'endPreemption':
       endPreemption(state, decision, changes);
+      return;
+    case 'setLock':
+      setLock(state, decision, changes);
       return;
     case 'evict':
       evictVictims(state, decision, atMs, changes);
@@ -294,7 +298,7 @@ function unplaceInstance(
   leaveVolumes(state, instance, true);
   removeFromDesiredState(state, instance, changes);
   releaseWaiting(state, instance, changes);
-  instance.displaces = undefined;
+  instance.displaces = instance.lockClosings = undefined;
   state.assign(instance, null);
   forgetFinishedMove(state, instance);
   state.setMove(instance, null); // it has no place that it could leave

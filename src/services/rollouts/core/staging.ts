@@ -29,6 +29,7 @@ import { mayStayAtCluster } from './site-updates.ts';
 import { stopOf } from './stops.ts';
 import { isRecreating, recreatedInstances } from './update-progress.ts';
 import { replacedInstances } from './versions.ts';
+import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 
 /**
  * Places an unplaced instance: if necessary on the child of the instance that it replaces, and as
@@ -160,9 +161,11 @@ function mayStopFirst(plan: ServicePlan, successor: InstanceRecord, old: Instanc
 export function advanceStaging(plan: ServicePlan): void {
   const staging = plan.kept.filter(({ awaitsData, isStaging }) => isStaging && !awaitsData);
   if (staging.length === 0) return;
-  const isRecreateDue = recreatedInstances(plan).every(
+  const recreated = recreatedInstances(plan);
+  const areAllStaged = recreated.every(
     ({ id, leaving }) => leaving !== null || isStaged(plan, plan.successors.get(id)),
   );
+  const isRecreateDue = recreated.length === 0 || (areAllStaged && areSiblingsStaged(plan) && !awaitsLocks(plan, recreated));
   const mayActivate = !isRecreating(plan);
   for (const instance of staging) {
     if (plan.stopped.has(instance.id) || plan.isHeld(instance)) continue;
@@ -185,6 +188,8 @@ function takeOver(plan: ServicePlan, staged: InstanceRecord, old: InstanceRecord
 /** Starts a staged instance that has no predecessor to stop (applications/finish-switch). */
 function startInSwitch(plan: ServicePlan, staged: InstanceRecord): void {
   const { id: instance, isCommitted } = staged;
+  const old = plan.find(staged.replaces ?? '');
+  if (!isCommitted && areSiblingsStaged(plan) && awaitsLocks(plan, [old ?? staged])) return;
   if (!isCommitted && !hasSwitchBegun(plan, staged)) return;
   if (!hasStoppingSibling(plan, staged)) plan.decisions.push({ do: 'activate', instance });
   else if (!isCommitted) plan.decisions.push({ do: 'commitStart', instance });
@@ -210,10 +215,13 @@ function stopPredecessor(plan: ServicePlan, old: InstanceRecord): void {
     (one) => one.id !== old.id && one.child !== null && plan.isHere(one) && !plan.isSuccessor(one),
   );
   const isServing = (one: InstanceRecord) => plan.isReady(one) && plan.mayReport(one);
-  if (plan.isStopFirst || others.length === 0) plan.stop(old, 'updating');
+  const isAtOnce = plan.isStopFirst || others.length === 0;
   // The old instance's clients can use another instance, so its address may be withdrawn first. If
   // the others are still starting or their children are not connected, it waits for them.
-  else if (others.some(isServing) || !plan.isReady(old)) plan.withdraw(old, 'updating');
+  if (!isAtOnce && !others.some(isServing) && plan.isReady(old)) return;
+  if (awaitsLocks(plan, [old])) return;
+  if (isAtOnce) plan.stop(old, 'updating');
+  else plan.withdraw(old, 'updating');
 }
 
 /**

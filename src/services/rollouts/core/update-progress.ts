@@ -38,6 +38,7 @@ import { canClusterUpdate, isOnCluster, isPlaceless, runsAtOneChild } from './si
 import { isJudgedAtSite } from './site-versions.ts';
 import { stopOf } from './stops.ts';
 import { currentVersion, isOnTrial, isRollbackManual, lastWorking, versionOf } from './versions.ts';
+import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 
 /**
  * Decides whether the current version has worked or failed, and returns true if it has failed.
@@ -286,6 +287,7 @@ export function finishReplacements(plan: ServicePlan): void {
     if (isUpdate && plan.isCanaryWaiting && !hasToLeave(plan, old)) continue;
     // reconcile/prove-version-first
     if (!isIdleMove && plan.isReady(old) && !plan.isProven(successor)) continue;
+    if (isUpdate && awaitsLocks(plan, [old])) continue;
     plan.withdraw(old, stopReasonOf(plan, old));
   }
 }
@@ -366,7 +368,12 @@ export function updateOutdated(plan: ServicePlan): void {
     const keepsSuccessor =
       successor !== undefined &&
       (plan.hasCurrentVersion(successor) || plan.isCanaryWaiting || hasSwitched(plan, successor));
-    if (successor && !keepsSuccessor) plan.withdraw(successor, 'surplus');
+    if (successor && !keepsSuccessor) {
+ if (plan.isReady(successor) && awaitsLocks(plan, [successor])) { 
+plan.replacedNow.add(successor.id); // it gets no successor of its own meanwhile
+continue; }
+ plan.withdraw(successor, 'surplus');
+}
     if (keepsSuccessor || plan.replacedNow.has(instance.id)) continue;
     if (slots <= 0 && (spec.update.strategy !== 'recreate' || released.size === 0)) continue;
     if (!plan.mayPlaceMore) return;

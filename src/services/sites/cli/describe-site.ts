@@ -1,4 +1,5 @@
 /** Formats the output of `tendril describe site`. */
+import { windowFields } from '../../maintenance/cli/window-fields.ts';
 import { eventSection } from '../../../cli/describe.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
 import { type CellContext, gridOf, toColumn } from '../../../cli/output/columns.ts';
@@ -7,6 +8,7 @@ import { toneOf } from '../../../cli/output/painter.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
 import type { ChildView, EventView } from '../../../core/model/views/views.ts';
+import { describeCommit } from '../../applications/core/commit.ts';
 import { linkSection } from '../../links/cli/link-fields.ts';
 import type { SiteServiceView, SiteView } from '../core/schema.ts';
 
@@ -30,6 +32,11 @@ const SERVICE_COLUMNS: readonly KindColumn<SiteServiceView>[] = [
   { head: 'VERSION', value: ({ version }) => String(version ?? '') },
   { head: 'DECLARED', value: ({ declaredAt }) => DECLARED_AT[declaredAt] },
   { head: 'REASON', value: ({ reason }) => ({ reason }) },
+];
+
+const COMMIT_COLUMNS: readonly KindColumn<NonNullable<SiteView['commits']>[number]>[] = [
+  { head: 'APPLICATION', value: ({ name }) => name },
+  { head: 'COMMIT', value: ({ commit }) => ({ reason: describeCommit(commit) }) },
 ];
 
 const TASK_COLUMNS: readonly KindColumn<SiteView['failedTasks'][number]>[] = [
@@ -84,6 +91,7 @@ export function formatSite(
   const reported = [
     list('Nodes', NODE_COLUMNS, nodes, counts.nodes),
     list('Services', SERVICE_COLUMNS, services, counts.services),
+    declared('Commits', COMMIT_COLUMNS, site.commits),
     failedTasks.length > 0 ? list('Failed tasks', TASK_COLUMNS, failedTasks) : '',
   ];
   return [
@@ -122,6 +130,7 @@ function fieldsOf(site: SiteView, context: CellContext): Field[] {
     ['Declared', site.isDeclared ? '' : 'no; apply a Site to give it labels and values'],
     ['Labels', formatLabels(site.labels)],
     ['Time zone', spec.timeZone ?? ''],
+    ...windowFields(spec, context.nowMs),
     [
       'Serial number',
       spec.enrol
