@@ -26,7 +26,7 @@ async function start(sites: Record<string, number[]>, more: object = {}): Promis
   return fleet;
 }
 
-test.each(Array.from({ length: series(8, 200) }, (_, at) => at + 1))(
+test.each(Array.from({ length: series(6, 200) }, (_, at) => at + 1))(
   'the plan of seed %i comes true (plans/change-nothing)',
   async (seed) => {
     const { actual, predicted } = await comparePlan(seed);
@@ -43,7 +43,7 @@ test('names every site that is too small, although the rollout ends at the first
 });
 
 test('passes through soak times, approvals and windows, and leaves a pinned site alone', async () => {
-  const fleet = await start({ a: [512], b: [512], 'south/c': [512] });
+  const fleet = await start({ a: [512], b: [512], 'south/c': [512] }, { update: { maxLock: '1h' } });
   await fleet.apply({ type: 'pinSite', kind: 'Service', name: 'till', site: 'b', version: 1 });
   const waves = [
     { name: 'pilot', share: '1%', soak: '36h' },

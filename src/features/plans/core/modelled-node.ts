@@ -1,6 +1,6 @@
 /**
  * A node in a rehearsal. It accepts or refuses instances with the agent's own code, but downloads
- * take no time, and a program is ready as soon as it starts.
+ * take no time, and a program is ready as soon as it starts, and holds no update lock.
  */
 import { DesiredState } from '../../../core/agent/desired-state.ts';
 import type { InstanceOnNode } from '../../../core/agent/instance-on-node.ts';
@@ -84,7 +84,9 @@ export class ModelledNode {
     const gone = [...this.#reports.keys()].filter((id) => !this.#instances.has(id));
     for (const id of gone) this.#reports.delete(id);
     const changed = [...this.#instances.values()]
-      .map((instance) => this.#reportOf(instance))
+      .map((instance): InstanceReport => ({
+...this.#reportOf(instance),
+lock: instance.assignment.closeLock && { state: 'closed' } }))
       .filter((report) => !isEqual(report, this.#reports.get(report.id)));
     for (const report of changed) this.#reports.set(report.id, report);
     const { free } = this.#resources.summary();

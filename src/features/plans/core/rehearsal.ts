@@ -19,7 +19,7 @@ import { planLimits } from './limits.ts';
 import { addReport, ModelledCluster, PLAN_SESSION } from './modelled-cluster.ts';
 import { ModelledNode } from './modelled-node.ts';
 import type { RehearsalRequest, RehearsalResponse, TimedReport } from './schema.ts';
-import { findNextTimeout, isProgress } from './virtual-time.ts';
+import { findNextTimeout, isNews, isProgress } from './virtual-time.ts';
 
 export class Rehearsal {
   readonly core: Orchestrator;
@@ -165,9 +165,9 @@ export class Rehearsal {
   }
 
   #report(child: string, report: TimedReport['report']): void {
-    const { sequence = 0, session } = this.context.observations.children.get(child) ?? {};
+    const { instances, sequence = 0, session } = this.context.observations.children.get(child) ?? {};
     if (!session) return;
-    if (report.changed.some(({ state }) => state !== 'REFUSED'))
+    if (report.changed.some((one) => isNews(one, instances?.get(one.id))))
       this.#progressAtMs = this.context.nowMs;
     const message = { ...report, type: 'report', session, sequence: sequence + 1 } as const;
     this.#step({ type: 'childMessageReceived', child, message });

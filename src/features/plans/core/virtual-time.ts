@@ -2,6 +2,8 @@
  * Chooses the ticks of a rehearsal. The core keeps no list of timers, but each of its timeouts
  * begins with some progress, so the rehearsal ticks once after each duration that a spec names.
  */
+import { isEqual } from '../../../core/base/equal.ts';
+import type { InstanceReport } from '../../../core/model/messages/messages.ts';
 import { lostAfterMs } from '../../../core/orchestrator/children/failure-detection.ts';
 import { lossGraceMs } from '../../../core/orchestrator/children/outages.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
@@ -18,6 +20,11 @@ export function isProgress(entry: string): boolean {
   const { command } = decodeCommand(entry);
   if (command.type !== 'decide') return command.type !== 'storeSites';
   return command.decisions.some((one) => one.do !== 'place' && one.do !== 'unplace');
+}
+
+/** The same for a report. A cluster that is asked again repeats its earlier reports. */
+export function isNews(report: InstanceReport, known: InstanceReport | undefined): boolean {
+  return report.state !== 'REFUSED' && !isEqual({ ...report, sinceMs: known?.sinceMs }, known);
 }
 
 /** The next time at which a timeout may expire, or infinity if all of them have. */

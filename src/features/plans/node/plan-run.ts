@@ -2,6 +2,7 @@
  * Drives the rehearsals of one plan: gives the event loop its turns, and calls the child clusters.
  * It needs only a clock, so simulations run it too.
  */
+import { setMaxListeners } from 'node:events';
 import { LimitedQueue } from '../../../async/limited-queue.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { must } from '../../../core/base/assert.ts';
@@ -49,6 +50,7 @@ export class PlanRun {
   constructor(components: PlanRunComponents, withinMs: number, signal: AbortSignal) {
     this.#components = components;
     this.#signal = signal;
+    setMaxListeners(planLimits.concurrentCalls, signal);
     this.#endsAtMs = components.clock.elapsedMs() + withinMs;
     this.#sliceEndsAtMs = components.clock.elapsedMs() + planLimits.sliceMs;
   }
