@@ -135,11 +135,9 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
     this.#nodesByName.delete(node.name);
   }
 
-  /** The checkers know only one level of clusters, so a region needs `isUnchecked`. */
-  addCluster(parent: OrchestratorMachine, child: string): OrchestratorMachine {
-    const address = { machine: parent.name, child };
-    const cluster = this.#newOrchestrator(machineName(parent.name, child), address);
-    this.network.addPath(parent.name, child, this.#latencyMs());
+  addCluster({ name }: OrchestratorMachine, child: string): OrchestratorMachine {
+    const cluster = this.#newOrchestrator(machineName(name, child), { machine: name, child });
+    this.network.addPath(name, child, this.#latencyMs());
     this.clusters.push(cluster);
     return cluster;
   }
@@ -188,7 +186,7 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
       parent,
       this.newMachineComponents(),
       {
-        name: parent?.child ?? name,
+        name,
         epoch: `epoch-of-${name}`,
         software: 'simulated',
         random: new Prng(integerBetween(this.random, 0, 2 ** 31)),
