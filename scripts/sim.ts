@@ -1,5 +1,5 @@
 /** Simulation: `npm run sim -- --help` shows the options. */
-import { runRolloutSeed } from '../src/sim/rollouts/rollout-run.ts';
+
 import { parseArgs } from 'node:util';
 import { decodeFrame, encodeFrame } from '../src/adapters/peer/frames.ts';
 import { LEADERSHIP_MODES, type LeadershipMode } from '../src/core/model/views/replicas.ts';
@@ -11,6 +11,7 @@ import { runFormationSeed } from '../src/sim/formation/formation-run.ts';
 import { runGossipSeed } from '../src/sim/gossip/gossip-run.ts';
 import { runGroupSeed } from '../src/sim/group/group-run.ts';
 import { runRaftSeed } from '../src/sim/raft/raft-run.ts';
+import { runRolloutSeed } from '../src/sim/rollouts/rollout-run.ts';
 import {
   BACKUP_KNOBS,
   FLEET_KNOBS,

@@ -43,11 +43,14 @@ function release(version: string, ...flags: string[]) {
 }
 
 function untilOutput(text: string, context: string, ...words: string[]) {
-  const hasText = async () => (await fleet.cli('--context', context, ...words)).stdout.includes(text);
+  const hasText = async () =>
+    (await fleet.cli('--context', context, ...words)).stdout.includes(text);
   return fleet.until(`${words.join(' ')} shows ${text}`, hasText, BOUND_MS);
 }
 
-test('an update waits for the window in the time zone of its site', { timeout: 2 * BOUND_MS }, async () => {
+test('an update waits for the window in the time zone of its site', {
+  timeout: 2 * BOUND_MS,
+}, async () => {
   const from = await declareWindow(180);
   await release('1', '--wait', '--timeout', '4m');
   await release('2');

@@ -43,7 +43,11 @@ export class ApplicationFleet {
         });
   }
 
-  static async start({ nodes, replicas, ...knobs }: Layout, first: Versions = FIRST, more: Readonly<Record<string, object>> = {}): Promise<ApplicationFleet> {
+  static async start(
+    { nodes, replicas, ...knobs }: Layout,
+    first: Versions = FIRST,
+    more: Readonly<Record<string, object>> = {},
+  ): Promise<ApplicationFleet> {
     const fleet = new ApplicationFleet(await Scenario.boot(knobs, nodes), { replicas });
     await fleet.apply(first, more);
     await fleet.run(15 * SECOND);

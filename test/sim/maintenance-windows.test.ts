@@ -107,7 +107,10 @@ describe('maintenance/repair-with-serving', () => {
   ];
 
   it.each(['lost', 'drained'])('replaces all members of a %s node', async (fault) => {
-    const { becomes, fleet, hold, site, skipHours, stays, world } = await openShop({ nodes: 2 }, old);
+    const { becomes, fleet, hold, site, skipHours, stays, world } = await openShop(
+      { nodes: 2 },
+      old,
+    );
     await fleet.apply(next);
     await stays(old);
     const home = world.node(fleet.scenario.places('shop-till')[0] ?? '');

@@ -27,15 +27,23 @@ describe('a working version', () => {
     expect(fleet.running()).toBe('a:22 b:11 c:11');
     expect(fleet.view.state).toBe('awaiting-approval');
     expect(fleet.site('b')).toMatchObject({ state: 'staged', version: 1 });
-    expect(fleet.application).toMatchObject({ phase: 'UPDATING', versions: [{}, { outcome: 'open' }] });
+    expect(fleet.application).toMatchObject({
+      phase: 'UPDATING',
+      versions: [{}, { outcome: 'open' }],
+    });
     expect(fleet.application.reason).toContain('wave shops needs approval');
-    expect(JSON.stringify(fleet.world.orchestrator('b').driver?.core.state)).not.toContain('name=a');
+    expect(JSON.stringify(fleet.world.orchestrator('b').driver?.core.state)).not.toContain(
+      'name=a',
+    );
     await fleet.steer('promote', 1);
     await expect(fleet.steer('promote')).rejects.toThrow('no canary or wave');
     await fleet.run(15);
     expect(fleet.running()).toBe('a:22 b:22 c:22');
     expect(fleet.view.state).toBe('complete');
-    expect(fleet.application).toMatchObject({ phase: 'RUNNING', versions: [{}, { outcome: 'worked' }] });
+    expect(fleet.application).toMatchObject({
+      phase: 'RUNNING',
+      versions: [{}, { outcome: 'worked' }],
+    });
   });
 
   it('waves/soak-in-steady-time: soaks through a clock step and a power cut', async () => {
@@ -99,15 +107,18 @@ describe('a working version', () => {
     expect(fleet.sitesThatRan('2')).toEqual(['a', 'b']);
   });
 
-  it.each([['b'], ['root'], ['south/b']])('adds and removes members at %s with its wave', async (site) => {
-    const fleet = await start(undefined, ['a', site]);
-    await fleet.release('1', 25, ['db', 'web']);
-    expect(fleet.membersAt('a')).toEqual(['shop-db', 'shop-web']);
-    expect(fleet.membersAt(site)).toEqual(['shop-db', 'shop-till']);
-    await fleet.steer('promote', 25);
-    expect(fleet.membersAt(site)).toEqual(['shop-db', 'shop-web']);
-    expect(fleet.view.state).toBe('complete');
-  });
+  it.each([['b'], ['root'], ['south/b']])(
+    'adds and removes members at %s with its wave',
+    async (site) => {
+      const fleet = await start(undefined, ['a', site]);
+      await fleet.release('1', 25, ['db', 'web']);
+      expect(fleet.membersAt('a')).toEqual(['shop-db', 'shop-web']);
+      expect(fleet.membersAt(site)).toEqual(['shop-db', 'shop-till']);
+      await fleet.steer('promote', 25);
+      expect(fleet.membersAt(site)).toEqual(['shop-db', 'shop-web']);
+      expect(fleet.view.state).toBe('complete');
+    },
+  );
 
   it('waves/working-version-first: is not given to a new or a replaced site', async () => {
     const fleet = await start(undefined, ['a', 'b', 'south/c']);
@@ -128,7 +139,11 @@ describe('a working version', () => {
 describe('a failing version', () => {
   it('runs only in the first wave', async () => {
     const first = ['s0', 's1'];
-    expect(await releaseBadVersion(20, '10%')).toEqual({ state: 'halted', firstWave: first, sitesThatRan: first });
+    expect(await releaseBadVersion(20, '10%')).toEqual({
+      state: 'halted',
+      firstWave: first,
+      sitesThatRan: first,
+    });
   });
 
   it.each([['small'], ['south/small']])('halts at %s, and resumes without it', async (small) => {
@@ -176,7 +191,10 @@ describe('a failing version', () => {
     const fleet = await start([TEST], [site, 'b']);
     fleet.world.node(`${site}/box`).host.download = () => new Promise(() => {});
     await fleet.release('2', 30);
-    expect(fleet.view).toMatchObject({ state: 'halted', reason: expect.stringContaining('not ready') });
+    expect(fleet.view).toMatchObject({
+      state: 'halted',
+      reason: expect.stringContaining('not ready'),
+    });
   });
 
   it('waves/held-with-the-entry: is not activated by a site that returns after the halt', async () => {
@@ -239,7 +257,10 @@ describe('values', () => {
   });
 });
 
-describe.each([['waves', policy([TEST])], ['no waves', {}]])('a pin with %s', (_, common) => {
+describe.each([
+  ['waves', policy([TEST])],
+  ['no waves', {}],
+])('a pin with %s', (_, common) => {
   it.each([['b'], ['root'], ['south/b']])('keeps %s on its version', async (site) => {
     const fleet = await WaveFleet.start(['a', site, 'south/c'], common);
     await fleet.send({ type: 'pinSite', ...SHOP, site, version: 1 }, 0);
@@ -264,7 +285,11 @@ describe.each([['waves', policy([TEST])], ['no waves', {}]])('a pin with %s', (_
 });
 
 it('treats the sites of a region, its own nodes and those of the root individually', async () => {
-  const waves = [TEST, { name: 'hubs', sites: 'name in (south,root)', approval: 'manual' }, APPROVED];
+  const waves = [
+    TEST,
+    { name: 'hubs', sites: 'name in (south,root)', approval: 'manual' },
+    APPROVED,
+  ];
   const fleet = await start(waves, ['root', 'south', 'south/a', 'south/b']);
   await fleet.release('2', 30);
   expect(fleet.sitesThatRan('2')).toEqual(['south/a']);

@@ -129,7 +129,9 @@ export class InstanceDependencies {
     const hasSwitched = instance.wasStaged && instance.assignment.spec.application !== undefined;
     const countsStaging =
       active.length === 0 || (dependency.condition === 'completed' && !hasSwitched);
-    const due = all.filter(({ assignment }) => instance.wasStaged || assignment.activation !== 'held');
+    const due = all.filter(
+      ({ assignment }) => instance.wasStaged || assignment.activation !== 'held',
+    );
     const counted = countsStaging && !isResuming ? due : active;
     const found =
       counted.length > 0 ? counted.map((one) => findObstacle(dependency, one)) : [ABSENT];

@@ -42,6 +42,7 @@ import { createSecretHook } from '../secrets/secret-hook.ts';
 import { SecretOpener } from '../secrets/secret-opener.ts';
 import type { AgentDriverComponents } from './agent-driver-components.ts';
 import { AssignmentsFile } from './assignments-file.ts';
+import { ENGINE_INPUTS, isFailure } from './check-triggers.ts';
 import { assignmentCompleter, type CompleteAssignment } from './complete-assignment.ts';
 import { fetchAssignments } from './damaged-documents.ts';
 import { DiskGuard } from './disk-guard.ts';
@@ -56,7 +57,6 @@ import { NodeRuntimes } from './node-runtimes.ts';
 import { OutputReader } from './output-reader.ts';
 import { StartTracker } from './start-tracker.ts';
 import type { WorkloadDriver } from './workload-driver.ts';
-import { ENGINE_INPUTS, isFailure } from './check-triggers.ts';
 
 /** The minimum interval between checks of the free disk space and of the address. */
 const MEASURE_DISK_MS = 10_000;
@@ -591,4 +591,3 @@ export class AgentDriver {
       .catch(this.#failed);
   }
 }
-

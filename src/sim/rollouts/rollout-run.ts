@@ -216,5 +216,11 @@ function siteRequest({ periodMinutes, site }: ActivationMonitor, nowMs: number):
     to: timeAt(at * periodMinutes + 1),
   }));
   const spec = { timeZone: 'Asia/Kolkata', maintenanceWindows };
-  return { type: 'applyResource', kind: 'Site', name: site.name, labels: { shop: site.name }, spec };
+  return {
+    type: 'applyResource',
+    kind: 'Site',
+    name: site.name,
+    labels: { shop: site.name },
+    spec,
+  };
 }

@@ -4,8 +4,8 @@
  * one that also has the latest changes.
  */
 
-import { sleep } from '../../../async/sleep.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
+import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { addUndoPoint } from '../core/undo-points.ts';

@@ -21,7 +21,7 @@ import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { canClusterUpdate, isPlaceless } from '../../rollouts/core/site-updates.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { currentVersion, isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
-import { pinOfChild } from '../../waves/core/orders.ts';
+import { isOmittedAt, pinOfChild } from '../../waves/core/orders.ts';
 import {
   isColocated,
   isOutdatedInstance,
@@ -30,7 +30,6 @@ import {
   siblingsOf,
 } from './members.ts';
 import { isLocalPlace } from './switchover.ts';
-import { isOmittedAt } from '../../waves/core/orders.ts';
 
 /**
  * Releases the current versions of the other members to the site. Returns false, and decides

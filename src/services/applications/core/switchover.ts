@@ -23,6 +23,7 @@ import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canUpdateOn, isAvailable } from '../../rollouts/core/availability.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { currentVersion, versionOf } from '../../rollouts/core/versions.ts';
+import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 import {
   currentSpecOf,
   isColocated,
@@ -31,7 +32,6 @@ import {
   siblingInstancesOn,
   siblingsOf,
 } from './members.ts';
-import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 
 /** Whether a child or a place is not a cluster. Without one, a node may still be chosen. */
 export function isLocalPlace(state: OrchestratorState, place: string | null | undefined): boolean {

@@ -18,9 +18,9 @@ import { canUpdateOn, isAvailable } from '../../rollouts/core/availability.ts';
 import { isStaged } from '../../rollouts/core/staging.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { hasToLeave, keepsProcess } from '../../rollouts/core/update-progress.ts';
+import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 import { findHold } from './holds.ts';
 import { ownInstancesOf, servingGenerationOf } from './switches.ts';
-import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 
 /** Begins the switch if nothing holds it and all members are staged, and returns true if so. */
 export function decideSwitch(plan: ServicePlan): boolean {
@@ -35,7 +35,8 @@ export function decideSwitch(plan: ServicePlan): boolean {
   const others = plan.siblings.filter((one) => one.awaitsSwitch);
   const members = [plan, ...others];
   if (!members.every(canSwitch)) return false;
-  if (members.some((one) => awaitsLocks(one, firstToSwitch(one))) || decisions.length > 0) return false;
+  if (members.some((one) => awaitsLocks(one, firstToSwitch(one))) || decisions.length > 0)
+    return false;
   const siblings = others.map((one) => ({ service: one.service.key, generation: one.generation }));
   decisions.push({ do: 'beginSwitch', service: service.key, generation, siblings });
   return true;
@@ -45,7 +46,9 @@ export function decideSwitch(plan: ServicePlan): boolean {
 function firstToSwitch(plan: ServicePlan): readonly InstanceRecord[] {
   if (stopOf(plan.service)) return [];
   if (isAbsent(plan.spec)) return plan.kept;
-  return plan.kept.filter((one) => plan.isHeld(one)).map((one) => plan.find(one.replaces ?? '') ?? one);
+  return plan.kept
+    .filter((one) => plan.isHeld(one))
+    .map((one) => plan.find(one.replaces ?? '') ?? one);
 }
 
 /** Whether the member could switch at once. A switch that had to wait could outlast the window. */

@@ -102,7 +102,9 @@ describe('a site', () => {
     shop.assign(2, HELD, { replicas: 'per-node' });
     shop.node('new');
     shop.pass(1_000, 'box', 'new');
-    expect([...(shop.told.get('new')?.values() ?? [])].map(({ spec }) => spec.env.V)).toEqual(['1']);
+    expect([...(shop.told.get('new')?.values() ?? [])].map(({ spec }) => spec.env.V)).toEqual([
+      '1',
+    ]);
   });
 
   it('maintenance/bounded-wait-for-parent: is not starved by handshakes that keep failing', () => {

@@ -12,6 +12,7 @@ import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/s
 import { hasWorked } from '../../applications/core/trials.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
+import { findLockHold, hasClosedLocks } from '../../update-locks/core/handshake.ts';
 import { RETURN_GRACE_MS } from './parent-contact.ts';
 import type { UpdateHold } from './schema.ts';
 import { type HoldCause, SiteClock } from './site-clock.ts';
@@ -23,7 +24,6 @@ import {
   ownInstancesOf,
   pendingMembersOf,
 } from './switches.ts';
-import { findLockHold, hasClosedLocks } from '../../update-locks/core/handshake.ts';
 
 type HoldContext = Pick<OrchestratorContext, 'local' | 'observations' | 'state'>;
 
@@ -84,7 +84,8 @@ export class HoldWatch {
     context.feed.subscribe({
       serviceChanged: (key) => {
         const service = context.state.services.get(key);
- if (!service || !(service.pendingSwitch || hasClosedLocks(context.state, service))) this.#switches.delete(key);
+        if (!service || !(service.pendingSwitch || hasClosedLocks(context.state, service)))
+          this.#switches.delete(key);
         else if (!this.#switches.has(key)) this.#switches.set(key, {});
       },
       serviceRemoved: (key) => this.#switches.delete(key),
@@ -109,7 +110,11 @@ export class HoldWatch {
     const { clock, feed, state } = context;
     for (const [key, watched] of this.#switches) {
       const service = state.services.get(key);
-      if (!service || !(watched.hold || awaitsSwitch(state, service) || hasClosedLocks(state, service))) continue;
+      if (
+        !service ||
+        !(watched.hold || awaitsSwitch(state, service) || hasClosedLocks(state, service))
+      )
+        continue;
       const [down] = membersWith(state, service).flatMap((one) => findOutage(context, one));
       if (down) watched.brokenAtMs ??= clock.steadyMs + state.specOf(down).update.deadline;
       else watched.brokenAtMs = undefined;

@@ -5,13 +5,13 @@
  *  - health/offline-is-not-down: The last report of an offline site never counts as a failure.
  */
 
-import { isHeldInstance } from '../../maintenance/core/switches.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import { describeOffline } from '../../../core/orchestrator/children/offline.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { isHeldInstance } from '../../maintenance/core/switches.ts';
 import { stoppedBy } from '../../rollouts/core/stops.ts';
 
 /** In order of severity. `offline` includes a site whose nodes are all in maintenance. */

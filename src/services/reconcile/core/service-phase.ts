@@ -247,7 +247,9 @@ function phaseOfUpdate(facts: PhaseFacts, isDone: boolean): PhaseView | null {
   if (obstacle) return { phase, reason: describeProblem(obstacle, context, false) };
   return {
     phase,
-    reason: site ? reasonOfCopies(site, context) : causeOf(facts) || explainWaves(rolloutOf(context.state, service)),
+    reason: site
+      ? reasonOfCopies(site, context)
+      : causeOf(facts) || explainWaves(rolloutOf(context.state, service)),
   };
 }
 

@@ -34,15 +34,15 @@ import { stoppedBy } from '../../rollouts/core/stops.ts';
 import { versionOf } from '../../rollouts/core/versions.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
 import { positionOfInstance } from '../../self-organising/core/destinations.ts';
+import { holdersOf } from '../../update-locks/core/handshake.ts';
 import { isUnaffected } from '../../values/core/rollouts.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { isFailureAccepted } from '../../waves/core/held-sites.ts';
+import { keptOwnGeneration } from '../../waves/core/orders.ts';
 import { groupsOf, type InstanceGroup, placementHintsOf, wantedCopies } from './assignments.ts';
 import { placeOfInstance } from './instance-place.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
-import { holdersOf } from '../../update-locks/core/handshake.ts';
-import { keptOwnGeneration } from '../../waves/core/orders.ts';
 
 type Creation = Extract<Decision, { do: 'create' }>;
 type PlaceOptions = Pick<PlacementRequest, 'isOptional' | 'place'>;

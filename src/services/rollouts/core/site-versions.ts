@@ -15,8 +15,6 @@
  *    then updates it.
  */
 
-import { membersWith } from '../../maintenance/core/switches.ts';
-import { ownScheduleOf } from '../../maintenance/core/schedules.ts';
 import { must } from '../../../core/base/assert.ts';
 import {
   type InstanceReport,
@@ -34,6 +32,8 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { ownScheduleOf } from '../../maintenance/core/schedules.ts';
+import { membersWith } from '../../maintenance/core/switches.ts';
 import { withPriority } from '../../preemption/core/admission.ts';
 import {
   activeAssignments,
@@ -143,7 +143,8 @@ function acceptVersion(
     // If the parent abandons an unfinished update, the program that worked needs no second trial.
     const working = current?.outcome === 'open' ? lastWorking(service) : undefined;
     const isReturn = working && !isRestart && isSameProgram(specOf(service, working), spec);
-    const sameAs = isReturn && mayReturnAtOnce(state, service, assigned) ? working.generation : undefined;
+    const sameAs =
+      isReturn && mayReturnAtOnce(state, service, assigned) ? working.generation : undefined;
     const cause = isRestart ? 'restart' : 'apply';
     addVersion(service, { spec, declared: undefined, cause, sameAs, isSameRelease, atMs }, changes);
     service.updatedAtMs = atMs;
@@ -346,7 +347,8 @@ export function reportRollback(
   if (generation !== undefined) return {};
   // A member that has rolled back tries again together with the postponed ones.
   const members = service.rejected ? membersWith(context.state, service) : [];
-  if (members.some(({ rejected }) => rejected?.isPostponed)) return { updateFailures: 0, isQueued: true };
+  if (members.some(({ rejected }) => rejected?.isPostponed))
+    return { updateFailures: 0, isQueued: true };
   const own = ownRollbackOf(service);
   // The parent has to see the verdict even if the rollback itself waits, as on a full disk.
   if (own) return { rolledBack: { ...own, version }, isDeferred: undefined };

@@ -23,13 +23,13 @@ import { isBlockedByFault, mayConfirmStop } from '../../conditions/core/steering
 import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import type { PlacementResult } from '../../scheduling/core/placer.ts';
+import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 import { isRestoredWithoutData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { mayStayAtCluster } from './site-updates.ts';
 import { stopOf } from './stops.ts';
 import { isRecreating, recreatedInstances } from './update-progress.ts';
 import { replacedInstances } from './versions.ts';
-import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 
 /**
  * Places an unplaced instance: if necessary on the child of the instance that it replaces, and as
@@ -165,7 +165,9 @@ export function advanceStaging(plan: ServicePlan): void {
   const areAllStaged = recreated.every(
     ({ id, leaving }) => leaving !== null || isStaged(plan, plan.successors.get(id)),
   );
-  const isRecreateDue = recreated.length === 0 || (areAllStaged && areSiblingsStaged(plan) && !awaitsLocks(plan, recreated));
+  const isRecreateDue =
+    recreated.length === 0 ||
+    (areAllStaged && areSiblingsStaged(plan) && !awaitsLocks(plan, recreated));
   const mayActivate = !isRecreating(plan);
   for (const instance of staging) {
     if (plan.stopped.has(instance.id) || plan.isHeld(instance)) continue;

@@ -21,6 +21,7 @@ import { isDeferred } from '../../conditions/core/excuses.ts';
 import { isBlockedByFault, mayConfirmStop } from '../../conditions/core/steering.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
 import { hasData } from '../../volumes/core/reported-data.ts';
@@ -38,7 +39,6 @@ import { canClusterUpdate, isOnCluster, isPlaceless, runsAtOneChild } from './si
 import { isJudgedAtSite } from './site-versions.ts';
 import { stopOf } from './stops.ts';
 import { currentVersion, isOnTrial, isRollbackManual, lastWorking, versionOf } from './versions.ts';
-import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 
 /**
  * Decides whether the current version has worked or failed, and returns true if it has failed.
@@ -369,11 +369,12 @@ export function updateOutdated(plan: ServicePlan): void {
       successor !== undefined &&
       (plan.hasCurrentVersion(successor) || plan.isCanaryWaiting || hasSwitched(plan, successor));
     if (successor && !keepsSuccessor) {
- if (plan.isReady(successor) && awaitsLocks(plan, [successor])) { 
-plan.replacedNow.add(successor.id); // it gets no successor of its own meanwhile
-continue; }
- plan.withdraw(successor, 'surplus');
-}
+      if (plan.isReady(successor) && awaitsLocks(plan, [successor])) {
+        plan.replacedNow.add(successor.id); // it gets no successor of its own meanwhile
+        continue;
+      }
+      plan.withdraw(successor, 'surplus');
+    }
     if (keepsSuccessor || plan.replacedNow.has(instance.id)) continue;
     if (slots <= 0 && (spec.update.strategy !== 'recreate' || released.size === 0)) continue;
     if (!plan.mayPlaceMore) return;

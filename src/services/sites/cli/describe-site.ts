@@ -1,5 +1,5 @@
 /** Formats the output of `tendril describe site`. */
-import { windowFields } from '../../maintenance/cli/window-fields.ts';
+
 import { eventSection } from '../../../cli/describe.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
 import { type CellContext, gridOf, toColumn } from '../../../cli/output/columns.ts';
@@ -9,6 +9,7 @@ import { formatTable } from '../../../cli/output/table.ts';
 import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
 import type { ChildView, EventView } from '../../../core/model/views/views.ts';
 import { linkSection } from '../../links/cli/link-fields.ts';
+import { windowFields } from '../../maintenance/cli/window-fields.ts';
 import type { SiteServiceView, SiteView } from '../core/schema.ts';
 
 const NODE_COLUMNS: readonly KindColumn<SiteView['nodes'][number]>[] = [

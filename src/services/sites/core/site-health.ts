@@ -1,7 +1,10 @@
 /** Sums up the nodes, services and tasks of a site in one word and one reason. */
 import type { SiteServiceView, SiteView } from './schema.ts';
 
-type ServiceFacts = Pick<SiteServiceView, 'name' | 'state' | 'ready' | 'wanted' | 'reason' | 'hold'>;
+type ServiceFacts = Pick<
+  SiteServiceView,
+  'name' | 'state' | 'ready' | 'wanted' | 'reason' | 'hold'
+>;
 
 interface SiteFacts extends Pick<SiteView, 'counts' | 'nodes' | 'failedTasks' | 'skippedServices'> {
   readonly services: readonly ServiceFacts[];

@@ -18,16 +18,19 @@ import {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { siblingsOf } from '../../applications/core/members.ts';
 import type { UpdateHold } from '../../maintenance/core/schema.ts';
+import type { ReconcileContext } from '../../reconcile/core/reconcile-context.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { currentVersion, isFallback } from '../../rollouts/core/versions.ts';
 import type { CloseLock } from './schema.ts';
-import type { ReconcileContext } from '../../reconcile/core/reconcile-context.ts';
 
 type LockContext = Pick<ReconcileContext, 'nowMs' | 'observations' | 'state'>;
 type LockHold = Omit<UpdateHold, 'isStaged'>;
 
 /** Closes the locks that cover the instances, and returns whether the update has to wait. */
-export function awaitsLocks({ context, service }: ServicePlan, instances: readonly InstanceRecord[]): boolean {
+export function awaitsLocks(
+  { context, service }: ServicePlan,
+  instances: readonly InstanceRecord[],
+): boolean {
   const holders = instances.flatMap((one) => holdersFor(context, service, one));
   // The other programs keep their locks while the update waits for a node that is offline.
   const offline = holders.filter(({ child }) => !context.observations.hasSession(child ?? ''));
@@ -64,15 +67,17 @@ export function settleLocks(plan: ServicePlan): void {
 }
 
 /** The lock that the service's update is waiting for. */
-export function findLockHold(context: Omit<LockContext, 'nowMs'>, service: ServiceRecord): LockHold | undefined {
+export function findLockHold(
+  context: Omit<LockContext, 'nowMs'>,
+  service: ServiceRecord,
+): LockHold | undefined {
   const awaited = holdersOf(context.state, service).filter(
-    (one) =>
-      closingOf(one, service) &&
-      !isConfirmed(context, service, one),
+    (one) => closingOf(one, service) && !isConfirmed(context, service, one),
   );
   const lockOf = (one: InstanceRecord) => context.observations.reportOf(one)?.lock;
   const holder = awaited.find((one) => lockOf(one)?.state === 'held') ?? awaited[0];
-  const isChanging = (one: InstanceRecord) => one.isStaging || one.generation !== service.generation;
+  const isChanging = (one: InstanceRecord) =>
+    one.isStaging || one.generation !== service.generation;
   // A reboot closes locks too.
   if (!holder || !context.state.instancesOf(service.key).some(isChanging)) return undefined;
   const { reason, state, untilMs } = lockOf(holder) ?? {};
@@ -139,7 +144,11 @@ function causeOf(state: OrchestratorState, service: ServiceRecord): CloseLock {
 }
 
 /** The service needs a closing of its own, because another member may reopen in the same round. */
-function isConfirmed({ observations }: Pick<LockContext, 'observations'>, service: ServiceRecord, one: InstanceRecord) {
+function isConfirmed(
+  { observations }: Pick<LockContext, 'observations'>,
+  service: ServiceRecord,
+  one: InstanceRecord,
+) {
   const link = observations.children.get(one.child ?? '');
   if (!closingOf(one, service) || !link?.session) return false;
   return (

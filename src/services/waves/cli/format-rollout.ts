@@ -2,11 +2,10 @@
 
 import { formatAge } from '../../../cli/output/age.ts';
 import type { CellContext } from '../../../cli/output/columns.ts';
-import { toColumn } from '../../../cli/output/columns.ts';
+import { gridOf, toColumn } from '../../../cli/output/columns.ts';
 import { formatFields, section } from '../../../cli/output/fields.ts';
 import { toneOf } from '../../../cli/output/painter.ts';
 import { formatTable } from '../../../cli/output/table.ts';
-import { gridOf } from '../../../cli/output/columns.ts';
 import type { KindColumn } from '../../../core/kinds/kind.ts';
 import type { RolloutSiteView, RolloutView } from '../core/view-schema.ts';
 import { NOT_UPDATED } from '../core/view-schema.ts';

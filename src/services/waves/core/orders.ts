@@ -4,6 +4,7 @@
  */
 
 import type { SentAssignment } from '../../../core/model/messages/messages.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
@@ -14,7 +15,6 @@ import type { RolloutOrders } from './messages.ts';
 import { REMAINING_WAVE } from './policy.ts';
 import type { RolloutRecord } from './records.ts';
 import { rolloutOf, wavePolicyOf } from './records.ts';
-import { isAbsent } from '../../../core/model/spec/membership.ts';
 
 const NO_ORDERS: RolloutOrders = {};
 const ordersByRollout = new WeakMap<RolloutRecord, Map<string, RolloutOrders>>();

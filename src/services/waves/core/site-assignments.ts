@@ -29,13 +29,13 @@ import type { RolloutOrders } from './messages.ts';
 import {
   clusterOfInstance,
   findReleasedSites,
+  keptOwnGeneration,
   ordersForChild,
   ordersOf,
   pinOfChild,
   previousGenerationOf,
 } from './orders.ts';
 import { ChangedRollouts, RolloutTable, rolloutOf, storeRollout } from './records.ts';
-import { keptOwnGeneration } from './orders.ts';
 
 export function updateAssignments(state: OrchestratorState, atMs: number, changes: Changes): void {
   const instances = new Set<InstanceRecord | undefined>();

@@ -13,7 +13,12 @@ export type MemberSpecs = Readonly<Record<string, object>>;
 
 const CIPHER = { seal: (text: string) => `sealed ${text.length}`, digest: (text: string) => text };
 
-export function applicationManifest(name: string, members: MemberSpecs, spread = false, rollout?: object): Resource {
+export function applicationManifest(
+  name: string,
+  members: MemberSpecs,
+  spread = false,
+  rollout?: object,
+): Resource {
   const resources = Object.entries(members).map(([key, own]) => {
     const [member, kind = 'Service'] = key.split('/').reverse();
     const isProgram = kind === 'Service' || kind === 'Task';
