@@ -28,7 +28,9 @@ export class WaveFleet extends Scenario {
   static async start(paths: readonly string[], common: object, hasSnapshots = false) {
     const knobs = { seed: 7, clusters: 0, nodesPerCluster: 0, isUnchecked: true } as const;
     const snapshots = hasSnapshots && { entriesPerSnapshot: 5 };
-    const fleet = new WaveFleet(new DeploymentWorld({ ...CALM_DEPLOYMENT, ...knobs, ...snapshots }));
+    const fleet = new WaveFleet(
+      new DeploymentWorld({ ...CALM_DEPLOYMENT, ...knobs, ...snapshots }),
+    );
     for (const path of paths) fleet.#addBox(path);
     await fleet.world.boot();
     for (const path of paths) await fleet.declare(path);
@@ -125,11 +127,16 @@ export class WaveFleet extends Scenario {
     const bySite = new Map<string, string>();
     for (const { site, spec } of this.#programs())
       bySite.set(site, (bySite.get(site) ?? '') + spec.env[variable]);
-    return [...bySite].map((entry) => entry.join(':')).sort().join(' ');
+    return [...bySite]
+      .map((entry) => entry.join(':'))
+      .sort()
+      .join(' ');
   }
 
   membersAt(path: string): string[] {
-    return this.#programs().flatMap(({ service, site }) => (site === path ? service : [])).sort();
+    return this.#programs()
+      .flatMap(({ service, site }) => (site === path ? service : []))
+      .sort();
   }
 
   get context() {
