@@ -21,6 +21,7 @@ interface Layout {
   readonly nodes: number;
   readonly replicas: number | string;
   readonly lacksHardwareClock?: true;
+  readonly isSpread?: boolean;
 }
 
 /** A root and its sites, with the application `shop`. The version `bad` crashes. */
@@ -43,8 +44,9 @@ export class ApplicationFleet {
         });
   }
 
-  static async start({ nodes, replicas, ...knobs }: Layout, first: Versions = FIRST, more: Readonly<Record<string, object>> = {}): Promise<ApplicationFleet> {
+  static async start({ isSpread = false, nodes, replicas, ...knobs }: Layout, first: Versions = FIRST, more: Readonly<Record<string, object>> = {}): Promise<ApplicationFleet> {
     const fleet = new ApplicationFleet(await Scenario.boot(knobs, nodes), { replicas });
+    fleet.isSpread = isSpread;
     await fleet.apply(first, more);
     await fleet.run(15 * SECOND);
     return fleet;

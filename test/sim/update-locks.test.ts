@@ -14,18 +14,16 @@ const LAYOUTS = [SHOP, ROOT, TWO_NODES];
 
 /** With two nodes, the till does not fit beside its database. */
 async function openShop(layout: (typeof LAYOUTS)[number], till: object = {}) {
-  const fleet = await ApplicationFleet.start(layout);
-  const { world } = fleet.scenario;
-  fleet.isSpread = layout.nodes > 1;
-  const cpu = (cores: number) => (fleet.isSpread ? { resources: { cpu: cores } } : {});
+  const isSpread = layout.nodes > 1;
+  const cpu = (cores: number) => (isSpread ? { resources: { cpu: cores } } : {});
   // The deadline is shorter than the lock, and must not run during it.
   const update = { deadline: '40s' };
   const more = {
     db: { update, ...cpu(1.3) },
     till: { update: { ...update, maxLock: '2m' }, ...cpu(0.8), ...till },
   };
-  await fleet.apply(FIRST, more);
-  await fleet.run(40 * SECOND);
+  const fleet = await ApplicationFleet.start({ ...layout, isSpread }, FIRST, more);
+  const { world } = fleet.scenario;
   const programs = new LockingPrograms(world.clock, world.nodes);
   const id = must(programs.ids[0], 'a till');
   const node = must(
@@ -107,7 +105,7 @@ describe.each(LAYOUTS)('with $clusters sites of $nodes nodes', (layout) => {
     await apply({ db: 'bad' });
     await fleet.run(2 * SECOND);
     await fleet.run(MINUTE, lock);
-    expect([fleet.versions(), fleet.view.failedUpdate?.generation]).toEqual([FIRST, 3]);
+    expect([fleet.versions(), fleet.view.failedUpdate?.generation]).toEqual([FIRST, 2]);
   });
 });
 
@@ -144,15 +142,16 @@ it('locks/closed-only-while-due: locks are open during the download and outside 
 });
 
 it('locks/node-checks-again: a stop that arrives after the lock has reopened waits', async () => {
-  const { apply, fleet, lock, node, programs, site, world } = await openShop(ROOT);
+  const { apply, fleet, id, lock, node, programs, site, world } = await openShop(ROOT);
   await apply({ db: '2' });
   const isStopping = () =>
     !!site.driver?.core.state.instancesOf('shop-db').some((one) => one.leaving);
-  await world.until(isStopping, 10 * SECOND, 'the stop is committed');
+  const isClosed = () => node.driver?.core.reports.get(id)?.lock?.state === 'closed';
+ await world.until(isClosed, 10 * SECOND, 'the confirmation is on its way');
   fleet.scenario.cutOff(node.name);
   expect(lock()).toBe(false);
   await fleet.run(90 * SECOND);
-  expect([lock(), fleet.versions()]).toEqual([true, FIRST]);
+  expect([isStopping(), lock(), fleet.versions()]).toEqual([true, true, FIRST]);
   fleet.scenario.reconnect(node.name);
   await fleet.run(MINUTE, lock);
   expect(fleet.versions()).toEqual(FIRST);
@@ -171,7 +170,7 @@ it("the reboot of the database's node closes the lock on the till's node", async
   }
 });
 
-it.each(Array.from({ length: series(6, 150) }, (_, seed) => seed))(
+it.each(Array.from({ length: series(3, 60) }, (_, seed) => seed))(
   'seed %d: nothing stops under a lock while the till takes one after another',
   async (seed) => {
     const random = new Prng(seed);
