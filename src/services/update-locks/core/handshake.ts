@@ -48,13 +48,16 @@ export function settleLocks(plan: ServicePlan): void {
     for (const one of plan.kept)
       if (observations.reportOf(one)?.isStaged) observations.restartDeadline(one.id);
   const isUnderWay = plan.group.instances.some((one) => isSwitching(plan, one));
+  const stopping = plan.group.instances.filter((one) => isStopping(context, one));
   const members = [service, ...siblingsOf(state, service)].flatMap((one) =>
     one.deleting ? [] : one.key,
   );
   for (const holder of holders) {
     const decision = { do: 'setLock', instance: holder.id, service: service.key } as const;
     const current = closingOf(holder, service)?.cause;
-    const isNeeded = neededLocks.has(holder.id) || (current !== undefined && isUnderWay);
+    // A node that gets an order to stop late must still see that the order is part of an update.
+    const isKept = isUnderWay || stopping.some(({ child }) => child === holder.child);
+    const isNeeded = neededLocks.has(holder.id) || (current !== undefined && isKept);
     const cause = isNeeded ? causeOf(state, service) : undefined;
     if (cause !== current) decisions.push({ ...decision, cause });
     // A service that has left the application cannot reopen the lock itself.
@@ -157,13 +160,16 @@ function isLongLost(context: LockContext, service: ServiceRecord, one: InstanceR
   return nowMs - lastHeardMs > (isRollback ? limits.urgentLockMs : maxLock);
 }
 
+function isStopping({ observations }: LockContext, instance: InstanceRecord): boolean {
+  return instance.leaving === 'updating' && !observations.isGone(instance);
+}
+
 /** Whether the instance is stopping for an update, or is taking over and has not failed so far. */
 function isSwitching(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { clock, observations, state } = plan.context;
   if (!isOnNode(state, instance)) return false;
   if (clock.ageOf(instance.changedAtMs) > plan.spec.update.deadline) return false;
-  if (instance.leaving !== null)
-    return instance.leaving === 'updating' && !observations.isGone(instance);
+  if (instance.leaving !== null) return isStopping(plan.context, instance);
   if (instance.replaces === null || observations.reportOf(instance)?.lastFailure) return false;
   if (!plan.find(instance.replaces)) return !plan.isReady(instance);
   return (!instance.isStaging || instance.isCommitted === true) && !plan.isCanaryWaiting;
