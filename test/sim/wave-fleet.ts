@@ -32,6 +32,8 @@ export class WaveFleet extends Scenario {
     for (const path of paths) fleet.#addBox(path);
     await fleet.world.boot();
     for (const path of paths) await fleet.declare(path);
+    const defaults = { name: 'defaults', labels: {}, spec: { values: { KEY: 'old' } } };
+    await fleet.send({ type: 'applyResource', kind: 'ValueSet', ...defaults }, 0);
     fleet.common = common;
     await fleet.release('1', 12);
     return fleet;
@@ -72,7 +74,7 @@ export class WaveFleet extends Scenario {
     const kind = must(kindNamed('Site'), 'Site');
     const own = { name: path, labels: { name: path.split('/').at(-1), ...labels } };
     const manifest = { apiVersion: 'tendril/v1', kind: 'Site', metadata: own };
-    const site = kind.schema.parse({ ...manifest, spec: { values: { KEY: 'old' }, ...spec } });
+    const site = kind.schema.parse({ ...manifest, spec });
     await this.send(kind.applyRequest({ ...site.metadata, spec: site.spec }), 0);
   }
 
