@@ -132,13 +132,7 @@ export async function createApi(
   app.setNotFoundHandler(refuseUnknownRoute);
 
   addRoutes(app, context);
-  app.server.on('upgrade', (request, socket, head) => {
-    const { url = '' } = request;
-    if (url === TUNNEL_PATH && context.serveTunnel) context.serveTunnel(socket, head);
-    else if (acceptsUpgrade(context, url))
-      asRequest(context.gate ?? handler)(request, socket, head);
-    else socket.destroy();
-  });
+  addUpgrades(app, context, handler);
   await app.register((scope, _options, done) => {
     clusterApiRoutes(scope, context);
     done();
@@ -166,6 +160,16 @@ export async function createApi(
       await app.close();
     },
   };
+}
+
+function addUpgrades(app: Api, context: RouteContext, handler: RequestListener): void {
+  app.server.on('upgrade', (request, socket, head) => {
+    const { url = '' } = request;
+    if (url === TUNNEL_PATH && context.serveTunnel) context.serveTunnel(socket, head);
+    else if (acceptsUpgrade(context, url))
+      asRequest(context.gate ?? handler)(request, socket, head);
+    else socket.destroy();
+  });
 }
 
 function acceptsUpgrade({ features }: RouteContext, path: string): boolean {

@@ -40,9 +40,9 @@ test('a follower takes the webhook, and a new leader keeps a rollback', OPTIONS,
   await team.run('rollback shop');
   await group.site.node(leader).kill();
   team.at = await group.leader(leader);
-  expect(await team.sync('shop')).toMatchObject({ state: 'rolled-back', version: 2 });
+  await team.sync('shop', { state: 'rolled-back', version: 2 });
   const id = commit('three');
-  expect(await team.sync('shop')).toMatchObject({ state: 'synced', version: 4, commit: { id } });
+  await team.sync('shop', { state: 'synced', version: 4, commit: { id } });
 });
 
 test('an encrypted value works after a rotation and a restore', OPTIONS, async () => {

@@ -59,7 +59,7 @@ const failed = (reason: string) => ({ state: 'failed', reason: expect.stringCont
 test('a webhook releases a commit, and drift is reported or reverted', async () => {
   const repository = server.createRepository('shop');
   await team.declare('shop', repository.url);
-  expect(await team.sync('shop')).toMatchObject(failed('the repository is empty'));
+  await team.sync('shop', failed('the repository is empty'));
   repository.commit('Open the shop', applicationFiles('shop', 'echo 1'));
   expect(await team.run('git sync shop')).toContain('Open the shop');
   await team.untilWorked('shop', 1);
@@ -84,18 +84,17 @@ test('a webhook releases a commit, and drift is reported or reverted', async () 
   await team.run('apply -f -', Object.values(applicationFiles('shop', 'echo fix')).join('\n---\n'));
   repository.commit('Add notes', { ...files, NOTES: 'one' });
   const last = repository.commit('Edit notes', { ...files, NOTES: 'two' });
-  expect(await team.sync('shop')).toMatchObject({ state: 'drifted', commit: { id: last } });
+  await team.sync('shop', { state: 'drifted', commit: { id: last } });
   await team.declare('shop', repository.url, { drift: 'revert' });
   await team.untilWorked('shop', 4);
   await team.run('scale shop-web 2');
   await team.until(() => team.application('shop'), { services: [{ wanted: 1 }] });
-  expect(await team.sync('shop')).toMatchObject({ state: 'synced' });
+  await team.sync('shop', { state: 'synced' });
 
   // git/rollback-holds
   const broken = applicationFiles('shop', 'exit 1');
   repository.commit('Break it', broken);
-  await team.sync('shop');
-  await team.until(() => team.source('shop'), { state: 'rolled-back' });
+  await team.sync('shop', { state: 'rolled-back' });
   const { version } = await team.application('shop');
   repository.commit('Add notes', { ...broken, NOTES: 'three' });
   expect(await team.run('git sync shop', '', 1)).toContain('rolled-back');
@@ -136,9 +135,9 @@ test('a per-site Compose project gets its files, values and encrypted secrets ov
   const spec = { ref: 'v1', path: 'deploy', compose: { perSite: true }, knownHosts };
   const url = origin + repository.folder;
   await team.declare('till', url, { ...spec, knownHosts: '# none' }, { sshKey });
-  expect(await team.sync('till')).toMatchObject(failed('not in spec.knownHosts'));
+  await team.sync('till', failed('not in spec.knownHosts'));
   await team.declare('till', url, spec, { sshKey });
-  expect(await team.sync('till')).toMatchObject({ reason: '', state: 'synced' });
+  await team.sync('till', { reason: '', state: 'synced' });
   await team.until(() => team.application('till'), { phase: 'RUNNING', reason: '' });
   const read = async () => {
     const [instance] = await fleet.api('root').instances('till-web.team');
@@ -148,7 +147,7 @@ test('a per-site Compose project gets its files, values and encrypted secrets ov
   await logs().toContain('db://hunter2@Ulm/own pin:soup seeded');
   await team.run('apply -f -', teamManifest('Site', 'ulm', { values: { CITY: 'Neu-Ulm' } }));
   await logs().toContain('db://hunter2@Neu-Ulm/own');
-  expect(await team.sync('till')).toMatchObject({ state: 'synced' });
+  await team.sync('till', { state: 'synced' });
   const application = await team.application('till');
   expect(application.versions).toMatchObject([{ author: 'deployer', commit: { id } }]);
   expect(JSON.stringify(application)).not.toContain('hunter2');
@@ -195,7 +194,7 @@ describe('a bad source leaves its application alone', () => {
   });
 
   async function expectRefusal(reason: string): Promise<void> {
-    expect(await team.sync('safe')).toMatchObject(failed(reason));
+    await team.sync('safe', failed(reason));
     expect(await team.application('safe')).toMatchObject({ version: 1, phase: 'RUNNING' });
   }
 
@@ -248,7 +247,7 @@ describe('a bad source leaves its application alone', () => {
     }
     await expect.poll(() => team.run('status'), { timeout: 60_000 }).toContain('from Git');
     repository.git(['update-ref', 'HEAD', base]);
-    expect(await team.sync('safe')).toMatchObject({ state: 'synced' });
+    await team.sync('safe', { state: 'synced' });
     expect(readdirSync(join(fleet.root.directory, 'git'))).toEqual([]);
   });
 
@@ -282,7 +281,7 @@ describe('a bad source leaves its application alone', () => {
     await team.declare('safe', 'https://git.example/safe', {
       ref: repository.git(['rev-parse', 'HEAD']),
     });
-    expect(await team.sync('safe')).toMatchObject({ reason: '', state: 'synced' });
+    await team.sync('safe', { reason: '', state: 'synced' });
     await team.run('delete user deployer');
     await team.run('user create deployer --role admin');
     await expectRefusal('the user deployer was deleted');

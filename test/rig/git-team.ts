@@ -67,12 +67,11 @@ export class GitTeam {
     return readApplication(this.#fleet.api(this.at), `${name}.team`);
   }
 
-  async sync(name: string): Promise<GitSourceView> {
-    const { transport } = this.#fleet.api(this.at);
-    const request = () =>
-      transport.json('POST', `/v1/gitsources/${name}.team/sync`, { body: {}, waitMs: 30_000 });
-    await this.until(request, { isFinished: true });
-    return this.source(name);
+  /** On a busy machine, a sync can take longer than its request waits. */
+  async sync(name: string, expected: object): Promise<void> {
+    const path = `/v1/gitsources/${name}.team/sync`;
+    await this.#fleet.api(this.at).transport.json('POST', path, { body: {}, waitMs: 30_000 });
+    await this.until(() => this.source(name), expected);
   }
 
   async untilWorked(name: string, version: number): Promise<void> {
