@@ -48,6 +48,8 @@ const ENVIRONMENT = {
 export function withLimits(...more: readonly string[]): [string, ...string[]] {
   const script = [
     ...['-c 0', `-t ${gitSyncMs / 1000}`, ...more].map((limit) => `ulimit ${limit}`),
+    // Otherwise git does not say that a file has reached its limit.
+    "trap '' XFSZ",
     '{ echo 1000 > /proc/self/oom_score_adj; } 2> /dev/null',
     'exec "$@"',
   ];
@@ -110,7 +112,7 @@ function killGroup({ pid }: ChildProcess): void {
 
 const KNOWN_FAILURES: readonly (readonly [RegExp, string])[] = [
   [
-    /died of signal 25|File too large/,
+    /File too large/,
     `the repository is too large: one commit has more than ${formatBytes(gitPackBytes)}`,
   ],
   [
