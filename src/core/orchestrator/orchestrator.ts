@@ -53,6 +53,7 @@ import { ChildSessions } from './children/child-sessions.ts';
 import { areAllHeld } from './children/children.ts';
 import { CleanupDecider } from './children/cleanup-decider.ts';
 import { refuseOutage } from './children/consent.ts';
+import { Observations } from './children/observations.ts';
 import { noticeRefusal } from './children/refusals.ts';
 import { type LocalClass, OrchestratorContext } from './context.ts';
 import type { OrchestratorEffect, OrchestratorInit, OrchestratorInput } from './contract.ts';
@@ -285,15 +286,15 @@ export class Orchestrator {
     // These records can be most of the state, and no decision depends on them.
     const { audit, decisions } = copy.state;
     const snapshot = JSON.stringify({ ...this.state.toJSON(), audit, decisions, remembered: [] });
-    const observed = observations.copy();
+    const observed = new Observations(() => true).copyFrom(observations);
     return () => {
       const context = copy.#context;
       context.beginStep(nowMs);
       copy.#snapshotRestored(snapshot, 0);
       copy.#leadershipChanged(ALONE);
       context.observingSinceMs = observingSinceMs;
-      for (const [child, link] of observed) context.observations.children.set(child, link);
-      for (const child of observed.keys()) context.feed.childChanged(child);
+      context.observations.copyFrom(observed);
+      for (const child of observed.children.keys()) context.feed.childChanged(child);
       return copy;
     };
   }

@@ -39,7 +39,7 @@ const ADMIN = principalOfRole('admin', 'admin');
 
 /** A planner for each core of a tree, whose calls pass through the real schemas. */
 export abstract class PlannerTree {
-  /** By default each step of a plan takes the same time, so that a seed does not depend on the machine. */
+  /** By default each step takes the same time, so that a seed does not depend on the machine. */
   timers: Omit<Clock, 'nowMs'> = { ...systemClock, elapsedMs: () => ++this.#steps / 10 };
   /** Carries the JSON of a call to a site, and of its response. */
   wire = (_site: string, body: string, serve: (body: string) => Promise<string>) => serve(body);
@@ -120,6 +120,11 @@ export class PlannedFleet extends PlannerTree {
     const results = Promise.all(requests.map((one) => driver.submit(one)));
     await this.world.run(100);
     for (const result of await results) assert(result.ok, JSON.stringify(result));
+  }
+
+  async takeOffline(site: string): Promise<void> {
+    this.world.orchestrator(site).cutPower();
+    await this.world.until(() => !this.coreOf().hasSession(site), 120_000, `${site} is offline`);
   }
 
   /** Everything that a plan must leave as it is (plans/change-nothing). */

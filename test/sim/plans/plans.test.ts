@@ -36,8 +36,7 @@ test.each(Array.from({ length: series(6, 200) }, (_, at) => at + 1))(
 
 test('names every site that is too small, although the rollout ends at the first', async () => {
   const fleet = await start({ a: [1_024], b: [1_024], c: [512], d: [1_024], e: [512], f: [512] });
-  fleet.world.orchestrator('f').cutPower();
-  await fleet.world.run(10_000);
+  await fleet.takeOffline('f');
   const plan = await fleet.plan([till('600Mi')]);
   expect(formatPlan({ ...plan, resources: [] }, painter(false))).toMatchInlineSnapshot();
 });
@@ -99,8 +98,7 @@ test('a new secret restarts its users without being sent (plans/no-secrets)', as
 
 test('a user sees only the own namespace (plans/own-namespaces-only)', async () => {
   const fleet = await start({ a: [512], b: [512] });
-  fleet.world.orchestrator('b').cutPower();
-  await fleet.world.run(10_000);
+  await fleet.takeOffline('b');
   const sitesFor = async (namespace: string) => {
     const grants: Principal['grants'] = [{ permissions: ['services.read'], namespaces: [namespace], level: 0 }];
     const { sites } = await fleet.plan([till('200Mi')], { principal: { name: 'ada', grants } });

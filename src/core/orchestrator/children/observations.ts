@@ -104,8 +104,11 @@ export class Observations {
     this.#refusalsCheckedMs = 0;
   }
 
-  /** Returns independent records of the children, as if all sessions were with this replica. */
-  copy(): Map<string, ObservedChild> {
+  /**
+   * Copies what a rehearsal needs. All sessions count as this replica's, and time alone ends no
+   * refusal, because a rehearsal cannot find out whether the cause has gone.
+   */
+  copyFrom(other: Observations): this {
     const copyOf = (link: ObservedChild): ObservedChild => ({
       ...link,
       via: null,
@@ -113,7 +116,13 @@ export class Observations {
       instances: new Map(link.instances),
       runs: new Map([...link.runs].map(([id, run]) => [id, { ...run }])),
     });
-    return new Map([...this.children].map(([child, link]) => [child, copyOf(link)]));
+    for (const [child, link] of other.children) this.children.set(child, copyOf(link));
+    for (const [id, byChild] of other.#refusals) {
+      const lasting = new Map<string, AssignmentRefusal>();
+      for (const [child, one] of byChild) lasting.set(child, { ...one, untilMs: Infinity });
+      this.#refusals.set(id, lasting);
+    }
+    return this;
   }
 
   getOrCreate(child: string, startedAtMs: number): ObservedChild {

@@ -10,7 +10,7 @@ export const REHEARSE: NodeCall<object, RehearsalResponse> = {
   path: '/v1/rehearsal?dryRun=true',
   input: rehearsalRequestSchema,
   output: rehearsalResponseSchema,
-  timeoutMs: planLimits.siteCallMs,
+  timeoutMs: planLimits.planSiteMs,
 };
 
 /** Converts the specs to the form in which they are sent. */

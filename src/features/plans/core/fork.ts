@@ -21,9 +21,9 @@ export function contextOf(core: Orchestrator): OrchestratorContext {
   return core.local(OwnContext).context;
 }
 
-/** How many children share a turn at least, so that a rollout fits into `planLimits.turns`. */
+/** How many children share a turn at least, so that a rollout fits into `planLimits.planTurns`. */
 export function childrenPerTurn({ state }: Orchestrator): number {
-  return Math.ceil(state.children.size / planLimits.turns);
+  return Math.ceil(state.children.size / planLimits.planTurns);
 }
 
 export function* forkCore(live: Orchestrator, nowMs: number, isPaced: boolean): Generator<void, Orchestrator> {

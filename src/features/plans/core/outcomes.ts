@@ -170,7 +170,7 @@ function listChanges(nodes: readonly ModelledNode[]): PlannedChange[] {
       const { level, name: service } = splitLevel(key);
       const restarts = Math.min(started.length, stopped.length);
       const change = (action: PlannedChange['action'], count: number, places: string[]) => {
-        const nodes = [...new Set(places)].slice(0, planLimits.itemsPerSite);
+        const nodes = [...new Set(places)].slice(0, planLimits.planSiteItems);
         return { service, level, action, count, nodes };
       };
       return [

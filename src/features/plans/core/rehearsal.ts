@@ -65,7 +65,7 @@ export class Rehearsal {
     const { epoch = PLAN_SESSION, version = 0 } = state.upstream ?? {};
     const message: DesiredMessage = {
       type: 'desired', session: PLAN_SESSION, epoch, from: version, to: version, more: false, set: [], unset: [],
-      heartbeatMs: planLimits.horizonMs,
+      heartbeatMs: planLimits.planHorizonMs,
       clockMs: live.referenceClock.nowMs,
     };
     this.#inputs.push({ type: 'uplinkOpened', session: PLAN_SESSION });
@@ -139,7 +139,7 @@ export class Rehearsal {
     let afterMs = findNextTimeout(context, this.#progressAtMs) - this.#startMs;
     afterMs = Math.min(afterMs, this.#messages[0]?.afterMs ?? Infinity);
     for (const one of this.clusters.values()) afterMs = Math.min(afterMs, one.nextReportAfterMs);
-    if (this.isLost || afterMs > planLimits.horizonMs) return false;
+    if (this.isLost || afterMs > planLimits.planHorizonMs) return false;
     // The core would take a jump between two of its steps for a suspension, in which no timer runs.
     context.nowMs = this.#startMs + Math.ceil(afterMs / HEARTBEAT_MS) * HEARTBEAT_MS;
     // This replaces the heartbeats. A cluster that has merely not responded must not become lost.

@@ -15,10 +15,10 @@ const count = z.int().check(z.minimum(0));
 const reason = printableString(limits.reasonLength);
 const time = z.number().check(z.minimum(0), z.maximum(8.64e15));
 /** Times between orchestrators count from the start of the plan, because clocks may differ. */
-const afterMs = z.number().check(z.minimum(0), z.maximum(planLimits.horizonMs));
+const afterMs = z.number().check(z.minimum(0), z.maximum(planLimits.planHorizonMs));
 /** Empty for the orchestrator itself. */
 const relativePath = z.union([z.literal(''), sitePathSchema]);
-const perSite = maxItems(planLimits.itemsPerSite);
+const perSite = maxItems(planLimits.planSiteItems);
 
 const subjectSchema = z.strictObject({
   service: fullNameSchema,
@@ -81,7 +81,7 @@ export type RehearsedSite = z.output<typeof rehearsedSiteSchema>;
 export const rehearsalRequestSchema = z.strictObject({
   messages: z
     .array(z.strictObject({ afterMs, message: desiredSchema }))
-    .check(maxItems(planLimits.messages)),
+    .check(maxItems(planLimits.planMessages)),
   lose: z.optional(relativePath),
   /** Whether sites get a version in turns, or all at once. */
   isPaced: z.boolean(),
@@ -98,7 +98,7 @@ export const rehearsalResponseSchema = z.strictObject({
         report: z.pick(reportSchema, { version: true, summary: true, changed: true, gone: true, sites: true }),
       }),
     )
-    .check(maxItems(planLimits.messages)),
+    .check(maxItems(planLimits.planMessages)),
   sites: z.array(rehearsedSiteSchema).check(maxItems(limits.children)),
 });
 export type RehearsalResponse = z.output<typeof rehearsalResponseSchema>;

@@ -18,7 +18,7 @@ import type { PlanRun } from './plan-run.ts';
 import { Planner } from './planner.ts';
 
 export function createPlanner(components: ReplicaFeatureComponents): Planner {
-  const { clock, core, features, identity, reserve } = components;
+  const { clock, core, features, group, identity, reserve } = components;
   const images = features.get(imagesOnReplica);
   const dial = (child: string) => dialChild(components, child);
   // The other features prepare a request by storing something.
@@ -26,7 +26,8 @@ export function createPlanner(components: ReplicaFeatureComponents): Planner {
     ...features.all.map((one) => ({ refuseRequest: (request: ClientRequest) => one.refuseRequest?.(request) ?? null })),
     { prepareRequest: (request: ClientRequest) => images.prepareRequest(request, true) },
   ];
-  const checks = { clock, hooks, cipher: () => identity.cipher, isReserveLow: () => reserve.isLow };
+  const isReserveLow = () => reserve.isLow && group.otherVoters.length === 0;
+  const checks = { clock, hooks, cipher: () => identity.cipher, isReserveLow };
   return new Planner({
     clock,
     core,

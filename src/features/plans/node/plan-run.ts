@@ -44,15 +44,15 @@ export class PlanRun {
   readonly #components: PlanRunComponents;
   readonly #signal: AbortSignal;
   readonly #endsAtMs: number;
-  readonly #calls = new LimitedQueue(planLimits.concurrentCalls);
+  readonly #calls = new LimitedQueue(planLimits.planCalls);
   #sliceEndsAtMs: number;
 
   constructor(components: PlanRunComponents, withinMs: number, signal: AbortSignal) {
     this.#components = components;
     this.#signal = signal;
-    setMaxListeners(planLimits.concurrentCalls, signal);
+    setMaxListeners(planLimits.planCalls, signal);
     this.#endsAtMs = components.clock.elapsedMs() + withinMs;
-    this.#sliceEndsAtMs = components.clock.elapsedMs() + planLimits.sliceMs;
+    this.#sliceEndsAtMs = components.clock.elapsedMs() + planLimits.planSliceMs;
   }
 
   /** Runs the steps, with breaks in which the orchestrator does its real work. */
@@ -61,7 +61,7 @@ export class PlanRun {
     for (;;) {
       if (clock.elapsedMs() > this.#sliceEndsAtMs) {
         await sleep(clock, 0);
-        this.#sliceEndsAtMs = clock.elapsedMs() + planLimits.sliceMs;
+        this.#sliceEndsAtMs = clock.elapsedMs() + planLimits.planSliceMs;
         if (this.#leftMs <= 0) throw new CodedError('timed_out', 'the plan did not finish in time');
       }
       const step = steps.next();
@@ -103,7 +103,7 @@ export class PlanRun {
     const { lose, messages } = must(rehearsal.clusters.get(child), `cluster ${child}`);
     const known = rehearsal.core.local(SiteIndex).statusesOf(child);
     const isRegion = known.size > 1;
-    const timeoutMs = Math.ceil(Math.min(SHARE_BELOW * this.#leftMs, isRegion ? Infinity : planLimits.siteCallMs));
+    const timeoutMs = Math.ceil(Math.min(SHARE_BELOW * this.#leftMs, isRegion ? Infinity : planLimits.planSiteMs));
     if (timeoutMs <= 0) this.#failures.set(child, 'the plan has run out of time');
     const failure = this.#failures.get(child);
     if (failure) return rehearsal.responded(child, refused(failure));

@@ -70,11 +70,11 @@ export class Planner {
 
   async #admit<Value>(withinMs: number, signal: AbortSignal, work: (run: PlanRun) => Promise<Value>): Promise<Value> {
     const { areChildrenKnown, state } = this.#components.core;
-    const { concurrentPlans, copiedInstances } = planLimits;
+    const { concurrentPlans, planInstances } = planLimits;
     if (this.#running >= concurrentPlans)
       throw new CodedError('limit_reached', `${state.name} is computing ${concurrentPlans} other plans; try again`);
-    if (state.instances.size > copiedInstances)
-      throw new CodedError('limit_reached', `${state.name} has more than ${copiedInstances} instances, too many for a plan`);
+    if (state.instances.size > planInstances)
+      throw new CodedError('limit_reached', `${state.name} has more than ${planInstances} instances, too many for a plan`);
     if (!areChildrenKnown && state.children.size > 0)
       throw new CodedError('unavailable', `${state.name} is waiting for its children to reconnect`);
     this.#running += 1;
@@ -139,7 +139,7 @@ export class Planner {
     const visible = all.flatMap((site) => visibleOutcome(principal, state, site, places.has(site.path || state.name)) ?? []);
     const distinct = new Map(visible.flatMap(({ contents }) => contents).map((one) => [keyOfContent(one), one]));
     const sizes = new Map<string, ContentSizes | null>();
-    const queue = new LimitedQueue(planLimits.concurrentImages);
+    const queue = new LimitedQueue(planLimits.planImages);
     await Promise.all(
       [...distinct].map(async ([key, content]) =>
         sizes.set(key, await queue.run(() => this.#components.measure(content, state))),
