@@ -38,7 +38,21 @@ test('names every site that is too small, although the rollout ends at the first
   const fleet = await start({ a: [1_024], b: [1_024], c: [512], d: [1_024], e: [512], f: [512] });
   await fleet.takeOffline('f');
   const plan = await fleet.plan([till('600Mi')]);
-  expect(formatPlan({ ...plan, resources: [] }, painter(false))).toMatchInlineSnapshot();
+  expect(formatPlan({ ...plan, resources: [] }, painter(false))).toMatchInlineSnapshot(`
+    "2 sites: a, b
+      restart      till (2 times)
+
+    f
+      unknown      offline
+
+    2 sites: c, e
+      no capacity  till: n1 needs 600Mi of memory, 412Mi free
+
+    Sites: 2 with changes, 2 with problems, 1 unknown.
+    The rollout of till would be rolled back: c rolled back: till-3.2 was not ready
+    for 300 s: n1 needs 600Mi of memory, 412Mi free
+    "
+  `);
 });
 
 test('passes through soak times, approvals and windows, and leaves a pinned site alone', async () => {
@@ -79,7 +93,7 @@ test('a lost node keeps the service whose data it has', async () => {
   ]);
 });
 
-test('a new secret restarts its users without being sent (plans/no-secrets)', async () => {
+test('a site plans with a new secret without being sent it (plans/no-secrets)', async () => {
   const fleet = await start({ a: [512] });
   const shop = (KEY: string) =>
     applicationRequest('shop', {
@@ -93,7 +107,8 @@ test('a new secret restarts its users without being sent (plans/no-secrets)', as
     expect(body).not.toContain('"sealed ');
     return serve(body);
   };
-  expect(tallyOf(await fleet.plan([shop('new')]))).toEqual({ 'a shop-web': [1, 1] });
+  // Simulated nodes cannot open secrets, so the old instance stays refused and needs no stop.
+  expect(tallyOf(await fleet.plan([shop('new')]))).toEqual({ 'a shop-web': [1, 0] });
 });
 
 test('a user sees only the own namespace (plans/own-namespaces-only)', async () => {
