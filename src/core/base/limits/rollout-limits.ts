@@ -17,7 +17,7 @@ export const rolloutLimits = {
   lockReasonLength: 80,
   /** Pinned sites of one application or service. Protects the size of snapshots and messages. */
   pins: 200,
-  /** Failed and skipped sites in a region's report; a wave waits for the rest. Protects its link. */
+  /** Failed and skipped sites in a region's report. Protects its link. Others look pending. */
   siteOutcomes: 100,
   /** Times that the progress of one soak is stored. Protects the disk. */
   soakCheckpoints: 20,
