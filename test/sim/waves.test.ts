@@ -177,12 +177,11 @@ describe('a failing version', () => {
     expect(fleet.sitesThatRan('2')).toEqual([site]);
   });
 
-  it('only halts, with an alert, if its rollback is manual', async () => {
+  it('only halts if its rollback is manual', async () => {
     const common = { ...policy([TEST], 'rollback'), update: { rollback: 'manual' } };
     const fleet = await WaveFleet.start(['a', 'b'], common);
-    await fleet.release('bad', 150);
+    await fleet.release('bad', 30);
     expect(fleet.view).toMatchObject({ state: 'halted', version: 2 });
-    expect(JSON.stringify(fleet.context.state.part(AlertTable))).toContain('the rollout is halted');
     await fleet.steer('abort');
     expect(fleet.running()).toBe('a:11 b:11');
   });
@@ -220,6 +219,13 @@ describe('a failing version', () => {
     await fleet.send({ type: 'rollbackApplication', name: 'shop' });
     expect(fleet.running()).toBe('a:11 b:11 c:11');
   });
+});
+
+it('raises an alert for a halt', async () => {
+  const fleet = await start([TEST], ['a']);
+  fleet.world.node('a/box').host.download = () => new Promise(() => {});
+  await fleet.release('2', 160);
+  expect(JSON.stringify(fleet.context.state.part(AlertTable))).toContain('the rollout is halted');
 });
 
 describe('values', () => {
