@@ -32,7 +32,10 @@ async function apply(resource: object, flags = ''): Promise<void> {
 function release(script: string, flags = ''): Promise<void> {
   const update = { provenAfter: '3s', maxFailures: 2 };
   const till = { runtime: 'process', command: ['sh', '-c', script], replicas: 'per-site', update };
-  const waves = [{ name: 'test', sites: 'ring=test' }, { name: 'shops', approval: 'manual' }];
+  const waves = [
+    { name: 'test', sites: 'ring=test' },
+    { name: 'shops', approval: 'manual' },
+  ];
   const resources = [manifest('Service', 'till', till)];
   return apply(manifest('Application', 'shop', { rollout: { waves }, resources }), flags);
 }

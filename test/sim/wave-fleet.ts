@@ -28,7 +28,9 @@ export class WaveFleet extends Scenario {
   static async start(paths: readonly string[], common: object, hasSnapshots = false) {
     const knobs = { seed: 7, clusters: 0, nodesPerCluster: 0, isUnchecked: true } as const;
     const snapshots = hasSnapshots && { entriesPerSnapshot: 5 };
-    const fleet = new WaveFleet(new DeploymentWorld({ ...CALM_DEPLOYMENT, ...knobs, ...snapshots }));
+    const fleet = new WaveFleet(
+      new DeploymentWorld({ ...CALM_DEPLOYMENT, ...knobs, ...snapshots }),
+    );
     for (const path of paths) fleet.#addBox(path);
     await fleet.world.boot();
     for (const path of paths) await fleet.declare(path);
@@ -127,11 +129,16 @@ export class WaveFleet extends Scenario {
     const bySite = new Map<string, string>();
     for (const { site, spec } of this.#programs())
       bySite.set(site, (bySite.get(site) ?? '') + spec.env[variable]);
-    return [...bySite].map((entry) => entry.join(':')).sort().join(' ');
+    return [...bySite]
+      .map((entry) => entry.join(':'))
+      .sort()
+      .join(' ');
   }
 
   membersAt(path: string): string[] {
-    return this.#programs().flatMap(({ service, site }) => (site === path ? service : [])).sort();
+    return this.#programs()
+      .flatMap(({ service, site }) => (site === path ? service : []))
+      .sort();
   }
 
   get context() {
@@ -154,7 +161,12 @@ export class WaveFleet extends Scenario {
 /** Releases a version that fails everywhere to `count` sites, with `share` of them in wave one. */
 export async function releaseBadVersion(count: number, share = '1%') {
   const paths = Array.from({ length: count }, (_, at) => `s${at}`);
-  const rollout = { waves: [{ name: 'first', share }, { name: 'half', share: '50%' }] };
+  const rollout = {
+    waves: [
+      { name: 'first', share },
+      { name: 'half', share: '50%' },
+    ],
+  };
   const fleet = await WaveFleet.start(paths, { rollout });
   await fleet.release('bad', 30);
   const { state, waves } = fleet.view;

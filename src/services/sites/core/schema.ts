@@ -5,8 +5,12 @@ import { boundedString } from '../../../core/base/length-checks.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { linkFields, linkViewFields } from '../../../core/model/messages/link-settings.ts';
 import { API_VERSION, positionSchema } from '../../../core/model/spec/service.ts';
-import { isTimeZone, maintenanceWindowsSchema, updateHoldSchema } from '../../maintenance/core/schema.ts';
 import { commitSchema } from '../../applications/core/commit.ts';
+import {
+  isTimeZone,
+  maintenanceWindowsSchema,
+  updateHoldSchema,
+} from '../../maintenance/core/schema.ts';
 import { siteLimits } from './limits.ts';
 import { serialSchema } from './serial.ts';
 import { isSitePath, regionOfSite, sitePathSchema } from './site-path.ts';
