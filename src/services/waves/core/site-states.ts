@@ -71,7 +71,7 @@ export function assessSites(rollout: RolloutRecord, context: ViewContext) {
       else sites.set(name, worstOf(sites.get(name), { ...progress, isAffected: true }));
     }
   }
-  // An added member has no instance yet at a site that is offline, or that the round has not reached.
+  // An added member has no instance yet at a site that is offline, or that no round has reached.
   const isAdded = (one: ServiceRecord) =>
     !isRemoved(one) && isAbsent(one.specs.get(previousGenerationOf(state, one)));
   const rest: RolloutSite =
@@ -171,7 +171,9 @@ function assessInstance(
   const cluster = clusterOfInstance(state, instance);
   const isCurrent = instance.generation === service.generation;
   const rollback = reportedRollback(context, instance);
-  const failure = rollback ? `rolled back: ${rollback.reason}` : instance.haltReason;
+  const isProven = observations.isProven(instance, currentSpecOf(service).update.provenAfter);
+  const stored = isProven ? undefined : instance.haltReason;
+  const failure = rollback ? `rolled back: ${rollback.reason}` : stored;
   if (isCurrent && failure !== undefined) return { state: 'failed', reason: failure };
   if (cluster !== '' && !observations.hasSession(cluster)) return OFFLINE;
   const hold = isCurrent && observations.reportOf(instance)?.hold;
@@ -179,7 +181,6 @@ function assessInstance(
   const isHeld = cluster === '' && activationIn(ordersOf(state, service)) === 'held';
   if (instance.stays || (isHeld && !isCurrent))
     return { state: 'queued', reason: 'the version has not been released to this site' };
-  const isProven = observations.isProven(instance, currentSpecOf(service).update.provenAfter);
   if (isCurrent && isProven && !isUpdatingCopies(instance, observations)) return ACTIVE;
   if (!canProgress(context, instance, isCurrent) || (cluster !== '' && instance.child === null))
     return { state: 'skipped', reason: explainSkipped(instance, context) };
