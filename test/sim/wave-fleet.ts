@@ -161,7 +161,12 @@ export class WaveFleet extends Scenario {
 /** Releases a version that fails everywhere to `count` sites, with `share` of them in wave one. */
 export async function releaseBadVersion(count: number, share = '1%') {
   const paths = Array.from({ length: count }, (_, at) => `s${at}`);
-  const rollout = { waves: [{ name: 'first', share }, { name: 'half', share: '50%' }] };
+  const rollout = {
+    waves: [
+      { name: 'first', share },
+      { name: 'half', share: '50%' },
+    ],
+  };
   const fleet = await WaveFleet.start(paths, { rollout });
   await fleet.release('bad', 30);
   const { state, waves } = fleet.view;

@@ -374,7 +374,9 @@ function stateOfPlaces(
   // replaced.
   const first = unready.find(isPresent) ?? unready[0];
   if (!first) {
-    const waiting = here.length === 0 ? kept : here.filter((one) => !isDone(one) && !isAdded(one));
+    // Pinned sites alone must not make the version look as if it had run.
+    const due = here.some(isDone) ? here.filter(({ stays }) => stays !== 'pinned') : here;
+    const waiting = here.length === 0 ? kept : due.filter((one) => !isDone(one) && !isAdded(one));
     const deferred = waiting.find((one) => isDeferred(context, one)) ?? waiting[0];
     // The reason of an instance that is still starting is not a warning.
     const reason = describeWarnings(
@@ -474,7 +476,8 @@ function stateOfDeferred(
   const own = stateOf(waiting, context);
   const isChildOffline = child && !isAvailable(context, child);
   const fault = findFaultOn(context, child ?? '', waiting.service);
-  const cause = fault ? `node ${fault.node}: ${fault.detail}` : own.reason;
+  const plain = waiting.stays === 'pinned' ? `${child} is pinned` : own.reason;
+  const cause = fault ? `node ${fault.node}: ${fault.detail}` : plain;
   const reason = own.state === 'STOPPED' ? `${child}: ${own.reason}` : cause;
   const isRunning = kept.some((one) => context.observations.isReady(one));
   const isLost =
