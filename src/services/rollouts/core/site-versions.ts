@@ -162,7 +162,7 @@ function acceptVersion(
   recordParentVersion(service, assigned);
 }
 
-/** A release that happens to undo the version on trial is not a rollback, so it may have to wait. */
+/** A release that happens to undo the version on trial is not a rollback, and may have to wait. */
 function mayReturnAtOnce(
   state: OrchestratorState,
   service: ServiceRecord,
