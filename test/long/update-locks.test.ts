@@ -25,8 +25,8 @@ async function cli(site: Deployment, line: string, ...words: string[]): Promise<
 }
 
 /** Resolves with the response's body and status. */
-function curl(site: Deployment, service: string, request: string): Promise<string> {
-  const script = `curl -sS -w ' %{http_code}' --unix-socket $TENDRIL_SOCKET -X ${request}`;
+function curl(site: Deployment, service: string, request: string, socket = '/run/tendril/tendril.sock'): Promise<string> {
+  const script = `curl -sS -w ' %{http_code}' --unix-socket ${socket} -X ${request}`;
   return cli(site, `exec ${service} -- sh -c`, script);
 }
 
@@ -56,17 +56,17 @@ inOwnNetwork('programs hold off updates', fileURLToPath(import.meta.url), () => 
       });
     await apply('1');
     await site.running('root', 'till', 1, BOUND_MS);
-    expect(await curl(site, 'till', 'PUT t/lock?ttl=1h')).toBe(
-      '{"ttlMs":600000,"isUpdateWaiting":false} 200',
-    );
-    for (const bad of ['?ttl=0s', '?ttl=soon', '?tll=1s', '?reason=%1b', ' -d {}'])
-      expect(await curl(site, 'till', `PUT t/lock${bad}`), bad).toMatch(/ 400$/);
-    expect(await curl(site, 'till', 'DELETE t/lock')).toBe(' 204');
-
     const processes = box.instances();
     const { pid } = processes.at(-1) ?? {};
     const [, path] =
       /TENDRIL_SOCKET=([^\0]+)/.exec(readFileSync(`/proc/${pid}/environ`, 'utf8')) ?? [];
+    expect(await curl(site, 'till', 'PUT t/lock?ttl=1h', path)).toBe(
+      '{"ttlMs":600000,"isUpdateWaiting":false} 200',
+    );
+    for (const bad of ['?ttl=0s', '?ttl=soon', '?tll=1s', '?reason=%1b', ' -d {}'])
+      expect(await curl(site, 'till', `PUT t/lock${bad}`, path), bad).toMatch(/ 400$/);
+    expect(await curl(site, 'till', 'DELETE t/lock', path)).toBe(' 204');
+
     const lock = new UpdateLock({ socketPath: `/proc/${pid}/root${path}`, ttlMs: timeout });
     await lock.run('payment', async () => {
       await lock.run('payment', () => undefined);
@@ -105,7 +105,7 @@ inOwnNetwork('programs hold off updates', fileURLToPath(import.meta.url), () => 
         programs: ['/usr/bin/curl'],
         copies: [],
         files: {},
-        user: { name: 'till', id: 1234, owns: [] },
+        user: { name: 'till', id: 1234, owns: ['/data'] },
         config: { Cmd: ['sleep', '9999'], User: 'till', Env: ['PATH=/usr/bin:/bin'] },
       });
       await cli(site, `image push ${image} --archive ${archive}`);
