@@ -40,8 +40,8 @@ interface FeatureTypes {
 export type FeatureCommand =
   | FeatureTypes[keyof FeatureTypes]['command']
   | StoreSites
-  | MaintenanceCommand
   | AdvanceRollout
+  | MaintenanceCommand
   | InheritRevocations
   | InheritExport;
 export type FeatureInput = FeatureTypes[keyof FeatureTypes]['input'];

@@ -21,7 +21,7 @@ import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { canClusterUpdate, isPlaceless } from '../../rollouts/core/site-updates.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { currentVersion, isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
-import { pinOfChild } from '../../waves/core/orders.ts';
+import { isOmittedAt, pinOfChild } from '../../waves/core/orders.ts';
 import {
   isColocated,
   isOutdatedInstance,
@@ -77,7 +77,7 @@ function belongsAt(plan: ServicePlan, site: string): boolean {
   const { context, group, kept, service, spec } = plan;
   if (isRemoved(service)) return false;
   if (!isForEachPlace(spec)) return isColocated(spec) && kept.length === 0 && group.replicas > 0;
-  return pinOfChild(context.state, service, site)?.version !== null && freePlacesOf(plan).has(site);
+  return !isOmittedAt(context.state, service, site) && freePlacesOf(plan).has(site);
 }
 
 /** Cached for the round, because waves send a version to all sites at once. */

@@ -27,10 +27,10 @@ import { EXCLUDED_BY_MODULE } from '../../scheduling/core/module-placer.ts';
 import type { ModuleScores } from '../../scheduling/core/module-scores.ts';
 import type { PlacementRequest, PlacementResult, Placer } from '../../scheduling/core/placer.ts';
 import type { UserContext } from '../../self-organising/core/user-context.ts';
+import { hasClosedLocks } from '../../update-locks/core/handshake.ts';
 import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.ts';
 import { reconcileService } from './reconcile.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
-import { hasClosedLocks } from '../../update-locks/core/handshake.ts';
 
 /**
  * Debounces the reconciliation of large services, because each instance report causes a scan of all
@@ -190,6 +190,7 @@ export class ReconcileQueue {
     this.#placer.addPartners(this.#dirty);
     this.#addSiblings();
     const decided = new Set<string | undefined>();
+    const begun = new Set<string | undefined>();
     const decisions: Decision[] = [];
     for (const key of this.#turns()) {
       const placementBudget = limits.decisionsPerRound - decisions.length;
@@ -200,10 +201,13 @@ export class ReconcileQueue {
         continue;
       }
       if (this.#isPausing(key, nowMs) || decided.has(service.application)) continue;
-      if (budget.isSpent) {
+      // A member that was left for the next step would bring its siblings back, without end.
+      if (budget.isSpent && !begun.has(service.application)) {
         budget.continueLater();
-        break;
+        if (begun.size === 0) break;
+        continue;
       }
+      if (service.application !== undefined) begun.add(service.application);
       budget.spend(this.#state.countOf(key));
       this.#waiting.delete(key);
       if (isForEachPlace(must(service.specs.get(service.generation), 'present spec')))

@@ -120,8 +120,8 @@ function reconcileGroup(plan: ServicePlan): void {
   if (judgeVersion(plan) || decidePostponement(plan) || refusePlacelessVersion(plan)) return;
   recordHalts(plan);
   adoptSameProgram(plan);
-  makeWayForRepairs(plan);
   supplyEmptySites(plan);
+  makeWayForRepairs(plan);
   if (isAbsent(plan.servingSpec)) {
     stopRemovedMember(plan);
     supplyRemovedMember(plan);

@@ -34,14 +34,15 @@ import { stoppedBy } from '../../rollouts/core/stops.ts';
 import { versionOf } from '../../rollouts/core/versions.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
 import { positionOfInstance } from '../../self-organising/core/destinations.ts';
+import { holdersOf } from '../../update-locks/core/handshake.ts';
 import { isUnaffected } from '../../values/core/rollouts.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { isFailureAccepted } from '../../waves/core/held-sites.ts';
+import { keptOwnGeneration } from '../../waves/core/orders.ts';
 import { groupsOf, type InstanceGroup, placementHintsOf, wantedCopies } from './assignments.ts';
 import { placeOfInstance } from './instance-place.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
-import { holdersOf } from '../../update-locks/core/handshake.ts';
 
 type Creation = Extract<Decision, { do: 'create' }>;
 type PlaceOptions = Pick<PlacementRequest, 'isOptional' | 'place'>;
@@ -370,8 +371,8 @@ export class ServicePlan {
       target = null,
       avoid = null,
       addition = this.#additionFor(replaces),
-      generation = this.#generationFor(replaces),
       place = replaces ? this.placeOf(replaces) : undefined,
+      generation = this.#generationFor(replaces, place),
       isLive,
     }: NewInstance = {},
   ): void {
@@ -515,8 +516,10 @@ export class ServicePlan {
    * Chooses the generation of a new instance. Until a canary is promoted, only the canary itself
    * gets the new version.
    */
-  #generationFor(replaces: InstanceRecord | null): number {
-    const { generation } = this;
+  #generationFor(replaces: InstanceRecord | null, place?: string): number {
+    const { context, generation, service } = this;
+    const kept = isLocalPlace(context.state, place) && keptOwnGeneration(context.state, service);
+    if (kept) return kept;
     if (!this.isCanaryWaiting) return this.servingGeneration ?? generation;
     const old = replaces ?? this.kept.find((one) => !this.hasCurrentVersion(one));
     return old?.generation ?? generation;

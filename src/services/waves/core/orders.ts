@@ -4,6 +4,7 @@
  */
 
 import type { SentAssignment } from '../../../core/model/messages/messages.ts';
+import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
@@ -105,4 +106,23 @@ export function isInWaves(state: OrchestratorState, service: ServiceRecord): boo
   if (!ordersOf(state, service).waves || service.rejected) return false;
   if (service.owner === 'user') return true;
   return state.instancesOf(service.key).some((one) => clusterOfInstance(state, one) !== '');
+}
+
+/**
+ * The generation that the declaring orchestrator's own nodes must keep running. Null if they must
+ * not run the service, and undefined if they follow its current version.
+ */
+export function keptOwnGeneration(state: OrchestratorState, service: ServiceRecord) {
+  if (service.owner === 'parent' || activationIn(ordersOf(state, service)) !== 'held')
+    return undefined;
+  const pin = pinOfChild(state, service, OWN_NODES);
+  const generation = pin ? pin.version : previousGenerationOf(state, service);
+  const spec = service.specs.get(generation ?? 0);
+  return spec && !isAbsent(spec) ? generation : null;
+}
+
+/** Whether the place stays on a version of the application that does not have the service. */
+export function isOmittedAt(state: OrchestratorState, service: ServiceRecord, place: string) {
+  if (pathOfChild(state, place) === '') return keptOwnGeneration(state, service) === null;
+  return pinOfChild(state, service, place)?.version === null;
 }
