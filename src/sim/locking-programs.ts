@@ -55,6 +55,7 @@ export class LockingPrograms {
     const { driver, host } = this.#nodes.find((one) => one.host.running().includes(id)) ?? {};
     const program = host?.instances.get(id);
     if (!host || !program || !driver?.core.runtimeOf(id)) return false;
+    if (ttlMs === 0) this.#leases.delete(id);
     driver.requestLock({ id, ttlMs, reason: 'payment' });
     const grant = driver.core.locks.grantOf(id);
     this.#leases.set(id, { program, untilMs: this.#clock.nowMs() + (grant?.ttlMs ?? 0) });
