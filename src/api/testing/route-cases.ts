@@ -65,6 +65,8 @@ export function programOf({ name }: Subject, script: string) {
 interface KindCase {
   readonly read: readonly UserName[];
   readonly write: readonly UserName[];
+  /** Defaults to `write`. */
+  readonly remove?: readonly UserName[];
   readonly spec: (subject: Subject) => unknown;
 }
 
@@ -97,6 +99,7 @@ const KIND_CASES: Readonly<Record<string, KindCase>> = {
   // Other writers can name only themselves.
   GitSource: {
     ...ofAdmin({ repository: 'https://127.0.0.1:9/shop', user: 'deployer' }),
+    remove: WRITERS,
     read: READERS,
   },
   Namespace: { ...ofAdmin({}), read: READERS },
@@ -153,7 +156,7 @@ function kindRows({ kind, plural }: (typeof KINDS)[number]): RouteCase[] {
     row(`GET /v1/${plural}/:name`, known.read, { name: readName }),
     row('POST /v1/apply', known.write, { query: 'dryRun=true', body: resources }),
     row(`PUT /v1/${plural}/:name`, known.write, { name, body }),
-    row(`DELETE /v1/${plural}/:name`, known.write, { name }),
+    row(`DELETE /v1/${plural}/:name`, known.remove ?? known.write, { name }),
   ];
 }
 
