@@ -34,6 +34,13 @@ test.each(Array.from({ length: series(6, 200) }, (_, at) => at + 1))(
   },
 );
 
+test('reports a lack of capacity on the node that has the data', async () => {
+  const stateful = { volumes: [{ name: 'data', path: 'data' }] };
+  const fleet = await start({ a: [512], b: [512, 512] }, stateful);
+  const { sites } = await fleet.plan([till('600Mi', stateful)]);
+  expect(sites).toMatchObject(Array(2).fill({ problems: [{ kind: 'capacity' }] }));
+});
+
 test('names every site that is too small, although the rollout ends at the first', async () => {
   const fleet = await start({ a: [1_024], b: [1_024], c: [512], d: [1_024], e: [512], f: [512] });
   await fleet.takeOffline('f');

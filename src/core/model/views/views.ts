@@ -118,6 +118,8 @@ export type VersionView = z.output<typeof versionViewSchema>;
 export const refusalViewSchema = z.strictObject({
   child: z.string(),
   kind: z.string(),
+  /** With the kind `volumes`: the kind of refusal by the child that has the data. */
+  cause: z.optional(z.string()),
   detail: z.string(),
 });
 export type RefusalView = z.output<typeof refusalViewSchema>;

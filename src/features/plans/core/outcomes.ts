@@ -65,7 +65,7 @@ export class SiteOutcomes {
       const service = state.services.get(instance?.service ?? '');
       if (!service || instance?.child !== null || instance.leaving || this.#waiting.has(instance)) continue;
       const { reason } = stateOf(instance, views);
-      const isFull = refusals.some(isLackOfCapacity) || reason.includes(NO_CAPACITY);
+      const isFull = refusals.some(({ cause, kind }) => isLackOfCapacity({ kind: cause ?? kind })) || reason.includes(NO_CAPACITY);
       const path = pathOfChild(state, instance.place);
       this.#unplaced.set(instance, { path, service, kind: isFull ? 'capacity' : 'placement', reason });
     }

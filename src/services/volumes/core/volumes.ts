@@ -462,9 +462,9 @@ export function refusalsOfKeepers(
   what: string,
 ): readonly RefusalView[] {
   return keepers.map((child) => {
-    const reason = refusals.find((one) => one.child === child)?.detail ?? 'is not connected';
-    const detail = `has ${what}, but ${reason}`;
-    return { child, kind: WAITS_FOR_VOLUMES, detail };
+    const own = refusals.find((one) => one.child === child);
+    const detail = `has ${what}, but ${own?.detail ?? 'is not connected'}`;
+    return { child, kind: WAITS_FOR_VOLUMES, cause: own?.kind, detail };
   });
 }
 
