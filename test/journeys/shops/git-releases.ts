@@ -23,8 +23,8 @@ const FILES = [...COMPOSE_FILES, ROLLOUT_FILE];
 const USER = 'deployer';
 
 export class GitReleases {
-  /** What the till reserves in the following commits. */
-  tillMemory: string | undefined;
+  /** Whether the till reserves more memory than a small box has, in the following commits. */
+  isTillLarge = false;
   /** The id of the last commit. */
   head = '';
   readonly #journey: Journey;
@@ -38,7 +38,9 @@ export class GitReleases {
   }
 
   commit(folder: string, paths: readonly string[]): void {
-    const till = { mem_reservation: this.tillMemory, 'x-tendril': { update: { maxLock: '15m' } } };
+    // A site gives up on a version that does not fit only at the deadline.
+    const update = { maxLock: '15m', ...(this.isTillLarge && { deadline: '90s' }) };
+    const till = { 'x-tendril': { update }, ...(this.isTillLarge && { mem_reservation: '3g' }) };
     this.head = this.#repository.commit('Release the till', {
       ...Object.fromEntries(paths.map((path) => [path, readFileSync(join(folder, path))])),
       [ROLLOUT_FILE]: JSON.stringify({ 'x-tendril': { rollout: ROLLOUT }, services: { till } }),

@@ -39,7 +39,7 @@ export async function releaseFromGit(journey: Journey): Promise<void> {
   try {
     const git = new GitReleases(journey, server);
     application.project.commit = (folder, paths) => git.commit(folder, paths);
-    for (const step of [deployFirstCommit, stopBadRelease, predictSmallShop, releaseInWindows]) {
+    for (const step of [deployFirstCommit, stopBadRelease, releaseInWindows, predictSmallShop]) {
       timeline.note(`STEP ${step.name}`);
       await step(journey, git);
       await checkProperties(journey);
@@ -77,43 +77,6 @@ async function stopBadRelease(journey: Journey, git: GitReleases): Promise<void>
   const hasTried = (site: ShopName) =>
     readEvidence(journey, site, 'starts').some((one) => Number(one) !== application.wanted.till);
   expect(SITES.filter(hasTried), 'the shops that started the bad release').toEqual([TEST_SHOP]);
-}
-
-async function predictSmallShop(journey: Journey, git: GitReleases): Promise<void> {
-  const { application, monitor } = journey;
-  const [fitting, large] = [git.head, [TEST_SHOP, OFFLINE_SHOP] as const];
-  const opensAtMs = await setWindows(journey, SITES, 'open');
-  git.tillMemory = '3g';
-  await application.release('till');
-  const before = monitor.find();
-  const plan = await git.plan();
-  const planOf = (site: ShopName) => plan.sites.find(({ name }) => name === site);
-  expect.soft(plan).toMatchObject({ exitCode: 1, failures: [], lastWindowClosesAtMs: opensAtMs + WINDOW_MS });
-  expect.soft(planOf(SMALL_SHOP)?.problems).toMatchObject([{ service: TILL, kind: 'capacity' }]);
-  for (const site of large) {
-    expect.soft(planOf(site)?.problems).toEqual([]);
-    expect.soft(planOf(site)?.downloadBytes ?? 0).toBeGreaterThan(PAYLOAD_BYTES);
-    permitSwitch(journey, site);
-  }
-
-  await git.announce();
-  await waitForSites(journey, large, { state: 'active', commit: git.head });
-  await waitForSites(journey, [SMALL_SHOP], { state: 'failed', reason: expect.stringContaining('memory'), commit: fitting });
-  await waitForCompletion(journey);
-  await waitForSales(journey, SITES);
-  for (const site of SITES) {
-    const restarts = monitor
-      .find({ site })
-      .filter((one) => !before.includes(one))
-      .map(({ service }) => ({ service: nameOf(service, 'compose'), action: 'restart', count: 1 }));
-    expect.soft(planOf(site)?.changes, `the plan for ${site}`).toMatchObject(restarts);
-  }
-
-  git.tillMemory = undefined;
-  await application.release('till');
-  for (const site of SITES) permitSwitch(journey, site);
-  await git.announce();
-  await waitForCompletion(journey);
 }
 
 async function releaseInWindows(journey: Journey, git: GitReleases): Promise<void> {
@@ -168,13 +131,50 @@ async function switchAfterPayment(journey: Journey, site: ShopName): Promise<voi
   await waitForLeases(1, false);
   await setWindows(journey, [site], 'open');
   const holder = monitor.find({ site, service: 'till' })[0]?.instance;
-  await waitForSites(journey, [site], { reason: `${holder} holds an update lock: payment` });
+  await waitForSites(journey, [site], { reason: expect.stringContaining(`${holder} holds an update lock: payment`) });
   expect.soft(await chain.tryTendril('rollout', 'status', PROJECT)).toContain(holder);
   await waitForLeases(RENEWALS, true);
   permitSwitch(journey, site);
   timeline.note(`PAYMENT at ${site} ends`);
   await rm(payment);
   await waitForRelease(journey, site, 'till', application.wanted.till);
+}
+
+async function predictSmallShop(journey: Journey, git: GitReleases): Promise<void> {
+  const { application, monitor } = journey;
+  const [fitting, large] = [git.head, [TEST_SHOP, OFFLINE_SHOP] as const];
+  const opensAtMs = await setWindows(journey, SITES, 'open');
+  git.isTillLarge = true;
+  await application.release('till');
+  const before = monitor.find();
+  const plan = await git.plan();
+  const planOf = (site: ShopName) => plan.sites.find(({ name }) => name === site);
+  expect.soft(plan).toMatchObject({ exitCode: 1, failures: [], lastWindowClosesAtMs: opensAtMs + WINDOW_MS });
+  expect.soft(planOf(SMALL_SHOP)?.problems).toMatchObject([{ service: TILL, kind: 'capacity' }]);
+  for (const site of large) {
+    expect.soft(planOf(site)?.problems).toEqual([]);
+    expect.soft(planOf(site)?.downloadBytes ?? 0).toBeGreaterThan(PAYLOAD_BYTES);
+    permitSwitch(journey, site);
+  }
+
+  await git.announce();
+  await waitForSites(journey, large, { state: 'active', commit: git.head });
+  await waitForSites(journey, [SMALL_SHOP], { state: 'failed', reason: expect.stringContaining('memory'), commit: fitting });
+  await waitForCompletion(journey);
+  await waitForSales(journey, SITES);
+  for (const site of SITES) {
+    const restarts = monitor
+      .find({ site })
+      .filter((one) => !before.includes(one))
+      .map(({ service }) => ({ service: nameOf(service, 'compose'), action: 'restart', count: 1 }));
+    expect.soft(planOf(site)?.changes, `the plan for ${site}`).toMatchObject(restarts);
+  }
+
+  git.isTillLarge = false;
+  await application.release('till');
+  for (const site of SITES) permitSwitch(journey, site);
+  await git.announce();
+  await waitForCompletion(journey);
 }
 
 /** Lets the shop's current till stop. In the second wave, the test shop has to be ahead. */
