@@ -25,7 +25,12 @@ async function cli(site: Deployment, line: string, ...words: string[]): Promise<
 }
 
 /** Resolves with the response's body and status. */
-function curl(site: Deployment, service: string, request: string, socket = '/run/tendril/tendril.sock'): Promise<string> {
+function curl(
+  site: Deployment,
+  service: string,
+  request: string,
+  socket = '/run/tendril/tendril.sock',
+): Promise<string> {
   const script = `curl -sS -w ' %{http_code}' --unix-socket ${socket} -X ${request}`;
   return cli(site, `exec ${service} -- sh -c`, script);
 }

@@ -44,7 +44,11 @@ export class ApplicationFleet {
         });
   }
 
-  static async start({ isSpread = false, nodes, replicas, ...knobs }: Layout, first: Versions = FIRST, more: Readonly<Record<string, object>> = {}): Promise<ApplicationFleet> {
+  static async start(
+    { isSpread = false, nodes, replicas, ...knobs }: Layout,
+    first: Versions = FIRST,
+    more: Readonly<Record<string, object>> = {},
+  ): Promise<ApplicationFleet> {
     const fleet = new ApplicationFleet(await Scenario.boot(knobs, nodes), { replicas });
     fleet.isSpread = isSpread;
     await fleet.apply(first, more);

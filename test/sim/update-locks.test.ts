@@ -147,7 +147,7 @@ it('locks/node-checks-again: a stop that arrives after the lock has reopened wai
   const isStopping = () =>
     !!site.driver?.core.state.instancesOf('shop-db').some((one) => one.leaving);
   const isClosed = () => node.driver?.core.reports.get(id)?.lock?.state === 'closed';
- await world.until(isClosed, 10 * SECOND, 'the confirmation is on its way');
+  await world.until(isClosed, 10 * SECOND, 'the confirmation is on its way');
   fleet.scenario.cutOff(node.name);
   expect(lock()).toBe(false);
   await fleet.run(90 * SECOND);
