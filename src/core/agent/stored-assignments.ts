@@ -1,7 +1,7 @@
 /** The last desired state from the parent, as a node keeps it on disk (`assignments.json`). */
 
 import * as z from 'zod/mini';
-import { closeLockSchema } from '../../services/update-locks/core/schema.ts';
+import { closeLockSchema } from '../model/messages/update-locks.ts';
 import { CodedError } from '../model/errors.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';
 import { type Assignment, serviceStopSchema } from '../model/messages/messages.ts';

@@ -19,7 +19,7 @@
 import * as z from 'zod/mini';
 import { FEATURE_FIELDS, MESSAGE_FEATURES } from '../../../features/messages.ts';
 import { updateHoldSchema } from '../../../services/maintenance/core/schema.ts';
-import { closeLockSchema, lockReportSchema } from '../../../services/update-locks/core/schema.ts';
+import { closeLockSchema, lockReportSchema } from './update-locks.ts';
 import { rolloutOrdersSchema, siteOutcomesSchema } from '../../../services/waves/core/messages.ts';
 import { ID_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';

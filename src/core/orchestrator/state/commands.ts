@@ -5,7 +5,7 @@
 
 import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
 import type { MoveVerdict } from '../../../services/self-organising/core/arrivals.ts';
-import type { CloseLock } from '../../../services/update-locks/core/schema.ts';
+import type { CloseLock } from '../../model/messages/update-locks.ts';
 import { must } from '../../base/assert.ts';
 import type { AccessOrders } from '../../model/access.ts';
 import type { DesiredMessage, Preemption, SentAssignment } from '../../model/messages/messages.ts';

@@ -4,7 +4,7 @@ import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
-import type { SiteOutcome } from '../../../services/maintenance/cli/command-waves.ts';
+import type { SiteAttempt } from '../../../services/maintenance/cli/command-waves.ts';
 import type { FleetMaintenance } from '../../../services/maintenance/cli/fleet-maintenance.ts';
 import type { MachineHold } from '../../../services/maintenance/core/schema.ts';
 import { type RebootOrder, type RebootView, rebootViewSchema } from '../core/schema.ts';
@@ -47,7 +47,7 @@ export class NodeReboot {
     this.#path = [...init.cluster, init.name].slice(components.transport.cluster.length).join('/');
   }
 
-  async run(): Promise<SiteOutcome> {
+  async run(): Promise<SiteAttempt> {
     const before = await this.#send('status');
     if (this.#components.shell.nowMs() - before.uptimeMs > this.#init.sinceMs) {
       this.#say('has already rebooted');

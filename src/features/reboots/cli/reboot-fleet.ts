@@ -6,7 +6,7 @@ import { printable } from '../../../cli/shell.ts';
 import { isName } from '../../../core/base/ids.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import type { SiteOutcome } from '../../../services/maintenance/cli/command-waves.ts';
+import type { SiteAttempt } from '../../../services/maintenance/cli/command-waves.ts';
 import { isOutage } from '../../../services/maintenance/cli/fleet-maintenance.ts';
 import { NodeReboot, type RebootComponents, type RebootSettings } from './node-reboot.ts';
 
@@ -21,8 +21,8 @@ export async function rebootFleet(
   const { fleet, shell } = components;
   if (targets.size > 1 || [...targets.values()].some((nodes) => nodes?.length !== 1))
     shell.stdout.write(`to continue this run later, add --since ${formatTime(settings.sinceMs)}\n`);
-  const outcomes = new Map<string, SiteOutcome['type']>();
-  const attempt = async (site: string): Promise<SiteOutcome> => {
+  const outcomes = new Map<string, SiteAttempt['type']>();
+  const attempt = async (site: string): Promise<SiteAttempt> => {
     const nodes = targets.get(site);
     try {
       return await rebootSite(components, site ? site.split('/') : [], nodes, settings);
@@ -57,7 +57,7 @@ async function rebootSite(
   cluster: readonly string[],
   nodes: readonly string[] | null | undefined,
   settings: RebootSettings,
-): Promise<SiteOutcome> {
+): Promise<SiteAttempt> {
   let ageMs = Number.POSITIVE_INFINITY;
   for (const name of nodes ?? (await listNodes(components, cluster))) {
     const outcome = await new NodeReboot(components, { ...settings, cluster, name }).run();

@@ -7,7 +7,7 @@ import { type ProgressDisplay, showProgress } from '../../../cli/output/progress
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { unreachable } from '../../../core/base/assert.ts';
 import { listNames } from '../../../core/base/list-names.ts';
-import type { SiteOutcome, WavePass } from '../../../services/maintenance/cli/command-waves.ts';
+import type { SiteAttempt, WavePass } from '../../../services/maintenance/cli/command-waves.ts';
 import {
   type FleetMaintenance,
   isOutage,
@@ -119,7 +119,7 @@ export class TreeUpgrade {
     for (const site of new Set(nodes.map(siteOf))) if (!failed.has(site)) record(site, judge(site));
   }
 
-  #judgeSite(nodes: readonly NodeToUpgrade[]): SiteOutcome {
+  #judgeSite(nodes: readonly NodeToUpgrade[]): SiteAttempt {
     const agesMs: number[] = [];
     for (const path of nodes.map(pathOf)) {
       const outcome = this.#outcomes.get(path);

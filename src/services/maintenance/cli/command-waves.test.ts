@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { rolloutPolicySchema } from '../../waves/core/policy.ts';
 import { assignWaves } from '../../waves/core/waves.ts';
-import { runWaves, type SiteOutcome } from './command-waves.ts';
+import { runWaves, type SiteAttempt } from './command-waves.ts';
 
 const HOUR = 3_600_000;
 const DONE = { type: 'succeeded', ageMs: 0 } as const;
@@ -9,7 +9,7 @@ const DONE = { type: 'succeeded', ageMs: 0 } as const;
 interface Fleet {
   readonly first?: object;
   readonly second?: object;
-  readonly outcome?: (site: string, nowMs: number) => SiteOutcome | false;
+  readonly outcome?: (site: string, nowMs: number) => SiteAttempt | false;
   readonly unhealthy?: string;
   readonly approved?: string[];
 }

@@ -8,7 +8,7 @@ import type { Wave } from '../../waves/core/policy.ts';
 import { judgeWave, type WaveWithSites } from '../../waves/core/waves.ts';
 import type { MachineHold } from '../core/schema.ts';
 
-export type SiteOutcome =
+export type SiteAttempt =
   /** `ageMs` is the time since the last of its nodes has restarted. */
   | { readonly type: 'succeeded'; readonly ageMs: number }
   | { readonly type: 'pending'; readonly hold: MachineHold }
@@ -17,7 +17,7 @@ export type SiteOutcome =
 /** One attempt at some sites. A site without an outcome counts as unavailable. */
 export interface WavePass {
   readonly sites: readonly string[];
-  record(site: string, outcome: SiteOutcome): void;
+  record(site: string, outcome: SiteAttempt): void;
   /** Whether too many sites have failed, so that no further one may begin. */
   isHalted(): boolean;
 }
@@ -72,7 +72,7 @@ function nameOfSite(path: string): string {
 class WaveRun {
   readonly #components: CommandWavesComponents;
   readonly #wave: Wave;
-  readonly #outcomes = new Map<string, SiteOutcome>();
+  readonly #outcomes = new Map<string, SiteAttempt>();
   /** When each unfinished site is tried next. */
   readonly #dueAtMs: Map<string, number>;
   readonly #said = new Set<string>();
@@ -102,7 +102,7 @@ class WaveRun {
     return this.#verdict === 'succeeded';
   }
 
-  sitesWith(type: SiteOutcome['type']): string[] {
+  sitesWith(type: SiteAttempt['type']): string[] {
     return [...this.#outcomes].filter(([, one]) => one.type === type).map(([site]) => site);
   }
 
@@ -129,7 +129,7 @@ class WaveRun {
     });
   }
 
-  #record(site: string, outcome: SiteOutcome): void {
+  #record(site: string, outcome: SiteAttempt): void {
     const nowMs = this.#components.nowMs();
     this.#outcomes.set(site, outcome);
     if (outcome.type === 'pending') {

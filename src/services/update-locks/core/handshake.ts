@@ -21,7 +21,7 @@ import type { UpdateHold } from '../../maintenance/core/schema.ts';
 import type { ReconcileContext } from '../../reconcile/core/reconcile-context.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { currentVersion, isFallback } from '../../rollouts/core/versions.ts';
-import type { CloseLock } from './schema.ts';
+import type { CloseLock } from '../../../core/model/messages/update-locks.ts';
 
 type LockContext = Pick<ReconcileContext, 'nowMs' | 'observations' | 'state'>;
 type LockHold = Omit<UpdateHold, 'isStaged'>;

@@ -16,7 +16,7 @@ import type { ClockHistory } from '../../../core/base/clock-history.ts';
 import { levelOf } from '../../../core/base/ids.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
-import type { LockReport } from './schema.ts';
+import type { LockReport } from '../../../core/model/messages/update-locks.ts';
 
 /** Takes or renews a lease. A `ttlMs` of 0 releases it. */
 export interface LockRequest {

@@ -11,7 +11,7 @@ import { validate } from '../../../core/model/validation.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { SocketRoutes } from '../../../server/worker/node-feature.ts';
 import type { LockRequest } from '../core/node-locks.ts';
-import { lockReasonSchema } from '../core/schema.ts';
+import { lockReasonSchema } from '../../../core/model/messages/update-locks.ts';
 
 type LockingAgent = Pick<AgentDriver, 'core' | 'requestLock'>;
 

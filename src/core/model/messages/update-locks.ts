@@ -1,7 +1,7 @@
 /** The fields with which an orchestrator and a node agree that no update lock is held. */
 import * as z from 'zod/mini';
-import { boundedString } from '../../../core/base/length-checks.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
+import { boundedString } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
 
 /** What an orchestrator closes a lock for. A `rollback` is automatic, and waits only briefly. */
 export const closeLockSchema = z.enum(['update', 'rollback']);
