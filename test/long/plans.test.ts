@@ -29,7 +29,7 @@ async function plan(...words: string[]) {
 
 /** The audit trails, the images and the blobs of all machines. */
 async function traces() {
-  const audits = ['root', 'ulm'].map((name) => succeeds(rig.site.cli('--context', name, 'audit', '-o', 'json')));
+  const audits = ['root', 'ulm'].map((name) => succeeds(rig.site.cli('--context', name, 'audit', 'list', '-o', 'json')));
   const files = await readdir(rig.site.directory, { recursive: true });
   return [await Promise.all(audits), await rig.images(), files.filter((one) => /blobs\/.*\w{64}|image-downloads/.test(one))];
 }

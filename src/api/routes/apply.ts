@@ -15,7 +15,6 @@ import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import type { RequestResult } from '../../core/orchestrator/state/changes.ts';
 import type { UserBackend } from '../access/user-backend.ts';
 import { acceptFiles } from '../apply-body.ts';
 import { type Api, idempotencyKey } from '../context.ts';
@@ -190,7 +189,10 @@ export function requestFor(backend: UserBackend, resources: readonly Resource[])
   return must(shared.applyAllRequest?.(declarations), 'a request for the group');
 }
 
-export function resultsOf(resources: readonly Resource[], outcome: RequestResult): ApplyResult[] {
+export function resultsOf(
+  resources: readonly Resource[],
+  outcome: Awaited<ReturnType<UserBackend['submit']>>,
+): ApplyResult[] {
   return resources.map(({ kind, metadata: { name }, warning }, index) => {
     if (!outcome.ok)
       return {
