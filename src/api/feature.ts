@@ -29,6 +29,8 @@ export interface ApiFeature {
   ): Promise<Resource> | null;
   /** Called before any request is submitted, once its permissions have been checked. */
   refuseRequest?(user: UserBackend, request: ClientRequest): Promise<RequestRefusal | null>;
+  /** Returns the request to submit, with what the log has to record about its sender. */
+  completeRequest?(principal: Principal, request: ClientRequest): ClientRequest;
   /** Called when the orchestrator has accepted a request, before the user gets the response. */
   requestAccepted?(principal: Principal, request: ClientRequest): Promise<void>;
   /** Called when the response to a traced request has ended. */

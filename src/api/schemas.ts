@@ -302,6 +302,8 @@ export const applyResultSchema = z.strictObject({
    * SIGHUP.
    */
   signals: z.optional(z.array(z.string())),
+  /** The resulting version of an application, and when that application was created. */
+  application: z.optional(z.strictObject({ version: z.int(), createdAtMs: z.number() })),
   /** For an application: the members that are added, changed or removed. */
   members: z.optional(
     z.array(

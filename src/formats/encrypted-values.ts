@@ -16,6 +16,7 @@ import {
   type KeyObject,
   randomBytes,
 } from 'node:crypto';
+import { limits } from '../core/base/limits/limits.ts';
 import { namespaceOf, shortName } from '../core/base/namespaces.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { ENCRYPTED_VALUE_START } from '../core/model/spec/secrets.ts';
@@ -55,27 +56,53 @@ export function encryptValue(publicKey: string, owner: string, value: string): s
   return `${ENCRYPTED_VALUE_START}${bytes.toString('base64url')})`;
 }
 
-/** Replaces each encrypted part of a value of this secret. Throws `invalid_manifest`. */
-export function decryptValues(keys: readonly KeyObject[], secret: string, text: string): string {
-  const [start = '', ...parts] = text.split(ENCRYPTED_VALUE_START);
-  const refusal = (problem: string) =>
-    new CodedError(
-      'invalid_manifest',
-      `a value of the secret ${secret} ${problem}; encrypt it again with tendril secret encrypt`,
-    );
-  const decrypted = parts.map((part) => {
-    const end = part.indexOf(')');
-    const bytes = Buffer.from(part.slice(0, Math.max(end, 0)), 'base64url');
-    const [owner = '', value] = decrypt(keys, bytes)?.split('\0') ?? [];
-    if (value === undefined) throw refusal('is damaged, or was encrypted for another orchestrator');
-    const isOwn = `${shortName(secret)}-`.startsWith(`${shortName(owner)}-`);
-    if (!isOwn || namespaceOf(owner) !== namespaceOf(secret))
-      throw refusal('was encrypted for another name or namespace');
-    const rest = part.slice(end + 1);
-    // A file with only the output of `secret encrypt` ends with a line break.
-    return start === '' && parts.length === 1 && rest.trim() === '' ? value : value + rest;
-  });
-  return start + decrypted.join('');
+export class ValueDecrypter {
+  readonly #keys: readonly KeyObject[];
+  /** What was decrypted since the event loop last ran, by its ciphertext. */
+  readonly #recent = new Map<string, string | undefined>();
+
+  constructor(keys: readonly KeyObject[]) {
+    this.#keys = keys;
+  }
+
+  /** Replaces each encrypted part of a value of this secret. Throws a CodedError. */
+  decrypt(secret: string, text: string): string {
+    const [start = '', ...parts] = text.split(ENCRYPTED_VALUE_START);
+    const refusal = (problem: string) =>
+      new CodedError(
+        'invalid_manifest',
+        `a value of the secret ${secret} ${problem}; encrypt it again with tendril secret encrypt`,
+      );
+    const decrypted = parts.map((part) => {
+      const end = part.indexOf(')');
+      const encoded = part.slice(0, Math.max(end, 0));
+      const [owner = '', value] = this.#decryptOnce(encoded)?.split('\0') ?? [];
+      if (value === undefined)
+        throw refusal('is damaged, or was encrypted for another orchestrator');
+      const isOwn = `${shortName(secret)}-`.startsWith(`${shortName(owner)}-`);
+      if (!isOwn || namespaceOf(owner) !== namespaceOf(secret))
+        throw refusal('was encrypted for another name or namespace');
+      const rest = part.slice(end + 1);
+      // A file with only the output of `secret encrypt` ends with a line break.
+      return start === '' && parts.length === 1 && rest.trim() === '' ? value : value + rest;
+    });
+    return start + decrypted.join('');
+  }
+
+  /** The limit is not checked on manifests, because Compose variables can assemble more values. */
+  #decryptOnce(encoded: string): string | undefined {
+    const recent = this.#recent;
+    if (recent.has(encoded)) return recent.get(encoded);
+    if (recent.size >= limits.encryptedValues)
+      throw new CodedError(
+        'limit_reached',
+        `at most ${limits.encryptedValues} encrypted values can be applied at once; apply some secrets separately`,
+      );
+    // This runs after all pending promise callbacks, and before the I/O of another request.
+    if (recent.size === 0) queueMicrotask(() => process.nextTick(() => recent.clear()));
+    recent.set(encoded, decrypt(this.#keys, Buffer.from(encoded, 'base64url')));
+    return recent.get(encoded);
+  }
 }
 
 function decrypt(keys: readonly KeyObject[], bytes: Buffer): string | undefined {

@@ -22,7 +22,7 @@ export interface HttpProxy extends HostAndPort {
 /** The proxy is misconfigured, unreachable or has refused. The message says what to do. */
 export class ProxyError extends Error {}
 
-const LOOPBACK = ['localhost', '127.0.0.0/8', '::1'];
+const LOOPBACK = 'localhost,127.0.0.0/8,::1';
 
 /**
  * Returns null for a direct connection. Throws a `ProxyError` if the variable is invalid, because
@@ -37,10 +37,12 @@ export function findProxy(
   const variable = `${scheme.toUpperCase()}_PROXY`;
   const value = read(variable).trim();
   if (value === '') return null;
-  const exceptions = [...LOOPBACK, ...read('NO_PROXY').split(/[\s,]/)];
-  return exceptions.some((one) => covers(one.toLowerCase(), to))
-    ? null
-    : parseProxy(variable, value);
+  return isHostListed(`${LOOPBACK},${read('NO_PROXY')}`, to) ? null : parseProxy(variable, value);
+}
+
+/** `list` has the syntax of `NO_PROXY`. */
+export function isHostListed(list: string, to: HostAndPort): boolean {
+  return list.split(/[\s,]/).some((entry) => covers(entry.toLowerCase(), to));
 }
 
 function parseProxy(variable: string, value: string): HttpProxy {

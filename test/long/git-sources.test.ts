@@ -254,7 +254,39 @@ describe('a bad source leaves its application alone', () => {
   test('a force-push waits for a person', async () => {
     repository.git(['commit', '--amend', '--message=Rewritten']);
     await expectRefusal('force-pushed');
-    expect(await team.run('git sync safe --force')).toContain('Rewritten');
+    const checked = repository.git(['rev-parse', 'HEAD']);
+    repository.git(['commit', '--amend', '--message=Again']);
+    const id = repository.git(['rev-parse', 'HEAD']);
+    expect(await team.run(`git sync safe --force --accept ${checked}`, '', 1)).toContain(id);
+    expect(await team.run(`git sync safe --accept ${id}`)).toContain('Again');
+  });
+
+  test('a branch cannot take over from a tag, and a hash must name a commit', async () => {
+    repository.git(['tag', '--message=Live', 'live']);
+    await team.declare('safe', repository.url, { ref: repository.git(['rev-parse', 'live']) });
+    await expectRefusal('not that of a commit');
+    await team.declare('safe', repository.url, { ref: 'live' });
+    await team.sync('safe', { state: 'synced' });
+    repository.git(['branch', 'live']);
+    await expectRefusal('both a branch and a tag');
+    repository.git(['tag', '--delete', 'live']);
+    await expectRefusal('refs/tags/live was deleted');
+    await team.declare('safe', repository.url, { ref: 'refs/heads/live' });
+    await team.sync('safe', { state: 'synced' });
+  });
+
+  test('git/ends-with-token', async () => {
+    const { id, token } = JSON.parse(await team.run('token create --user deployer -o json'));
+    const spec = { repository: repository.url, user: 'deployer', interval: '1h' };
+    await team.run(`apply -f - --token ${token}`, server.sourceManifests('safe', spec));
+    await team.sync('safe', { state: 'synced', token: { id } });
+    expect(await team.run('describe gitsource safe')).toContain(`until token ${id}`);
+    await team.run(`token revoke ${id}`);
+    const { length } = server.requests;
+    await expectRefusal('was revoked');
+    expect(server.requests).toHaveLength(length);
+    await team.declare('safe', repository.url);
+    await team.sync('safe', { state: 'synced' });
   });
 
   test('git/credentials-stay-private', async () => {

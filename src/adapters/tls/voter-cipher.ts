@@ -7,7 +7,7 @@ import { createHmac, createPrivateKey, hkdfSync, type KeyObject } from 'node:cry
 import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { GossipKeySource, SecretCipher } from '../../core/model/spec/secrets.ts';
-import { createValueKey, decryptValues, formatPublicKey } from '../../formats/encrypted-values.ts';
+import { createValueKey, formatPublicKey, ValueDecrypter } from '../../formats/encrypted-values.ts';
 import { decryptText, encryptText, KEY_BYTES, NONCE_BYTES, TAG_BYTES } from './aes-gcm.ts';
 import { keysOf, openWithAny } from './key-ring.ts';
 
@@ -23,6 +23,7 @@ export class VoterCipher implements SecretCipher, GossipKeySource {
   readonly #openingKeys: readonly Buffer[];
   /** The keys for the values that users have encrypted, the current one first. */
   readonly #valueKeys: readonly KeyObject[];
+  readonly #decrypter: ValueDecrypter;
   readonly #digestKey: Buffer;
   readonly #gossipKey: Buffer;
   readonly #backupKey: Buffer;
@@ -35,6 +36,7 @@ export class VoterCipher implements SecretCipher, GossipKeySource {
     this.#valueKeys = ring.map((pem) =>
       createValueKey(deriveKey(secretOf(pem), 'tendril encrypted values 1')),
     );
+    this.#decrypter = new ValueDecrypter(this.#valueKeys);
     // The other keys outlast rotations (ADR 0102).
     const first = secretOf(ring.at(-1) ?? caKeyPem);
     const derive = (purpose: string) => deriveKey(first, purpose);
@@ -79,7 +81,7 @@ export class VoterCipher implements SecretCipher, GossipKeySource {
   }
 
   decrypt(secret: string, value: string): string {
-    return decryptValues(this.#valueKeys, secret, value);
+    return this.#decrypter.decrypt(secret, value);
   }
 
   /** The backup key of the site with this path, in hex. The orchestrator's own path is empty. */

@@ -346,7 +346,10 @@ export class UserBackend implements Omit<Backend, Internal> {
     // another's request, or suppress that request.
     const isShared = idempotencyKey === undefined || this.may('system.write');
     const key = isShared ? idempotencyKey : `${this.principal.name} ${idempotencyKey}`;
-    const outcome = await this.#backend.submit(request, key, this.#init.sender());
+    let completed = request;
+    for (const feature of this.#features)
+      completed = feature.completeRequest?.(this.principal, completed) ?? completed;
+    const outcome = await this.#backend.submit(completed, key, this.#init.sender());
     if (!outcome.ok) return refused(visibleRefusal(this.principal, outcome.error));
     for (const part of partsOf(request))
       for (const feature of this.#features) await feature.requestAccepted?.(this.principal, part);

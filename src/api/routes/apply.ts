@@ -157,8 +157,14 @@ async function apply(
   const outcome = await backend.submit(kind.applyRequest(declaration), key);
   if (!outcome.ok)
     return { ...result, effect: 'refused', error: errorBody(refusalError(outcome.error)).error };
-  const { effect } = outcome.value;
-  return { ...result, effect: effect === 'deleted' ? 'unchanged' : effect, members, warning };
+  const { application, effect } = outcome.value;
+  return {
+    ...result,
+    effect: effect === 'deleted' ? 'unchanged' : effect,
+    application,
+    members,
+    warning,
+  };
 }
 
 /** Returns undefined unless the resource has members, and the user may read it. */

@@ -10,7 +10,7 @@ import type { Permission } from '../access/permissions.ts';
 import type { Principal } from '../access/principal.ts';
 import { must } from '../base/assert.ts';
 import type { Result } from '../base/result.ts';
-import type { ClientRequest, RequestRefusal } from '../model/requests.ts';
+import type { ClientRequest, RequestRefusal, ResourceRequest } from '../model/requests.ts';
 import type { SecretCipher } from '../model/spec/secrets.ts';
 import type { Finding } from '../model/validation.ts';
 import type { ResourceView } from '../model/views/views.ts';
@@ -161,7 +161,7 @@ export interface ResourceRules<Spec = unknown> {
   findProblem?(state: OrchestratorState, declaration: Declaration<Spec>): string | null;
   apply(
     state: OrchestratorState,
-    declaration: Declaration<Spec> & Pick<ResourceRecord, 'folderBytes'>,
+    declaration: Declaration<Spec> & Pick<ResourceRequest, 'folderBytes' | 'tokenId'>,
     atMs: number,
     changes: Changes,
   ): RequestResult;

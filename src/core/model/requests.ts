@@ -28,6 +28,8 @@ export interface ResourceRequest {
   readonly spec: unknown;
   /** For a folder Artifact: the size of its files, as stored by the orchestrator. */
   readonly folderBytes?: number | undefined;
+  /** For a GitSource: the token that it must not outlive. */
+  readonly tokenId?: string | undefined;
 }
 
 export type ClientRequest =
@@ -187,4 +189,6 @@ export interface RequestOutcome {
   readonly name: string;
   /** For a request with several parts, such as the members of an application: their effects. */
   readonly effects?: readonly RequestOutcome['effect'][];
+  /** The resulting version of an application, and when that application was created. */
+  readonly application?: { readonly version: number; readonly createdAtMs: number };
 }

@@ -5,11 +5,13 @@ import type { ApiFeature } from '../../../api/feature.ts';
 import { emptySchema, nameParamsSchema } from '../../../api/schemas.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { bindToToken } from '../core/authority.ts';
 import { gitSourceKind } from '../core/kind.ts';
 import type { GitSource } from '../core/state.ts';
 import {
   publicKeyResponseSchema,
   SYNC_WAIT_MS,
+  type SyncOptions,
   syncBodySchema,
   syncResponseSchema,
 } from './schemas.ts';
@@ -20,7 +22,7 @@ interface GitApiComponents {
   webhookTokenOf(source: GitSource): string | undefined;
   loadScheduler(): Promise<{
     pollSoon(source: GitSource): void;
-    syncNow(source: GitSource, isForced: boolean, waitMs: number): Promise<boolean>;
+    syncNow(source: GitSource, options: SyncOptions, waitMs: number): Promise<boolean>;
   }>;
   publicKey(): string;
 }
@@ -29,6 +31,7 @@ const tags = [gitSourceKind.plural];
 
 export function createGitApi(components: GitApiComponents): ApiFeature {
   return {
+    completeRequest: bindToToken,
     addRoutes(api) {
       syncRoute(api, components);
       void api.register((scope: Api, _options, done) => {
@@ -60,7 +63,7 @@ function syncRoute(api: Api, components: GitApiComponents): void {
         operationId: 'syncGitSource',
         summary: 'Polls the repository now, and waits for the sync',
         description:
-          'With `force`, a commit is applied even if it is unchanged, was rolled back or was force-pushed.',
+          'With `force`, a commit is applied even if it is unchanged or was rolled back. A force-pushed commit needs its hash in `accept`.',
         tags,
         params: nameParamsSchema,
         body: syncBodySchema,
@@ -68,7 +71,7 @@ function syncRoute(api: Api, components: GitApiComponents): void {
       },
       config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
     },
-    async ({ backend, body: { force }, params: { name } }) => {
+    async ({ backend, body, params: { name } }) => {
       backend.require('services.write', scopeOfName(name));
       const source = components.findSource(name);
       if (!source) throw new CodedError('not_found', `gitsource ${name}`);
@@ -77,10 +80,11 @@ function syncRoute(api: Api, components: GitApiComponents): void {
           'conflict',
           `gitsource ${name} is suspended; apply it without spec.suspend`,
         );
-      // Forcing decides what runs with the user's rights (git/no-borrowed-rights).
-      if (force) backend.checkRequest(gitSourceKind.applyRequest({ ...source, labels: {} }));
+      // These options decide what runs with the user's rights (git/no-borrowed-rights).
+      if (body.force || body.accept)
+        backend.checkRequest(gitSourceKind.applyRequest({ ...source, labels: {} }));
       const scheduler = await components.loadScheduler();
-      return { isFinished: await scheduler.syncNow(source, force, SYNC_WAIT_MS) };
+      return { isFinished: await scheduler.syncNow(source, body, SYNC_WAIT_MS) };
     },
   );
 }

@@ -11,7 +11,7 @@ import { LINE_WIDTH, wrapText } from '../../../cli/output/wrap-text.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { fullName } from '../../../core/base/namespaces.ts';
 import { describeCommit } from '../../../services/applications/core/commit.ts';
-import { SYNC_WAIT_MS, syncResponseSchema } from '../api/schemas.ts';
+import { SYNC_WAIT_MS, type SyncOptions, syncResponseSchema } from '../api/schemas.ts';
 import { readSource } from './source-hooks.ts';
 
 export function register(program: Command, shell: Shell): void {
@@ -27,16 +27,15 @@ export function register(program: Command, shell: Shell): void {
       'Polls the repository now, and applies its commit if it is new. Exits with 1 unless the application then matches the commit.',
     )
     .argument('<name>', 'name of the GitSource and its application')
-    .option('--force', 'also apply an unchanged, rolled-back or force-pushed commit');
+    .option('--force', 'also apply an unchanged or rolled-back commit')
+    .option('--accept <commit>', 'accept a force-push to the commit with this full hash');
   addExamples(sync, 'tendril git sync shop', 'tendril git sync shop --force').action(
-    (name: string, { force = false }: { readonly force?: boolean }, called: Command) =>
+    (name: string, flags: SyncOptions, called: Command) =>
       withClient(shell, called, (client) =>
-        syncSource(
-          client,
-          shell,
-          fullName(nameOf('gitsource', name), client.transport.namespace),
-          force,
-        ),
+        syncSource(client, shell, fullName(nameOf('gitsource', name), client.transport.namespace), {
+          force: flags.force,
+          accept: flags.accept,
+        }),
       ),
   );
   // The leader runs this command for each new commit.
@@ -46,10 +45,10 @@ export function register(program: Command, shell: Shell): void {
   });
 }
 
-async function syncSource(client: ApiClient, shell: Shell, name: string, force: boolean) {
+async function syncSource(client: ApiClient, shell: Shell, name: string, body: SyncOptions) {
   const path = `/v1/gitsources/${encodeURIComponent(name)}/sync`;
   const response = await client.transport.json('POST', path, {
-    body: { force },
+    body,
     waitMs: SYNC_WAIT_MS,
   });
   if (!accept(syncResponseSchema, response).isFinished)

@@ -14,7 +14,10 @@ import type { GitSourceView } from '../core/schema.ts';
 export const hooks: ResourceHooks = {
   async describe(client, name, context) {
     const [view, events] = await Promise.all([readSource(client, name), client.events()]);
-    const { commit, drift, reason, spec, state } = view;
+    const { commit, drift, reason, spec, state, token } = view;
+    const expiry = token?.expiresAtMs
+      ? `${new Date(token.expiresAtMs).toISOString()}, or until `
+      : '';
     const wrap = (text: string) => wrapText(text, LINE_WIDTH - 'Repository:  '.length).join('\n');
     const fields: Field[] = [
       ['Name', name],
@@ -28,6 +31,7 @@ export const hooks: ResourceHooks = {
       ['Commit', commit ? wrap(describeCommit(commit)) : 'none applied yet'],
       ['Version', String(view.version ?? '')],
       ['User', spec.user],
+      ['Runs until', token ? wrap(`${expiry}token ${token.id} is revoked`) : ''],
       ['Interval', formatDuration(spec.interval)],
       ['On drift', spec.drift],
       ['Webhook', spec.webhookSecret ? `/v1/gitsources/${name}/webhook` : ''],

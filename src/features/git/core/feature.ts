@@ -15,6 +15,7 @@ import { withRelativeNames } from '../../../core/kinds/references.ts';
 import { accessIndexOf } from '../../../core/orchestrator/access/access-state.ts';
 import type { OrchestratorFeature } from '../../../core/orchestrator/feature.ts';
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
+import { explainLostAuthority } from './authority.ts';
 import { findDrift } from './drift.ts';
 import { gitLimits } from './limits.ts';
 import { GIT_SOURCE_KIND, type GitSourceSpec, type GitSourceView } from './schema.ts';
@@ -47,11 +48,20 @@ const rules: ResourceRules<GitSourceSpec> = {
     const table = state.part(GitStatusTable);
     const current = table.statuses.get(name);
     const result = records.check(state, declaration);
-    if (result && (!result.ok || current?.userCreatedAtMs === userCreatedAtMs)) return result;
+    if (result && !result.ok) return result;
+    const tokenId = spec.suspend ? undefined : declaration.tokenId;
+    // Applying the same spec renews a source that has a token, but never binds one that has none.
+    const keepsToken = current?.tokenId === undefined || current.tokenId === tokenId;
+    if (result && keepsToken && current?.userCreatedAtMs === userCreatedAtMs) return result;
+    const max = gitLimits.gitSourcesPerNamespace;
+    const own = [...table.statuses.keys()].filter((one) => namespaceOf(one) === namespaceOf(name));
+    if (!current && own.length >= max)
+      return refuseRequest('limit_reached', `a namespace can have at most ${max} gitsources`);
     table.lastRevision += 1;
     table.statuses.set(name, {
       revision: table.lastRevision,
       userCreatedAtMs,
+      tokenId,
       applied: current?.applied,
     });
     return records.store(state, declaration, atMs, changes);
@@ -62,19 +72,23 @@ const rules: ResourceRules<GitSourceSpec> = {
     return records.remove(state, name, changes);
   },
 
-  view({ createdAtMs, labels, name, updatedAtMs }, { state }): GitSourceView {
+  view({ createdAtMs, labels, name, updatedAtMs }, { nowMs, state }): GitSourceView {
     const source = must(findSource(state, name), `the status of ${name}`);
     const drift = findDrift(state, source);
+    const lost = explainLostAuthority(state, source, nowMs);
+    const problem = lost ? { reason: lost } : source.problem;
+    const token = source.tokenId ? state.tokens.get(source.tokenId) : undefined;
     return {
       name,
       labels,
       createdAtMs,
       updatedAtMs,
-      state: stateOf(source, drift),
-      reason: source.problem?.reason ?? drift?.reason ?? '',
+      state: stateOf({ ...source, problem }, drift),
+      reason: problem?.reason ?? drift?.reason ?? '',
       drift: drift?.reason ?? '',
       commit: source.applied?.commit,
       version: source.applied?.version,
+      token: token && { id: token.id, expiresAtMs: token.expiresAtMs },
       spec: withRelativeNames(GIT_SOURCE_KIND, source.spec, namespaceOf(name)),
     };
   },

@@ -2,8 +2,16 @@
 export const gitLimits = {
   /** Git sources of one orchestrator. Protects the CPU of its leader. */
   gitSources: 200,
-  /** Git sources that sync at once; one namespace gets half. Protects the leader's memory. */
+  /** Git sources of one namespace. Protects the other namespaces. */
+  gitSourcesPerNamespace: 50,
+  /** Git sources that sync at once; a namespace or user gets half. Protects the leader's memory. */
   gitSyncs: 4,
+  /** New commits and errors that the Git sources of a namespace log at once. Protects the log. */
+  gitRecords: 100,
+  /** The pause between the syncs of a namespace that has reached `gitRecords`. Protects the log. */
+  gitRecordMs: 10_000,
+  /** Different encrypted values that are decrypted at once. Protects the leader's event loop. */
+  encryptedValues: 256,
   /** The shortest time between two polls of a Git source. Protects against floods of webhooks. */
   gitPollGapMs: 1_000,
   /** How long a Git server may take to list its refs. Protects the other sources. */

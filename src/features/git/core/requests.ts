@@ -29,7 +29,8 @@ export function needsRecord(recorded: SyncOutcome, outcome: SyncOutcome): boolea
     problem?.commitId,
     problem?.reason.replace(/\d/g, ''),
   ];
-  return outcome.applied !== undefined || !isEqual(problemOf(recorded), problemOf(outcome));
+  const isNew = outcome.applied !== undefined && !isEqual(outcome.applied, recorded.applied);
+  return isNew || !isEqual(problemOf(recorded), problemOf(outcome));
 }
 
 export const GIT_REQUESTS = {

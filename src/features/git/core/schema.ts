@@ -110,6 +110,8 @@ export const gitSourceViewSchema = z.strictObject({
   commit: z.optional(commitSchema),
   /** The version of the application that has the contents of that commit. */
   version: z.optional(z.int()),
+  /** The source stops when this token expires or is revoked. */
+  token: z.optional(z.strictObject({ id: z.string(), expiresAtMs: z.nullable(z.number()) })),
   spec: specSchema,
 });
 export type GitSourceView = z.output<typeof gitSourceViewSchema>;

@@ -6,8 +6,8 @@ import { GIT_SOURCE_KIND, type GitSourceSpec } from './schema.ts';
 
 export interface AppliedCommit {
   readonly commit: GitCommit;
-  /** The repository and ref in which the commit was found. */
-  readonly origin: string;
+  /** Where the commit was found. `fullRef` is what `ref` has resolved to. */
+  readonly origin: Pick<GitSourceSpec, 'ref' | 'repository'> & { readonly fullRef: string };
   /** The revision of the source with which the commit was read. */
   readonly revision: number;
   /** A keyed digest of the application, before its images were pinned. */
@@ -34,6 +34,8 @@ interface GitStatus extends SyncOutcome {
   readonly revision: number;
   /** Tells the source's user from a later one with the same name. */
   readonly userCreatedAtMs: number;
+  /** The token that the source must not outlive (git/ends-with-token). */
+  readonly tokenId?: string | undefined;
 }
 
 export interface GitSource extends GitStatus {

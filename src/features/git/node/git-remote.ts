@@ -7,7 +7,7 @@
 import { randomUUID } from 'node:crypto';
 import { type FileHandle, open, unlink } from 'node:fs/promises';
 import { addressOf } from '../../../io/dial.ts';
-import { findProxy } from '../../../io/proxy-settings.ts';
+import { findProxy, type HostAndPort, isHostListed } from '../../../io/proxy-settings.ts';
 import { COMMIT_ID_PATTERN } from '../../../services/applications/core/commit.ts';
 import { type GitSourceSpec, isHttps } from '../core/schema.ts';
 import { runGit } from './run-git.ts';
@@ -18,6 +18,8 @@ type Login = Readonly<Record<string, string | undefined>>;
 export interface RemoteRef {
   /** The full name of the ref, or the hash of a commit. */
   readonly name: string;
+  /** Differs from `commitId` for an annotated tag. */
+  readonly objectId: string;
   readonly commitId: string;
 }
 
@@ -44,6 +46,11 @@ export class GitRemote {
     this.#spec = spec;
     this.#login = login;
     const { credentials, repository } = spec;
+    const server = serverOf(repository);
+    if (!isHostListed(process.env.TENDRIL_GIT_HOSTS ?? '*', server))
+      throw new SourceError(
+        `port ${server.port} of ${server.host} is not in the leader's TENDRIL_GIT_HOSTS`,
+      );
     if (credentials === undefined) return;
     if (login.repository?.trim() !== repository)
       throw new SourceError(
@@ -53,35 +60,44 @@ export class GitRemote {
     if (!login[needed]?.trim()) throw new SourceError(`the secret ${credentials} has no ${needed}`);
   }
 
-  /** A branch wins over a tag of the same name, because tags are often less protected. */
+  /** Refuses an ambiguous name, because the branch or the tag may be unprotected. */
   async resolveRef(signal: AbortSignal): Promise<RemoteRef> {
     const { ref } = this.#spec;
-    if (COMMIT_ID_PATTERN.test(ref)) return { name: ref, commitId: ref };
+    if (COMMIT_ID_PATTERN.test(ref)) return { name: ref, objectId: ref, commitId: ref };
     const isFull = ref === 'HEAD' || ref.startsWith('refs/');
     const names = isFull ? [ref] : [`refs/heads/${ref}`, `refs/tags/${ref}`];
     const patterns = names.flatMap((name) => [`${name}^{}`, name]);
     const words = ['ls-remote', ...(isFull ? [] : ['--heads', '--tags']), 'origin', ...patterns];
     const lines = (await this.#run(words, signal)).toString().split('\n');
-    for (const pattern of patterns) {
-      const [commitId = ''] =
-        lines.find((line) => line.endsWith(`\t${pattern}`))?.split('\t') ?? [];
-      if (COMMIT_ID_PATTERN.test(commitId)) return { name: pattern.replace('^{}', ''), commitId };
-    }
+    const idOf = (name: string) =>
+      lines
+        .find((line) => line.endsWith(`\t${name}`))
+        ?.split('\t')[0]
+        ?.match(COMMIT_ID_PATTERN)?.[0];
+    const [found, other] = names.flatMap((name) => {
+      const objectId = idOf(name);
+      return objectId ? { name, objectId, commitId: idOf(`${name}^{}`) ?? objectId } : [];
+    });
+    if (other)
+      throw new SourceError(
+        `${ref} is both a branch and a tag; set spec.ref to ${names.join(' or ')}`,
+      );
+    if (found) return found;
     throw new SourceError(`the repository is empty, or has no branch or tag ${ref}`);
   }
 
-  /** Creates a bare repository in `folder`, whose `FETCH_HEAD` is the ref. */
+  /** Creates a bare repository in `folder`, with the polled object even if the ref has moved. */
   async fetch(
-    { commitId, name }: RemoteRef,
+    { objectId }: RemoteRef,
     folder: string,
     flags: readonly string[],
     signal: AbortSignal,
   ): Promise<void> {
     const environment = { GIT_DIR: folder };
-    const format = `--object-format=${commitId.length === 40 ? 'sha1' : 'sha256'}`;
+    const format = `--object-format=${objectId.length === 40 ? 'sha1' : 'sha256'}`;
     await runGit(['init', '--quiet', '--bare', '--template=', format], { environment, signal });
     await this.#run(
-      ['fetch', '--quiet', '--no-tags', ...flags, 'origin', name],
+      ['fetch', '--quiet', '--no-tags', ...flags, 'origin', objectId],
       signal,
       environment,
     );
@@ -116,9 +132,8 @@ export class GitRemote {
 
   async #prepareHttps(files: MemoryFiles): Promise<Record<string, string>> {
     const { ca, repository } = this.#spec;
-    if (!URL.canParse(repository)) throw new SourceError('spec.repository is not a valid URL');
     // Decided here, because curl reads NO_PROXY by other rules than the rest of Tendril.
-    const proxy = findProxy('https', addressOf(new URL(repository), 443));
+    const proxy = findProxy('https', serverOf(repository));
     const { HTTPS_PROXY: upper, https_proxy: lower = '' } = process.env;
     return {
       GIT_ALLOW_PROTOCOL: 'https',
@@ -138,6 +153,13 @@ export class GitRemote {
       GIT_SSH_COMMAND: ['ssh -F /dev/null', ...options].join(' -o '),
     };
   }
+}
+
+function serverOf(repository: string): HostAndPort {
+  const hasScheme = isHttps(repository) || repository.startsWith('ssh://');
+  const url = hasScheme ? repository : `ssh://${repository.replace(':', '/')}`;
+  if (!URL.canParse(url)) throw new SourceError('spec.repository is not a valid URL');
+  return addressOf(new URL(url), isHttps(url) ? 443 : 22);
 }
 
 /** Files that are unlinked before they are written, so that not even a crash leaves one behind. */

@@ -2,7 +2,9 @@
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { InternalRequest } from '../../../api/internal-requests.ts';
+import { applyResponseSchema } from '../../../api/schemas.ts';
 import { sleep } from '../../../async/sleep.ts';
+import { must } from '../../../core/base/assert.ts';
 import { formatDuration } from '../../../core/base/duration.ts';
 import { shortName } from '../../../core/base/namespaces.ts';
 import type { GitCommit } from '../../../core/model/application-requests.ts';
@@ -13,7 +15,7 @@ import {
   SHOW_COMMIT,
   shortCommitId,
 } from '../../../services/applications/core/commit.ts';
-import { APPLICATION_KIND, historyOf } from '../../../services/applications/core/records.ts';
+import { explainLostAuthority } from '../core/authority.ts';
 import { shouldRevert } from '../core/drift.ts';
 import { gitLimits } from '../core/limits.ts';
 import { type AppliedCommit, findSource, type GitSource, type SyncOutcome } from '../core/state.ts';
@@ -27,6 +29,7 @@ import type { SyncOrder } from './sync-scheduler.ts';
 
 type SyncComponents = Pick<ReplicaFeatureComponents, 'clock' | 'core' | 'identity' | 'requestAs'>;
 
+const OK = 200;
 const RATE_LIMITED = 429;
 const RATE_LIMIT_WAIT_MS = 1_000;
 
@@ -57,6 +60,7 @@ export class SourceSync {
       const remote = this.#createRemote();
       const ref = await this.#within(gitLimits.gitPollMs, remote.resolveRef(this.#signal));
       commitId = ref.commitId;
+      this.#requireSameRef(ref);
       const isKnown = applied?.commit.id === commitId && applied.revision === revision;
       if (isKnown && !this.#mustApply()) return {};
       if (commitId === this.#order.skippedCommitId) return null;
@@ -74,13 +78,19 @@ export class SourceSync {
 
   #checkAuthority(): void {
     const { state } = this.#components.core;
-    const { name, revision, spec, userCreatedAtMs } = this.#source;
+    const { name, revision } = this.#source;
     if (findSource(state, name)?.revision !== revision)
       throw new SourceError('the source has changed');
-    if (state.resource('User', spec.user)?.createdAtMs !== userCreatedAtMs)
-      throw new SourceError(
-        `the user ${spec.user} was deleted; apply the source again with an existing user`,
-      );
+    const lost = explainLostAuthority(state, this.#source, this.#components.clock.nowMs());
+    if (lost) throw new SourceError(lost);
+  }
+
+  /** An unprotected tag must not take over from a deleted branch, nor a branch from a tag. */
+  #requireSameRef({ name }: RemoteRef): void {
+    const { applied, spec } = this.#source;
+    const { fullRef, ref, repository } = applied?.origin ?? {};
+    if (repository === spec.repository && ref === spec.ref && fullRef !== name)
+      throw new SourceError(`${fullRef} was deleted; to follow ${name}, put that name in spec.ref`);
   }
 
   #createRemote(): GitRemote {
@@ -104,7 +114,7 @@ export class SourceSync {
   async #syncCommit(remote: GitRemote, ref: RemoteRef): Promise<AppliedCommit> {
     const { applied, name, revision, spec } = this.#source;
     const git = this.#gitIn('head.git');
-    const origin = `${spec.repository} ${ref.name}`;
+    const origin = { repository: spec.repository, ref: spec.ref, fullRef: ref.name };
     // A Compose project without a name is named after its folder.
     const folder = join(this.#folder, shortName(name));
     try {
@@ -113,13 +123,14 @@ export class SourceSync {
       const commit = parseCommit(
         String(await runGit([...SHOW_COMMIT, 'FETCH_HEAD^{commit}'], git)),
       );
-      // Tags such as `production` are meant to be moved anywhere.
-      if (applied?.origin === origin && !ref.name.startsWith('refs/tags/') && !this.#order.isForced)
-        await this.#requireAncestor(remote, { ...ref, commitId: commit.id }, applied.commit.id);
+      // Otherwise no poll would recognise the applied commit, and each would fetch it again.
+      if (commit.id !== ref.commitId)
+        throw new SourceError(`the hash is not that of a commit, but leads to ${commit.id}`);
+      if (applied?.origin.repository === spec.repository && applied.origin.fullRef === ref.name)
+        await this.#requireAncestor(remote, ref, applied.commit.id);
       await exportFolder(git, commit.id, spec.path, folder);
       const digest = await this.#apply(commit, folder);
-      const result = this.#result ?? applied;
-      if (!result) throw new SourceError('the application was deleted during the sync');
+      const result = must(this.#result ?? applied, 'a version of the application');
       return { ...result, commit, origin, revision, digest };
     } finally {
       await rm(this.#folder, { recursive: true, force: true });
@@ -128,7 +139,9 @@ export class SourceSync {
 
   /** A force-push can bring back an old release by accident, so a person has to accept it. */
   async #requireAncestor(remote: GitRemote, ref: RemoteRef, ancestor: string): Promise<void> {
-    if (ref.commitId === ancestor) return;
+    // Tags such as `production` are meant to be moved anywhere.
+    if (ref.name.startsWith('refs/tags/')) return;
+    if (ref.commitId === ancestor || this.#order.acceptedCommitIds.includes(ref.commitId)) return;
     const raw = await runGit(['cat-file', 'commit', ref.commitId], this.#gitIn('head.git'));
     if (String(raw).split('\n\n', 1)[0]?.includes(`\nparent ${ancestor}\n`)) return;
     // A server without filters sends the files of each commit too, so start with a few.
@@ -144,7 +157,7 @@ export class SourceSync {
       if ((await runGit(['rev-list', ref.commitId], git)).includes(ancestor)) return;
     }
     throw new SourceError(
-      `the branch was force-pushed, and no longer contains ${shortCommitId(ancestor)}; accept it with tendril git sync ${this.#source.name} --force`,
+      `the branch was force-pushed, and no longer contains ${shortCommitId(ancestor)}; accept it with tendril git sync ${this.#source.name} --accept ${ref.commitId}`,
     );
   }
 
@@ -173,17 +186,18 @@ export class SourceSync {
   }
 
   async #send(request: InternalRequest) {
-    const { clock, core, requestAs } = this.#components;
-    const { name, spec } = this.#source;
+    const { clock, requestAs } = this.#components;
+    const { spec } = this.#source;
     for (; ; await sleep(clock, RATE_LIMIT_WAIT_MS, this.#signal)) {
       this.#signal.throwIfAborted();
       this.#checkAuthority();
       const response = await requestAs(spec.user, request);
       if (response.status === RATE_LIMITED) continue;
-      // Read at once, because any version after the last request is drift.
-      const application = core.state.resource(APPLICATION_KIND, name);
-      const version = historyOf(core.state, name).at(-1)?.version ?? 0;
-      this.#result = application && { applicationCreatedAtMs: application.createdAtMs, version };
+      if (request.path === '/v1/apply' && response.status === OK) {
+        // The state may already have a later version, which is drift.
+        const own = applyResponseSchema.parse(JSON.parse(response.text)).items[0]?.application;
+        this.#result = own && { applicationCreatedAtMs: own.createdAtMs, version: own.version };
+      }
       return response;
     }
   }

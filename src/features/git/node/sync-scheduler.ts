@@ -1,9 +1,11 @@
 /** Decides when the leader syncs each source, and records the outcomes that are new. */
 import { backOffMs } from '../../../core/base/back-off.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { TokenBucket } from '../../../core/base/token-bucket.ts';
 import { areAllHeld } from '../../../core/orchestrator/children/children.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { SyncOptions } from '../api/schemas.ts';
 import { findDrift, shouldRevert } from '../core/drift.ts';
 import { gitLimits } from '../core/limits.ts';
 import { needsRecord, type RecordGitSync } from '../core/requests.ts';
@@ -17,8 +19,10 @@ const RETRY_MAX_MS = 600_000;
 
 export interface SyncOrder {
   readonly source: GitSource;
-  /** Applies the commit even if it is unchanged, was rolled back or was force-pushed. */
+  /** Applies the commit even if it is unchanged or was rolled back. */
   readonly isForced: boolean;
+  /** The commits to which the branch may have been force-pushed. */
+  readonly acceptedCommitIds: readonly string[];
   /** A commit that has failed, and whose back-off has not ended. */
   readonly skippedCommitId: string | undefined;
   readonly signal: AbortSignal;
@@ -33,8 +37,7 @@ interface SyncSchedulerComponents {
   readonly record: (request: RecordGitSync) => Promise<{ readonly ok: boolean }>;
 }
 
-interface SyncWaiter {
-  readonly isForced: boolean;
+interface SyncWaiter extends SyncOptions {
   readonly resolve: (isFinished: boolean) => void;
 }
 
@@ -56,8 +59,20 @@ class SourceSchedule {
   }
 }
 
+/** What the sources of one namespace have used. */
+class NamespaceUsage {
+  /** The number of the last sync that the namespace has started. */
+  lastTurn = 0;
+  /** A server can respond to each poll with a new commit or a new error. */
+  readonly records = new TokenBucket({
+    burst: gitLimits.gitRecords,
+    oneEachMs: gitLimits.gitRecordMs,
+    nowMs: 0,
+  });
+}
+
 interface RunningSync {
-  readonly revision: number;
+  readonly source: GitSource;
   readonly abort: AbortController;
   readonly ended: Promise<void>;
 }
@@ -67,6 +82,8 @@ export class SyncScheduler {
   /** By the revision of the source. */
   readonly #schedules = new Map<number, SourceSchedule>();
   readonly #running = new Map<string, RunningSync>();
+  readonly #usages = new Map<string, NamespaceUsage>();
+  #turns = 0;
   #cancelTimer: (() => void) | null = null;
   #isStopped = false;
 
@@ -88,16 +105,16 @@ export class SyncScheduler {
   }
 
   /** Resolves to true once the next sync has started and ended, or to false after `waitMs`. */
-  syncNow(source: GitSource, isForced: boolean, waitMs: number): Promise<boolean> {
+  syncNow(source: GitSource, options: SyncOptions, waitMs: number): Promise<boolean> {
     const { waiters } = this.#scheduleOf(source);
     return new Promise((respond) => {
-      // A forced sync that has not begun expires, so that it cannot accept a later force-push.
+      // A forced sync that has not begun expires, so that it cannot undo a later rollback.
       const resolve = (isFinished: boolean) => {
         cancelTimer();
         waiters.delete(waiter);
         respond(isFinished);
       };
-      const waiter = { isForced, resolve };
+      const waiter = { ...options, resolve };
       const cancelTimer = this.#components.clock.startTimer(waitMs, () => resolve(false));
       waiters.add(waiter);
       this.pollSoon(source);
@@ -116,6 +133,12 @@ export class SyncScheduler {
     return schedule;
   }
 
+  #usageOf({ name }: GitSource): NamespaceUsage {
+    const usage = this.#usages.get(namespaceOf(name)) ?? new NamespaceUsage();
+    this.#usages.set(namespaceOf(name), usage);
+    return usage;
+  }
+
   #check(): void {
     const { claimLead, clock, state } = this.#components;
     // An unaccepted restore may be only a test, and its review must not change meanwhile.
@@ -128,14 +151,16 @@ export class SyncScheduler {
         for (const { resolve } of waiters) resolve(false);
         this.#schedules.delete(revision);
       }
+    const namespaces = new Set(sources.map(({ name }) => namespaceOf(name)));
+    for (const name of this.#usages.keys()) if (!namespaces.has(name)) this.#usages.delete(name);
     const due = this.#findDue(sources.filter(({ name }) => !this.#running.has(name)));
     const leads = !this.#isStopped && due.length + this.#running.size > 0 && claimLead();
-    for (const { abort, revision } of this.#running.values())
-      if (!leads || !revisions.has(revision)) abort.abort();
+    for (const { abort, source } of this.#running.values())
+      if (!leads || !revisions.has(source.revision)) abort.abort();
     for (const source of leads ? due : []) if (this.#hasCapacity(source)) this.#start(source);
   }
 
-  /** The source that has waited longest comes first. */
+  /** Namespaces take turns. Within one, the source that has waited longest comes first. */
   #findDue(sources: readonly GitSource[]): GitSource[] {
     const { clock, state } = this.#components;
     for (const source of sources) {
@@ -147,11 +172,17 @@ export class SyncScheduler {
     const dueAtMs = (source: GitSource) => Math.max(0, this.#scheduleOf(source).dueAtMs(source));
     return sources
       .filter((one) => dueAtMs(one) <= clock.elapsedMs())
-      .sort((a, b) => dueAtMs(a) - dueAtMs(b));
+      .filter((one) => this.#usageOf(one).records.waitMs(clock.elapsedMs()) === 0)
+      .sort(
+        (a, b) => this.#usageOf(a).lastTurn - this.#usageOf(b).lastTurn || dueAtMs(a) - dueAtMs(b),
+      );
   }
 
-  #hasCapacity({ name }: GitSource): boolean {
-    const own = [...this.#running.keys()].filter((one) => namespaceOf(one) === namespaceOf(name));
+  #hasCapacity({ name, spec }: GitSource): boolean {
+    const own = [...this.#running.values()].filter(
+      ({ source }) =>
+        namespaceOf(source.name) === namespaceOf(name) || source.spec.user === spec.user,
+    );
     return this.#running.size < gitLimits.gitSyncs && own.length < gitLimits.gitSyncs / 2;
   }
 
@@ -159,12 +190,15 @@ export class SyncScheduler {
     const schedule = this.#scheduleOf(source);
     const waiters = [...schedule.waiters];
     const abort = new AbortController();
+    this.#turns += 1;
+    this.#usageOf(source).lastTurn = this.#turns;
     schedule.isRequested = false;
     schedule.startedAtMs = this.#components.clock.elapsedMs();
     const isBackingOff = waiters.length === 0 && schedule.startedAtMs < schedule.retryAtMs;
     const order = {
       source,
-      isForced: waiters.some(({ isForced }) => isForced),
+      isForced: waiters.some(({ force }) => force),
+      acceptedCommitIds: waiters.flatMap(({ accept }) => accept ?? []),
       skippedCommitId: isBackingOff ? source.problem?.commitId : undefined,
       signal: abort.signal,
     };
@@ -174,7 +208,7 @@ export class SyncScheduler {
       this.#running.delete(source.name);
       this.#check();
     });
-    this.#running.set(source.name, { revision: source.revision, abort, ended });
+    this.#running.set(source.name, { source, abort, ended });
   }
 
   async #sync(order: SyncOrder, schedule: SourceSchedule): Promise<boolean> {
@@ -187,6 +221,7 @@ export class SyncScheduler {
     schedule.retryAtMs =
       clock.elapsedMs() + backOffMs(schedule.failures, RETRY_MIN_MS, RETRY_MAX_MS);
     if (!needsRecord(order.source, outcome)) return true;
+    this.#usageOf(order.source).records.take(clock.elapsedMs());
     return (await record({ type: 'recordGitSync', name, revision, ...outcome })).ok;
   }
 }

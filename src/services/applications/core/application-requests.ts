@@ -83,6 +83,7 @@ function storeVersion(
   const { isSpread, labels, name: key, project } = request;
   const history = historyOf(state, key);
   const current = history.at(-1);
+  const createdAtMs = state.resource(APPLICATION_KIND, key)?.createdAtMs ?? atMs;
   const update = new ApplicationUpdate(state, request, atMs, changes);
   update.storeContents();
   update.storePrograms();
@@ -100,7 +101,8 @@ function storeVersion(
     });
     if (!hasSameLabels || current.cause === 'failure' || project || commit !== current.commit)
       storeHistory(state, { key, labels, versions, atMs }, changes);
-    return ok({ effect: hasSameLabels ? 'unchanged' : 'changed', name: key });
+    const application = { version: current.version, createdAtMs };
+    return ok({ effect: hasSameLabels ? 'unchanged' : 'changed', name: key, application });
   }
   const version: ApplicationVersion = {
     ...origin,
@@ -115,7 +117,8 @@ function storeVersion(
   const change = origin.sameAs ? `rolling back to version ${origin.sameAs}` : 'changed';
   const message = current ? `${change}: version ${version.version}` : 'created';
   changes.event(`application/${key}`, message);
-  return ok({ effect: current ? 'changed' : 'created', name: key });
+  const application = { version: version.version, createdAtMs };
+  return ok({ effect: current ? 'changed' : 'created', name: key, application });
 }
 
 /** Whether a service of the application has yet to prove its current version. */

@@ -139,7 +139,9 @@ test('a change gives only the affected services one new version each', () => {
   const members = { ...CONFIG, ...secret, a: READER, b: READER, c: {} };
   site.apply(members);
   site.settle();
-  expect(site.apply(members)).toMatchObject({ value: { effect: 'unchanged' } });
+  expect(site.apply(members)).toMatchObject({
+    value: { effect: 'unchanged', application: { version: 1 } },
+  });
   site.apply({
     ...members,
     'Config/motd': { data: { TEXT: 'bye' } },
