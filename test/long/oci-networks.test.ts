@@ -445,13 +445,21 @@ function testFaults(): void {
     await eventually(() => lan.dial(BOX, 8080), 'a');
   });
 
-  test("the machine's loopback stays closed after a flush while Tendril is stopped", async () => {
-    const a = await start('a');
+  test("bridges and the machine's loopback stay closed after a flush while Tendril is stopped", async () => {
+    const [a, db, till] = [await start('a'), await start('db', APP), await start('till', APP)];
+    const gateway = await networks.hostAddress();
     await networks.close();
     await box.sh('nft flush ruleset');
     await a.sh('sysctl net.ipv4.conf.eth0.route_localnet=1; ip address flush dev lo');
-    const responses = [await a.dial(BOX), await a.dial('127.0.0.1')];
+    const responses = [await a.dial(gateway), await a.dial('127.0.0.1')];
+    const ofDb = await Promise.all([till, box, a, lan].map((one) => one.dial(db.address)));
     networks = open();
     expect(responses).toEqual([`box ${a.address}`, 'unreachable']);
+    expect(ofDb.map((one) => one.split(' ')[0])).toEqual([
+      'db',
+      'db',
+      'unreachable',
+      'unreachable',
+    ]);
   });
 }

@@ -1,10 +1,10 @@
 /** Bridges, veth pairs, addresses and routes (rtnetlink(7)), set up without spawning a program. */
 import { addressBytes } from '../../../core/base/networks.ts';
-import { systemCode } from '../../../io/system-code.ts';
 import { inNamespace, setParameter } from './namespaces.ts';
 import { askKernel, attribute, nested, words } from './netlink.ts';
 import type { BridgeRecord, MemberLink } from './network-records.ts';
 import { EMBEDDED_RESOLVER, ROUTED_RESOLVER } from './network-ruleset.ts';
+import { guardBridge, guardLoopback } from './traffic-filters.ts';
 
 const RTM = { newLink: 16, deleteLink: 17, getLink: 18, newAddress: 20, newRoute: 24 };
 const IFLA = { address: 1, name: 3, master: 10, info: 18, namespace: 28, tx: 31, rx: 32 };
@@ -16,27 +16,6 @@ const [VETH_PEER, PORT_HAIRPIN, AF_INET, LOOPBACK_INDEX] = [1, 4, 2, 1];
 const ROUTES = { unicast: [254, 3, 0, 1], local: [255, 3, 254, 2] };
 /** `struct ifinfomsg`. */
 const [UP, DOWN] = [words(0, 0, 1, 1), words(0, 0, 0, 1)];
-
-const TC = { newQueue: 36, newFilter: 44 };
-const TCA = { kind: 1, options: 2 };
-const TCA_BPF = { length: 4, program: 5, flags: 8 };
-const INGRESS = { handle: 0xffff_0000, parent: 0xffff_fff1 };
-const [ALL_PROTOCOLS, DIRECT_ACTION, PASS, DROP] = [0x0300, 1, 0, 2];
-const BPF = { loadShort: 0x28, loadByte: 0x30, skipIfEqual: 0x15, return: 0x06 };
-/** An operation, its value, and the instructions to skip if a comparison is true or false. */
-const LOOPBACK_FILTER: readonly (readonly [number, number, number?, number?])[] = [
-  [BPF.loadShort, 12], // the EtherType
-  // The kernel has removed one VLAN tag by now. A second one would hide the addresses.
-  [BPF.skipIfEqual, 0x8100, 7],
-  [BPF.skipIfEqual, 0x88a8, 6],
-  [BPF.skipIfEqual, 0x0800, 0, 4],
-  [BPF.loadByte, 26], // the source
-  [BPF.skipIfEqual, 127, 3],
-  [BPF.loadByte, 30], // the destination
-  [BPF.skipIfEqual, 127, 1],
-  [BPF.return, PASS],
-  [BPF.return, DROP],
-];
 
 /** Returns 0 if there is no such interface. */
 export function interfaceIndex(name: string): number {
@@ -50,6 +29,7 @@ export function createBridge({ device, gateway, subnet }: BridgeRecord): void {
   createLink(device, attribute(IFLA.address, macOf(gateway)), kind);
   setParameter(`ipv4/conf/${device}/accept_redirects`, 0);
   setParameter(`ipv4/conf/${device}/route_localnet`, 1);
+  guardBridge(interfaceIndex(device), bytesOf(gateway));
   addAddress(device, gateway, subnet);
   changeLink(device, UP);
 }
@@ -91,7 +71,7 @@ export function connectNamespace(
     );
     const kind = nested(IFLA.info, attribute(INFO.kind, 'veth'), nested(INFO.data, peer));
     createLink(link.veth, kind, ...queues);
-    guardLoopback(link.veth);
+    guardLoopback(interfaceIndex(link.veth));
     plugIn(link);
   }
   inNamespace(namespace, () => {
@@ -110,42 +90,6 @@ export function connectNamespace(
     const source = attribute(RTA.source, bytesOf(main.address));
     addRoute('local', EMBEDDED_RESOLVER, 32, source, attribute(RTA.device, words(LOOPBACK_INDEX)));
   });
-}
-
-/**
- * oci/no-open-router. With `route_localnet`, the bridge accepts packets for 127.0.0.0/8, and the
- * firewall's rule against them is gone after a flush. A traffic control filter (tc-bpf(8)) stays.
- * A kernel without such filters has only the firewall's rule.
- */
-function guardLoopback(veth: string): void {
-  const index = interfaceIndex(veth);
-  const add = (type: number, ...body: Buffer[]) =>
-    askKernel('route', { what: `filtering ${veth}`, type, mode: 'create', body });
-  const program = LOOPBACK_FILTER.flatMap(([code, value, ifTrue = 0, ifFalse = 0]) => [
-    code | (ifTrue << 16) | (ifFalse << 24),
-    value,
-  ]);
-  const options = nested(
-    TCA.options,
-    attribute(TCA_BPF.length, Buffer.of(LOOPBACK_FILTER.length, 0)),
-    attribute(TCA_BPF.program, words(...program)),
-    attribute(TCA_BPF.flags, words(DIRECT_ACTION)),
-  );
-  try {
-    add(
-      TC.newQueue,
-      words(0, index, INGRESS.handle, INGRESS.parent, 0),
-      attribute(TCA.kind, 'ingress'),
-    );
-    add(
-      TC.newFilter,
-      words(0, index, 0, INGRESS.handle, ALL_PROTOCOLS),
-      attribute(TCA.kind, 'bpf'),
-      options,
-    );
-  } catch (error) {
-    if (!['ENOENT', 'ENOTSUP', 'EOPNOTSUPP'].includes(systemCode(error))) throw error;
-  }
 }
 
 function createLink(name: string, ...attributes: Buffer[]): void {

@@ -18,6 +18,8 @@ export const ROUTED_RESOLVER = '198.19.255.53';
 /** Only root can listen on this port (RFC 4727), and port 53 stays free to be published. */
 export const RESOLVER_PORT = 1021;
 export const RESOLVER_SUBNET = '127.128.0.0/9';
+/** The bit of a packet's mark that shows `guardBridge` that these rules are in place. */
+export const CHECKED_MARK = 0x1000_0000;
 
 const TRANSPORTS = 'meta l4proto { tcp, udp }';
 /** Docker names a bridge after a hexadecimal id, whereas `br-lan` is a LAN. */
@@ -140,6 +142,7 @@ function chainsOf(bridges: readonly BridgeRecord[]): Record<string, string[]> {
       `oifname ${own} drop`,
       ...ENGINE_BRIDGES.map((device) => `oifname "${device}" iifname ${own} drop`),
     ],
+    ...markingChainsOf(bridges),
     hide_sources: [
       'type nat hook postrouting priority 99',
       'oifname "lo" return',
@@ -148,6 +151,22 @@ function chainsOf(bridges: readonly BridgeRecord[]): Record<string, string[]> {
         `ip saddr ${subnet} oifname != "${device}" masquerade`,
         `ip saddr ${subnet} ct status dnat masquerade`,
       ]),
+    ],
+  };
+}
+
+/** These chains come last, so that no other table overwrites the mark. */
+function markingChainsOf(bridges: readonly BridgeRecord[]): Record<string, string[]> {
+  const mark = `meta mark set meta mark | ${CHECKED_MARK}`;
+  return {
+    mark_routed: [
+      'type filter hook postrouting priority 1000',
+      ...bridges.map(({ device }) => `oifname "${device}" ${mark}`),
+    ],
+    // With br_netfilter, a translated packet may return to its bridge before postrouting.
+    mark_bridged: [
+      'type filter hook prerouting priority 1000',
+      ...bridges.map(({ device, subnet }) => `iifname "${device}" ip daddr ${subnet} ${mark}`),
     ],
   };
 }
