@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
-import { afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { ContainerCgroups } from '../../src/adapters/oci/container-cgroups.ts';
 import { ContainerFolders } from '../../src/adapters/oci/container-folders.ts';
 import { startMonitor } from '../../src/adapters/oci/monitor.ts';
@@ -263,6 +263,22 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     await expect(start('a-1', await withImage(script, { Volumes }))).rejects.toThrow(
       /would replace|link in the image/,
     );
+  });
+
+  test.each(['crun', 'runc'])('%s refuses socketcall, which hides the family', async (program) => {
+    const probe = join(import.meta.dirname, '../rig/socketcall-probe.c');
+    const spec = await withImage(`PATH=/usr/bin gcc -static -o probe ${probe}`);
+    onTestFinished(chooseOciProgram(program));
+    expect(await (await start('a-1', spec))('/probe')).toBe('socket allowed socketcall refused');
+  });
+
+  test('a small CPU limit has a long period during the start, and the usual one afterwards', async () => {
+    const run = await start('a-1', { ...BASE, resources: { cpu: 0.1 } });
+    const { bundle } = new ContainerFolders(node.uid, folderOf('a-1'));
+    const { linux } = JSON.parse(readFileSync(join(bundle, 'config.json'), 'utf8'));
+    expect(linux.resources.cpu).toEqual({ quota: 100_000, period: 1_000_000 });
+    const files = 'cpu.max cpu/cpu.cfs_quota_us cpu/cpu.cfs_period_us';
+    expect(await run(`cd /sys/fs/cgroup; cat ${files} 2>/dev/null`)).toBe('10000 100000');
   });
 
   test('a container is adopted although its record cannot be read', async () => {

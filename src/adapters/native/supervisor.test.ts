@@ -1,7 +1,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, rmdir, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -302,4 +302,64 @@ describe('refusals', () => {
     });
     expect(await output('a-1')).toBe('first\n');
   });
+});
+
+describe('faults of the machine', () => {
+  it('adopts a process whose record cannot be read', async () => {
+    await start('a-1', shell(PRINT_AND_SLEEP));
+    const [pid = 0] = await printedPids('a-1');
+    await runtime.close();
+    // Reading the start of a process's memory fails with EIO.
+    await run('ln', ['-sf', '/proc/self/mem', recordFile('a-1')]);
+    await open();
+    expect(await runtime.list()).toMatchObject([{ id: 'a-1', running: true }]);
+    expect(runs(pid)).toBe(true);
+  });
+
+  it('does not take a shortage of file descriptors for an exit', async () => {
+    const contents = `import { openSync } from 'node:fs';
+      import { isAlive, runOf } from '../shared/supervisor/run.ts';
+      const own = runOf(process, {});
+      try { for (;;) openSync('/dev/null'); } catch {}
+      process.exit(isAlive(own) ? 0 : 1);`;
+    const outfile = join(directory, 'short.cjs');
+    const stdin = { contents, resolveDir: import.meta.dirname };
+    await build({ stdin, outfile, bundle: true, platform: 'node' });
+    await expect(run('prlimit', ['--nofile=64', process.execPath, outfile])).resolves.toBeDefined();
+  });
+
+  // Only the freezer of cgroup v1 delays SIGKILL.
+  const freezer = '/sys/fs/cgroup/freezer';
+  it.runIf(process.getuid?.() === 0 && existsSync(freezer))(
+    'neither starts nor stops an instance while its stray process survives SIGKILL',
+    async () => {
+      await start('a-1', shell(PRINT_AND_SLEEP));
+      const [pid = 0] = await printedPids('a-1');
+      await runtime.close();
+      await writeFile(recordFile('a-1'), '');
+      const group = await mkdtemp(join(freezer, 'tendril-'));
+      const state = join(group, 'freezer.state');
+      await writeFile(join(group, 'cgroup.procs'), `${pid}`);
+      await writeFile(state, 'FROZEN');
+      await until('it is frozen', async () => (await readFile(state, 'utf8')) === 'FROZEN\n');
+      try {
+        const hurried: typeof clock = {
+          ...clock,
+          elapsedMs: () => 100 * clock.elapsedMs(),
+          startTimer: (delayMs, fire) => clock.startTimer(delayMs / 100, fire),
+        };
+        runtime = createProcessRuntime({ clock: hurried }, { directory, nodeUid: NODE_UID });
+        await runtime.open({ exited: () => undefined });
+        await expect(start('a-1', shell(PRINT_AND_SLEEP))).rejects.toThrow('did not exit');
+        await expect(runtime.stop('a-1', 0)).rejects.toThrow('did not exit');
+      } finally {
+        await writeFile(join(freezer, 'cgroup.procs'), `${pid}`);
+        await rmdir(group);
+        await runtime.close();
+        await open();
+      }
+      await start('a-1', shell(PRINT_AND_SLEEP));
+      expect(runs(pid)).toBe(false);
+    },
+  );
 });

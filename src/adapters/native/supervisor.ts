@@ -69,9 +69,11 @@ export class NativeRuntime extends Supervisor implements Runtime {
   readonly #starter: InstanceStarter;
   readonly #commands: InstanceCommands;
   #cgroups: Cgroups | null;
+  /** Whether a process without a run may have survived SIGKILL, as on a hanging device. */
+  #mayHaveStrays = false;
 
   constructor(launcher: Launcher, components: NativeComponents, init: NativeInit) {
-    super(components.clock, init.directory);
+    super(components.clock, init.directory, `${init.nodeUid}-${launcher.name}`);
     assert(
       /^[A-Za-z0-9][A-Za-z0-9._-]*$/.test(init.nodeUid),
       `"${init.nodeUid}" cannot name files`,
@@ -155,8 +157,15 @@ export class NativeRuntime extends Supervisor implements Runtime {
     await this.#isolation.close();
   }
 
-  protected launch(instance: NativeInstance, request: StartRequest): Promise<void> {
-    return this.#starter.start(instance, request);
+  protected async launch(instance: NativeInstance, request: StartRequest): Promise<void> {
+    await this.killRemains(instance);
+    await this.#starter.start(instance, request);
+  }
+
+  protected async killRemains({ folders, id }: NativeInstance): Promise<void> {
+    const cgroups = this.#limiter().groupsOf(id);
+    if (cgroups.length > 0 || this.#mayHaveStrays)
+      await this.#killer.killAll(id, null, { cgroups, uid: this.#isolation.idOf(folders) });
   }
 
   protected terminate(instance: NativeInstance, run: InstanceRun, graceMs: number): Promise<void> {
@@ -179,8 +188,10 @@ export class NativeRuntime extends Supervisor implements Runtime {
     const living = this.listLiving();
     this.#commands.endOrphans(this.instances.values());
     const cgroups = [...new Set([...orphanedCgroups, ...this.#limiter().leftovers(living)])];
-    await this.#killer.killStrays(living, cgroups, this.#isolation.strayIds(living));
-    this.#isolation.releaseAllBut(new Set(this.instances.keys()));
+    const uids = this.#isolation.strayIds(living);
+    this.#mayHaveStrays = !(await this.#killer.killStrays(living, cgroups, uids));
+    // A survivor keeps its user id, by which the next `open` finds it.
+    if (!this.#mayHaveStrays) this.#isolation.releaseAllBut(new Set(this.instances.keys()));
   }
 
   protected override uidOf({ folders }: NativeInstance): number | null {

@@ -16,6 +16,11 @@ import { readOrNull, signalProcess } from '../shared/linux/proc.ts';
 import { CGROUP_ROOT, isCgroupV2 } from './machine-support.ts';
 
 const CPU_PERIOD_US = 100_000;
+/**
+ * The OCI runtime sets a container up inside its control group, where a small quota would pause it
+ * for several periods. The longest period allows the same share of a core without those pauses.
+ */
+const STARTING_PERIOD_US = 1_000_000;
 
 export class ContainerCgroups {
   readonly #name: string;
@@ -61,18 +66,33 @@ export class ContainerCgroups {
   /** Leaves out the limits that the kernel lacks, which would make the start fail. */
   resourcesOf({ resources }: ContainerSpec): object {
     this.#enforced ??= this.#findEnforced();
-    const { cpu = resources.cpu, cpuset, cpuShares, pids = defaultPids() } = resources.limits ?? {};
+    const { cpuset, cpuShares, pids = defaultPids() } = resources.limits ?? {};
     const { Memory, MemoryReservation, MemorySwap } = memoryLimitsOf(resources);
-    const cores = Math.min(Math.max(cpu, SMALLEST_CPU_CORES), availableParallelism());
-    const quota = { quota: Math.round(cores * CPU_PERIOD_US), period: CPU_PERIOD_US };
+    const cores = this.#coresOf(resources);
+    const period = cores < 1 ? STARTING_PERIOD_US : CPU_PERIOD_US;
+    const quota = { quota: Math.round(cores * period), period };
     const swap = this.#enforced.swap && Memory ? MemorySwap || 2 * Memory : undefined;
     return {
-      cpu: { cpus: cpuset, shares: cpuShares, ...(cpu > 0 && this.#enforced.cpu && quota) },
+      cpu: { cpus: cpuset, shares: cpuShares, ...(cores > 0 && quota) },
       ...(this.#enforced.memory && {
         memory: { limit: Memory, reservation: MemoryReservation, swap },
       }),
       ...(pids > 0 && this.#enforced.pids && { pids: { limit: pids } }),
     };
+  }
+
+  /** Replaces `STARTING_PERIOD_US`, with which a busy program would pause for most of a second. */
+  shortenCpuPeriod(id: string, { resources }: ContainerSpec): void {
+    const cores = this.#coresOf(resources);
+    if (cores === 0 || cores >= 1) return;
+    const quota = Math.round(cores * CPU_PERIOD_US);
+    const write = (controller: string, file: string, value: number | string) =>
+      writeFileSync(join(CGROUP_ROOT, controller, this.pathOf(id), file), `${value}`);
+    if (isCgroupV2()) write('', 'cpu.max', `${quota} ${CPU_PERIOD_US}`);
+    else {
+      write('cpu', 'cpu.cfs_quota_us', quota);
+      write('cpu', 'cpu.cfs_period_us', CPU_PERIOD_US);
+    }
   }
 
   /** Like `docker stats`, excludes the cached files that the kernel can drop immediately. */
@@ -94,6 +114,13 @@ export class ContainerCgroups {
           read('memory', 'memory.stat', /^total_inactive_file (\d+)/m),
         ];
     return { cpuMs, memoryBytes: Math.max(0, usedBytes - cachedBytes) };
+  }
+
+  /** Returns 0 if no limit applies. */
+  #coresOf(resources: ContainerSpec['resources']): number {
+    const cpu = resources.limits?.cpu ?? resources.cpu;
+    if (cpu <= 0 || !this.#enforced?.cpu) return 0;
+    return Math.min(Math.max(cpu, SMALLEST_CPU_CORES), availableParallelism());
   }
 
   #findEnforced() {

@@ -31,7 +31,6 @@ import { readOrNull, readStat, signalProcess } from '../shared/linux/proc.ts';
 import { removeFolder } from '../shared/linux/remove-folder.ts';
 import { type ExitWaiter, hasEnded, KILL_BOUND_MS } from '../shared/supervisor/exit-waiter.ts';
 import type { NativeInstance } from '../shared/supervisor/instance.ts';
-import { copyRecord } from '../shared/supervisor/record.ts';
 import { type InstanceRun, isAlive, type ProcessScope } from '../shared/supervisor/run.ts';
 import { ContainerCgroups } from './container-cgroups.ts';
 import { ContainerFolders } from './container-folders.ts';
@@ -140,14 +139,16 @@ export class OciContainers {
           stopSignal: state.stopSignal,
           graceMs: spec.stopGrace,
           input: spec.tty ? 'terminal' : spec.stdinOpen ? 'open' : 'closed',
-          onStarted: (monitor) => onSpawned(instance, monitor, scope, endpoints),
+          onStarted: (monitor) => {
+            this.#cgroups.shortenCpuPeriod(id, spec);
+            onSpawned(instance, monitor, scope, endpoints);
+          },
         }),
       );
     } catch (error) {
       await this.end(id);
       throw fileFailure(error, `cannot start ${id}`);
     }
-    copyRecord(instance.folders.own, folders.bundle);
     this.#watchHealth(id);
     this.#interruptOrphans();
   }
@@ -176,10 +177,6 @@ export class OciContainers {
     this.networks.removeFiles(id);
     await removeFolder(own);
     void this.#layers.removeUnused();
-  }
-
-  bundleOf(id: string): string {
-    return this.#foldersOf(id).bundle;
   }
 
   closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]> {

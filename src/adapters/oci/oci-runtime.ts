@@ -56,7 +56,7 @@ class OciRuntime extends Supervisor implements Runtime {
   });
 
   constructor(components: OciRuntimeComponents, init: OciRuntimeInit) {
-    super(components.clock, init.directory);
+    super(components.clock, init.directory, `${init.node}-container`);
     this.#components = components;
     this.#init = init;
   }
@@ -136,12 +136,8 @@ class OciRuntime extends Supervisor implements Runtime {
     return (await this.#load()).end(id, run);
   }
 
-  protected override async killRemains({ id }: NativeInstance) {
+  protected async killRemains({ id }: NativeInstance) {
     return (await this.#load()).end(id);
-  }
-
-  protected override async findRecordCopy({ id }: NativeInstance) {
-    return (await this.#load()).bundleOf(id);
   }
 
   protected explainEnd(instance: NativeInstance, run: InstanceRun, end: LeaderEnd) {

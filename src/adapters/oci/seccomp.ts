@@ -49,7 +49,7 @@ const ALLOWED = {
   timers: `alarm getitimer setitimer timer_create timer_settime timer_settime64 timer_gettime
     timer_gettime64 timer_getoverrun timer_delete timerfd_create timerfd_settime timerfd_settime64
     timerfd_gettime timerfd_gettime64`,
-  sockets: `socketcall bind listen accept accept4 connect shutdown getsockname
+  sockets: `bind listen accept accept4 connect shutdown getsockname
     getpeername getsockopt setsockopt send sendto sendmsg sendmmsg recv recvfrom recvmsg recvmmsg
     recvmmsg_time64`,
   ipc: `ipc shmget shmat shmdt shmctl semget semop semtimedop semtimedop_time64 semctl msgget msgsnd
@@ -77,14 +77,18 @@ const BY_CAPABILITY = {
   SYSLOG: 'syslog',
 };
 
+/**
+ * socketcall(2) of 32-bit x86 hides the socket family from the filter, and 64-bit programs can call
+ * it too. Leaving it unlisted is not enough, because libseccomp allows it along with socket(2).
+ */
 const DENIED = `add_key request_key keyctl io_uring_setup io_uring_enter io_uring_register
-  kexec_load kexec_file_load migrate_pages move_pages pivot_root swapon swapoff userfaultfd`;
+  kexec_load kexec_file_load migrate_pages move_pages pivot_root swapon swapoff userfaultfd socketcall`;
 
 /** The CLONE_NEW* flags. clone3 keeps its flags in memory, where a filter cannot see them. */
 const NAMESPACE_FLAGS = [17, 25, 26, 27, 28, 29, 30].map((bit) => 2 ** bit);
 /**
  * Any other family would make the kernel load a rarely used module, or, like AF_VSOCK, reach beyond
- * the network namespace. On 32-bit x86, socketcall(2) hides the family from the filter.
+ * the network namespace.
  */
 const SOCKET_FAMILIES = {
   unspecified: 0,

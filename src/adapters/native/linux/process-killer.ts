@@ -60,15 +60,15 @@ export class ProcessKiller {
 
   /**
    * Kills this runtime's processes that belong to no instance in `living`. They are found by the
-   * runtime's marks, by `cgroups`, and by the users in `uids`.
+   * runtime's marks, by `cgroups`, and by the users in `uids`. Resolves to whether all are gone.
    */
   async killStrays(
     living: ReadonlySet<string>,
     cgroups: readonly string[],
     uids: ReadonlySet<number>,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const { nodeUid, runtime } = this.#init;
-    await this.#waiter.until(KILL_BOUND_MS, () => {
+    return await this.#waiter.until(KILL_BOUND_MS, () => {
       const marked = findProcesses(marks(nodeUid, runtime), null, isTrusted)
         .filter(({ environment }) => !living.has(environment.get('TENDRIL_INSTANCE') ?? ''))
         .map(({ pid }) => pid);

@@ -147,6 +147,11 @@ export class Cgroups {
     return groups;
   }
 
+  /** The existing groups of an instance. */
+  groupsOf(id: string): string[] {
+    return this.#sites.map(({ directory }) => join(directory, id)).filter(existsSync);
+  }
+
   /**
    * This node's groups that belong to no instance in `known`. A crash can leave such groups behind.
    */

@@ -25,7 +25,7 @@ const TMPFS = 0x0102_1994;
  * machines where /run is on a disk, as in many containers.
  */
 export function memoryFolders(
-  content: 'containers' | 'secrets' | 'sockets' | 'firewall',
+  content: 'containers' | 'records' | 'secrets' | 'sockets' | 'firewall',
 ): readonly string[] {
   const suffix = content === 'secrets' ? '' : `-${content}`;
   return [`/run/tendril/${content}`, `/dev/shm/tendril-${ownUser().uid}${suffix}`];

@@ -31,14 +31,15 @@ export class ExitWaiter {
 
   /** Returns whether `isMet` returned true within the time limit. */
   async until(boundMs: number, isMet: () => boolean): Promise<boolean> {
-    let waitedMs = 0;
+    const startMs = this.#clock.elapsedMs();
     while (!isMet()) {
+      // A check that searches all processes can take much longer than the pause.
+      const waitedMs = this.#clock.elapsedMs() - startMs;
       if (this.#isClosed) throw new CodedError('unavailable', 'the runtime is closed');
       if (waitedMs >= boundMs) return false;
       // Most processes exit within a millisecond or two.
       const pauseMs = Math.min(Math.max(1, waitedMs), END_CHECK_MS, boundMs - waitedMs);
       await sleep(this.#clock, pauseMs);
-      waitedMs += pauseMs;
     }
     return true;
   }

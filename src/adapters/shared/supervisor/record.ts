@@ -9,9 +9,11 @@
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod/mini';
+import { CodedError } from '../../../core/model/errors.ts';
 import { endpointSchema } from '../../../core/model/messages/messages.ts';
 import { replaceOrOverwriteSync } from '../../../io/replace-file.ts';
 import { ioErrorCode } from '../linux/io-errors.ts';
+import { createHome, memoryFolders, removeFolders } from '../linux/memory-folders.ts';
 
 const recordSchema = z.object({
   version: z.literal(1),
@@ -34,19 +36,48 @@ export function writeRecord(directory: string, record: RunRecord): void {
   replaceOrOverwriteSync(join(directory, FILE), JSON.stringify(record));
 }
 
-export function copyRecord(from: string, to: string): void {
-  try {
-    copyFileSync(join(from, FILE), join(to, FILE));
-  } catch {
-    // The copy is needed only if the original becomes unreadable.
+/** Copies of the records in memory, so that a read error of the disk kills no instance. */
+export class RecordCopies {
+  readonly #owner: string;
+
+  constructor(owner: string) {
+    this.#owner = owner;
+  }
+
+  add(id: string, directory: string): void {
+    try {
+      copyFileSync(join(directory, FILE), join(this.#createHome(), id));
+    } catch {
+      // The copy is needed only if the original becomes unreadable.
+    }
+  }
+
+  read(id: string): ReturnType<typeof readRecord> {
+    try {
+      return readRecord(this.#createHome(), id);
+    } catch (error) {
+      if (error instanceof CodedError) return 'none'; // the machine has no tmpfs
+      throw error;
+    }
+  }
+
+  remove(id: string): void {
+    removeFolders(memoryFolders('records'), this.#owner, (name) => name === id);
+  }
+
+  #createHome(): string {
+    return createHome(memoryFolders('records'), this.#owner);
   }
 }
 
 /** Returns `none` if the record was never written, and `torn` if its content is invalid. */
-export function readRecord(directory: string): RunRecord | 'none' | 'torn' | 'unreadable' {
+export function readRecord(
+  directory: string,
+  file = FILE,
+): RunRecord | 'none' | 'torn' | 'unreadable' {
   let text: string;
   try {
-    text = readFileSync(join(directory, FILE), 'utf8');
+    text = readFileSync(join(directory, file), 'utf8');
   } catch (error) {
     // A shortage passes, and must not make a running instance look like a stray one.
     if (['EMFILE', 'ENFILE', 'ENOMEM'].includes(ioErrorCode(error))) throw error;

@@ -1,5 +1,6 @@
 /** One run of an instance: starting its leader, finding its processes, explaining its exit. */
 import { type ChildProcess, spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { must } from '../../../core/base/assert.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -86,7 +87,9 @@ export function adoptedRun(
 
 export function isAlive({ pid, startTicks }: InstanceRun): boolean {
   const stat = readStat(pid);
-  return stat !== null && stat.startTicks === startTicks && !isEnded(stat);
+  // Reading also fails while file descriptors are short, which must not count as an exit.
+  if (stat === null) return existsSync(`/proc/${pid}/stat`);
+  return stat.startTicks === startTicks && !isEnded(stat);
 }
 
 export function exitOf(

@@ -25,7 +25,7 @@ import { bootId } from '../linux/proc.ts';
 import { ExitWaiter } from './exit-waiter.ts';
 import { NativeInstance } from './instance.ts';
 import { LogChecks } from './logs/log-checks.ts';
-import { readRecord } from './record.ts';
+import { RecordCopies, readRecord } from './record.ts';
 import { adoptedRun, type InstanceRun, isAlive, type ProcessScope, runOf } from './run.ts';
 
 /** How often adopted processes are checked. */
@@ -43,12 +43,15 @@ export abstract class Supervisor {
   protected readonly waiter: ExitWaiter;
   readonly #clock: Clock;
   readonly #directory: string;
+  readonly #copies: RecordCopies;
   readonly #logChecks: LogChecks;
   #listener: RuntimeListener | null = null;
   #cancelPoll: (() => void) | null = null;
   #closed = false;
 
-  constructor(clock: Clock, directory: string) {
+  /** `owner` distinguishes this supervisor from all others on the machine. */
+  constructor(clock: Clock, directory: string, owner: string) {
+    this.#copies = new RecordCopies(owner);
     this.#clock = clock;
     this.#directory = directory;
     this.waiter = new ExitWaiter(clock);
@@ -77,9 +80,7 @@ export abstract class Supervisor {
   /** Removes what a crash has left behind, once `open` has read the records. */
   protected abstract removeStrays(orphanedCgroups: readonly string[]): Promise<void>;
   /** Kills what `removeStrays` or a failed start could not. Rejects if processes remain. */
-  protected killRemains?(instance: NativeInstance): Promise<void>;
-  /** The folder in memory that has a copy of the record while the instance runs. */
-  protected findRecordCopy?(instance: NativeInstance): Promise<string>;
+  protected abstract killRemains(instance: NativeInstance): Promise<void>;
   /** The user id that only this instance has. */
   protected uidOf?(instance: NativeInstance): number | null;
   /** Called for each running instance whenever the size of its output is checked. */
@@ -141,6 +142,7 @@ export abstract class Supervisor {
       instance.log.close();
       try {
         await this.removeFiles(instance);
+        this.#copies.remove(id);
       } catch (error) {
         throw fileFailure(error, instance.folders.own);
       }
@@ -186,6 +188,7 @@ export abstract class Supervisor {
     child.on('exit', (code, signal) => this.#leaderEnded(instance, run, { code, signal }));
     child.unref();
     instance.recordStart(run, endpoints);
+    this.#copies.add(instance.id, instance.folders.own);
   }
 
   /**
@@ -230,7 +233,7 @@ export abstract class Supervisor {
     const instance = this.instances.get(id);
     const run = instance?.run;
     if (!instance) return;
-    if (!run) return await this.killRemains?.(instance);
+    if (!run) return await this.killRemains(instance);
     if (run.exit === null) run.stopRequested = true;
     if (graceMs > 0) await this.terminate(instance, run, graceMs);
     await this.killAll(instance, run);
@@ -252,8 +255,7 @@ export abstract class Supervisor {
       return [];
     }
     this.instances.set(id, instance);
-    if (record === 'unreadable' && this.findRecordCopy)
-      record = readRecord(await this.findRecordCopy(instance));
+    if (record === 'unreadable') record = this.#copies.read(id);
     if (typeof record === 'string') return [];
     instance.endpoints = record.endpoints;
     instance.note = record.note;
