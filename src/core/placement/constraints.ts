@@ -54,7 +54,7 @@ export interface CandidateConstraint {
   readonly reason: (demand: Demand, candidate: Candidate) => string;
 }
 
-/** Users see the reason of the first constraint in this list that is not met. */
+/** `explain` checks these constraints in this order. */
 export const CANDIDATE_CONSTRAINTS: readonly CandidateConstraint[] = [
   {
     kind: 'not_connected',

@@ -18,9 +18,15 @@ export interface PlacementRefusal {
   readonly detail: string;
 }
 
-/** Why the candidate cannot accept the demand now, or null if it can. */
+/**
+ * Why the candidate cannot accept the demand now, or null if it can. A lasting reason precedes one
+ * that the user would resolve in vain. An unavailable candidate is reported as such, because its
+ * summary may be out of date.
+ */
 export function explain(demand: Demand, candidate: Candidate): PlacementRefusal | null {
-  return refusalBy(demand, candidate, 'free');
+  const refusal = refusalBy(demand, candidate, 'free');
+  const mayHideAnother = refusal?.kind === 'host_port' || refusal?.kind === 'software';
+  return (mayHideAnother && explainPermanently(demand, candidate)) || refusal;
 }
 
 /**

@@ -252,6 +252,12 @@ describe('filter: each requirement, met and not met', () => {
       'n1: host_port: has port 8080 in use',
     ],
     [
+      'a lasting reason precedes a host port',
+      wanting({ labels: { zone: 'a' } }, { ports: [{ hostPort: 8080 }] }),
+      node('n1', {}, { usedHostPorts: new Set(['tcp/8080']) }),
+      'n1: labels: has no label zone=a',
+    ],
+    [
       'host port taken on some node of a cluster',
       wanting({}, { ports: [{ hostPort: 8080 }] }),
       cluster('c1', { a: {}, b: {} }, { usedHostPorts: new Set(['tcp/8080']) }),
