@@ -4,6 +4,8 @@ import { must } from '../../src/core/base/assert.ts';
 import { readSpec } from '../../src/core/model/spec/stored-spec.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
 import { serviceView } from '../../src/services/reconcile/core/service-views.ts';
+import { CALM_DEPLOYMENT } from '../../src/sim/deployment/deployment-knobs.ts';
+import { DeploymentWorld } from '../../src/sim/deployment/deployment-world.ts';
 import { series } from '../rig/series.ts';
 import { Scenario } from './scenario.ts';
 
@@ -70,4 +72,62 @@ describe.each(
     await s.world.run(60_000);
     expect(host.running()).toEqual(before);
   });
+});
+
+const CAMERA = { ...PINNED, resources: { devices: { camera: 1 } } };
+
+/** Only the site c2, if there is one, has a node with processes and many cores. */
+async function bootUnequalSites(clusters: number, replicas: string) {
+  const world = new DeploymentWorld({ ...CALM_DEPLOYMENT, seed: 7, nodesPerCluster: 0, clusters });
+  const total = { cpuMilli: 2_000, memoryBytes: 2 ** 31, diskBytes: 2 ** 33 };
+  const plain = { total, runtimes: ['container'], labels: {}, architecture: 'amd64' } as const;
+  const [first = world.root, second] = world.clusters;
+  world.addNode(first, 'n1', plain);
+  if (second)
+    world.addNode(second, 'n1', {
+      ...plain,
+      total: { ...total, cpuMilli: 16_000 },
+      runtimes: ['container', 'process'],
+    });
+  await world.boot();
+  const release = async (members: Record<string, object>) => {
+    const specs = Object.entries(members).map(([name, spec]) => [
+      name,
+      { ...spec, replicas, update: { deadline: '30s' } },
+    ]);
+    await world.submit(world.root, applicationRequest('shop', Object.fromEntries(specs)));
+    await world.run(90_000);
+  };
+  return { world, release, host: must(world.nodes[0], 'the first node').host };
+}
+
+const PROCESS = { runtime: 'process', command: ['scan'] };
+
+test.each([
+  { clusters: 2, replicas: 'per-site', added: PROCESS },
+  { clusters: 1, replicas: 'per-site', added: CAMERA },
+  { clusters: 2, replicas: 'per-node', added: PROCESS },
+  { clusters: 0, replicas: 'per-site', added: CAMERA },
+  { clusters: 0, replicas: 'per-node', added: CAMERA },
+  { clusters: 2, replicas: 'per-site', added: { ...PINNED, resources: { cpu: 8 } } },
+])('places/replacement-waits: case %#, $replicas', async ({ added, clusters, replicas }) => {
+  const { host, release, world } = await bootUnequalSites(clusters, replicas);
+  await release({ db: PINNED, old: PINNED });
+  const before = host.running();
+  expect(before).toHaveLength(2);
+  await release({ db: PINNED, added });
+  expect(host.running()).toEqual(before);
+  const { state } = must(world.root.driver, 'the root').core;
+  const failed = state.services
+    .get('shop-added')
+    ?.versions?.find((one) => one.outcome === 'failed');
+  expect(failed?.reason).toMatch(/runtime process|camera|cores|resources/);
+});
+
+test('a member that a site has always skipped does not hold back a removal', async () => {
+  const { host, release } = await bootUnequalSites(2, 'per-site');
+  await release({ db: PINNED, old: PINNED });
+  await release({ db: PINNED, old: PINNED, scanner: PROCESS });
+  await release({ db: PINNED, scanner: PROCESS });
+  expect(host.running()).toEqual([expect.stringMatching(/^shop-db/)]);
 });

@@ -90,3 +90,17 @@ export function absentSpecOf(spec: ServiceSpec): ServiceSpec {
   const volumes = spec.volumes.map(({ seed, ...volume }) => volume);
   return { ...rest, application, volumes, env: {}, files: [], publish: [], uses: [] };
 }
+
+/** The children that still run a member which was removed before the service had ever worked. */
+export function findReplacedChildren(state: OrchestratorState, key: string): string[] {
+  const service = state.services.get(key);
+  if (!service || isRemoved(service)) return [];
+  const addedAtMs =
+    service.versions?.find(
+      ({ generation, outcome }) => outcome === 'worked' && !isAbsent(service.specs.get(generation)),
+    )?.createdAtMs ?? Number.POSITIVE_INFINITY;
+  return siblingsOf(state, service)
+    .filter((one) => isRemoved(one) && (one.versions?.at(-1)?.createdAtMs ?? 0) <= addedAtMs)
+    .flatMap((one) => state.instancesOf(one.key))
+    .flatMap(({ child }) => child ?? []);
+}

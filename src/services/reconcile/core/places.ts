@@ -9,6 +9,8 @@
  *    that is being drained, or that is dedicated to another namespace.
  *  - places/otherwise-keep: Nothing else withdraws an instance from its place: no cordon, no
  *    offline node, and no lack of a runtime, a device or capacity (ADR 0048).
+ *  - places/replacement-waits: A member that replaces another one is not skipped at a site that
+ *    cannot run it. Its instance waits, so the site does not stop the old member.
  */
 
 import { hasUnknownNodes } from '../../../core/capacity/summaries.ts';
@@ -22,7 +24,11 @@ import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { ChildState } from '../../../core/orchestrator/state/records.ts';
 import { groupConstraintsOf } from '../../../core/placement/constraints.ts';
 import { admits } from '../../../core/placement/dedication.ts';
-import { matchesPlacement, suitsAvailableNode } from '../../../core/placement/explain.ts';
+import {
+  explainPermanently,
+  matchesPlacement,
+  suitsAvailableNode,
+} from '../../../core/placement/explain.ts';
 import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
 import {
   adjustAllowedCopies,
@@ -62,11 +68,14 @@ export class PlaceFinder {
     given: PlacementDemand,
     children: Iterable<ChildState>,
     candidateOf: (child: string) => Candidate | undefined,
+    replaced?: ReadonlySet<string>,
   ): Places {
     // A member that needs an engine gets a waiting instance. If it were skipped, a site would
     // switch to the rest of the release, and stop the members that it replaces.
     const demanded = spec.application && given.demand.engine ? withoutEngine(given) : given;
     const places = new Map<string, PlaceState>();
+    const waiting: { place: string; isNode: boolean }[] = [];
+    let hasSuitableNode = false;
     for (const child of children) {
       const { cordoned, record } = child;
       if (!mayHaveWork(child)) continue;
@@ -81,7 +90,14 @@ export class PlaceFinder {
         spec.replicas === 'per-site' && record.kind === 'node' ? OWN_NODES : record.name;
       const other = places.get(place) ?? state;
       places.set(place, PLACE_STATES.indexOf(other) < PLACE_STATES.indexOf(state) ? other : state);
+      if (!replaced?.size || !candidate || found === 'unknown') continue;
+      const isNode = record.kind === 'node';
+      if (!explainPermanently(demanded.demand, candidate)) hasSuitableNode ||= isNode;
+      else if (replaced.has(record.name) && !cordoned) waiting.push({ place, isNode });
     }
+    // places/replacement-waits
+    for (const { isNode, place } of waiting)
+      if (!isNode || !hasSuitableNode) places.set(place, 'open');
     return places;
   }
 

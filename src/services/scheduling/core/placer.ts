@@ -31,6 +31,7 @@ import type { Candidate } from '../../../core/placement/requirement.ts';
 import { checkSatisfiable } from '../../../core/placement/satisfiable.ts';
 import { refusalsOf, reserveDemand } from '../../../core/placement/scoring.ts';
 import { ApplicationHomes } from '../../applications/core/homes.ts';
+import { findReplacedChildren } from '../../applications/core/members.ts';
 import { vacate } from '../../applications/core/switch-capacity.ts';
 import { isReturning } from '../../conditions/core/excuses.ts';
 import { findImpaired } from '../../conditions/core/steering.ts';
@@ -454,9 +455,10 @@ export class Placer {
     this.#refresh();
     const all = this.#state.children.values();
     const children = without ? [...all].filter(({ record }) => record.name !== without) : all;
-    return this.#places.placesOf(spec, this.#demands.of(spec, { service }), children, (child) =>
-      this.#candidates.get(child),
-    );
+    const demanded = this.#demands.of(spec, { service });
+    const replaced = findReplacedChildren(this.#state, service);
+    const candidateOf = (child: string) => this.#candidates.get(child);
+    return this.#places.placesOf(spec, demanded, children, candidateOf, new Set(replaced));
   }
 
   /**
