@@ -35,6 +35,7 @@ function requestOf(id: string, fields: Fields, more: Partial<StartRequest> = {})
     runtime: 'container',
     image,
     command: ['sleep', '1000000'],
+    directPull: fields.image?.startsWith('127.0.0.1:'),
     ...fields,
   });
   node.started.add(id);

@@ -61,6 +61,7 @@ function request(
   started.add(id);
   const parsed = serviceSpecSchema.parse({
     runtime: 'container',
+    directPull: true,
     image: IMAGE,
     command: ['sh', '-c', script],
     ...spec,

@@ -1,8 +1,10 @@
 /** How Docker and Podman get the images that the orchestrator has delivered (ADR 0108). */
+import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ContainerRuntime } from '../../src/adapters/docker/container-runtime.ts';
 import { deliveredNameOf } from '../../src/adapters/docker/images/delivered-names.ts';
 import { components } from '../../src/adapters/docker/testing.ts';
@@ -45,8 +47,7 @@ describe.each<[string, 'pull' | 'load', () => Promise<EngineRig>]>([
   const build = (text: string) => writeImage(folder, base, [], [{ path: 'etc/release', text }], []);
 
   function requestOf(id: string, image: LocalImage | string) {
-    const source =
-      typeof image === 'string' ? { image, imagePullPolicy: 'never' } : { image: 'till:1' };
+    const source = typeof image === 'string' ? { image } : { image: 'till:1' };
     const spec = serviceSpecSchema.parse({
       runtime: 'container',
       command: ['/bin/sleep', '1000'],
@@ -101,6 +102,31 @@ describe.each<[string, 'pull' | 'load', () => Promise<EngineRig>]>([
     }
     const forged = { ...(await build('forged')), config: image.config };
     await expect(run('b-3', forged)).rejects.toThrow('does not match its layers');
+  });
+
+  test('docker/pull-needs-permission: a registry that knows only the hashes of an image is not asked', async () => {
+    const image = await build('coveted');
+    await runtime.stage(requestOf('d-1', image));
+    const describeBlob = (type: string, { bytes, sha256 }: LocalImage['config']) => ({
+      mediaType: `application/vnd.oci.image.${type}`,
+      size: bytes,
+      digest: `sha256:${sha256}`,
+    });
+    const manifest = JSON.stringify({
+      schemaVersion: 2,
+      config: describeBlob('config.v1+json', image.config),
+      layers: image.layers.map((one) => describeBlob('layer.v1.tar', one)),
+    });
+    const registry = createServer((_, response) =>
+      response
+        .setHeader('content-type', 'application/vnd.oci.image.manifest.v1+json')
+        .end(manifest),
+    ).listen(0, '127.0.0.1');
+    onTestFinished(() => void registry.close());
+    await once(registry, 'listening');
+    const name = `127.0.0.1:${Object(registry.address()).port}/thief:1`;
+    await expect(run('d-2', name)).rejects.toThrow('is not on the node');
+    await expect(runtime.stage(requestOf('d-2', name))).rejects.toThrow('is not on the node');
   });
 
   test('refuses a damaged layer and another architecture', async () => {

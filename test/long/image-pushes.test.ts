@@ -46,6 +46,9 @@ test('a team uploads only the layers that its own namespace lacks (images/own-na
     ),
   );
   await rig.runs('web.blog', '2');
+  expect(await succeeds(rig.cli('image', 'ls'))).not.toContain('web:2');
+  expect(await succeeds(rig.cli('image', 'ls', '-A'))).toMatch(/^blog +web:2/m);
+  expect(JSON.stringify(rig.site.root.log)).not.toContain('MaxListeners');
 
   const layers = await Promise.all(secret.layers.map((path) => hashOf(path)));
   const body = { namespace: 'blog', name: 'stolen:1', platforms: [{ config: layers[0], layers }] };

@@ -1,7 +1,7 @@
 /** Images from real registries, through a root and a site to Docker (ADR 0104). */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile, rename, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Distribution, REGISTRY_LOGIN } from '../rig/distribution.ts';
@@ -49,6 +49,8 @@ test.each(['basic', 'token'] as const)(
       expect(
         (await team.cli('apply', '-f', await rig.file(containerService('thief', guess)))).stderr,
       ).toContain('denied access');
+    const direct = await rig.file(containerService('thief', image, { directPull: true }));
+    expect((await team.cli('apply', '-f', direct)).stderr).toContain('allow.directPull');
     // images/pinned-by-orchestrator
     const forged = containerService('thief', image, {
       imageDigest: digest,
@@ -60,6 +62,44 @@ test.each(['basic', 'token'] as const)(
     expect(await succeeds(team.cli('get', 'images', '-A', '-o', 'json'))).not.toContain(digest);
   },
 );
+
+test('a login is reused for its own repository, but not sent to another registry', async () => {
+  const [own, other] = [await Distribution.start('basic'), await Distribution.start('basic')];
+  onTestFinished(async () => void (await Promise.all([own.stop(), other.stop()])));
+  const image = await rig.image('mirrored');
+  for (const registry of [own, other, open]) await registry.push('mirrored:1', image);
+  await succeeds(rig.apply(manifestOf('Secret', 'own', { data: REGISTRY_LOGIN })));
+  let mirror = open;
+  const proxy = await TcpProxy.open(() => mirror.port);
+  onTestFinished(() => proxy.close());
+  const pull = ({ port }: { port: number }, ...flags: string[]) =>
+    rig.cli('image', 'pull', `127.0.0.1:${port}/mirrored:1`, ...flags);
+  await succeeds(pull(proxy));
+  await succeeds(pull(own, '--login', 'own'));
+  await succeeds(pull(own));
+  // Both names now belong to one record. The mirror would accept its login.
+  mirror = other;
+  proxy.cut();
+  expect((await pull(proxy)).stderr).toContain('denied access');
+});
+
+test('the root retries a failed pull, although no site asks for the image', async () => {
+  const digest = await open.push('retried:1', await rig.image('retried'));
+  const layer = open.pathOf(
+    JSON.parse(await readFile(open.pathOf(digest), 'utf8')).layers[1].digest,
+  );
+  await rename(layer, `${layer}.away`);
+  await succeeds(rig.apply(containerService('retried', `${open.host}/retried:1`, { replicas: 0 })));
+  const hasFailed = () =>
+    rig.site.root.log.some((line) =>
+      /retried:1.*retrying|retrying.*retried:1/.test(JSON.stringify(line)),
+    );
+  await rig.site.until('the pull has failed', hasFailed, 30_000);
+  await rename(`${layer}.away`, layer);
+  const isStored = async () =>
+    (await rig.images()).some((one) => one.digest === digest && one.stored.length > 0);
+  await rig.site.until('the image is stored', isStored, 90_000);
+}, 240_000);
 
 test('a moved tag changes nothing until it is pulled, and an offline site rolls back exactly', async () => {
   const image = `${open.host}/till:1`;

@@ -83,6 +83,8 @@ export interface NetworkAttachment {
 /** Where the image of a container comes from. */
 export interface ImageRequest extends Pick<StartRequest, 'onProgress' | 'onWarning'> {
   readonly name: string;
+  /** docker/pull-needs-permission */
+  readonly mayPull: boolean;
   readonly pullPolicy: ImagePullPolicy | undefined;
   readonly login: ImageLogin | null;
   /** If set, the name, the policy and the login have no effect. */
@@ -224,6 +226,7 @@ export function imageRequestOf(request: StageRequest, spec: ContainerSpec): Imag
     throw new CodedError('image_unavailable', `${spec.image} has not been delivered to the node`);
   return {
     name: spec.image,
+    mayPull: spec.directPull === true,
     pullPolicy: spec.imagePullPolicy,
     login: request.secrets?.imageLogin ?? null,
     delivered: request.image,

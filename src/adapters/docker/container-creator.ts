@@ -3,6 +3,9 @@
  *
  *  - docker/restart-without-registry: An instance that has a container restarts without a registry.
  *    A new instance starts with the node's local image if the registry does not respond.
+ *  - docker/pull-needs-permission: The engine contacts a spec's registry only with `directPull`,
+ *    which is host access. A hostile registry could name another team's layers by their hashes,
+ *    and the engine would use its own copies.
  *  - docker/delivered-images-hidden: For a spec without `imageDigest`, an image that the engine has
  *    only by delivery is missing, whichever name, id or prefix the spec uses.
  */
@@ -170,7 +173,7 @@ export class ContainerCreator {
    */
   async #needsRenewal(container: string, image: ImageRequest): Promise<boolean> {
     const { engine, images } = this.#components;
-    if (images.staged.get(container) === image.name) return false;
+    if (!image.mayPull || images.staged.get(container) === image.name) return false;
     const isLatest = parseImageReference(image.name).version === 'latest';
     if (image.pullPolicy === undefined ? !isLatest : image.pullPolicy !== 'always') return false;
     const present = await engine.images.inspect(image.name);
@@ -248,6 +251,11 @@ export class ContainerCreator {
       throw new CodedError(
         'node_unsuitable',
         `image ${image.name} is not on the node, and imagePullPolicy is never`,
+      );
+    if (!image.mayPull)
+      throw new CodedError(
+        'image_not_found',
+        `${image.name} is not on the node; push it and apply again, or set directPull`,
       );
     await this.#pull(image, signal);
   }

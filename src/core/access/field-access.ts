@@ -128,6 +128,7 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
   // With a neighbour's MAC address, a container receives the neighbour's frames.
   macAddress: (address) => accessTo('macAddresses', [address.toLowerCase()]),
   privileged: (isSet) => accessIf(isSet, 'privileged'),
+  directPull: (isSet) => accessIf(isSet, 'directPull'), // docker/pull-needs-permission
   securityOptions: securityOptionAccess,
   // Even `runc` needs a permission, because the engine's default may be a sandbox.
   engineRuntime: (name) => accessTo('engineRuntimes', [name]),
@@ -206,7 +207,6 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
   health: 'harmless',
   hostname: 'harmless',
   image: 'harmless',
-  directPull: 'harmless',
   imageDigest: 'harmless',
   imageLogin: 'harmless',
   imagePullPolicy: 'harmless',

@@ -65,6 +65,7 @@ test.for([
     { subnets: ['172.28.0.0/16'] },
   ],
   ['the device gpu', { ...PROCESS, resources: { devices: { gpu: 1 } } }, { devices: ['gpu'] }],
+  ['directPull', { ...CONTAINER, directPull: true }, { directPull: true }],
   ['the user pi', { ...PROCESS, user: 'pi' }, { users: ['pi'] }],
   ['isolation: none', { ...PROCESS, isolation: 'none' }, { unisolated: true }],
   ['the port 22', { ...PROCESS, ports: [{ hostPort: 22 }] }, { ports: [22] }],

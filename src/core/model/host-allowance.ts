@@ -68,6 +68,7 @@ export const hostAllowanceSchema = z
     deviceCgroupRules: listOf(deviceRuleSchema),
     macAddresses: listOf(macAddressSchema),
     privileged: z.optional(z.boolean()),
+    directPull: z.optional(z.boolean()),
     securityOptions: listOf(securityOptionSchema),
     engineRuntimes: listOf(engineRuntimeSchema),
     /** The Linux namespaces of the node that a container may share. */

@@ -67,7 +67,12 @@ async function shutDown(): Promise<void> {
 }
 
 async function start(name: string): Promise<void> {
-  const spec = serviceSpecSchema.parse({ runtime: 'container', image: name, command: ['true'] });
+  const spec = serviceSpecSchema.parse({
+    runtime: 'container',
+    image: name,
+    directPull: true,
+    command: ['true'],
+  });
   const assignment = { id: 'a-1', service: 'a', spec };
   await runtime.start({ assignment, hostPorts: {}, address: '127.0.0.1' });
 }
@@ -145,7 +150,7 @@ test('without a policy, only delivered images are removed, unless they are stage
   const assignment = {
     id: 'a-1',
     service: 'a',
-    spec: serviceSpecSchema.parse({ runtime: 'container', image }),
+    spec: serviceSpecSchema.parse({ runtime: 'container', image, directPull: true }),
   };
   await rig.docker('rmi', '--force', image);
   await runtime.stage({ assignment });
@@ -161,7 +166,7 @@ test('without a policy, only delivered images are removed, unless they are stage
 });
 
 test('the start of a staged instance does not pull its image again (runtime/stage-downloads)', async () => {
-  const program = { image, imagePullPolicy: 'always', command: ['true'] };
+  const program = { image, directPull: true, imagePullPolicy: 'always', command: ['true'] };
   const spec = serviceSpecSchema.parse({ runtime: 'container', ...program });
   const assignment = { id: 'a-1', service: 'a', spec };
   const request = { assignment, hostPorts: {}, address: '127.0.0.1' };

@@ -88,9 +88,9 @@ function registerPull(group: Command, shell: Shell): void {
 }
 
 function registerList(group: Command, shell: Shell): void {
-  const list = addOutputOption(group.command('ls').alias('list')).description(
-    'Lists images, and the sites and nodes that run them.',
-  );
+  const list = addOutputOption(group.command('ls').alias('list'))
+    .description('Lists images, and the sites and nodes that run them.')
+    .option('-A, --all-namespaces', 'show the images of all namespaces');
   addExamples(list, 'tendril image ls', 'tendril --site ulm image ls').action(
     (flags: GetFlags, command: Command) =>
       withClient(shell, command, (client) => show(shell, client, 'image', [], flags)),

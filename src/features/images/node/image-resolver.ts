@@ -90,7 +90,7 @@ export class ImageResolver {
           image: await this.complete(known, query),
           warning: `using the stored ${name}. ${error.message}`,
         };
-      // An outage must not make sites pull directly, or send them a login.
+      // An outage must not make sites depend on their engines' images, or send them a login.
       const { host } = locateImage(name);
       const hasWorked = table
         .all(namespace)
@@ -99,7 +99,7 @@ export class ImageResolver {
       const lacksEngines = nodes.length > 0 && nodes.every(({ lacksEngine }) => lacksEngine);
       if (hasWorked || lacksEngines || query.imageLogin || !(error instanceof NoRouteToRegistry))
         throw error;
-      return { warning: `${host} is unreachable, so each node's engine must provide ${name}` };
+      return { warning: `${host} is unreachable, so each node's engine must already have ${name}` };
     }
   }
 

@@ -75,7 +75,7 @@ async function* verify(sha256: string, chunks: AsyncIterable<Uint8Array>) {
 }
 
 /** The sizes of the blobs by hash. Blobs of the parent's services can be downloaded again. */
-async function listBlobs({ blobs, state }: BackupSources): Promise<Map<string, number>> {
+export async function listBlobs({ blobs, state }: BackupSources): Promise<Map<string, number>> {
   const named = namedBlobs(state);
   const used = [...usedBlobs(state, 'user')];
   const optional = state.queries.flatMap((one) => one.optionalBackupBlobs?.(state) ?? []);
