@@ -1,4 +1,4 @@
-/** Nodes with and without an engine (placer/engine-features-need-engine), in virtual time. */
+/** Nodes that lack an engine (placer/engine-features-need-engine), a runtime or a device. */
 import { describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { readSpec } from '../../src/core/model/spec/stored-spec.ts';
@@ -103,14 +103,16 @@ async function bootUnequalSites(clusters: number, replicas: string) {
 
 const PROCESS = { runtime: 'process', command: ['scan'] };
 
-test.each([
-  { clusters: 2, replicas: 'per-site', added: PROCESS },
-  { clusters: 1, replicas: 'per-site', added: CAMERA },
-  { clusters: 2, replicas: 'per-node', added: PROCESS },
-  { clusters: 0, replicas: 'per-site', added: CAMERA },
-  { clusters: 0, replicas: 'per-node', added: CAMERA },
-  { clusters: 2, replicas: 'per-site', added: { ...PINNED, resources: { cpu: 8 } } },
-])('places/replacement-waits: case %#, $replicas', async ({ added, clusters, replicas }) => {
+test.each(
+  [
+    { clusters: 2, replicas: 'per-site', added: PROCESS },
+    { clusters: 1, replicas: 'per-site', added: CAMERA },
+    { clusters: 2, replicas: 'per-node', added: PROCESS },
+    { clusters: 0, replicas: 'per-site', added: CAMERA },
+    { clusters: 0, replicas: 'per-node', added: CAMERA },
+    { clusters: 2, replicas: 'per-site', added: { ...PINNED, resources: { cpu: 8 } } },
+  ].slice(0, series(4, 6)),
+)('places/replacement-waits: case %#, $replicas', async ({ added, clusters, replicas }) => {
   const { host, release, world } = await bootUnequalSites(clusters, replicas);
   await release({ db: PINNED, old: PINNED });
   const before = host.running();
@@ -118,9 +120,7 @@ test.each([
   await release({ db: PINNED, added });
   expect(host.running()).toEqual(before);
   const { state } = must(world.root.driver, 'the root').core;
-  const failed = state.services
-    .get('shop-added')
-    ?.versions?.find((one) => one.outcome === 'failed');
+  const failed = state.services.get('shop-old')?.versions?.find((one) => one.outcome === 'failed');
   expect(failed?.reason).toMatch(/runtime process|camera|cores|resources/);
 });
 

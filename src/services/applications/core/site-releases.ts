@@ -76,7 +76,8 @@ function belongsAt(plan: ServicePlan, site: string): boolean {
   const { context, group, kept, service, spec } = plan;
   if (isRemoved(service)) return false;
   if (!isForEachPlace(spec)) return isColocated(spec) && kept.length === 0 && group.replicas > 0;
-  return !kept.some(({ place }) => place === site) && context.placesOf(spec).get(site) === 'open';
+  if (kept.some(({ place }) => place === site)) return false;
+  return context.placesOf(spec, service.key).get(site) === 'open';
 }
 
 /**

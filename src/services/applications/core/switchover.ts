@@ -59,7 +59,7 @@ function isChanging(context: ReconcileContext, service: ServiceRecord): boolean 
   if (own.length > 0) return true;
   // Its first instance has yet to be created.
   if (!isForEachPlace(spec)) return state.missingOf(service.key) > 0;
-  return [...context.placesOf(spec)].some(
+  return [...context.placesOf(spec, service.key)].some(
     ([place, need]) => need === 'open' && isLocalPlace(state, place),
   );
 }

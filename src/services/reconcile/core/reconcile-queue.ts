@@ -239,7 +239,7 @@ export class ReconcileQueue {
       isParentConnected: this.#components.isParentConnected,
       tryPlaceOf: (...pair) => this.#tryPlaceOf(...pair),
       isAwaitingScores: () => this.#isAwaitingScores(key),
-      placesOf: (spec) => this.#placer.placesOf(key, spec),
+      placesOf: (spec, service = key) => this.#placer.placesOf(service, spec),
       waitForQuota: (places) => this.#waitForQuota(key, places),
       refusalsOf: ({ id }) => this.#refusals.get(id) ?? [],
       problemOf: (instance) => stateOf(instance, viewed).reason,

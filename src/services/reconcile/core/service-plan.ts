@@ -86,7 +86,7 @@ export interface ReconcileContext extends Pick<OrchestratorContext, 'clock' | 'n
   readonly problemOf: (instance: InstanceRecord) => string;
   readonly refusalsOf: (instance: InstanceRecord) => readonly RefusalView[];
   /** For a service with one instance per place, the places that need an instance. */
-  readonly placesOf: (spec: ServiceSpec) => Places;
+  readonly placesOf: (spec: ServiceSpec, sibling?: string) => Places;
   /** Records that these places cannot get an instance until the quota allows it. */
   readonly waitForQuota: (places: readonly string[]) => void;
   /** What is known about the users of self-organising services. */
