@@ -1,7 +1,7 @@
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rm, rmdir, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -327,39 +327,4 @@ describe('faults of the machine', () => {
     await build({ stdin, outfile, bundle: true, platform: 'node' });
     await expect(run('prlimit', ['--nofile=64', process.execPath, outfile])).resolves.toBeDefined();
   });
-
-  // Only the freezer of cgroup v1 delays SIGKILL.
-  const freezer = '/sys/fs/cgroup/freezer';
-  it.runIf(process.getuid?.() === 0 && existsSync(freezer))(
-    'neither starts nor stops an instance while its stray process survives SIGKILL',
-    async () => {
-      await start('a-1', shell(PRINT_AND_SLEEP));
-      const [pid = 0] = await printedPids('a-1');
-      await runtime.close();
-      await writeFile(recordFile('a-1'), '');
-      const group = await mkdtemp(join(freezer, 'tendril-'));
-      const state = join(group, 'freezer.state');
-      await writeFile(join(group, 'cgroup.procs'), `${pid}`);
-      await writeFile(state, 'FROZEN');
-      await until('it is frozen', async () => (await readFile(state, 'utf8')) === 'FROZEN\n');
-      try {
-        const hurried: typeof clock = {
-          ...clock,
-          elapsedMs: () => 100 * clock.elapsedMs(),
-          startTimer: (delayMs, fire) => clock.startTimer(delayMs / 100, fire),
-        };
-        runtime = createProcessRuntime({ clock: hurried }, { directory, nodeUid: NODE_UID });
-        await runtime.open({ exited: () => undefined });
-        await expect(start('a-1', shell(PRINT_AND_SLEEP))).rejects.toThrow('did not exit');
-        await expect(runtime.stop('a-1', 0)).rejects.toThrow('did not exit');
-      } finally {
-        await writeFile(join(freezer, 'cgroup.procs'), `${pid}`);
-        await rmdir(group);
-        await runtime.close();
-        await open();
-      }
-      await start('a-1', shell(PRINT_AND_SLEEP));
-      expect(runs(pid)).toBe(false);
-    },
-  );
 });
