@@ -4,6 +4,7 @@ import { readableBytes } from '../../../cli/output/amounts.ts';
 import { formatFields, section } from '../../../cli/output/fields.ts';
 import { printable } from '../../../cli/shell.ts';
 import { listNames } from '../../../core/base/list-names.ts';
+import { DEFAULT_NAMESPACE } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { normaliseImage, shortenDigest } from '../core/names.ts';
 import type { ImageView } from '../core/schema.ts';
@@ -22,6 +23,11 @@ function describeName({ name, origin, tags }: ImageView): string {
 
 export const listing: KindListing<ImageView> = {
   columns: [
+    {
+      head: 'NAMESPACE',
+      isNeededBy: ({ namespace }) => namespace !== DEFAULT_NAMESPACE,
+      value: ({ namespace }) => namespace,
+    },
     { head: 'IMAGE', value: describeName },
     { head: 'DIGEST', value: ({ digest }) => shortenDigest(digest) },
     { head: 'SIZE', value: ({ stored: [first] }) => (first ? { bytes: first.bytes } : '') },
