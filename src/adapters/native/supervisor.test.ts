@@ -303,3 +303,28 @@ describe('refusals', () => {
     expect(await output('a-1')).toBe('first\n');
   });
 });
+
+describe('faults of the machine', () => {
+  it('adopts a process whose record cannot be read', async () => {
+    await start('a-1', shell(PRINT_AND_SLEEP));
+    const [pid = 0] = await printedPids('a-1');
+    await runtime.close();
+    // Reading the start of a process's memory fails with EIO.
+    await run('ln', ['-sf', '/proc/self/mem', recordFile('a-1')]);
+    await open();
+    expect(await runtime.list()).toMatchObject([{ id: 'a-1', running: true }]);
+    expect(runs(pid)).toBe(true);
+  });
+
+  it('does not take a shortage of file descriptors for an exit', async () => {
+    const contents = `import { openSync } from 'node:fs';
+      import { isAlive, runOf } from '../shared/supervisor/run.ts';
+      const own = runOf(process, {});
+      try { for (;;) openSync('/dev/null'); } catch {}
+      process.exit(isAlive(own) ? 0 : 1);`;
+    const outfile = join(directory, 'short.cjs');
+    const stdin = { contents, resolveDir: import.meta.dirname };
+    await build({ stdin, outfile, bundle: true, platform: 'node' });
+    await expect(run('prlimit', ['--nofile=64', process.execPath, outfile])).resolves.toBeDefined();
+  });
+});

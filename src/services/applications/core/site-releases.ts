@@ -88,7 +88,7 @@ function freePlacesOf(plan: ServicePlan): ReadonlySet<string> {
   if (known) return known;
   const taken = new Set(plan.kept.map(({ place }) => place));
   const free = new Set<string>();
-  for (const [place, need] of plan.context.placesOf(plan.spec))
+  for (const [place, need] of plan.context.placesOf(plan.spec, plan.service.key))
     if (need === 'open' && !taken.has(place)) free.add(place);
   freePlacesByPlan.set(plan, free);
   return free;
