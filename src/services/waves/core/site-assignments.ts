@@ -35,6 +35,7 @@ import {
   previousGenerationOf,
 } from './orders.ts';
 import { ChangedRollouts, RolloutTable, rolloutOf, storeRollout } from './records.ts';
+import { keptOwnGeneration } from './orders.ts';
 
 export function updateAssignments(state: OrchestratorState, atMs: number, changes: Changes): void {
   const instances = new Set<InstanceRecord | undefined>();
@@ -51,9 +52,17 @@ export function updateAssignments(state: OrchestratorState, atMs: number, change
     if (cluster !== '') updateAssignment({ state, service, instance, cluster, atMs, changes });
     else {
       instance.orders = undefined;
-      instance.stays = pinOfChild(state, service, OWN_NODES) && 'pinned';
+      instance.stays = findOwnStay(state, service, instance);
     }
   }
+}
+
+/** A replacement that has begun on the own nodes continues, as it does at a site. */
+function findOwnStay(state: OrchestratorState, service: ServiceRecord, instance: InstanceRecord) {
+  if (pinOfChild(state, service, OWN_NODES)) return 'pinned';
+  if (keptOwnGeneration(state, service) === undefined) return undefined;
+  const latest = state.successorOf(instance.id) ?? instance;
+  return isOutdatedInstance(state, latest) ? 'behind' : undefined;
 }
 
 interface AssignmentUpdate {
