@@ -16,6 +16,10 @@ export const EXIT_CODES = {
   },
   unreachable: { code: 5, meaning: 'the orchestrator is unreachable or has no quorum' },
   timedOut: { code: 6, meaning: '--timeout reached' },
+  pending: {
+    code: 7,
+    meaning: '--wait: the rollout is paused, or awaits approval, a window or a soak',
+  },
   interrupted: { code: 130, meaning: 'interrupted by Ctrl-C' },
 } as const satisfies Record<string, { code: number; meaning: string }>;
 
@@ -59,6 +63,7 @@ const BY_ERROR: Partial<Record<ErrorCode, ExitName>> = {
   provider_failed: 'unreachable',
   not_leading: 'unreachable',
   no_quorum: 'unreachable',
+  rollout_pending: 'pending',
   timed_out: 'timedOut',
 };
 

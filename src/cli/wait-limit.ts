@@ -2,16 +2,20 @@
  * Decides when `--wait` gives up. Without `--timeout`, the command waits for as long as an update
  * may take, so that it reports the outcome instead of a timeout shortly before it.
  */
-import { showsProgress } from '../core/model/download-progress.ts';
+import { downloadedShare, showsProgress } from '../core/model/download-progress.ts';
 import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
+import type { RolloutSiteView } from '../services/waves/core/view-schema.ts';
 
 /** The time for a rollback, and for its report to arrive, once a deadline has passed. */
 const AFTER_DEADLINE_MS = 60_000;
 
+/** The longest soak time or wait for a window that the command accepts without `--timeout`. */
+const DELAY_MAX_MS = 10 * 60_000;
+
 export class WaitLimit {
   readonly #timeoutMs: number | undefined;
   readonly #startedMs: number;
-  readonly #ready = new Set<string>();
+  readonly #steps = new Set<string>();
   #progressedMs: number;
   #updateMs = 0;
 
@@ -27,9 +31,25 @@ export class WaitLimit {
 
   /** Sites and dependent services take turns, and each has the whole deadline for itself. */
   seeReady({ generation, id }: InstanceView, nowMs: number): void {
-    const key = `${id} ${generation}`;
-    if (!this.#ready.has(key)) this.#progressedMs = nowMs;
-    this.#ready.add(key);
+    this.#seeStep(`${id} ${generation}`, nowMs);
+  }
+
+  /** The deadline does not run under an update lock, which has a maximum of its own. */
+  seeSite(rollout: string, { hold, name, reason, state }: RolloutSiteView, nowMs: number): void {
+    this.#seeStep(`${rollout} ${name} ${state} ${downloadedShare(reason)}`, nowMs);
+    if (hold === 'lock') this.#progressedMs = nowMs;
+  }
+
+  /** Returns whether the command waits for a planned delay, during which no deadline runs. */
+  allowDelay(lastsMs: number, nowMs: number): boolean {
+    const maxMs = this.#timeoutMs === undefined ? DELAY_MAX_MS : this.remainingMs(nowMs);
+    if (lastsMs > 0 && lastsMs <= maxMs) this.#progressedMs = nowMs;
+    return lastsMs <= maxMs;
+  }
+
+  #seeStep(key: string, nowMs: number): void {
+    if (!this.#steps.has(key)) this.#progressedMs = nowMs;
+    this.#steps.add(key);
   }
 
   /** The deadline does not run while a download advances. */

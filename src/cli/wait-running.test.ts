@@ -1,5 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { formatProgress } from '../core/model/download-progress.ts';
 import { LogLines } from './output/progress.ts';
 import { CliRig } from './testing/cli-rig.ts';
 import { instanceView, serviceView } from './testing/views.ts';
@@ -89,7 +90,7 @@ test.each([
       if (soFar.includes('web-1')) interrupt.abort();
     },
   });
-  expect(stderr).toContain(`waiting: web 0/1 ready (web-1 ${state}: ${view.reason})`);
+  expect(stderr).toContain(` web 0/1 ready (web-1 ${state}: ${view.reason})`);
 });
 
 test.each([
@@ -109,15 +110,45 @@ spec: {runtime: process, command: [serve]}
   expect([code, stderr]).toEqual([0, `warning: web-2 on ${name}: ${reason}\n`]);
 });
 
-test('a log shows the progress regularly', async () => {
-  const log = new PassThrough();
-  const progress = new LogLines(
-    Object.assign(log, { isTTY: false }),
-    () => ({ outline: '', summary: 'web 1/3 running', obstacles: [] }),
-    10,
-  );
+test('a log shows the summary only when it has changed', async () => {
+  const log = new PassThrough({ objectMode: true });
+  const counts = [1, 1, 1];
+  const status = () => ({ outline: '', summary: `web ${counts.pop() ?? 2}/3`, obstacles: [] });
+  const progress = new LogLines(log, status, 10);
   const heard: string[] = [];
-  for await (const bytes of log) if (heard.push(String(bytes)) === 2) break;
+  for await (const line of log) if (heard.push(line) === 2) break;
   progress.end();
-  expect(heard).toEqual(['waiting: web 1/3 running\n', 'waiting: web 1/3 running\n']);
+  expect(heard).toEqual(['waiting: web 1/3\n', 'waiting: web 2/3\n']);
+});
+
+test('a log gets one line for each quarter of a download', () => {
+  const log = new PassThrough();
+  let reason = '';
+  const progress = new LogLines(log, () => ({
+    outline: '',
+    summary: '',
+    obstacles: [{ subject: 'web', reason, text: reason }],
+  }));
+  for (let bytes = 0; bytes < 50 * 2 ** 20; bytes += 2 ** 15) {
+    reason = formatProgress('downloading', bytes, 50 * 2 ** 20);
+    progress.changed();
+  }
+  progress.end();
+  expect(String(log.read()).match(/\S+(?= of)/g)).toEqual(['0', '12.5Mi', '25Mi', '37.5Mi']);
+});
+
+test('a terminal shows a download in the bar, within its width', async () => {
+  const { generation } = serviceView();
+  const reason = `downloading image: 40.5Mi of 80Mi; ${'x'.repeat(100)}`;
+  rig.backend.putService(serviceView({ phase: 'STARTING', wanted: 1, running: 0 }));
+  rig.backend.stageInstance(instanceView({ state: 'STARTING', generation, reason }));
+  const interrupt = new AbortController();
+  const options = {
+    terminal: true,
+    interrupted: interrupt.signal,
+    onStderr: () => interrupt.abort(),
+  };
+  const { stderr } = await rig.run('scale web 1 --wait', options);
+  const [line] = /███░{9} web-1: downloading image: 40.5Mi of 80Mi; x+…/.exec(stderr) ?? [stderr];
+  expect([...line]).toHaveLength(99);
 });

@@ -4,10 +4,13 @@
  */
 
 import { fullName, namespaceOf } from '../core/base/namespaces.ts';
-import { showsProgress } from '../core/model/download-progress.ts';
+import { downloadedShare, showsProgress } from '../core/model/download-progress.ts';
 import { CodedError, type ErrorDetail } from '../core/model/errors.ts';
 import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
 import { printUndoOffers } from '../services/volumes/cli/undo-offers.ts';
+import { describeSiteProgress, sitesToUpdate } from '../services/waves/cli/rollout-progress.ts';
+import { ROLLOUT_POLL_MS, RolloutWatch } from '../services/waves/cli/rollout-watch.ts';
+import type { RolloutView } from '../services/waves/core/view-schema.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { follow } from './api/follow.ts';
 import { HintedError } from './hinted-error.ts';
@@ -18,8 +21,7 @@ import { WaitLimit } from './wait-limit.ts';
 /** How long an instance has to run without a crash. */
 const STABLE_AFTER_MS = 2_000;
 
-/** Node fires a longer timer at once. */
-const TIMER_MAX_MS = 2 ** 31 - 1;
+const UNANSWERED = 'the orchestrator has not responded yet';
 
 /** The maximum number of services in a progress line, and of warnings about a service. */
 const SHOWN_MAX = 8;
@@ -81,8 +83,8 @@ async function unknownUses(client: ApiClient, name: string): Promise<readonly st
 
 /**
  * Waits until the services are ready at all online sites. Throws `update_failed` after a rollback,
- * `rollout_halted`, `service_failed`, or `timed_out` with the reasons if the services are not ready
- * in time. The services in `removed` are expected to disappear.
+ * `rollout_halted`, `rollout_pending`, `service_failed`, or `timed_out` with the reasons if the
+ * services are not ready in time. The services in `removed` are expected to disappear.
  */
 export async function waitForServices(
   client: ApiClient,
@@ -137,13 +139,14 @@ async function watchUntilReady(
   const openNames = () => names.filter((name) => remainingMs(name) > 0);
   const messages = follow(client, ['service', 'instance'], { lost: () => {} });
   const limit = new WaitLimit(timeoutMs, performance.now());
+  const rollouts = new RolloutWatch({ client, limit, shell });
   let synced = false;
   const progress = showProgress(shell.stderr, () => {
-    if (synced) return waitingFor(openNames(), services, instances);
-    const unanswered = 'the orchestrator has not responded yet';
-    return { outline: unanswered, summary: unanswered, obstacles: [] };
+    if (!synced) return { outline: UNANSWERED, summary: UNANSWERED, obstacles: [] };
+    const ratio = shareReady(names, services, instances);
+    const status = { ...waitingFor(openNames(), services, instances), ratio };
+    return waitingForSites(rollouts.views, shell.nowMs()) ?? status;
   });
-  let timer: NodeJS.Timeout | undefined;
   let arriving = messages.next();
   try {
     for (;;) {
@@ -152,16 +155,12 @@ async function watchUntilReady(
       const openMs = names.map(remainingMs).filter((ms) => ms > 0);
       if (synced) throwIfFailed(names, services, failedBefore);
       if (synced && openMs.length === 0) return;
+      if (synced) rollouts.check(unready(names, services));
       if (synced) progress.changed();
       const leftMs = limit.remainingMs(performance.now());
       if (leftMs === 0)
         throw timedOut(openNames(), services, instances, limit.totalMs, client.transport.program);
-      const due = new Promise<'due'>((resolve) => {
-        clearTimeout(timer);
-        const nextMs = Math.min(leftMs, TIMER_MAX_MS, ...(synced ? openMs : []));
-        timer = setTimeout(() => resolve('due'), nextMs);
-      });
-      const next = await Promise.race([arriving, due]);
+      const next = await orDue(arriving, Math.min(leftMs, ROLLOUT_POLL_MS, ...openMs));
       if (next === 'due') continue;
       arriving = messages.next();
       const message = next.value;
@@ -182,13 +181,24 @@ async function watchUntilReady(
       }
     }
   } finally {
-    clearTimeout(timer);
     progress.end();
     // Do not await this, because the generator may be blocked on the network. It ends when the
     // client closes.
     arriving.catch(() => {});
     messages.return(undefined).catch(() => {});
   }
+}
+
+function orDue<T>(arriving: Promise<T>, afterMs: number): Promise<T | 'due'> {
+  let timer: NodeJS.Timeout | undefined;
+  const due = new Promise<'due'>((resolve) => {
+    timer = setTimeout(resolve, afterMs, 'due');
+  });
+  return Promise.race([arriving, due]).finally(() => clearTimeout(timer));
+}
+
+function unready(names: readonly string[], services: ReadonlyMap<string, ServiceView>) {
+  return names.flatMap((name) => services.get(name) ?? []).filter((service) => !runs(service));
 }
 
 /**
@@ -278,6 +288,43 @@ class ReadySince {
   }
 }
 
+/** Undefined if the instances say more, as they do for a rollout to the own nodes only. */
+function waitingForSites(views: readonly RolloutView[], nowMs: number): WaitStatus | undefined {
+  const hasSites = views.some((view) => {
+    const sites = sitesToUpdate(view);
+    return sites.length > 1 || sites[0]?.hold || view.waves.some(({ untilMs }) => untilMs);
+  });
+  if (!hasSites) return undefined;
+  const all = views.map((view) => describeSiteProgress(view, nowMs));
+  const shown = all.slice(0, SHOWN_MAX);
+  return {
+    outline: shown.map((one) => one.outline).join('; '),
+    summary: shown.map((one) => one.summary).join('; '),
+    obstacles: all.flatMap((one) => one.obstacles),
+    ratio: all.reduce((sum, { ratio }) => sum + (ratio || 0), 0) / all.length,
+  };
+}
+
+/** The download is the first half of an instance's progress. */
+function shareReady(
+  names: readonly string[],
+  services: ReadonlyMap<string, ServiceView>,
+  instances: ReadonlyMap<string, InstanceView>,
+): number {
+  const lacking = unready(names, services).map(({ generation, name, wanted }) => {
+    const done = instancesOf(name, instances)
+      .filter((one) => one.generation === generation)
+      .map(
+        (one) =>
+          (downloadedShare(one.reason) ?? (isReady(one) ? 2 : Number(one.child !== null))) / 2,
+      )
+      .reduce((sum, share) => sum + share, 0);
+    // The bar is not full until the service has settled.
+    return Math.max(0.1, 1 - done / Math.max(1, wanted));
+  });
+  return 1 - lacking.reduce((sum, share) => sum + share, 0) / names.length;
+}
+
 function waitingFor(
   names: readonly string[],
   services: ReadonlyMap<string, ServiceView>,
@@ -328,6 +375,7 @@ function outline(
   if (!service) return 'not created yet';
   // The usual prefix would push the numbers off a narrow terminal.
   if (trouble && showsProgress(trouble.reason)) return `${trouble.id}: ${trouble.reason}`;
+  if (!trouble && showsProgress(service.reason)) return `${service.name}: ${service.reason}`;
   const running = countReady(service, instances);
   const phase = running < service.running ? '' : `, ${service.phase}`;
   const why = trouble

@@ -2,8 +2,9 @@
  * Shows progress while a command waits: on a terminal by updating one line, and in a log by adding
  * lines.
  */
-import { showsProgress } from '../../core/model/download-progress.ts';
+import { downloadedShare } from '../../core/model/download-progress.ts';
 import { printable, type Shell } from '../shell.ts';
+import { LINE_WIDTH } from './wrap-text.ts';
 
 export interface WaitStatus {
   /** A one-line status that includes the reasons for the wait. */
@@ -11,6 +12,8 @@ export interface WaitStatus {
   /** A one-line status without the reasons for the wait. */
   readonly summary: string;
   readonly obstacles: readonly Obstacle[];
+  /** From 0 to 1. A terminal shows it as a bar. */
+  readonly ratio?: number;
 }
 
 interface Obstacle {
@@ -29,6 +32,9 @@ export interface ProgressDisplay {
 
 const DELAY_MS = 1_000;
 const SUMMARY_EVERY_MS = 10_000;
+const BAR_WIDTH = 12;
+/** A log gets one line for each quarter of a download. */
+const DOWNLOAD_STEPS = 4;
 
 export function showProgress(stderr: Shell['stderr'], waiting: () => WaitStatus): ProgressDisplay {
   return new DelayedProgress(
@@ -71,12 +77,14 @@ class RewrittenLine implements ProgressDisplay {
   }
 
   changed(): void {
-    const line = inOneLine(this.#waiting().outline);
+    const { outline, ratio } = this.#waiting();
+    const whole = `${ratio === undefined ? 'waiting:' : formatBar(ratio)} ${inOneLine(outline)}`;
+    const width = (this.#stderr.columns || LINE_WIDTH) - 1;
+    const line = whole.length > width ? `${whole.slice(0, width - 1)}…` : whole;
     if (line === this.#last) return;
     this.#last = line;
-    this.#stderr.write(
-      `\r\u001b[K${`waiting: ${line}`.slice(0, (this.#stderr.columns ?? 80) - 1)}`,
-    );
+    // Wrapping is turned off, because a reason may have characters that are two columns wide.
+    this.#stderr.write(`\r\u001b[K\u001b[?7l${line}\u001b[?7h`);
   }
 
   end(): void {
@@ -89,22 +97,24 @@ export class LogLines implements ProgressDisplay {
   readonly #waiting: () => WaitStatus;
   readonly #summaries: NodeJS.Timeout;
   readonly #written = new Set<string>();
+  #summary = '';
 
   constructor(stderr: Shell['stderr'], waiting: () => WaitStatus, everyMs = SUMMARY_EVERY_MS) {
     this.#stderr = stderr;
     this.#waiting = waiting;
     this.#summaries = setInterval(() => {
-      this.#write(waiting().summary);
-      // The numbers of a download are its progress, so repeat that line.
-      for (const key of this.#written) if (showsProgress(key)) this.#written.delete(key);
+      const { summary } = waiting();
+      if (summary !== this.#summary) this.#write(summary);
+      this.#summary = summary;
     }, everyMs);
   }
 
   changed(): void {
     for (const { subject, reason, text } of this.#waiting().obstacles) {
       // Ignore numbers when detecting repeated reasons, because a retry, or another instance with
-      // the same problem, differs only in its numbers.
-      const key = `${subject}: ${reason.replace(/\d+/g, '0')}`;
+      // the same problem, differs only in its numbers and their units.
+      const step = Math.floor((downloadedShare(reason) ?? 0) * DOWNLOAD_STEPS);
+      const key = `${subject} ${step}: ${reason.replace(/\d[\w.]*/g, '0')}`;
       if (this.#written.has(key)) continue;
       this.#written.add(key);
       this.#write(text);
@@ -118,6 +128,10 @@ export class LogLines implements ProgressDisplay {
   #write(text: string): void {
     this.#stderr.write(`waiting: ${inOneLine(text)}\n`);
   }
+}
+
+function formatBar(ratio: number): string {
+  return '█'.repeat(Math.floor(Math.min(ratio || 0, 1) * BAR_WIDTH)).padEnd(BAR_WIDTH, '░');
 }
 
 function inOneLine(text: string): string {

@@ -82,6 +82,11 @@ const table = {
     message: 'The rollout has halted',
     hint: 'Apply a corrected version, or return every site to the previous one: tendril rollback SERVICE. To retry at one site, pick the version from tendril history SERVICE --site SITE, and pass it to rollback with --to.',
   },
+  rollout_pending: {
+    status: 409,
+    message: 'The change is applied, but its rollout has to wait',
+    hint: 'See what it waits for: tendril rollout status NAME.',
+  },
   // Authentication errors.
   unauthenticated: {
     status: 401,

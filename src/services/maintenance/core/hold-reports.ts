@@ -1,4 +1,5 @@
 /** What a site tells its parent and its users about a version that it holds. */
+import { showsProgress } from '../../../core/model/download-progress.ts';
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
 import type { AssignmentRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
@@ -11,6 +12,8 @@ export function describeHold(service: ServiceRecord, context: ViewContext): Upda
   const unstaged = hold && findUnstaged(context, service);
   if (!unstaged) return hold;
   const { reason, state } = stateOf(unstaged, context);
+  if (showsProgress(reason))
+    return { ...hold, reason: reportedReason(`${reason}; ${hold.reason}`) };
   if (reason === '' || (state !== 'FAILED' && unstaged.child !== null)) return hold;
   const name = context.state.services.get(unstaged.service)?.service;
   const problem = `${name} ${state === 'FAILED' ? 'cannot be staged' : 'does not fit'}: ${reason}`;

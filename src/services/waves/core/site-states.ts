@@ -4,6 +4,7 @@
  */
 
 import { limits } from '../../../core/base/limits/limits.ts';
+import { showsProgress } from '../../../core/model/download-progress.ts';
 import type { InstanceReport } from '../../../core/model/messages/messages.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
@@ -30,7 +31,7 @@ import type { RolloutRecord } from './records.ts';
 import { servicesOfRollout, wavePolicyOf } from './records.ts';
 import type { RolloutSiteView } from './view-schema.ts';
 
-export type SiteProgress = Pick<RolloutSiteView, 'state' | 'reason' | 'untilMs'>;
+export type SiteProgress = Pick<RolloutSiteView, 'state' | 'reason' | 'hold' | 'untilMs'>;
 
 export interface RolloutSite extends SiteProgress {
   /** False if the rollout changes nothing at the site, which then proves nothing. */
@@ -54,6 +55,9 @@ const ACTIVE: SiteProgress = { state: 'active', reason: '' };
 const OFFLINE: SiteProgress = { state: 'offline', reason: 'the site is offline' };
 
 function worstOf<One extends SiteProgress>(one: One | undefined, other: One): One {
+  // The other members of an application wait for the one that is downloading.
+  if (one?.state === other.state && (one.reason === '' || showsProgress(other.reason)))
+    return other;
   return one && STATE_ORDER.indexOf(one.state) <= STATE_ORDER.indexOf(other.state) ? one : other;
 }
 
@@ -159,7 +163,7 @@ function assessOverview(
 
 function progressOfHold({ cause, isStaged, reason, untilMs }: UpdateHold): SiteProgress {
   if (cause === 'clock') return { state: 'skipped', reason };
-  return { state: isStaged ? 'staged' : 'staging', reason, untilMs };
+  return { state: isStaged ? 'staged' : 'staging', reason, hold: cause, untilMs };
 }
 
 function assessInstance(

@@ -1,5 +1,6 @@
 /** What `tendril rollout status` and the dashboard show. */
 import * as z from 'zod/mini';
+import { updateHoldSchema } from '../../maintenance/core/schema.ts';
 
 export const rolloutSiteViewSchema = z.strictObject({
   /** The site's path. */
@@ -22,6 +23,8 @@ export const rolloutSiteViewSchema = z.strictObject({
   commit: z.optional(z.string()),
   /** Why the site waits or has failed, cause first. Empty otherwise. */
   reason: z.string(),
+  /** What keeps a `staging` or `staged` site from activating the version. */
+  hold: z.optional(updateHoldSchema.shape.cause),
   /** When the wait ends, if that is known. */
   untilMs: z.optional(z.number()),
 });
@@ -43,6 +46,8 @@ export const rolloutViewSchema = z.strictObject({
   ]),
   /** One sentence about the state. */
   reason: z.string(),
+  /** Whether the version ignores maintenance windows, after `--now`. */
+  isUrgent: z.optional(z.boolean()),
   startedAtMs: z.number(),
   /** Without a policy, all sites are in one wave. */
   waves: z.array(

@@ -25,13 +25,16 @@ type WaveView = RolloutView['waves'][number];
 
 export function rolloutView(rollout: RolloutRecord, context: ViewContext): RolloutView {
   const { state } = context;
-  const { kind, name, progress, startedAtMs } = rollout;
+  const { isUrgent, kind, name, progress, startedAtMs } = rollout;
   const sites = assessSites(rollout, context);
   const version = latestVersionOf(state, rollout);
+  const history = kind === 'Application' ? historyOf(state, name) : [];
+  const commitOf = (number: number | null) =>
+    history.find((one) => one.version === number)?.commit?.id;
   const siteView = (path: string): RolloutSiteView => {
     const { isAffected: _, ...site } = must(sites.get(path), path);
     const running = site.state === 'active' ? version : findRunningVersion(rollout, path, context);
-    return { name: path, ...site, version: running };
+    return { name: path, ...site, version: running, commit: commitOf(running) };
   };
   const overall = describeRollout(rollout, [...sites.values()], context);
   const policy = wavePolicyOf(rollout);
@@ -48,7 +51,16 @@ export function rolloutView(rollout: RolloutRecord, context: ViewContext): Rollo
     const shared = isDone ? 'complete' : overall.state === 'halted' ? 'failed' : 'released';
     waves.push({ name: policy ? NOT_UPDATED : 'all', state: shared, sites: others.map(siteView) });
   }
-  return { kind, name, version, ...overall, startedAtMs, waves };
+  return {
+    kind,
+    name,
+    version,
+    commit: commitOf(version),
+    ...overall,
+    isUrgent,
+    startedAtMs,
+    waves,
+  };
 }
 
 function describeWave(

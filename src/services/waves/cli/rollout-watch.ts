@@ -1,0 +1,86 @@
+/**
+ * Follows the rollouts of the services that `--wait` waits for, and ends the wait when they depend
+ * on an operator or on a distant time. Failures and success come from the watch of the services.
+ */
+import type { ApiClient } from '../../../cli/api/api-client.ts';
+import { HintedError } from '../../../cli/hinted-error.ts';
+import type { Reference } from '../../../cli/kinds.ts';
+import type { Shell } from '../../../cli/shell.ts';
+import type { WaitLimit } from '../../../cli/wait-limit.ts';
+import type { ServiceView } from '../../../core/model/views/views.ts';
+import type { RolloutView } from '../core/view-schema.ts';
+import { readRollout } from './rollout-client.ts';
+import { findRolloutDelay, sitesToUpdate } from './rollout-progress.ts';
+
+export const ROLLOUT_POLL_MS = 500;
+/** The interval is at least this multiple of a response's duration, to spare a busy root. */
+const BACK_OFF_FACTOR = 5;
+/** A site needs a moment to report the effect of a change, such as a new window. */
+const CONFIRM_AFTER_MS = 3_000;
+
+interface RolloutWatchComponents {
+  readonly client: ApiClient;
+  readonly limit: WaitLimit;
+  readonly shell: Pick<Shell, 'nowMs'>;
+}
+
+export class RolloutWatch {
+  readonly #components: RolloutWatchComponents;
+  #views: readonly RolloutView[] = [];
+  #pollAtMs = performance.now() + ROLLOUT_POLL_MS / 2;
+  #pendingSinceMs: number | undefined;
+  #pending: HintedError | undefined;
+
+  constructor(components: RolloutWatchComponents) {
+    this.#components = components;
+  }
+
+  /** The unfinished rollouts. */
+  get views(): readonly RolloutView[] {
+    return this.#views;
+  }
+
+  /** Call this regularly with the services that are not ready. Throws `rollout_pending`. */
+  check(services: readonly ServiceView[]): void {
+    if (services.length === 0) this.#views = [];
+    else if (this.#pending) throw this.#pending;
+    else if (performance.now() >= this.#pollAtMs) void this.#poll(services);
+  }
+
+  async #poll(services: readonly ServiceView[]): Promise<void> {
+    const startedMs = performance.now();
+    this.#pollAtMs = Number.POSITIVE_INFINITY;
+    const targets = new Map(services.map(targetOf).map((one) => [`${one.kind}/${one.name}`, one]));
+    const views: RolloutView[] = [];
+    for (const target of targets.values()) {
+      // A service of the parent has no rollout here, and the watch handles a lost connection.
+      const view = await readRollout(this.#components.client, target).catch(() => null);
+      if (view && view.state !== 'complete') views.push(view);
+    }
+    this.#views = views;
+    const nowMs = performance.now();
+    this.#pollAtMs = nowMs + Math.max(ROLLOUT_POLL_MS, BACK_OFF_FACTOR * (nowMs - startedMs));
+    this.#judge(targets.size, nowMs);
+  }
+
+  #judge(targets: number, nowMs: number): void {
+    const { client, limit, shell } = this.#components;
+    const pending = this.#views.flatMap((view) => {
+      for (const site of sitesToUpdate(view)) limit.seeSite(view.name, site, nowMs);
+      const delay = findRolloutDelay(view, shell.nowMs());
+      if (!delay || limit.allowDelay(delay.lastsMs, nowMs)) return [];
+      return { ...delay, subject: `${view.kind.toLowerCase()}/${view.name}` };
+    });
+    const [first] = pending;
+    this.#pendingSinceMs = pending.length === targets ? (this.#pendingSinceMs ?? nowMs) : undefined;
+    if (!first || nowMs - (this.#pendingSinceMs ?? nowMs) < CONFIRM_AFTER_MS) return;
+    const details = pending.map(({ reason, subject }) => ({ field: subject, message: reason }));
+    const lead = first.command === 'status' ? 'It continues by itself' : 'To continue';
+    const hint = `${lead}: ${client.transport.program} rollout ${first.command} ${first.subject}`;
+    this.#pending = new HintedError('rollout_pending', '', details, hint);
+  }
+}
+
+function targetOf({ application, name }: ServiceView): Reference {
+  return application ? { kind: 'application', name: application } : { kind: 'service', name };
+}
