@@ -32,6 +32,21 @@ try {
 } finally {
   await site.abandon();
 }
+await photographRollout();
+
+/** Waves need more sites than the showcase has. */
+async function photographRollout(): Promise<void> {
+  const { reachSecondWave, startWaveShops } = await import('../test/rig/wave-shops.ts');
+  const [fleet, browser] = await Promise.all([startWaveShops(), TestBrowser.start()]);
+  try {
+    await reachSecondWave(fleet);
+    const page = await browser.open(await fleet.target('root'), LOOKS.light);
+    await showView(page, '#/rollouts/shop');
+    await writeFile(join(FOLDER, 'rollout-light.webp'), await photograph(page));
+  } finally {
+    await Promise.all([browser.close(), fleet.abandon()]);
+  }
+}
 
 async function photographViews(): Promise<void> {
   await rm(FOLDER, { recursive: true, force: true });

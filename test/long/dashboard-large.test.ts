@@ -12,7 +12,8 @@ import { must } from '../../src/core/base/assert.ts';
 import type { Summary } from '../../src/core/model/messages/summary.ts';
 import { PAGE_PATH } from '../../src/core/model/views/page.ts';
 import { siteViewOf } from '../../src/services/sites/testing/site-view.ts';
-import { goTo, TestBrowser } from '../rig/browser.ts';
+import type { RolloutSiteView, RolloutView } from '../../src/services/waves/core/view-schema.ts';
+import { findAccessibilityProblems, goTo, TestBrowser } from '../rig/browser.ts';
 import { rowsWith } from '../rig/browser-actions.ts';
 import { ensureBuilt } from '../rig/tendril-process.ts';
 import { until } from '../rig/until.ts';
@@ -192,3 +193,43 @@ test('1,000 sites with 20 services each are listed problems first, and filtered'
   await page.keyboard.type('/shop-99');
   await expect.poll(names).toEqual(['shop-999', 'shop-99', 'shop-991', 'shop-995']);
 }, 120_000);
+
+test('a rollout to 1,000 sites has a mark for each, and lists failures first and in full', async () => {
+  const reason = `${HTML} ${'cannot open the printer; '.repeat(8)}the end`;
+  const sites = Array.from({ length: 1_000 }, (_, at): RolloutSiteView => {
+    const name = `shop-${at}`;
+    if (at === 177) return { name, state: 'failed', version: 1, reason };
+    if (at % 90 === 50)
+      return { name, state: 'offline', version: 1, reason: 'the site is offline' };
+    if (at < 200) return { name, state: 'active', version: 2, reason: '' };
+    return { name, state: 'staged', version: 1, reason: 'waiting for the release' };
+  });
+  const json: RolloutView = {
+    kind: 'Application',
+    name: 'shop',
+    version: 2,
+    state: 'progressing',
+    reason: 'wave early is soaking',
+    startedAtMs: Date.now(),
+    waves: [
+      { name: 'test', state: 'complete', sites: sites.slice(0, 3) },
+      {
+        name: 'early',
+        state: 'soaking',
+        untilMs: Date.now() + 500_000,
+        sites: sites.slice(3, 200),
+      },
+      { name: 'shops', state: 'queued', sites: sites.slice(200) },
+    ],
+  };
+  await page.route('**/v1/rollouts/shop', (route) => route.fulfill({ json }));
+  await goTo(page, '#/rollouts/shop');
+  await rowsWith(page, 'sites').first().getByText(reason).waitFor();
+  expect(await page.locator('.wave-marks > span, .wave-tiles > li').count()).toBe(1_000);
+  const timer = page.getByRole('timer');
+  await timer.filter({ hasNotText: await timer.innerText() }).waitFor();
+  await page.keyboard.press('/');
+  await page.keyboard.type('shop-999');
+  await rowsWith(page, 'sites', 'shop-999', 'waiting for the release').waitFor();
+  expect(await findAccessibilityProblems(page)).toEqual([]);
+});

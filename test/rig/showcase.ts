@@ -155,6 +155,7 @@ async function fill(site: Deployment): Promise<Showcase['views']> {
     service: '#/services/web',
     'not-placed': '#/services/trainer',
     'self-organising': '#/services/game',
+    rollouts: '#/rollouts',
     volumes: '#/volumes',
     images: '#/images',
     tasks: '#/tasks',

@@ -52,9 +52,9 @@ export function approveMember(name: string): Action {
   return { command, path: '/v1/authority/approve', body: { names: [name] } };
 }
 
-export function promote(service: string): Action {
-  const path = `/v1/rollouts/${encodeURIComponent(service)}/promote?kind=Service`;
-  return { command: ['rollout', 'promote', service], path };
+export function steerRollout(verb: string, kind: string, name: string): Action {
+  const path = `/v1/rollouts/${encodeURIComponent(name)}/${verb}?kind=${kind}`;
+  return { command: ['rollout', verb, kind === 'Service' ? name : `application/${name}`], path };
 }
 
 export function rollBack(service: string, to: number): Action {

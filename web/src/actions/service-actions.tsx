@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { versionState } from '../../../src/cli/texts/services.ts';
 import type { ServiceView, VersionView } from '../../../src/core/model/views/views.ts';
 import { ActionButton, ActionDialog, type Closable, DialogButton } from './action-dialog.tsx';
-import { operate, promote, rollBack, scale } from './actions.ts';
+import { operate, rollBack, scale, steerRollout } from './actions.ts';
 import { ApplyButton } from './apply-button.tsx';
 
 interface ServiceActionsProps {
@@ -24,7 +24,11 @@ export function ServiceActions({ service, versions }: ServiceActionsProps) {
   return (
     <>
       {isCanaryReady && (
-        <ActionButton verb="Promote" subject={name} action={promote(name)}>
+        <ActionButton
+          verb="Promote"
+          subject={name}
+          action={steerRollout('promote', 'Service', name)}
+        >
           <p>The rollout continues and replaces the remaining instances.</p>
         </ActionButton>
       )}

@@ -6,6 +6,7 @@ const ICONS = {
   nodes: 'M2 2.5h12v4.5H2zM2 9h12v4.5H2zM4.5 4.75h.5M4.5 11.25h.5',
   applications: 'M8 2l6 3l-6 3l-6-3zM2 8l6 3l6-3M2 11l6 3l6-3',
   services: 'M8 1.5l5.5 3v7l-5.5 3l-5.5-3v-7zM2.5 4.5L8 7.5l5.5-3M8 7.5v7',
+  rollouts: 'M2 14v-4h4V6h4V2h4v12zM6 10v4M10 6v8',
   images: 'M2 5l6-3 6 3-6 3zM2 8l6 3 6-3M2 11l6 3 6-3',
   volumes: 'M3 4a5 2 0 0 0 10 0a5 2 0 0 0-10 0v8a5 2 0 0 0 10 0V4M3 8a5 2 0 0 0 10 0',
   tasks: 'M2 4l1.5 1.5L6 3M2 11l1.5 1.5L6 10M8.5 4.5H14M8.5 11.5H14',

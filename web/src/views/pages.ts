@@ -15,6 +15,8 @@ export { TopologyPage } from './micro-clouds/topology-page.tsx';
 export { NodesView } from './nodes/node-list.tsx';
 export { NodePage } from './nodes/node-page.tsx';
 export { Overview } from './overview/overview.tsx';
+export { RolloutList } from './rollouts/rollout-list.tsx';
+export { RolloutPage } from './rollouts/rollout-page.tsx';
 export { ServiceList } from './services/service-list.tsx';
 export { ServicePage } from './services/service-page.tsx';
 export { SitePage } from './sites/site-page.tsx';

@@ -46,6 +46,15 @@ export const VIEWS: ReadonlyMap<string, DashboardView> = new Map<string, Dashboa
     },
   ],
   [
+    'rollouts',
+    {
+      title: 'Rollouts',
+      icon: 'rollouts',
+      List: lazyPage((pages) => pages.RolloutList),
+      Detail: lazyPage((pages) => pages.RolloutPage),
+    },
+  ],
+  [
     'instances',
     {
       title: 'Instances',
@@ -144,6 +153,7 @@ const NEEDS: ReadonlyMap<string, readonly Permission[]> = new Map([
   ['nodes', ['nodes.read']],
   ['applications', ['services.read']],
   ['services', ['services.read']],
+  ['rollouts', ['services.read']],
   ['instances', ['services.read']],
   ['volumes', ['services.read']],
   ['images', ['services.read']],

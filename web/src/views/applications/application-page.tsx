@@ -10,9 +10,11 @@ import { serviceCondition } from '../../state/health.ts';
 import { applications, services } from '../../state/live.ts';
 import { href } from '../../state/router.ts';
 import { Missing } from '../missing.tsx';
+import { rolloutHref } from '../rollouts/rollouts.ts';
 import { SERVICE_COLUMNS } from '../services/service-list.tsx';
 import { ApplicationActions } from './application-actions.tsx';
 import { ApplicationSites } from './application-sites.tsx';
+import { GitSourceSection } from './git-source.tsx';
 import { ApplicationHistory } from './history.tsx';
 import {
   describeReadyServices,
@@ -32,6 +34,7 @@ export function ApplicationPage({ name }: { readonly name: string }) {
     'Services ready': describeReadyServices(application),
     // A site numbers only the versions that have worked there.
     Version: view.version > 0 && view.version,
+    Rollout: view.owner === 'user' && <a href={rolloutHref('Application', name)}>Show progress</a>,
     Labels: formatLabels(view.labels),
     Age: <Age sinceMs={view.createdAtMs} />,
   };
@@ -43,6 +46,7 @@ export function ApplicationPage({ name }: { readonly name: string }) {
     >
       <ApplicationNotices application={application} />
       <Facts facts={facts} />
+      {view.owner === 'user' && <GitSourceSection name={name} />}
       <Section title="Services">
         <Table
           label="services"

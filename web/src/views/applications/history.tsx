@@ -7,6 +7,7 @@ import type {
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { Empty } from '../../components/states.tsx';
+import { Commit } from './git-source.tsx';
 import { describeCause, versionCondition } from './versions.ts';
 
 export function ApplicationHistory({ application }: { readonly application: ApplicationView }) {
@@ -23,6 +24,7 @@ export function ApplicationHistory({ application }: { readonly application: Appl
               {describeCause(one)} <Age sinceMs={one.createdAtMs} /> ago
             </span>
           </div>
+          {one.commit && <Commit {...one.commit} />}
           {one.reason && <p>{one.reason}</p>}
           {one.changes.map((change) => (
             <Change key={`${change.kind}/${change.name}`} {...change} />

@@ -28,6 +28,7 @@ import { may } from '../../state/user.ts';
 import { EventTable } from '../events/event-list.tsx';
 import { InstanceTable } from '../instances/instance-list.tsx';
 import { Missing } from '../missing.tsx';
+import { rolloutHref } from '../rollouts/rollouts.ts';
 import { SiteTable } from './site-table.tsx';
 import { isUnplaced } from './unplaced.ts';
 import { ServiceUsers } from './users.tsx';
@@ -55,6 +56,7 @@ export function ServicePage({ name }: { readonly name: string }) {
         facts={{
           Application: application && <a href={href('applications', application)}>{application}</a>,
           ...factsOf(service),
+          Rollout: isOwn && <a href={rolloutHref('Service', name)}>Show progress</a>,
         }}
       />
       {service.spec.selfOrganising && <ServiceUsers service={service} instances={own} />}

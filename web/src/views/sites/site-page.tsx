@@ -2,6 +2,7 @@
 
 import { problemsIn, ruleOf } from '../../../../src/core/model/conditions.ts';
 import type { SiteServiceView, SiteView } from '../../../../src/services/sites/core/schema.ts';
+import { usePolling } from '../../api/use-polling.ts';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { linkColumn, stateColumn } from '../../components/columns.tsx';
@@ -17,6 +18,7 @@ import { EventTable } from '../events/event-list.tsx';
 import { Missing } from '../missing.tsx';
 import { ConditionNotice } from '../nodes/condition-notice.tsx';
 import { linkFacts } from '../nodes/link-facts.ts';
+import { rolloutHref } from '../rollouts/rollouts.ts';
 import { JoinSteps } from './add-site.tsx';
 import { RemoveSiteButton, RevokeSiteButton } from './remove-site.tsx';
 import { ServiceAtSiteActions } from './service-at-site.tsx';
@@ -30,6 +32,8 @@ interface SiteProps {
 
 export function SitePage({ name }: { readonly name: string }) {
   const site = findSite(name);
+  // Lists have neither the inputs nor the pins.
+  const details = usePolling<SiteView>(site ? `/v1/sites/${encodeURIComponent(name)}` : null).value;
   if (!site) return <Missing noun="site" name={name} view="sites" />;
   const hasJoined = site.state !== 'never-connected';
   const subjects = [`site/${name}`, `cluster/${name}`];
@@ -59,7 +63,7 @@ export function SitePage({ name }: { readonly name: string }) {
           {skipped.reason}
         </Notice>
       ))}
-      <Facts facts={factsOf(site)} />
+      <Facts facts={factsOf(site, details?.pins)} />
       {hasJoined && may('services.read') && (
         <Section title="Services" actions={<AsOf site={site} />}>
           <Services site={site} />
@@ -71,7 +75,7 @@ export function SitePage({ name }: { readonly name: string }) {
             <Nodes site={site} />
           </Section>
         )}
-        <SiteValues name={name} />
+        <SiteValues inputs={details?.inputs} />
       </Columns>
       {may('system.read') && (
         <Section title="Events">
@@ -125,13 +129,27 @@ function SiteNotices({ site }: SiteProps) {
   );
 }
 
-function factsOf(site: SiteView) {
-  const { region, timeZone, position } = site.spec;
+function factsOf(site: SiteView, pins: SiteView['pins'] = []) {
+  const { maintenanceWindows, region, timeZone, position } = site.spec;
   return {
     'Last contact': <LastContact site={site} />,
     'Tendril version': site.software,
     Region: region && <a href={href('', '', region.split('/'))}>{region}</a>,
     'Time zone': timeZone,
+    'Maintenance windows': maintenanceWindows?.map(({ days, from, to }) => (
+      <div key={`${days} ${from} ${to}`}>
+        {days?.join(', ') ?? 'daily'} {from}–{to}
+      </div>
+    )),
+    Pinned:
+      pins.length > 0 &&
+      pins.map(({ kind, name, version }) => (
+        <div key={`${kind}/${name}`}>
+          <a href={rolloutHref(kind, name)}>
+            {name} to version {version}
+          </a>
+        </div>
+      )),
     Position: position && `${position.latitude}, ${position.longitude}`,
     ...linkFacts(children.value.find(({ name }) => name === site.name) ?? site.spec),
     Labels: Object.keys(site.labels).length > 0 ? <SiteLabels site={site} /> : 'none',

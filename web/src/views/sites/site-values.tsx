@@ -1,6 +1,5 @@
 /** The values and secrets that a site gets, and the resource that each one comes from. */
 import type { SiteView } from '../../../../src/services/sites/core/schema.ts';
-import { usePolling } from '../../api/use-polling.ts';
 import { Section } from '../../components/page.tsx';
 import { Empty } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
@@ -29,9 +28,8 @@ const COLUMNS: readonly TableColumn<InputRow>[] = [
   },
 ];
 
-export function SiteValues({ name }: { readonly name: string }) {
-  // Lists leave these out, and the orchestrator omits them if the user may not read them.
-  const inputs = usePolling<SiteView>(`/v1/sites/${encodeURIComponent(name)}`).value?.inputs;
+export function SiteValues({ inputs }: Pick<SiteView, 'inputs'>) {
+  // The orchestrator omits the inputs if the user may not read them.
   if (!inputs) return null;
   return (
     <Section title="Values and secrets">

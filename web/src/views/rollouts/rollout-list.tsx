@@ -1,0 +1,49 @@
+/** The latest rollout of each application and single service. */
+import { scopeOfName } from '../../../../src/core/access/scopes.ts';
+import type { RolloutView } from '../../../../src/services/waves/core/view-schema.ts';
+import { usePolling } from '../../api/use-polling.ts';
+import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';
+import { Page } from '../../components/page.tsx';
+import { ErrorNotice, Loading } from '../../components/states.tsx';
+import { Table, type TableColumn } from '../../components/table.tsx';
+import { isChosen } from '../../state/namespace.ts';
+import { rolloutCondition, rolloutHref, sortByAttention, versionWithCommit } from './rollouts.ts';
+import { UpdatedSites } from './wave-grid.tsx';
+
+const COLUMNS: readonly TableColumn<RolloutView>[] = [
+  linkColumn(
+    'Name',
+    ({ name }) => name,
+    ({ kind, name }) => rolloutHref(kind, name),
+  ),
+  { ...stateColumn<RolloutView>(rolloutCondition), width: '10rem' },
+  { title: 'Version', width: '7.5rem', isOptional: true, value: versionWithCommit },
+  {
+    title: 'Sites updated',
+    width: '10rem',
+    value: ({ waves }) => waves.reduce((sum, { sites }) => sum + sites.length, 0),
+    cell: ({ waves }) => <UpdatedSites sites={waves.flatMap(({ sites }) => sites)} />,
+  },
+  { ...ageColumn((one: RolloutView) => one.startedAtMs), isOptional: true },
+  { title: 'Reason', width: '35%', wraps: true, value: ({ reason }) => reason },
+];
+
+export function RolloutList() {
+  const { error, value } = usePolling<{ items: RolloutView[] }>('/v1/rollouts');
+  const rows = value?.items.filter(({ name }) => isChosen(scopeOfName(name)));
+  return (
+    <Page title="Rollouts">
+      <ErrorNotice error={error} />
+      {!rows && !error && <Loading />}
+      {rows && (
+        <Table
+          label="rollouts"
+          rows={sortByAttention(rows)}
+          columns={COLUMNS}
+          keyOf={({ kind, name }) => `${kind}/${name}`}
+          isPaged
+        />
+      )}
+    </Page>
+  );
+}

@@ -1,0 +1,51 @@
+/** The states of rollouts, waves and sites, and the addresses of rollouts. */
+import type {
+  RolloutSiteView,
+  RolloutView,
+} from '../../../../src/services/waves/core/view-schema.ts';
+import type { HealthCondition, HealthLevel } from '../../state/health.ts';
+import { href } from '../../state/router.ts';
+
+export type RolloutWave = RolloutView['waves'][number];
+type AnyState = (RolloutView | RolloutWave | RolloutSiteView)['state'];
+
+/** The states that need attention come first. */
+const HEALTH: Readonly<Record<AnyState, HealthLevel>> = {
+  halted: 'bad',
+  failed: 'bad',
+  'awaiting-approval': 'warning',
+  paused: 'warning',
+  'rolling-back': 'warning',
+  offline: 'warning',
+  skipped: 'warning',
+  progressing: 'busy',
+  released: 'busy',
+  soaking: 'busy',
+  updating: 'busy',
+  staging: 'busy',
+  staged: 'idle',
+  queued: 'idle',
+  pinned: 'idle',
+  active: 'good',
+  complete: 'good',
+};
+const ORDER = Object.keys(HEALTH);
+
+export function rolloutCondition({ state }: { readonly state: AnyState }): HealthCondition {
+  return { health: HEALTH[state], label: state.replace('-', ' ') };
+}
+
+export function sortByAttention<One extends { readonly state: AnyState }>(all: readonly One[]) {
+  return all.toSorted((a, b) => ORDER.indexOf(a.state) - ORDER.indexOf(b.state));
+}
+
+export function rolloutHref(kind: string, name: string): string {
+  return `${href('rollouts', name)}${kind === 'Service' ? '?kind=Service' : ''}`;
+}
+
+export function versionWithCommit({
+  commit,
+  version,
+}: Pick<RolloutSiteView, 'commit' | 'version'>) {
+  return `${version ?? ''}${commit ? ` (${commit.slice(0, 8)})` : ''}`;
+}
