@@ -227,7 +227,7 @@ test('a rollout to 1,000 sites has a mark for each, and lists failures first and
   await rowsWith(page, 'sites').first().getByText(reason).waitFor();
   expect(await page.locator('.wave-marks > span, .wave-tiles > li').count()).toBe(1_000);
   const timer = page.getByRole('timer');
-  await timer.filter({ hasNotText: await timer.innerText() }).waitFor();
+  await timer.filter({ hasNotText: String(await timer.textContent()) }).waitFor();
   await page.keyboard.press('/');
   await page.keyboard.type('shop-999');
   await rowsWith(page, 'sites', 'shop-999', 'waiting for the release').waitFor();
