@@ -38,7 +38,11 @@ export async function withTransport<T>(
   const transport = new ApiTransport(target, shell.interrupted, {
     headers: traceHeaders(shell, flags),
     retryMs: flags.requestTimeout,
-    waiting: (reason) => void shell.stderr.write(`waiting: ${printable(reason)}\n`),
+    waiting: (reason) => {
+      // The current line of a terminal may show a progress bar.
+      const erase = shell.stderr.isTTY ? '\r\u001b[K' : '';
+      shell.stderr.write(`${erase}waiting: ${printable(reason)}\n`);
+    },
   });
   try {
     return await work(transport);

@@ -21,7 +21,8 @@ import { WaitLimit } from './wait-limit.ts';
 /** How long an instance has to run without a crash. */
 const STABLE_AFTER_MS = 2_000;
 
-const UNANSWERED = 'the orchestrator has not responded yet';
+const NO_RESPONSE = 'the orchestrator has not responded yet';
+const UNANSWERED: WaitStatus = { outline: NO_RESPONSE, summary: NO_RESPONSE, obstacles: [] };
 
 /** The maximum number of services in a progress line, and of warnings about a service. */
 const SHOWN_MAX = 8;
@@ -122,9 +123,7 @@ async function watchUntilReady(
   { names, removed, services, timeoutMs }: ServiceWatch,
 ): Promise<void> {
   const instances = new Map<string, InstanceView>();
-  /**
-   * The update failures that predate this wait, by service, so that they are not reported as new.
-   */
+  /** The update failures that predate this wait, so that they are not reported as new. */
   const failedBefore = new Map<string, number | undefined>();
   const proof = new ReadySince(shell.nowMs());
   /**
@@ -142,16 +141,15 @@ async function watchUntilReady(
   const rollouts = new RolloutWatch({ client, limit, shell });
   let synced = false;
   const progress = showProgress(shell.stderr, () => {
-    if (!synced) return { outline: UNANSWERED, summary: UNANSWERED, obstacles: [] };
+    const hasSites = names.some((name) => services.get(name)?.spec.replicas === 'per-site');
+    if (!synced || (hasSites && !rollouts.views)) return UNANSWERED;
     const ratio = shareReady(names, services, instances);
     const status = { ...waitingFor(openNames(), services, instances), ratio };
-    return waitingForSites(rollouts.views, shell.nowMs()) ?? status;
+    return waitingForSites(rollouts.views ?? [], shell.nowMs()) ?? status;
   });
   let arriving = messages.next();
   try {
     for (;;) {
-      // Compute the remaining times only once. A second call could return 0, and then no timer
-      // would be set.
       const openMs = names.map(remainingMs).filter((ms) => ms > 0);
       if (synced) throwIfFailed(names, services, failedBefore);
       if (synced && openMs.length === 0) return;

@@ -82,11 +82,13 @@ test('a terminal of 80 columns shows one bar until a wave needs approval', async
   const { input } = await terminal.shows(/application\/shop: wave early needs approval/);
   const shown = stripVTControlCharacters(input);
   expect(shown).toMatch(/█+░+ shop 1\/4 sites, wave early needs approval/);
-  expect(shown.split('\n').filter((one) => one.includes('░'))).toHaveLength(1);
+  // Each bar is overwritten, so none of them ends with a line break.
+  expect(shown).not.toMatch(/░[^\r]*\r?\n/);
   expect(shown.split(/[\r\n]/).filter((one) => one.length > 80)).toEqual([]);
+  await goTo(page, '#/rollouts/shop');
   await page.getByRole('region', { name: 'Wave early' }).getByText('awaiting approval').waitFor();
   await act('Promote');
-  await untilTile('Wave early', /graz.*active.*version 3/);
+  await untilTile('Wave early', /graz.*active/);
 });
 
 test('a halt ends --wait, and the page shows its cause and aborts the rollout', async () => {

@@ -59,10 +59,11 @@ export function describeSiteProgress(view: RolloutView, nowMs: number): WaitStat
   const count = `${view.name} ${active.length}/${sites.length} sites`;
   const wave = view.waves.length > 1 && view.waves.find(({ state }) => state !== 'complete');
   const summary = wave ? `${count}, wave ${wave.name}` : count;
-  const explained = releasedSites(view)
-    .filter(({ hold, reason, state }) => reason !== '' && state !== 'pinned' && hold !== 'release')
-    .sort((a, b) => relevanceOf(b) - relevanceOf(a));
   const delay = findRolloutDelay(view, nowMs)?.reason;
+  const explained = releasedSites(view)
+    .filter(({ reason, state }) => reason !== '' && state !== 'pinned')
+    .filter(({ hold, state }) => state !== 'staged' || (hold !== 'release' && !delay))
+    .sort((a, b) => relevanceOf(b) - relevanceOf(a));
   const obstacles = [
     ...(delay ? [{ subject: view.name, reason: delay, text: `${count}, ${delay}` }] : []),
     ...explained.map(({ name, reason }) => ({

@@ -13,8 +13,9 @@ import { readRollout } from './rollout-client.ts';
 import { findRolloutDelay, sitesToUpdate } from './rollout-progress.ts';
 
 export const ROLLOUT_POLL_MS = 500;
-/** The interval is at least this multiple of a response's duration, to spare a busy root. */
+/** The interval grows to this multiple of a response's duration, to spare a busy root. */
 const BACK_OFF_FACTOR = 5;
+const BACK_OFF_MAX_MS = 5_000;
 /** A site needs a moment to report the effect of a change, such as a new window. */
 const CONFIRM_AFTER_MS = 3_000;
 
@@ -26,7 +27,7 @@ interface RolloutWatchComponents {
 
 export class RolloutWatch {
   readonly #components: RolloutWatchComponents;
-  #views: readonly RolloutView[] = [];
+  #views: readonly RolloutView[] | undefined;
   #pollAtMs = performance.now() + ROLLOUT_POLL_MS / 2;
   #pendingSinceMs: number | undefined;
   #pending: HintedError | undefined;
@@ -35,8 +36,8 @@ export class RolloutWatch {
     this.#components = components;
   }
 
-  /** The unfinished rollouts. */
-  get views(): readonly RolloutView[] {
+  /** The unfinished rollouts, or undefined before the first response. */
+  get views(): readonly RolloutView[] | undefined {
     return this.#views;
   }
 
@@ -59,13 +60,14 @@ export class RolloutWatch {
     }
     this.#views = views;
     const nowMs = performance.now();
-    this.#pollAtMs = nowMs + Math.max(ROLLOUT_POLL_MS, BACK_OFF_FACTOR * (nowMs - startedMs));
-    this.#judge(targets.size, nowMs);
+    const backOffMs = Math.min(BACK_OFF_FACTOR * (nowMs - startedMs), BACK_OFF_MAX_MS);
+    this.#pollAtMs = nowMs + Math.max(ROLLOUT_POLL_MS, backOffMs);
+    this.#judge(views, targets.size, nowMs);
   }
 
-  #judge(targets: number, nowMs: number): void {
+  #judge(views: readonly RolloutView[], targets: number, nowMs: number): void {
     const { client, limit, shell } = this.#components;
-    const pending = this.#views.flatMap((view) => {
+    const pending = views.flatMap((view) => {
       for (const site of sitesToUpdate(view)) limit.seeSite(view.name, site, nowMs);
       const delay = findRolloutDelay(view, shell.nowMs());
       if (!delay || limit.allowDelay(delay.lastsMs, nowMs)) return [];
