@@ -27,19 +27,27 @@ describe('a working version', () => {
     expect(fleet.running()).toBe('a:22 b:11 c:11');
     expect(fleet.view.state).toBe('awaiting-approval');
     expect(fleet.site('b')).toMatchObject({ state: 'staged', version: 1 });
-    expect(fleet.application).toMatchObject({ phase: 'UPDATING', versions: [{}, { outcome: 'open' }] });
+    expect(fleet.application).toMatchObject({
+      phase: 'UPDATING',
+      versions: [{}, { outcome: 'open' }],
+    });
     expect(fleet.application.reason).toContain('wave shops needs approval');
-    expect(JSON.stringify(fleet.world.orchestrator('b').driver?.core.state)).not.toContain('name=a');
+    expect(JSON.stringify(fleet.world.orchestrator('b').driver?.core.state)).not.toContain(
+      'name=a',
+    );
     await fleet.steer('promote', 1);
     await expect(fleet.steer('promote')).rejects.toThrow('no canary or wave');
     await fleet.run(15);
     expect(fleet.running()).toBe('a:22 b:22 c:22');
     expect(fleet.view.state).toBe('complete');
-    expect(fleet.application).toMatchObject({ phase: 'RUNNING', versions: [{}, { outcome: 'worked' }] });
+    expect(fleet.application).toMatchObject({
+      phase: 'RUNNING',
+      versions: [{}, { outcome: 'worked' }],
+    });
   });
 
   it('waves/soak-in-steady-time: soaks through a clock step and a power cut', async () => {
-    const fleet = await start([{ ...TEST, soak: '60s' }]);
+    const fleet = await WaveFleet.start(['a', 'b', 'c'], policy([{ ...TEST, soak: '60s' }]), true);
     await fleet.release('2', 30);
     fleet.root.clock.skewMs += 120_000;
     await fleet.run(5);
@@ -99,15 +107,18 @@ describe('a working version', () => {
     expect(fleet.sitesThatRan('2')).toEqual(['a', 'b']);
   });
 
-  it.each([['b'], ['root'], ['south/b']])('adds and removes members at %s with its wave', async (site) => {
-    const fleet = await start(undefined, ['a', site]);
-    await fleet.release('1', 25, ['db', 'web']);
-    expect(fleet.membersAt('a')).toEqual(['shop-db', 'shop-web']);
-    expect(fleet.membersAt(site)).toEqual(['shop-db', 'shop-till']);
-    await fleet.steer('promote', 25);
-    expect(fleet.membersAt(site)).toEqual(['shop-db', 'shop-web']);
-    expect(fleet.view.state).toBe('complete');
-  });
+  it.each([['b'], ['root'], ['south/b']])(
+    'adds and removes members at %s with its wave',
+    async (site) => {
+      const fleet = await start(undefined, ['a', site]);
+      await fleet.release('1', 25, ['db', 'web']);
+      expect(fleet.membersAt('a')).toEqual(['shop-db', 'shop-web']);
+      expect(fleet.membersAt(site)).toEqual(['shop-db', 'shop-till']);
+      await fleet.steer('promote', 25);
+      expect(fleet.membersAt(site)).toEqual(['shop-db', 'shop-web']);
+      expect(fleet.view.state).toBe('complete');
+    },
+  );
 
   it('waves/working-version-first: is not given to a new or a replaced site', async () => {
     const fleet = await start(undefined, ['a', 'b', 'south/c']);
@@ -128,7 +139,11 @@ describe('a working version', () => {
 describe('a failing version', () => {
   it('runs only in the first wave', async () => {
     const first = ['s0', 's1'];
-    expect(await releaseBadVersion(20, '10%')).toEqual({ state: 'halted', firstWave: first, sitesThatRan: first });
+    expect(await releaseBadVersion(20, '10%')).toEqual({
+      state: 'halted',
+      firstWave: first,
+      sitesThatRan: first,
+    });
   });
 
   it.each([['small'], ['south/small']])('halts at %s, and resumes without it', async (small) => {
@@ -162,12 +177,11 @@ describe('a failing version', () => {
     expect(fleet.sitesThatRan('2')).toEqual([site]);
   });
 
-  it('only halts, with an alert, if its rollback is manual', async () => {
+  it('only halts if its rollback is manual', async () => {
     const common = { ...policy([TEST], 'rollback'), update: { rollback: 'manual' } };
     const fleet = await WaveFleet.start(['a', 'b'], common);
-    await fleet.release('bad', 150);
+    await fleet.release('bad', 30);
     expect(fleet.view).toMatchObject({ state: 'halted', version: 2 });
-    expect(JSON.stringify(fleet.context.state.part(AlertTable))).toContain('the rollout is halted');
     await fleet.steer('abort');
     expect(fleet.running()).toBe('a:11 b:11');
   });
@@ -176,7 +190,10 @@ describe('a failing version', () => {
     const fleet = await start([TEST], [site, 'b']);
     fleet.world.node(`${site}/box`).host.download = () => new Promise(() => {});
     await fleet.release('2', 30);
-    expect(fleet.view).toMatchObject({ state: 'halted', reason: expect.stringContaining('not ready') });
+    expect(fleet.view).toMatchObject({
+      state: 'halted',
+      reason: expect.stringContaining('not ready'),
+    });
   });
 
   it('waves/held-with-the-entry: is not activated by a site that returns after the halt', async () => {
@@ -202,6 +219,13 @@ describe('a failing version', () => {
     await fleet.send({ type: 'rollbackApplication', name: 'shop' });
     expect(fleet.running()).toBe('a:11 b:11 c:11');
   });
+});
+
+it('raises an alert for a halt', async () => {
+  const fleet = await start([TEST], ['a']);
+  fleet.world.node('a/box').host.download = () => new Promise(() => {});
+  await fleet.release('2', 160);
+  expect(JSON.stringify(fleet.context.state.part(AlertTable))).toContain('the rollout is halted');
 });
 
 describe('values', () => {
@@ -239,7 +263,10 @@ describe('values', () => {
   });
 });
 
-describe.each([['waves', policy([TEST])], ['no waves', {}]])('a pin with %s', (_, common) => {
+describe.each([
+  ['waves', policy([TEST])],
+  ['no waves', {}],
+])('a pin with %s', (_, common) => {
   it.each([['b'], ['root'], ['south/b']])('keeps %s on its version', async (site) => {
     const fleet = await WaveFleet.start(['a', site, 'south/c'], common);
     await fleet.send({ type: 'pinSite', ...SHOP, site, version: 1 }, 0);
@@ -264,7 +291,11 @@ describe.each([['waves', policy([TEST])], ['no waves', {}]])('a pin with %s', (_
 });
 
 it('treats the sites of a region, its own nodes and those of the root individually', async () => {
-  const waves = [TEST, { name: 'hubs', sites: 'name in (south,root)', approval: 'manual' }, APPROVED];
+  const waves = [
+    TEST,
+    { name: 'hubs', sites: 'name in (south,root)', approval: 'manual' },
+    APPROVED,
+  ];
   const fleet = await start(waves, ['root', 'south', 'south/a', 'south/b']);
   await fleet.release('2', 30);
   expect(fleet.sitesThatRan('2')).toEqual(['south/a']);

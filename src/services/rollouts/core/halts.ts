@@ -51,7 +51,10 @@ export function recordHalts(plan: ServicePlan): void {
   const isRollingOut = isOnTrial(service) || kept.some(isPending);
   for (const instance of kept) {
     if (instance.generation !== generation) continue;
-    const reason = isRollingOut && !instance.stays ? findHaltReason(plan, instance) : undefined;
+    // A failure that the rollout has passed stays in its status until the site recovers.
+    const isPassed = instance.orders?.waves || isFailureAccepted(plan.context.state, instance);
+    const isWatched = isRollingOut || (isPassed && instance.haltReason !== undefined);
+    const reason = isWatched && !instance.stays ? findHaltReason(plan, instance) : undefined;
     if (reason !== instance.haltReason)
       decisions.push({ do: 'setHalt', instance: instance.id, reason });
   }
