@@ -24,9 +24,9 @@ export function GitSourceSection({ name }: { readonly name: string }) {
   const { commit, drift, reason, spec, state } = source;
   const facts = {
     State: <Badge health={HEALTH[state]} label={state.replace('-', ' ')} />,
-    Repository: spec.repository,
+    Repository: <span class="repository">{spec.repository}</span>,
     Ref: spec.ref,
-    Path: spec.path,
+    Path: spec.path !== '.' && spec.path,
     'Applied as': spec.user,
     'Manual changes': spec.drift === 'revert' ? 'reverted' : 'reported',
   };

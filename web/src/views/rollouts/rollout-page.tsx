@@ -53,8 +53,7 @@ function RolloutActions(rollout: RolloutView) {
   const { kind, name, state, version } = rollout;
   const isStopped = state === 'paused' || state === 'halted';
   const isRunning = state === 'progressing' || state === 'awaiting-approval';
-  // Sites have no earlier version to keep or to return to during the first deployment.
-  if (!may('services.write', namespaceOf(name)) || version === 1) return null;
+  if (!may('services.write', namespaceOf(name))) return null;
   const effects = {
     Promote: isRunning && describePromotion(rollout),
     Pause:
@@ -65,7 +64,7 @@ function RolloutActions(rollout: RolloutView) {
       (isRunning || isStopped) &&
       'All sites return to the last version that worked, without waiting for their maintenance windows. Data in volumes is not rolled back.',
   };
-  // The key closes an open dialog when the rollout moves on, so that it cannot approve another wave.
+  // The key closes a dialog when the rollout moves on, so that it cannot approve another wave.
   return Object.entries(effects).map(
     ([verb, effect]) =>
       effect && (
