@@ -80,7 +80,12 @@ const table = {
   rollout_halted: {
     status: 409,
     message: 'The rollout has halted',
-    hint: 'Apply a corrected version, or return every site to the previous one: tendril rollback SERVICE. To retry at one site, pick the version from tendril history SERVICE --site SITE, and pass it to rollback with --to.',
+    hint: 'Apply a corrected version, or return every site to the previous one: tendril rollback SERVICE. To accept the failures and continue: tendril rollout resume SERVICE. To retry at one site, pick the version from tendril history SERVICE --site SITE, and pass it to rollback with --to.',
+  },
+  rollout_pending: {
+    status: 409,
+    message: 'The change is applied, but its rollout has to wait',
+    hint: 'See what it waits for: tendril rollout status NAME.',
   },
   // Authentication errors.
   unauthenticated: {
