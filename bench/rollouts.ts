@@ -60,7 +60,9 @@ async function countActivations({ faultSeeds, logProgress }: RolloutTrial): Prom
   const comparison = `${formatCount(activations)} activations in total`;
   return [
     figure({ name, unit: '', goal: NONE, comparison }, [forbidden]),
-    figure({ name: 'seeds that got stuck or broke another invariant', unit: '', goal: NONE }, [failed]),
+    figure({ name: 'seeds that got stuck or broke another invariant', unit: '', goal: NONE }, [
+      failed,
+    ]),
   ];
 }
 
@@ -107,7 +109,12 @@ async function timeWebhooks({ webhooks }: RolloutTrial): Promise<Figure[]> {
 /** Returns the seconds from each webhook until the site has given the new instance to its node. */
 async function releaseCommits(edge: Deployment, server: GitServer, count: number) {
   const run = async (line: string, input = '') => {
-    const { exitCode, stderr } = await edge.cliWithInput(input, '--context', 'root', ...line.split(' '));
+    const { exitCode, stderr } = await edge.cliWithInput(
+      input,
+      '--context',
+      'root',
+      ...line.split(' '),
+    );
     assert(exitCode === 0, `${line}: ${stderr}`);
   };
   await edge.addOrchestrator('ulm', 'root', true);

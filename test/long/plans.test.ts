@@ -29,16 +29,27 @@ async function plan(...words: string[]) {
 
 /** The audit trails, the images and the blobs of all machines. */
 async function traces() {
-  const audits = ['root', 'ulm'].map((name) => succeeds(rig.site.cli('--context', name, 'audit', 'list', '-o', 'json')));
+  const audits = ['root', 'ulm'].map((name) =>
+    succeeds(rig.site.cli('--context', name, 'audit', 'list', '-o', 'json')),
+  );
   const files = await readdir(rig.site.directory, { recursive: true });
-  return [await Promise.all(audits), await rig.images(), files.filter((one) => /blobs\/.*\w{64}|image-downloads/.test(one))];
+  return [
+    await Promise.all(audits),
+    await rig.images(),
+    files.filter((one) => /blobs\/.*\w{64}|image-downloads/.test(one)),
+  ];
 }
 
 function till(tag: number, fields: object = {}) {
   const volumes = [{ name: 'data', path: '/var/data' }];
   return [
     manifestOf('Secret', 'key', { data: { KEY: 'tiger' } }),
-    containerService('till', `${registry.host}/till:${tag}`, { replicas: 'per-site', secrets: [{ name: 'key' }], volumes, ...fields }),
+    containerService('till', `${registry.host}/till:${tag}`, {
+      replicas: 'per-site',
+      secrets: [{ name: 'key' }],
+      volumes,
+      ...fields,
+    }),
   ];
 }
 
@@ -111,7 +122,10 @@ test('shows the data on a lost node, and an offline site as unknown', async () =
   expect((await rig.cli('plan', '--lose', 'ulm/nowhere')).exitCode).toBe(3);
   await rig.site.cluster('ulm').stop();
   const file = await rig.file(...till(2));
-  expect(await plan('-f', file)).toMatchObject({ exitCode: 0, sites: [{ name: 'ulm', unknown: 'offline' }] });
+  expect(await plan('-f', file)).toMatchObject({
+    exitCode: 0,
+    sites: [{ name: 'ulm', unknown: 'offline' }],
+  });
   expect((await plan('-f', file, '--strict')).exitCode).toBe(1);
   await rig.site.cluster('ulm').start();
 });

@@ -12,9 +12,9 @@ import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { inApplyOrder } from '../../core/kinds/service/apply-order.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
+import type { ClientRequest } from '../../core/model/requests.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
-import type { ClientRequest } from '../../core/model/requests.ts';
 import type { UserBackend } from '../access/user-backend.ts';
 import { acceptFiles } from '../apply-body.ts';
 import { type Api, idempotencyKey } from '../context.ts';
@@ -81,7 +81,10 @@ function applyRoute(api: Api): void {
 }
 
 /** Parses and completes the manifests. Throws unless the user may apply all of them. */
-export async function admitResources(backend: UserBackend, inputs: readonly unknown[]): Promise<Resource[]> {
+export async function admitResources(
+  backend: UserBackend,
+  inputs: readonly unknown[],
+): Promise<Resource[]> {
   const written = readResources(inputs);
   const resources = await Promise.all(written.map((one) => backend.expand(one, written)));
   for (const resource of resources) {

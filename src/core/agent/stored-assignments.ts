@@ -1,10 +1,10 @@
 /** The last desired state from the parent, as a node keeps it on disk (`assignments.json`). */
 
 import * as z from 'zod/mini';
-import { closeLockSchema } from '../model/messages/update-locks.ts';
 import { CodedError } from '../model/errors.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';
 import { type Assignment, serviceStopSchema } from '../model/messages/messages.ts';
+import { closeLockSchema } from '../model/messages/update-locks.ts';
 import { knownVolumesSchema } from '../model/messages/volume-ids.ts';
 import { readPlainSpec, writeSpec } from '../model/spec/stored-spec.ts';
 import type { FinalExit } from './restart.ts';

@@ -176,7 +176,10 @@ done`;
   /** Declares the time zone and the maintenance windows of these shops. */
   scheduleMaintenance(schedules: Partial<Record<ShopName, object>>): Promise<void> {
     Object.assign(this.#schedules, schedules);
-    return this.#apply('sites', SITES.flatMap((site) => this.#manifestsOf(site)));
+    return this.#apply(
+      'sites',
+      SITES.flatMap((site) => this.#manifestsOf(site)),
+    );
   }
 
   /** Lets developers mount the folder of the tills' receipts. */

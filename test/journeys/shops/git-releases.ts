@@ -80,7 +80,9 @@ export class GitReleases {
     return timeline.waitFor(`the source is ${wanted}`, async () => {
       const { commit, reason, state } = await chain.tryGet<GitSourceView>(`gitsources/${PROJECT}`);
       if (state === 'failed') timeline.reportViolation(`the sync has failed: ${reason}`);
-      return state === wanted && commit?.id === this.head ? [] : [`it is ${state} at ${commit?.id}`];
+      return state === wanted && commit?.id === this.head
+        ? []
+        : [`it is ${state} at ${commit?.id}`];
     });
   }
 

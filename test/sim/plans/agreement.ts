@@ -31,7 +31,8 @@ export async function comparePlan(seed: number): Promise<PlanComparison> {
   if (kind !== 'first') await fleet.apply(release(1));
   await fleet.world.run(15_000);
   const requests = kind === 'lose' ? [] : [release(2)];
-  const lose = kind === 'lose' ? `${pick(random, sites).path}${pick(random, ['', '/n1', '/n1'])}` : undefined;
+  const lose =
+    kind === 'lose' ? `${pick(random, sites).path}${pick(random, ['', '/n1', '/n1'])}` : undefined;
   const before = fleet.dump();
   const plan = await fleet.plan(requests, { lose });
   const isUntouched = fleet.dump() === before;
@@ -45,7 +46,11 @@ export async function comparePlan(seed: number): Promise<PlanComparison> {
   return { plan, predicted, actual, agrees: isDeepStrictEqual(predicted, actual) };
 }
 
-async function carryOut(fleet: PlannedFleet, requests: readonly ClientRequest[], lose: string | undefined) {
+async function carryOut(
+  fleet: PlannedFleet,
+  requests: readonly ClientRequest[],
+  lose: string | undefined,
+) {
   const { world } = fleet;
   const { state } = fleet.coreOf();
   const rollouts = () =>
@@ -85,7 +90,10 @@ function randomSites(random: Random): SiteLayout[] {
     return {
       path: `${chance(random, inRegion) ? 'south/' : ''}s${at + 1}`,
       nodes: Array.from({ length: pick(random, [1, 1, 2, 3]) }, () => memory),
-      spec: { values: chance(random, 0.8) ? { VAT: '19' } : {}, ...(chance(random, 0.2) && WINDOW) },
+      spec: {
+        values: chance(random, 0.8) ? { VAT: '19' } : {},
+        ...(chance(random, 0.2) && WINDOW),
+      },
     };
   });
 }
@@ -93,8 +101,15 @@ function randomSites(random: Random): SiteLayout[] {
 /** The second version may need more memory or a value, and may add and remove members. */
 function randomReleases(random: Random): (version: 1 | 2) => ClientRequest {
   const isApplication = chance(random, 0.6);
-  const replicas = pick(random, isApplication ? ['per-site', 'per-site', 'per-site', 1] : ['per-site', 'per-node', 3]);
-  const common = { replicas, resources: { memory: '100Mi' }, update: { ...UPDATE, maxParallel: pick(random, [1, 1, 2, 5]) } };
+  const replicas = pick(
+    random,
+    isApplication ? ['per-site', 'per-site', 'per-site', 1] : ['per-site', 'per-node', 3],
+  );
+  const common = {
+    replicas,
+    resources: { memory: '100Mi' },
+    update: { ...UPDATE, maxParallel: pick(random, [1, 1, 2, 5]) },
+  };
   const till = { ...common, ...(chance(random, 0.5) && VOLUME) };
   const next = {
     ...till,
@@ -112,7 +127,12 @@ function randomReleases(random: Random): (version: 1 | 2) => ClientRequest {
   return (version) =>
     isApplication
       ? shopRequest(version === 1 ? { db, till, web: common } : members, rollout)
-      : { type: 'applyService', name: 'till', labels: {}, spec: specOf({ ...(version === 1 ? till : next), rollout }) };
+      : {
+          type: 'applyService',
+          name: 'till',
+          labels: {},
+          spec: specOf({ ...(version === 1 ? till : next), rollout }),
+        };
 }
 
 function randomWaves(random: Random): object {

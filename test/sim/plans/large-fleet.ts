@@ -2,11 +2,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { systemClock } from '../../../src/adapters/system-clock/clock.ts';
 import { LimitedQueue } from '../../../src/async/limited-queue.ts';
-import type { FleetPlan } from '../../../src/features/plans/core/schema.ts';
 import { must } from '../../../src/core/base/assert.ts';
 import { summaryOfNode } from '../../../src/core/capacity/summaries.ts';
 import type { ClientRequest } from '../../../src/core/model/requests.ts';
 import { TestOrchestrator } from '../../../src/core/orchestrator/testing/site.ts';
+import type { FleetPlan } from '../../../src/features/plans/core/schema.ts';
 import { PlannerTree, shopRequest } from './planned-fleet.ts';
 
 export interface PlanFigures {
@@ -39,7 +39,13 @@ class LargeFleet extends PlannerTree {
       const name = `s${String(at).padStart(4, '0')}`;
       const site = new TestOrchestrator({ name });
       const total = { cpuMilli: 4_000, memoryBytes: isSmall(at) ? 2 ** 29 : 2 ** 32, diskBytes: 0 };
-      const box = { name: 'box', architecture: 'amd64', runtimes: ['process'], labels: {}, load: 0 };
+      const box = {
+        name: 'box',
+        architecture: 'amd64',
+        runtimes: ['process'],
+        labels: {},
+        load: 0,
+      };
       site.node('box');
       site.report('box', [], [], { summary: summaryOfNode({ ...box, total, free: total }) });
       site.step({ type: 'uplinkOpened', session: name });
@@ -104,7 +110,14 @@ export async function measurePlan(count: number, hasWaves: boolean): Promise<Pla
   });
   await nextTurn();
   const rootCpuMs = cpuMs() - startCpuMs - sitesCpuMs;
-  return { plan, calls, wallMs: performance.now() - startMs, rootCpuMs, sitesCpuMs, longestSliceMs };
+  return {
+    plan,
+    calls,
+    wallMs: performance.now() - startMs,
+    rootCpuMs,
+    sitesCpuMs,
+    longestSliceMs,
+  };
 }
 
 function cpuMs(): number {

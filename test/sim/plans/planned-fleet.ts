@@ -1,25 +1,33 @@
 /** A simulated fleet with real cores and agents, and a planner at each orchestrator. */
-import { principalOfRole } from '../../../src/core/access/principal.ts';
+
 import { systemClock } from '../../../src/adapters/system-clock/clock.ts';
+import { principalOfRole } from '../../../src/core/access/principal.ts';
 import { assert, must } from '../../../src/core/base/assert.ts';
 import { serviceOfId } from '../../../src/core/base/ids.ts';
 import { ok } from '../../../src/core/base/result.ts';
-import type { ClientRequest } from '../../../src/core/model/requests.ts';
-import { encodeRehearsal } from '../../../src/features/plans/core/call.ts';
-import { type FleetPlan, rehearsalRequestSchema, rehearsalResponseSchema } from '../../../src/features/plans/core/schema.ts';
-import type { Orchestrator } from '../../../src/core/orchestrator/orchestrator.ts';
-import { Planner } from '../../../src/features/plans/node/planner.ts';
-import type { Clock } from '../../../src/ports/clock.ts';
 import type { Resource } from '../../../src/core/kinds/kind.ts';
 import { resolveNames } from '../../../src/core/kinds/resolve-names.ts';
+import type { ClientRequest } from '../../../src/core/model/requests.ts';
+import type { Orchestrator } from '../../../src/core/orchestrator/orchestrator.ts';
+import { encodeRehearsal } from '../../../src/features/plans/core/call.ts';
+import type { PlanQuery } from '../../../src/features/plans/core/query.ts';
+import {
+  type FleetPlan,
+  rehearsalRequestSchema,
+  rehearsalResponseSchema,
+} from '../../../src/features/plans/core/schema.ts';
+import { Planner } from '../../../src/features/plans/node/planner.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
 import { applicationKind } from '../../../src/services/applications/core/kind.ts';
 import type { ApplicationSpec } from '../../../src/services/applications/core/schema.ts';
-import { applicationManifest, type MemberSpecs } from '../../../src/services/applications/core/testing/manifests.ts';
-import { rolloutPolicySchema } from '../../../src/services/waves/core/policy.ts';
-import type { PlanQuery } from '../../../src/features/plans/core/query.ts';
+import {
+  applicationManifest,
+  type MemberSpecs,
+} from '../../../src/services/applications/core/testing/manifests.ts';
 import { siteKind } from '../../../src/services/sites/core/kind.ts';
 import { siteSchema } from '../../../src/services/sites/core/schema.ts';
 import { regionOfSite } from '../../../src/services/sites/core/site-path.ts';
+import { rolloutPolicySchema } from '../../../src/services/waves/core/policy.ts';
 import { CALM_DEPLOYMENT } from '../../../src/sim/deployment/deployment-knobs.ts';
 import { DeploymentWorld } from '../../../src/sim/deployment/deployment-world.ts';
 import { machineName } from '../../../src/sim/uplink-end.ts';
@@ -49,9 +57,15 @@ export abstract class PlannerTree {
   abstract get nowMs(): number;
   abstract coreOf(name: string): Orchestrator;
 
-  async plan(requests: readonly ClientRequest[], more: Partial<PlanQuery> = {}): Promise<FleetPlan> {
+  async plan(
+    requests: readonly ClientRequest[],
+    more: Partial<PlanQuery> = {},
+  ): Promise<FleetPlan> {
     const { signal } = new AbortController();
-    const { plan, results } = await this.#plannerOf('root').plan({ principal: ADMIN, requests, ...more }, signal);
+    const { plan, results } = await this.#plannerOf('root').plan(
+      { principal: ADMIN, requests, ...more },
+      signal,
+    );
     for (const result of results) assert(result.ok, JSON.stringify(result));
     return plan;
   }
@@ -67,10 +81,14 @@ export abstract class PlannerTree {
       measure: async () => null,
       callChild: async (child, request, { signal }) => {
         const site = machineName(name, child);
-        const response = await this.wire(site, JSON.stringify(encodeRehearsal(request)), async (body) => {
-          const received = rehearsalRequestSchema.parse(JSON.parse(body));
-          return JSON.stringify(await this.#plannerOf(site).rehearse(received, signal));
-        });
+        const response = await this.wire(
+          site,
+          JSON.stringify(encodeRehearsal(request)),
+          async (body) => {
+            const received = rehearsalRequestSchema.parse(JSON.parse(body));
+            return JSON.stringify(await this.#plannerOf(site).rehearse(received, signal));
+          },
+        );
         return rehearsalResponseSchema.parse(JSON.parse(response));
       },
     });
@@ -139,22 +157,30 @@ export class PlannedFleet extends PlannerTree {
   /** Counts the programs that the simulated machines start and stop during `work`. */
   async watch(work: () => Promise<void>): Promise<Tally> {
     const before = this.world.nodes.map(({ host, name }) => ({
-      host, site: regionOfSite(name), running: host.running(), known: new Set(host.starts.keys()),
+      host,
+      site: regionOfSite(name),
+      running: host.running(),
+      known: new Set(host.starts.keys()),
     }));
     await work();
     const tally: Tally = {};
     for (const { host, known, running, site } of before) {
-      const started = [...host.starts].flatMap(([id, { starts }]) => (starts > 0 && !known.has(id) ? id : []));
+      const started = [...host.starts].flatMap(([id, { starts }]) =>
+        starts > 0 && !known.has(id) ? id : [],
+      );
       for (const id of started) count(tally, `${site} ${serviceOfId(id)}`, 1, 0);
       for (const id of [...running, ...started])
         if (!host.running().includes(id)) count(tally, `${site} ${serviceOfId(id)}`, 0, 1);
     }
     return tally;
   }
-
 }
 
-export function siteRequest({ labels = {}, path, spec = {} }: Omit<SiteLayout, 'nodes'>): ClientRequest {
+export function siteRequest({
+  labels = {},
+  path,
+  spec = {},
+}: Omit<SiteLayout, 'nodes'>): ClientRequest {
   const metadata = { name: path, labels };
   const site = siteSchema.parse({ apiVersion: 'tendril/v1', kind: 'Site', metadata, spec });
   return siteKind.applyRequest({ ...site.metadata, spec: site.spec });
@@ -172,7 +198,12 @@ export function tallyOf({ sites }: FleetPlan): Tally {
   const tally: Tally = {};
   for (const { changes, name } of sites)
     for (const { action, count: times, service } of changes)
-      count(tally, `${name} ${service}`, action === 'stop' ? 0 : times, action === 'start' ? 0 : times);
+      count(
+        tally,
+        `${name} ${service}`,
+        action === 'stop' ? 0 : times,
+        action === 'start' ? 0 : times,
+      );
   return tally;
 }
 

@@ -20,7 +20,9 @@ function till(memory: string, more: object = {}, name = 'till'): ClientRequest {
 
 /** Sites with nodes of this much memory, which run the first version of the till. */
 async function start(sites: Record<string, number[]>, more: object = {}): Promise<PlannedFleet> {
-  const fleet = await PlannedFleet.start(Object.entries(sites).map(([path, nodes]) => ({ path, nodes })));
+  const fleet = await PlannedFleet.start(
+    Object.entries(sites).map(([path, nodes]) => ({ path, nodes })),
+  );
   await fleet.apply(till('100Mi', more));
   await fleet.world.run(15_000);
   return fleet;
@@ -63,7 +65,10 @@ test('names every site that is too small, although the rollout ends at the first
 });
 
 test('passes through soak times, approvals and windows, and leaves a pinned site alone', async () => {
-  const fleet = await start({ a: [512], b: [512], 'south/c': [512] }, { update: { maxLock: '1h' } });
+  const fleet = await start(
+    { a: [512], b: [512], 'south/c': [512] },
+    { update: { maxLock: '1h' } },
+  );
   await fleet.apply({ type: 'pinSite', kind: 'Service', name: 'till', site: 'b', version: 1 });
   const waves = [
     { name: 'pilot', share: '1%', soak: '36h' },
@@ -89,7 +94,9 @@ test('passes through soak times, approvals and windows, and leaves a pinned site
 test('says that a rollout would wait at a wave without sites', async () => {
   const fleet = await start({ a: [512] });
   const rollout = { waves: [{ name: 'pilot', sites: 'tier=tset' }] };
-  expect((await fleet.plan([till('200Mi', { rollout })])).failures).toMatchObject([{ outcome: 'waits' }]);
+  expect((await fleet.plan([till('200Mi', { rollout })])).failures).toMatchObject([
+    { outcome: 'waits' },
+  ]);
 });
 
 test('a lost node keeps the service whose data it has', async () => {
@@ -122,7 +129,9 @@ test('a user sees only the own namespace (plans/own-namespaces-only)', async () 
   const fleet = await start({ a: [512], b: [512] });
   await fleet.takeOffline('b');
   const sitesFor = async (namespace: string) => {
-    const grants: Principal['grants'] = [{ permissions: ['services.read'], namespaces: [namespace], level: 0 }];
+    const grants: Principal['grants'] = [
+      { permissions: ['services.read'], namespaces: [namespace], level: 0 },
+    ];
     const { sites } = await fleet.plan([till('200Mi')], { principal: { name: 'ada', grants } });
     return sites.map(({ name }) => name);
   };

@@ -19,7 +19,6 @@
 import * as z from 'zod/mini';
 import { FEATURE_FIELDS, MESSAGE_FEATURES } from '../../../features/messages.ts';
 import { updateHoldSchema } from '../../../services/maintenance/core/schema.ts';
-import { closeLockSchema, lockReportSchema } from './update-locks.ts';
 import { rolloutOrdersSchema, siteOutcomesSchema } from '../../../services/waves/core/messages.ts';
 import { ID_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
@@ -51,6 +50,7 @@ import { contentsOrdersSchema, contentsReportSchema } from './node-contents.ts';
 import { nodeUseSchema } from './node-use.ts';
 import { childReadingsSchema } from './readings.ts';
 import { summarySchema } from './summary.ts';
+import { closeLockSchema, lockReportSchema } from './update-locks.ts';
 import { knownVolumesSchema, volumeReportsSchema } from './volume-ids.ts';
 
 const session = boundedString(64).check(z.minLength(1));

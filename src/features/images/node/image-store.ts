@@ -205,17 +205,20 @@ export class ImageStore {
 
 async function readDocuments(client: RegistryClient, digest: string) {
   const { image: name } = client;
-    const listed = await client.read('manifests', digest);
-    const manifest = parseDocument(ociManifestSchema, listed.text, `the manifest of ${name}`);
-    const config = await client.read('blobs', manifest.config.digest);
-    const { rootfs } = parseDocument(ociConfigSchema, config.text, `the configuration of ${name}`);
+  const listed = await client.read('manifests', digest);
+  const manifest = parseDocument(ociManifestSchema, listed.text, `the manifest of ${name}`);
+  const config = await client.read('blobs', manifest.config.digest);
+  const { rootfs } = parseDocument(ociConfigSchema, config.text, `the configuration of ${name}`);
   return { config, manifest, rootfs };
 }
 
 export type FileSizes = Readonly<Record<string, number | null>>;
 
 /** The `sizes` that a download of the manifest would record. */
-export async function measureInRegistry(client: RegistryClient, digest: string): Promise<FileSizes> {
+export async function measureInRegistry(
+  client: RegistryClient,
+  digest: string,
+): Promise<FileSizes> {
   const { manifest, rootfs } = await readDocuments(client, digest);
   const layers = rootfs.diff_ids.map(async (id, at) => {
     const layer = manifest.layers[at];

@@ -14,7 +14,10 @@ import { mayNameImage } from '../core/pin-specs.ts';
 import type { ImageService } from './image-service.ts';
 
 interface ImageHooks extends ReplicaHooks {
-  prepareRequest(request: ClientRequest, isDryRun?: boolean): Promise<Result<ClientRequest, RequestRefusal>>;
+  prepareRequest(
+    request: ClientRequest,
+    isDryRun?: boolean,
+  ): Promise<Result<ClientRequest, RequestRefusal>>;
   readonly measure: ImageService['measure'];
 }
 
@@ -62,7 +65,9 @@ export const imagesOnReplica: ReplicaFeature<ImageHooks> = {
       measure: async (key, name) => (await load()).measure(key, name),
       async prepareRequest(request, isDryRun) {
         try {
-          return ok(hasImages(request) ? await (await load()).pinner.prepare(request, isDryRun) : request);
+          return ok(
+            hasImages(request) ? await (await load()).pinner.prepare(request, isDryRun) : request,
+          );
         } catch (error) {
           if (!(error instanceof CodedError)) throw error;
           const { code, details, message } = error;

@@ -9,7 +9,12 @@ import { must } from '../../../core/base/assert.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
 import type { PlanQuery, PlanResult } from '../core/query.ts';
-import { type RehearsalRequest, type RehearsalResponse, rehearsalRequestSchema, rehearsalResponseSchema } from '../core/schema.ts';
+import {
+  type RehearsalRequest,
+  type RehearsalResponse,
+  rehearsalRequestSchema,
+  rehearsalResponseSchema,
+} from '../core/schema.ts';
 import { planBodySchema, planResponseSchema } from './schemas.ts';
 
 export interface PlanService {
@@ -41,10 +46,17 @@ export function createPlanApi(load: () => Promise<PlanService>): ApiFeature {
           const { signal } = callSignal(reply, clock);
           if (lose !== undefined || resources.length === 0) backend.require('nodes.read');
           const groups = inOrder(await admitResources(backend, resources));
-          const requests = groups.map((group) => withSizes(requestFor(backend, group), folderBytes));
+          const requests = groups.map((group) =>
+            withSizes(requestFor(backend, group), folderBytes),
+          );
           for (const request of requests) await requireAccepted(backend, request);
-          const { plan, results } = await (await load()).plan({ principal, requests, lose, now }, signal);
-          const items = groups.flatMap((group, at) => resultsOf(group, must(results[at], 'a result')));
+          const { plan, results } = await (await load()).plan(
+            { principal, requests, lose, now },
+            signal,
+          );
+          const items = groups.flatMap((group, at) =>
+            resultsOf(group, must(results[at], 'a result')),
+          );
           return { resources: items, ...plan };
         },
       );
@@ -77,7 +89,10 @@ async function requireAccepted(backend: UserBackend, request: ClientRequest): Pr
     if (refusal.code !== 'artifact_missing') throw refusalError(refusal);
 }
 
-function withSizes<Request extends ClientRequest>(request: Request, sizes: Readonly<Record<string, number>>): Request {
+function withSizes<Request extends ClientRequest>(
+  request: Request,
+  sizes: Readonly<Record<string, number>>,
+): Request {
   if (request.type === 'applyApplication')
     return { ...request, members: request.members.map((member) => withSizes(member, sizes)) };
   if (request.type !== 'applyResource' || request.kind !== 'Artifact') return request;

@@ -47,7 +47,15 @@ export function formatPlan(plan: PlanResponse, paint: Painter, showsNodes = fals
 }
 
 function rowsOf(site: PlannedSite, showsNodes: boolean): PlanRow[] {
-  const { changes, downloadBytes, isLost, problems, unknown = '', wave = '', windowClosesAtMs } = site;
+  const {
+    changes,
+    downloadBytes,
+    isLost,
+    problems,
+    unknown = '',
+    wave = '',
+    windowClosesAtMs,
+  } = site;
   const describe = ({ count, nodes, service }: PlannedChange) =>
     `${service}${count > 1 ? ` (${count} times)` : ''}${showsNodes ? ` on ${listNames(nodes)}` : ''}`;
   const download = downloadBytes === null ? 'unknown' : `up to ${readableBytes(downloadBytes)}`;
@@ -56,10 +64,15 @@ function rowsOf(site: PlannedSite, showsNodes: boolean): PlanRow[] {
     ['pinned', site.pinnedVersion ? `to version ${site.pinnedVersion}` : ''],
     ['unknown', unknown],
     ['lost', isLost ? 'its orchestrator stops, so nothing is replaced there' : ''],
-    ...(['start', 'restart', 'stop'] as const).map((action): PlanRow => [
-      action,
-      changes.filter((one) => one.action === action).map(describe).join(', '),
-    ]),
+    ...(['start', 'restart', 'stop'] as const).map(
+      (action): PlanRow => [
+        action,
+        changes
+          .filter((one) => one.action === action)
+          .map(describe)
+          .join(', '),
+      ],
+    ),
     ['download', unknown || downloadBytes === 0 ? '' : download],
     ['window', windowClosesAtMs ? `closes at ${formatTime(windowClosesAtMs)}` : ''],
     ...problems.map((one): PlanRow => [PROBLEM_LABELS[one.kind], `${one.service}: ${one.reason}`]),
@@ -79,10 +92,12 @@ function summarise({ failures, lastWindowClosesAtMs, notes, sites }: PlanRespons
     sites.length === 0
       ? 'No instance would start or stop.'
       : `Sites: ${count((one) => one.changes.length)} with changes, ${count(hasProblem)} with problems, ${count((one) => one.unknown)} unknown.`,
-    ...failures.map(({ name, outcome, reason }) =>
-      `The rollout of ${name} would ${OUTCOMES[outcome]}: ${reason}`,
+    ...failures.map(
+      ({ name, outcome, reason }) => `The rollout of ${name} would ${OUTCOMES[outcome]}: ${reason}`,
     ),
-    ...(lastWindowClosesAtMs ? [`The last window closes at ${formatTime(lastWindowClosesAtMs)}.`] : []),
+    ...(lastWindowClosesAtMs
+      ? [`The last window closes at ${formatTime(lastWindowClosesAtMs)}.`]
+      : []),
     ...notes,
   ];
 }

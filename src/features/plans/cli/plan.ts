@@ -7,7 +7,15 @@ import type { HookContext } from '../../../cli/feature.ts';
 import { refuse } from '../../../cli/manifest/apply-all.ts';
 import type { Manifest } from '../../../cli/manifest/parse-manifests.ts';
 import { type PreparationFlags, withPrepared } from '../../../cli/manifest/prepare-applications.ts';
-import { addExamples, addNowOption, type NowFlag, addOutputOption, addPreparationOptions, FILES, fileOption } from '../../../cli/options.ts';
+import {
+  addExamples,
+  addNowOption,
+  addOutputOption,
+  addPreparationOptions,
+  FILES,
+  fileOption,
+  type NowFlag,
+} from '../../../cli/options.ts';
 import { painter } from '../../../cli/output/painter.ts';
 import { type Shell, wantsColour } from '../../../cli/shell.ts';
 import { UploadGuard } from '../../../cli/upload-guard.ts';
@@ -57,24 +65,35 @@ export function register(program: Command, shell: Shell): void {
     });
     if (flags.output === 'json') shell.stdout.write(`${JSON.stringify(plan, null, 2)}\n`);
     refuse(plan.resources, manifests);
-    if (flags.output === 'text') shell.stdout.write(formatPlan(plan, painter(wantsColour(shell)), !flags.filename));
+    if (flags.output === 'text')
+      shell.stdout.write(formatPlan(plan, painter(wantsColour(shell)), !flags.filename));
     const isBad = plan.sites.some((site) => hasProblem(site) || (flags.strict && site.unknown));
     if (isBad || plan.failures.length > 0) throw new Exit('failed');
   });
 }
 
-async function requestPlan(context: HookContext, manifests: readonly Manifest[], { lose, now }: PlanFlags) {
+async function requestPlan(
+  context: HookContext,
+  manifests: readonly Manifest[],
+  { lose, now }: PlanFlags,
+) {
   const resources = manifests.map(({ resource }) => encodeResource(resource));
   const body = { resources, lose, now, folderBytes: await measureFolders(context, manifests) };
   const waitMs = planLimits.planMs + limits.imageResolveMs;
   const path = '/v1/plan?dryRun=true';
-  return accept(planResponseSchema, await context.client.transport.json('POST', path, { body, waitMs }));
+  return accept(
+    planResponseSchema,
+    await context.client.transport.json('POST', path, { body, waitMs }),
+  );
 }
 
 /** The manifest of a folder has only the size of its list of files. */
 async function measureFolders({ command, shell }: HookContext, manifests: readonly Manifest[]) {
   const sizes: Record<string, number> = {};
-  for (const { contentsPath, resource } of manifests.flatMap((one) => [one, ...(one.members ?? [])])) {
+  for (const { contentsPath, resource } of manifests.flatMap((one) => [
+    one,
+    ...(one.members ?? []),
+  ])) {
     if (contentsPath === undefined) continue;
     const { folder, sha256 } = blobReferenceSchema.parse(resource.spec);
     if (!folder) continue;

@@ -2,7 +2,12 @@
 import type { NodeCall } from '../../../core/model/messages/node-call.ts';
 import { writeSpec } from '../../../core/model/spec/stored-spec.ts';
 import { planLimits } from './limits.ts';
-import { type RehearsalRequest, type RehearsalResponse, rehearsalRequestSchema, rehearsalResponseSchema } from './schema.ts';
+import {
+  type RehearsalRequest,
+  type RehearsalResponse,
+  rehearsalRequestSchema,
+  rehearsalResponseSchema,
+} from './schema.ts';
 
 export const REHEARSE: NodeCall<object, RehearsalResponse> = {
   method: 'POST',

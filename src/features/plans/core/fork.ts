@@ -2,10 +2,10 @@
 import { Prng } from '../../../core/base/prng.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+import { maintenance } from '../../../services/maintenance/core/feature.ts';
 import { sites } from '../../../services/sites/core/feature.ts';
 import { toSiteReport } from '../../../services/sites/core/message-fields.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
-import { maintenance } from '../../../services/maintenance/core/feature.ts';
 import { waves } from '../../../services/waves/core/controller.ts';
 import { planLimits } from './limits.ts';
 
@@ -26,7 +26,11 @@ export function childrenPerTurn({ state }: Orchestrator): number {
   return Math.ceil(state.children.size / planLimits.planTurns);
 }
 
-export function* forkCore(live: Orchestrator, nowMs: number, isPaced: boolean): Generator<void, Orchestrator> {
+export function* forkCore(
+  live: Orchestrator,
+  nowMs: number,
+  isPaced: boolean,
+): Generator<void, Orchestrator> {
   const clusters = [...live.state.children.values()].flatMap(({ record }) =>
     record.kind === 'cluster' ? record.name : [],
   );

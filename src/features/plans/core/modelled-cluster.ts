@@ -27,7 +27,19 @@ export class ModelledCluster {
     const { schedules } = sent;
     if (from === to && !schedules) return false;
     const set = sent.set.map((one) => ({ ...one, spec: withoutCiphertexts(one.spec) }));
-    const message = { type, session: PLAN_SESSION, epoch, heartbeatMs, from, to, more, set, unset, unused, withdrawn };
+    const message = {
+      type,
+      session: PLAN_SESSION,
+      epoch,
+      heartbeatMs,
+      from,
+      to,
+      more,
+      set,
+      unset,
+      unused,
+      withdrawn,
+    };
     this.messages.push({ afterMs, message: { ...message, schedules } });
     this.#reports = []; // they did not foresee this message
     return true;

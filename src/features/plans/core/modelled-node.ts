@@ -7,7 +7,11 @@ import type { InstanceOnNode } from '../../../core/agent/instance-on-node.ts';
 import { NodeResources } from '../../../core/agent/node-resources.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { ZERO } from '../../../core/capacity/vectors.ts';
-import type { Assignment, DesiredMessage, InstanceReport } from '../../../core/model/messages/messages.ts';
+import type {
+  Assignment,
+  DesiredMessage,
+  InstanceReport,
+} from '../../../core/model/messages/messages.ts';
 import type { Summary } from '../../../core/model/messages/summary.ts';
 import type { RuntimeName } from '../../../core/model/spec/service.ts';
 import { assignmentFor } from '../../../core/orchestrator/children/desired.ts';
@@ -52,7 +56,13 @@ export class ModelledNode {
       .instancesOn(name)
       .filter(({ leaving }) => leaving === null)
       .map((instance) => assignmentFor(state, instance, placeValues));
-    this.#update({ epoch: '', version: state.children.get(name)?.version ?? 0, all: true, set, unset: [] });
+    this.#update({
+      epoch: '',
+      version: state.children.get(name)?.version ?? 0,
+      all: true,
+      set,
+      unset: [],
+    });
     if (summary.free.diskBytes < this.#resources.summary().free.diskBytes)
       this.#resources.diskMeasured(summary.free.diskBytes);
     this.#active = this.#findActive();
@@ -84,9 +94,12 @@ export class ModelledNode {
     const gone = [...this.#reports.keys()].filter((id) => !this.#instances.has(id));
     for (const id of gone) this.#reports.delete(id);
     const changed = [...this.#instances.values()]
-      .map((instance): InstanceReport => ({
-...this.#reportOf(instance),
-lock: instance.assignment.closeLock && { state: 'closed' } }))
+      .map(
+        (instance): InstanceReport => ({
+          ...this.#reportOf(instance),
+          lock: instance.assignment.closeLock && { state: 'closed' },
+        }),
+      )
       .filter((report) => !isEqual(report, this.#reports.get(report.id)));
     for (const report of changed) this.#reports.set(report.id, report);
     const { free } = this.#resources.summary();

@@ -2,7 +2,11 @@
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { levelOf, splitLevel } from '../../../core/base/ids.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
-import { type Assignment, NO_CAPACITY, reportedReason } from '../../../core/model/messages/messages.ts';
+import {
+  type Assignment,
+  NO_CAPACITY,
+  reportedReason,
+} from '../../../core/model/messages/messages.ts';
 import { contentsOf } from '../../../core/model/spec/artifact.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf } from '../../../core/orchestrator/views/views.ts';
@@ -17,7 +21,7 @@ import { findSkippedSites } from '../../../services/values/core/skipped-sites.ts
 import { planLimits } from './limits.ts';
 import type { ModelledNode } from './modelled-node.ts';
 import type { Rehearsal } from './rehearsal.ts';
-import type { PlannedChange, PlannedProblem, SiteContent, RehearsedSite } from './schema.ts';
+import type { PlannedChange, PlannedProblem, RehearsedSite, SiteContent } from './schema.ts';
 
 interface Obstacle extends Pick<PlannedProblem, 'kind' | 'reason'> {
   readonly path: string;
@@ -63,11 +67,19 @@ export class SiteOutcomes {
     for (const [id, refusals] of views.refusals) {
       const instance = state.instances.get(id);
       const service = state.services.get(instance?.service ?? '');
-      if (!service || instance?.child !== null || instance.leaving || this.#waiting.has(instance)) continue;
+      if (!service || instance?.child !== null || instance.leaving || this.#waiting.has(instance))
+        continue;
       const { reason } = stateOf(instance, views);
-      const isFull = refusals.some(({ cause, kind }) => isLackOfCapacity({ kind: cause ?? kind })) || reason.includes(NO_CAPACITY);
+      const isFull =
+        refusals.some(({ cause, kind }) => isLackOfCapacity({ kind: cause ?? kind })) ||
+        reason.includes(NO_CAPACITY);
       const path = pathOfChild(state, instance.place);
-      this.#unplaced.set(instance, { path, service, kind: isFull ? 'capacity' : 'placement', reason });
+      this.#unplaced.set(instance, {
+        path,
+        service,
+        kind: isFull ? 'capacity' : 'placement',
+        reason,
+      });
     }
     for (const service of this.changedServices)
       for (const [site, reason] of findSkippedSites(state, service)) {
@@ -83,9 +95,13 @@ export class SiteOutcomes {
     if (!schedule || lostNodes.size > 0) return;
     for (const service of context.state.services.values()) {
       const { cause, reason = '' } = findHold(context, service) ?? {};
-      if (cause === 'clock') this.#skipped.set(service.key, { path: '', service, kind: cause, reason });
+      if (cause === 'clock')
+        this.#skipped.set(service.key, { path: '', service, kind: cause, reason });
     }
-    const { length } = [...nodes.values()].flatMap(({ started, stopped }) => [...started, ...stopped]);
+    const { length } = [...nodes.values()].flatMap(({ started, stopped }) => [
+      ...started,
+      ...stopped,
+    ]);
     if (length === this.#changeCount) return;
     this.#changeCount = length;
     const { closesAtMs, opensAtMs } = findOpenPeriod(schedule, context.nowMs);
@@ -196,9 +212,16 @@ function listContents(nodes: readonly ModelledNode[]): SiteContent[] {
   return [...new Map([...needed, ...present].map((one) => [JSON.stringify(one), one])).values()];
 }
 
-function contentsOn({ architecture }: ModelledNode, { id, service, spec }: Assignment, isPresent: boolean): SiteContent[] {
+function contentsOn(
+  { architecture }: ModelledNode,
+  { id, service, spec }: Assignment,
+  isPresent: boolean,
+): SiteContent[] {
   const use = { service, level: levelOf(id), isPresent };
   const blobs = (spec.blobs ?? []).map((blob) => ({ ...use, blob: contentsOf(blob) }));
   if (spec.runtime !== 'container') return blobs;
-  return [...blobs, { ...use, image: { name: spec.image, digest: spec.imageDigest, architecture } }];
+  return [
+    ...blobs,
+    { ...use, image: { name: spec.image, digest: spec.imageDigest, architecture } },
+  ];
 }

@@ -64,7 +64,14 @@ export class Rehearsal {
     if (!live.isParentConnected && this.#messages.length === 0) return;
     const { epoch = PLAN_SESSION, version = 0 } = state.upstream ?? {};
     const message: DesiredMessage = {
-      type: 'desired', session: PLAN_SESSION, epoch, from: version, to: version, more: false, set: [], unset: [],
+      type: 'desired',
+      session: PLAN_SESSION,
+      epoch,
+      from: version,
+      to: version,
+      more: false,
+      set: [],
+      unset: [],
       heartbeatMs: planLimits.planHorizonMs,
       clockMs: live.referenceClock.nowMs,
     };
@@ -115,7 +122,11 @@ export class Rehearsal {
       }
       yield* this.#drain();
       for (const [name, cluster] of this.clusters)
-        for (let report = cluster.takeReport(this.#afterMs); report; report = cluster.takeReport(this.#afterMs))
+        for (
+          let report = cluster.takeReport(this.#afterMs);
+          report;
+          report = cluster.takeReport(this.#afterMs)
+        )
           yield this.#report(name, report);
       yield* this.#drain();
     }
@@ -156,7 +167,8 @@ export class Rehearsal {
 
   *#drain(): Generator<void, void> {
     while (this.#inputs.length + this.#dueNodes.size > 0) {
-      for (let next = this.#inputs.shift(); next; next = this.#inputs.shift()) yield this.#step(next);
+      for (let next = this.#inputs.shift(); next; next = this.#inputs.shift())
+        yield this.#step(next);
       for (const node of [...this.#dueNodes]) {
         this.#dueNodes.delete(node);
         yield this.#report(node.name, node.takeReport());
@@ -165,7 +177,11 @@ export class Rehearsal {
   }
 
   #report(child: string, report: TimedReport['report']): void {
-    const { instances, sequence = 0, session } = this.context.observations.children.get(child) ?? {};
+    const {
+      instances,
+      sequence = 0,
+      session,
+    } = this.context.observations.children.get(child) ?? {};
     if (!session) return;
     if (report.changed.some((one) => isNews(one, instances?.get(one.id))))
       this.#progressAtMs = this.context.nowMs;

@@ -6,7 +6,11 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { wantedSpec } from '../../../services/reconcile/core/assignments.ts';
 import { versionOf } from '../../../services/rollouts/core/versions.ts';
 import { planWaves } from '../../../services/waves/core/progress.ts';
-import { type RolloutRecord, rolloutOf, wavePolicyOf } from '../../../services/waves/core/records.ts';
+import {
+  type RolloutRecord,
+  rolloutOf,
+  wavePolicyOf,
+} from '../../../services/waves/core/records.ts';
 import { assessSites } from '../../../services/waves/core/site-states.ts';
 import { rolloutView } from '../../../services/waves/core/views.ts';
 import type { PlannedFailure, PlannedSite } from './schema.ts';
@@ -43,7 +47,12 @@ export class PlannedRollouts {
 
   /** The requests of `apply --now`. */
   expedite(): ClientRequest[] {
-    return this.#rollouts.map(({ kind, name }) => ({ type: 'steerRollout', action: 'expedite', kind, name }));
+    return this.#rollouts.map(({ kind, name }) => ({
+      type: 'steerRollout',
+      action: 'expedite',
+      kind,
+      name,
+    }));
   }
 
   /** Promotes canaries and manual waves. A wave that selects no site is more likely a mistake. */
@@ -72,11 +81,15 @@ export class PlannedRollouts {
 
   get #rollouts(): RolloutRecord[] {
     const { state } = this.#views();
-    return [...new Set([...this.#generations.keys()].flatMap((one) => rolloutOf(state, one) ?? []))];
+    return [
+      ...new Set([...this.#generations.keys()].flatMap((one) => rolloutOf(state, one) ?? [])),
+    ];
   }
 
   #wavesOf(rollout: RolloutRecord) {
     const [policy, views] = [wavePolicyOf(rollout), this.#views()];
-    return policy ? planWaves(views.state, policy, rollout.progress, assessSites(rollout, views)) : [];
+    return policy
+      ? planWaves(views.state, policy, rollout.progress, assessSites(rollout, views))
+      : [];
   }
 }

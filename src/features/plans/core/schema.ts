@@ -95,7 +95,13 @@ export const rehearsalResponseSchema = z.strictObject({
     .array(
       z.strictObject({
         afterMs,
-        report: z.pick(reportSchema, { version: true, summary: true, changed: true, gone: true, sites: true }),
+        report: z.pick(reportSchema, {
+          version: true,
+          summary: true,
+          changed: true,
+          gone: true,
+          sites: true,
+        }),
       }),
     )
     .check(maxItems(planLimits.planMessages)),

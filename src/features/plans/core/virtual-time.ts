@@ -9,8 +9,8 @@ import { lossGraceMs } from '../../../core/orchestrator/children/outages.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import { decodeCommand } from '../../../core/orchestrator/state/commands.ts';
 import { findHold } from '../../../services/maintenance/core/holds.ts';
-import { RolloutTable } from '../../../services/waves/core/records.ts';
 import { wantedSpec } from '../../../services/reconcile/core/assignments.ts';
+import { RolloutTable } from '../../../services/waves/core/records.ts';
 
 /** A timeout may begin only with the tick that follows the progress. */
 const MARGIN_MS = 2_000;
@@ -51,10 +51,12 @@ function* listTimeouts(context: OrchestratorContext, progressAtMs: number): Iter
   for (const [name, { record }] of state.children) {
     const link = observations.children.get(name);
     // A cluster that has not responded to the plan has no session, but keeps its heartbeat.
-    if (!link || link.session !== null || (link.lastHeardMs === nowMs && progressAtMs < nowMs)) continue;
+    if (!link || link.session !== null || (link.lastHeardMs === nowMs && progressAtMs < nowMs))
+      continue;
     for (const instance of state.instancesOn(name)) {
       const spec = state.specOf(instance);
-      const { lostAfter = lostAfterMs(record.kind, link) + lossGraceMs(link, spec, nowMs) } = spec.disconnect;
+      const { lostAfter = lostAfterMs(record.kind, link) + lossGraceMs(link, spec, nowMs) } =
+        spec.disconnect;
       yield link.lastHeardMs + lostAfter + MARGIN_MS;
     }
   }

@@ -17,7 +17,12 @@ export function mayReadService(principal: Principal, key: string): boolean {
 }
 
 /** Returns null if nothing remains to be said about the site. */
-export function visibleOutcome(principal: Principal, state: OrchestratorState, site: RehearsedSite, isInRollout: boolean): RehearsedSite | null {
+export function visibleOutcome(
+  principal: Principal,
+  state: OrchestratorState,
+  site: RehearsedSite,
+  isInRollout: boolean,
+): RehearsedSite | null {
   const isVisible = (subject: PlanSubject) => {
     const level = subject.level - depthOf(site.path);
     // A site's own namespace may have the same name as one of this orchestrator.
@@ -30,7 +35,9 @@ export function visibleOutcome(principal: Principal, state: OrchestratorState, s
   const isAffected = changes.length + problems.length > 0 || contents.some((one) => !one.isPresent);
   const isKnown = () =>
     isAllowed(principal, 'nodes.read') ||
-    state.instancesOn(splitSitePath(site.path)[0]).some(({ service }) => mayReadService(principal, service));
+    state
+      .instancesOn(splitSitePath(site.path)[0])
+      .some(({ service }) => mayReadService(principal, service));
   const isListed = isInRollout || isAffected || ((site.unknown ?? site.isLost) && isKnown());
   return isListed ? { ...site, changes, problems, contents } : null;
 }

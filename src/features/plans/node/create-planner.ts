@@ -23,7 +23,9 @@ export function createPlanner(components: ReplicaFeatureComponents): Planner {
   const dial = (child: string) => dialChild(components, child);
   // The other features prepare a request by storing something.
   const hooks = [
-    ...features.all.map((one) => ({ refuseRequest: (request: ClientRequest) => one.refuseRequest?.(request) ?? null })),
+    ...features.all.map((one) => ({
+      refuseRequest: (request: ClientRequest) => one.refuseRequest?.(request) ?? null,
+    })),
     { prepareRequest: (request: ClientRequest) => images.prepareRequest(request, true) },
   ];
   const isReserveLow = () => reserve.isLow && group.otherVoters.length === 0;
@@ -43,7 +45,8 @@ export function createPlanner(components: ReplicaFeatureComponents): Planner {
     followUp: (state, run) => convertProjects(state, identity.cipher, run),
     async measure({ blob, image, service }, state) {
       const namespace = namespaceOf(service);
-      if (blob) return { [blob.sha256]: blob.folder ? sizeOfFolder(state, namespace, blob) : blob.bytes };
+      if (blob)
+        return { [blob.sha256]: blob.folder ? sizeOfFolder(state, namespace, blob) : blob.bytes };
       if (!image?.digest) return null;
       const { architecture, digest, name } = image;
       return images.measure({ namespace, digest, architecture }, name).catch((error: unknown) => {
@@ -55,7 +58,11 @@ export function createPlanner(components: ReplicaFeatureComponents): Planner {
 }
 
 /** A changed value reaches a per-site Compose project only when the project is converted again. */
-async function convertProjects(state: OrchestratorState, cipher: SecretCipher | null, run: PlanRun) {
+async function convertProjects(
+  state: OrchestratorState,
+  cipher: SecretCipher | null,
+  run: PlanRun,
+) {
   const requests: ClientRequest[] = [];
   for (const { name } of state.resourcesOf(APPLICATION_KIND)) {
     if (!cipher || findStaleSites(state, name).length === 0) continue;
@@ -70,6 +77,9 @@ function sizeOfFolder(state: OrchestratorState, namespace: string, { sha256 }: B
   // The cast is safe, because the spec was parsed with the schema of its kind.
   const artifact = state
     .resourcesOf('Artifact')
-    .find(({ name, spec }) => namespaceOf(name) === namespace && (spec as BlobReference).sha256 === sha256);
+    .find(
+      ({ name, spec }) =>
+        namespaceOf(name) === namespace && (spec as BlobReference).sha256 === sha256,
+    );
   return artifact?.folderBytes ?? null;
 }

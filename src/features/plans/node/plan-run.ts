@@ -103,13 +103,18 @@ export class PlanRun {
     const { lose, messages } = must(rehearsal.clusters.get(child), `cluster ${child}`);
     const known = rehearsal.core.local(SiteIndex).statusesOf(child);
     const isRegion = known.size > 1;
-    const timeoutMs = Math.ceil(Math.min(SHARE_BELOW * this.#leftMs, isRegion ? Infinity : planLimits.planSiteMs));
+    const timeoutMs = Math.ceil(
+      Math.min(SHARE_BELOW * this.#leftMs, isRegion ? Infinity : planLimits.planSiteMs),
+    );
     if (timeoutMs <= 0) this.#failures.set(child, 'the plan has run out of time');
     const failure = this.#failures.get(child);
     if (failure) return rehearsal.responded(child, refused(failure));
     try {
       const request = { messages, lose, isPaced, withinMs: SHARE_BELOW * timeoutMs };
-      const { reports, sites } = await this.#components.callChild(child, request, { signal: this.#signal, timeoutMs });
+      const { reports, sites } = await this.#components.callChild(child, request, {
+        signal: this.#signal,
+        timeoutMs,
+      });
       // A child cannot add sites to the plan that it has never reported.
       const own = sites.filter(({ path }) => path === '' || known.has(path));
       rehearsal.responded(child, ok({ reports, sites: own }));

@@ -18,16 +18,29 @@ import { planLimits } from '../core/limits.ts';
 import { addProblem, outcomeAt } from '../core/outcomes.ts';
 import type { PlanQuery, PlanResult } from '../core/query.ts';
 import { PlannedRollouts, type WavePlace } from '../core/rollouts.ts';
-import type { FleetPlan, PlannedFailure, RehearsalRequest, RehearsalResponse, SiteContent, RehearsedSite } from '../core/schema.ts';
+import type {
+  FleetPlan,
+  PlannedFailure,
+  RehearsalRequest,
+  RehearsalResponse,
+  RehearsedSite,
+  SiteContent,
+} from '../core/schema.ts';
 import { mayReadService, visibleOutcome } from '../core/visibility.ts';
 import { type PlanPass, PlanRun, type PlanRunComponents } from './plan-run.ts';
 
 export interface PlannerComponents extends PlanRunComponents {
   /** Checks a request against the copy as `apply` would, and resolves to the request to commit. */
-  readonly prepare: (copy: Orchestrator, request: ClientRequest) => Promise<Result<ClientRequest, RequestRefusal>>;
+  readonly prepare: (
+    copy: Orchestrator,
+    request: ClientRequest,
+  ) => Promise<Result<ClientRequest, RequestRefusal>>;
   /** The requests that the leader would submit by itself once the user's are committed. */
   readonly followUp: (state: OrchestratorState, run: PlanRun) => Promise<ClientRequest[]>;
-  readonly measure: (content: SiteContent, state: OrchestratorState) => Promise<ContentSizes | null>;
+  readonly measure: (
+    content: SiteContent,
+    state: OrchestratorState,
+  ) => Promise<ContentSizes | null>;
 }
 
 interface Prediction {
@@ -54,9 +67,13 @@ export class Planner {
       const survey = await this.#predict(run, query, false);
       const dependsOnOrder =
         survey.maxParallel < survey.sites.length - 1 &&
-        (survey.failures.length > 0 || survey.sites.some((one) => one.problems.length > 0 || one.windowClosesAtMs));
+        (survey.failures.length > 0 ||
+          survey.sites.some((one) => one.problems.length > 0 || one.windowClosesAtMs));
       const prediction = dependsOnOrder ? await this.#takeTurns(run, query, survey) : survey;
-      return { results: prediction.results, plan: await this.#present(prediction, query.principal) };
+      return {
+        results: prediction.results,
+        plan: await this.#present(prediction, query.principal),
+      };
     });
   }
 
@@ -68,13 +85,23 @@ export class Planner {
     });
   }
 
-  async #admit<Value>(withinMs: number, signal: AbortSignal, work: (run: PlanRun) => Promise<Value>): Promise<Value> {
+  async #admit<Value>(
+    withinMs: number,
+    signal: AbortSignal,
+    work: (run: PlanRun) => Promise<Value>,
+  ): Promise<Value> {
     const { areChildrenKnown, state } = this.#components.core;
     const { concurrentPlans, planInstances } = planLimits;
     if (this.#running >= concurrentPlans)
-      throw new CodedError('limit_reached', `${state.name} is computing ${concurrentPlans} other plans; try again`);
+      throw new CodedError(
+        'limit_reached',
+        `${state.name} is computing ${concurrentPlans} other plans; try again`,
+      );
     if (state.instances.size > planInstances)
-      throw new CodedError('limit_reached', `${state.name} has more than ${planInstances} instances, too many for a plan`);
+      throw new CodedError(
+        'limit_reached',
+        `${state.name} has more than ${planInstances} instances, too many for a plan`,
+      );
     if (!areChildrenKnown && state.children.size > 0)
       throw new CodedError('unavailable', `${state.name} is waiting for its children to reconnect`);
     this.#running += 1;
@@ -85,7 +112,11 @@ export class Planner {
     }
   }
 
-  async #predict(run: PlanRun, { lose, now, principal, requests }: PlanQuery, isPaced: boolean): Promise<Prediction> {
+  async #predict(
+    run: PlanRun,
+    { lose, now, principal, requests }: PlanQuery,
+    isPaced: boolean,
+  ): Promise<Prediction> {
     const pass = await run.begin({ messages: [], lose, isPaced });
     const { outcomes, rehearsal } = pass;
     const { state } = rehearsal.core;
@@ -106,7 +137,15 @@ export class Planner {
     if (contextOf(this.#components.core).init.hasPolicyModule)
       notes.add('The policy module was not consulted, and may choose other nodes.');
     const failures = rollouts.listFailures();
-    return { state, results, sites: outcomes.list(), failures, places, maxParallel, notes: [...notes] };
+    return {
+      state,
+      results,
+      sites: outcomes.list(),
+      failures,
+      places,
+      maxParallel,
+      notes: [...notes],
+    };
   }
 
   async #submit(run: PlanRun, { rehearsal }: PlanPass, requests: readonly ClientRequest[]) {
@@ -131,13 +170,21 @@ export class Planner {
     for (const { path, problems } of survey.sites)
       for (const problem of problems) addProblem(outcomeAt(sites, path), problem);
     const perTurn = childrenPerTurn(this.#components.core);
-    const notes = perTurn > paced.maxParallel ? [...paced.notes, explainPace(perTurn)] : paced.notes;
+    const notes =
+      perTurn > paced.maxParallel ? [...paced.notes, explainPace(perTurn)] : paced.notes;
     return { ...paced, sites: [...sites.values()], notes };
   }
 
-  async #present({ failures, notes, places, sites: all, state }: Prediction, principal: Principal): Promise<FleetPlan> {
-    const visible = all.flatMap((site) => visibleOutcome(principal, state, site, places.has(site.path || state.name)) ?? []);
-    const distinct = new Map(visible.flatMap(({ contents }) => contents).map((one) => [keyOfContent(one), one]));
+  async #present(
+    { failures, notes, places, sites: all, state }: Prediction,
+    principal: Principal,
+  ): Promise<FleetPlan> {
+    const visible = all.flatMap(
+      (site) => visibleOutcome(principal, state, site, places.has(site.path || state.name)) ?? [],
+    );
+    const distinct = new Map(
+      visible.flatMap(({ contents }) => contents).map((one) => [keyOfContent(one), one]),
+    );
     const sizes = new Map<string, ContentSizes | null>();
     const queue = new LimitedQueue(planLimits.planImages);
     await Promise.all(

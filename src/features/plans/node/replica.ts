@@ -7,7 +7,9 @@ export const plansOnReplica: ReplicaFeature = {
   create(components) {
     let planner: Promise<Planner> | undefined;
     const load = () => {
-      planner ??= import('./create-planner.ts').then(({ createPlanner }) => createPlanner(components));
+      planner ??= import('./create-planner.ts').then(({ createPlanner }) =>
+        createPlanner(components),
+      );
       return planner;
     };
     return { api: createPlanApi(load) };

@@ -1,11 +1,11 @@
 /** The replicated record of which services have closed the update lock of an instance. */
 
+import type { CloseLock } from '../../../core/model/messages/update-locks.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
-import type { CloseLock } from '../../../core/model/messages/update-locks.ts';
 
 export interface LockClosing {
   /** The key of the service whose update needs the lock closed. */

@@ -10,6 +10,7 @@
  */
 import { limits } from '../../../core/base/limits/limits.ts';
 import { isRebooting } from '../../../core/model/conditions.ts';
+import type { CloseLock } from '../../../core/model/messages/update-locks.ts';
 import {
   assignedVersion,
   type InstanceRecord,
@@ -21,7 +22,6 @@ import type { UpdateHold } from '../../maintenance/core/schema.ts';
 import type { ReconcileContext } from '../../reconcile/core/reconcile-context.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { currentVersion, isFallback } from '../../rollouts/core/versions.ts';
-import type { CloseLock } from '../../../core/model/messages/update-locks.ts';
 
 type LockContext = Pick<ReconcileContext, 'nowMs' | 'observations' | 'state'>;
 type LockHold = Omit<UpdateHold, 'isStaged'>;

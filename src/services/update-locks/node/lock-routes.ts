@@ -7,11 +7,11 @@
 import * as z from 'zod/mini';
 import { parseDurationMs } from '../../../core/base/duration.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { lockReasonSchema } from '../../../core/model/messages/update-locks.ts';
 import { validate } from '../../../core/model/validation.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { SocketRoutes } from '../../../server/worker/node-feature.ts';
 import type { LockRequest } from '../core/node-locks.ts';
-import { lockReasonSchema } from '../../../core/model/messages/update-locks.ts';
 
 type LockingAgent = Pick<AgentDriver, 'core' | 'requestLock'>;
 
