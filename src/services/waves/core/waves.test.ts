@@ -59,6 +59,7 @@ describe('the field rollout', () => {
     fleet.broken.add('graz');
     fleet.pos({});
     fleet.run();
+    fleet.broken.add('ulm'); // or this stand-in would report that it runs the held version
     fleet.pos({ rollout, env: { VERSION: '2' } });
     fleet.run();
     const sent = [...must(fleet.root.told.get('ulm'), 'ulm').values()];
