@@ -62,5 +62,5 @@ test('waves, a halt and a pin', { timeout: 3 * BOUND_MS }, async () => {
   await run('rollout unpin shop --site graz');
   await untilStatus(/complete.*graz +active +4/s);
   expect(JSON.parse(await run('rollout status -o json')).items).toMatchObject([{ name: 'shop' }]);
-  expect(await run('audit')).toMatch(/expedite.*promote.*abort.*pin/s);
+  expect(await run('audit list')).toMatch(/expedite.*promote.*abort.*pin/s);
 });
