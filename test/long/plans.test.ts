@@ -42,9 +42,10 @@ function till(tag: number, fields: object = {}) {
   ];
 }
 
+/** Allows for headers, and for the whole blocks in which the entries of a folder are counted. */
 function expectAbout(bytes: number | null | undefined, least: number): void {
   expect(bytes).toBeGreaterThanOrEqual(least);
-  expect(bytes).toBeLessThan(least + 10_000);
+  expect(bytes).toBeLessThan(least + 4 * 4_096);
 }
 
 test('predicts a first deployment and its download, and changes nothing', async () => {
