@@ -109,7 +109,7 @@ test('an application shows its commit, its drift and a failed sync', async () =>
   const repository = server.createRepository('menu');
   const id = repository.commit('Add the menu', applicationFiles('menu', 'echo 1'));
   await team.declare('menu', repository.url);
-  await team.sync('menu');
+  await team.sync('menu', { state: 'synced' });
   await goTo(page, '#/applications/menu.team');
   await page.getByText(repository.url).waitFor();
   await page
@@ -120,7 +120,7 @@ test('an application shows its commit, its drift and a failed sync', async () =>
   await page.getByText('The application differs from its commit').waitFor();
   expect(await page.getByText('The last sync failed').count()).toBe(0);
   repository.commit('Break the file', { 'app.yaml': '{' });
-  await team.sync('menu');
+  await team.sync('menu', { state: 'failed' });
   await page.getByText('The last sync failed').waitFor();
   expect(await findAccessibilityProblems(page)).toEqual([]);
 });

@@ -108,7 +108,10 @@ function findRunningVersion(rollout: RolloutRecord, path: string, context: ViewC
   const { state } = context;
   const status = context.local(SiteIndex).statusOf(path);
   const isServing = (one: InstanceRecord) =>
-    one.child !== null && clusterOfInstance(state, one) === '' && one.leaving === null && !one.isStaging;
+    one.child !== null &&
+    clusterOfInstance(state, one) === '' &&
+    one.leaving === null &&
+    !one.isStaging;
   const running = servicesOfRollout(state, rollout).flatMap((service) => {
     const generation =
       path === state.name
