@@ -32,7 +32,10 @@ async function apply(resource: object, flags = ''): Promise<void> {
 function release(script: string, flags = ''): Promise<void> {
   const update = { provenAfter: '3s', maxFailures: 2 };
   const till = { runtime: 'process', command: ['sh', '-c', script], replicas: 'per-site', update };
-  const waves = [{ name: 'test', sites: 'ring=test' }, { name: 'shops', approval: 'manual' }];
+  const waves = [
+    { name: 'test', sites: 'ring=test' },
+    { name: 'shops', approval: 'manual' },
+  ];
   const resources = [manifest('Service', 'till', till)];
   return apply(manifest('Application', 'shop', { rollout: { waves }, resources }), flags);
 }
@@ -59,5 +62,5 @@ test('waves, a halt and a pin', { timeout: 3 * BOUND_MS }, async () => {
   await run('rollout unpin shop --site graz');
   await untilStatus(/complete.*graz +active +4/s);
   expect(JSON.parse(await run('rollout status -o json')).items).toMatchObject([{ name: 'shop' }]);
-  expect(await run('audit')).toMatch(/expedite.*promote.*abort.*pin/s);
+  expect(await run('audit list')).toMatch(/expedite.*promote.*abort.*pin/s);
 });
