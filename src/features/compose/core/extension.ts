@@ -57,9 +57,9 @@ export function applyExtension(
       field.refuse('runs in one service; move it to x-tendril of that service');
   if (backup.value instanceof Map) merge(draft, ['backup'], backup);
   const rollout = extension.at('rollout');
-  if (rollout.value !== undefined && !isPerSite)
+  if (rollout.isSet && !isPerSite)
     rollout.refuse('needs --per-site, because waves consist of sites');
-  else if (rollout.value !== undefined) merge(draft, ['rollout'], rollout);
+  else if (rollout.isSet) merge(draft, ['rollout'], rollout);
   for (const fields of [extension.at('defaults'), draft.field.at('x-tendril')])
     for (const [name, field] of fields.entries())
       if (name === 'runtime') field.refuse('a service of a Compose file is always a container');
