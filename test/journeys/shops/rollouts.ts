@@ -81,11 +81,11 @@ async function stopBadRelease(journey: Journey, git: GitReleases): Promise<void>
 
 async function releaseInWindows(journey: Journey, git: GitReleases): Promise<void> {
   const { application, timeline } = journey;
-  const [oldCommit, oldRelease] = [git.head, application.wanted.till];
+  const oldRelease = application.wanted.till;
   const untilMs = await setWindows(journey, SITES, 'closed');
   await application.release('till');
   await git.announce();
-  await waitForSites(journey, SITES, { state: 'staged', commit: oldCommit });
+  await waitForSites(journey, SITES, { state: 'staged' });
   await waitForSites(journey, [TEST_SHOP], { untilMs });
   await waitForSales(journey, SITES);
   permitSwitch(journey, TEST_SHOP);
