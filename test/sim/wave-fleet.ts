@@ -80,13 +80,15 @@ export class WaveFleet extends Scenario {
     await this.send(kind.applyRequest({ ...site.metadata, spec: site.spec }), 0);
   }
 
-  /** Applies a version of these members, and lets `seconds` pass. */
-  release(VERSION: string, seconds = 15, names = ['db', 'till']): Promise<void> {
-    // biome-ignore lint/suspicious/noTemplateCurlyInString: this is a template of a service
-    const env = { VERSION, KEY: '${site.values.KEY}' };
-    const spec = { replicas: 'per-site', env, update: UPDATE, ...this.common };
+  /** Applies a version of these members, or one for each, and lets `seconds` pass. */
+  release(version: string | Record<string, string>, seconds = 15, names = ['db', 'till']): Promise<void> {
     const volumes = [{ name: 'data', path: 'data' }];
-    const members = names.map((name) => [name, name === 'db' ? { ...spec, volumes } : spec]);
+    const members = names.map((name) => {
+      const VERSION = typeof version === 'string' ? version : version[name];
+      const env = { VERSION, KEY: `\${site.values.KEY}` };
+      const spec = { replicas: 'per-site', env, update: UPDATE, ...this.common };
+      return [name, name === 'db' ? { ...spec, volumes } : spec];
+    });
     return this.send(applicationRequest('shop', Object.fromEntries(members)), seconds);
   }
 

@@ -159,6 +159,23 @@ describe('a failing version', () => {
     expect(fleet.application.halted).toBeUndefined();
   });
 
+  it.each([
+    ['a', 'online'],
+    ['a', 'offline'],
+    ['south/a', 'online'],
+  ])('is followed by a fix for only one member, with %s %s', async (site, link) => {
+    const fleet = await start([TEST], [site, 'b']);
+    await fleet.release({ db: '2', till: 'bad' }, 30);
+    expect(fleet.view.state).toBe('halted');
+    if (link === 'offline') fleet.cutOff(site);
+    await fleet.run(link === 'offline' ? 40 : 0);
+    await fleet.release('2', 5);
+    fleet.reconnect(site);
+    await fleet.run(60);
+    expect(fleet.view).toMatchObject({ state: 'complete' });
+    expect(fleet.running().split(' ')).toEqual([`${site}:22`, 'b:22'].sort());
+  });
+
   it('passes a wave that tolerates its failures', async () => {
     const fleet = await start([{ name: 'test', sites: 'name!=c', maxFailed: '50%' }]);
     fleet.crashing.add('b 2');

@@ -3,6 +3,7 @@
  * parent.
  */
 
+import { siblingInstancesOn } from '../../applications/core/members.ts';
 import { must } from '../../../core/base/assert.ts';
 import { levelOf } from '../../../core/base/ids.ts';
 import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';
@@ -187,6 +188,14 @@ export function adoptInstance(
   // Ignore the cluster's earlier reports, because they describe the previous program
   // (reports/ignore-stale).
   else instance.since = assignedVersion(instance);
+  // A site rolls back all changed members, and a fix for one of them makes it try them all again.
+  // The earlier failures of the others must not count against the wave of that fix.
+  for (const sibling of siblingInstancesOn(state, service, instance.child)) {
+    if (sibling.haltReason === undefined || !sibling.orders?.waves) continue;
+    sibling.haltReason = undefined;
+    reviseAssignment(state, sibling, changes);
+    sibling.since = assignedVersion(sibling);
+  }
 }
 
 /** Only a service with secrets needs this list, for `withRowsForRollback`. */
