@@ -155,19 +155,7 @@ export function newAgent(
       movedUsers: new MovedUsers(),
       loadUserSockets: () => Promise.reject(new Error('simulated nodes have no sockets')),
       openLatencyProbe: async () => new MemoryLatencyProbe(({ ports }) => host.usersOf(ports)),
-      startNotes: {
-        // Simulated programs do not make tendril crash, so no start has to be delayed.
-        read: () => ({ crashes: new Map(), unready: host.unready }),
-        write: ({ unready }) => {
-          host.unready = new Set(unready);
-        },
-      },
-      leases: {
-        read: () => shiftLeases(host.leases, -clock.elapsedMs()),
-        write: (leases) => {
-          host.leases = shiftLeases(leases, clock.elapsedMs());
-        },
-      },
+      ...createMemoryFiles(host, clock),
       removedOutputs: { keep: async () => undefined, read: () => null },
       hostPorts: new SimulatedHostPorts(host),
       secrets: noSecrets,
@@ -189,6 +177,28 @@ export function newAgent(
     () => machine.name,
   );
   return driver;
+}
+
+/** The files on a tmpfs, which outlast a restart of tendril but not a power cut. */
+function createMemoryFiles(
+  host: Host,
+  clock: Clock,
+): Pick<AgentDriverComponents, 'startNotes' | 'leases'> {
+  return {
+    startNotes: {
+      // Simulated programs do not make tendril crash, so no start has to be delayed.
+      read: () => ({ crashes: new Map(), unready: host.unready }),
+      write: ({ unready }) => {
+        host.unready = new Set(unready);
+      },
+    },
+    leases: {
+      read: () => shiftLeases(host.leases, -clock.elapsedMs()),
+      write: (leases) => {
+        host.leases = shiftLeases(leases, clock.elapsedMs());
+      },
+    },
+  };
 }
 
 export interface OrchestratorObserver extends LogObserver {

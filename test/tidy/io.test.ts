@@ -26,6 +26,7 @@ const MOVERS: Readonly<Record<string, string>> = {
   'files.ts': 'moves a file of a backup into place after a resumable transfer',
   'image-volumes.ts': 'folders',
   'layer-store.ts': 'folders',
+  'lease-file.ts': 'synchronously on a tmpfs, before the program gets its response',
   'local-snapshots.ts': 'repositories',
   'log-file.ts': 'the rotated log, in one step with the truncation of the current one',
   'next-identity.ts': 'swaps folders',

@@ -13,6 +13,7 @@ import { noteNodeSecret } from '../../../services/sites/core/sent-secrets.ts';
 import { abandonMoves } from '../../../services/volume-moves/core/advance.ts';
 import { recordVolumes } from '../../../services/volumes/core/volume-ids.ts';
 import { followRollouts } from '../../../services/waves/core/follow-versions.ts';
+import { keepBehind } from '../../../services/waves/core/site-assignments.ts';
 import { isClockSet } from '../../base/clock-history.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { ClientRequest } from '../../model/requests.ts';
@@ -92,6 +93,7 @@ function applyCommand(
       const decider = { ...by, atMs };
       for (const decision of command.decisions)
         if (isVersionDecision(decision)) applyVersionDecision(state, decision, atMs, changes);
+        else if (decision.do === 'keepBehind') keepBehind(state, decision.instance, changes);
         else applyDecision(state, decision, decider, changes);
       return;
     }

@@ -5,7 +5,7 @@
  * Invariants:
  *  - maintenance/switch-together: One log entry begins the switch for all members of an
  *    application, and no later hold interrupts it.
- *  - maintenance/one-switch-at-a-time: A version that has to wait is set aside until the switch
+ *  - maintenance/no-overlapping-switches: A version that has to wait is set aside until the switch
  *    that is under way has ended, because the site could otherwise run a mix of versions for days.
  */
 

@@ -52,7 +52,6 @@ import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { setLock } from '../../update-locks/core/closings.ts';
 import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
 import { claimVolumes, keepVolumes, leaveVolumes } from '../../volumes/core/volumes.ts';
-import { keepBehind } from '../../waves/core/site-assignments.ts';
 import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
 
 /**
@@ -68,7 +67,7 @@ interface DecisionAuthor extends DecidedBy {
 
 export function applyDecision(
   state: OrchestratorState,
-  decision: Exclude<Decision, VersionDecision>,
+  decision: Exclude<Decision, VersionDecision | { do: 'keepBehind' }>,
   decider: DecisionAuthor,
   changes: Changes,
 ): void {
@@ -80,9 +79,6 @@ export function applyDecision(
   switch (decision.do) {
     case 'create':
       createInstance(state, decision, decider, changes);
-      return;
-    case 'keepBehind':
-      keepBehind(state, decision.instance, changes);
       return;
     case 'setHalt':
       applyHalt(state, decision, changes);

@@ -75,7 +75,7 @@ export function applyParentDesired(
   for (const service of switching) {
     const pending = pendingMembersOf(state, service);
     if (pending.some((one) => awaitsSwitch(state, one)) && !pending.some(isUrgent))
-      setPendingAside(state, service, atMs, changes); // maintenance/one-switch-at-a-time
+      setPendingAside(state, service, atMs, changes); // maintenance/no-overlapping-switches
   }
   changes.hasNewNodeContents ||= state.upstream === null;
   state.upstream = { epoch: command.epoch, version: command.version };

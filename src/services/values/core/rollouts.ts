@@ -13,8 +13,6 @@ import type {
 import { sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { currentSpecOf, sharesSite, siblingsOf } from '../../applications/core/members.ts';
-import { withoutUnshared } from '../../reconcile/core/contents.ts';
-import { versionOf, withSharingOf } from '../../rollouts/core/versions.ts';
 import {
   changeAtChild,
   isChangedElsewhere,
@@ -135,40 +133,10 @@ export function withRowsForRollback(
 }
 
 /**
- * The spec of an earlier generation, with what is declared now for the sites at and below `path`.
- * The stored rows may predate those sites, or hold secrets that have since been replaced.
- */
-export function withCurrentValues(
-  state: OrchestratorState,
-  service: ServiceRecord,
-  generation: number,
-  path: string,
-): ServiceSpec | undefined {
-  const stored = service.specs.get(generation);
-  if (!stored || generation === service.generation) return stored;
-  if (service.owner === 'parent') {
-    const version = versionOf(service, generation);
-    return version ? withRowsAtRegion(state, service, version) : stored;
-  }
-  const resolver = new SiteResolver(state);
-  const differs = stored.sealed?.used.some(({ name }) => resolver.differsBySite(`secrets.${name}`));
-  const shared = withSharingOf(currentSpecOf(service), withoutUnshared(state, stored));
-  const spec = differs ? withTableForSecrets(shared, resolver.paths) : shared;
-  const table = spec.siteTable;
-  if (!table) return spec;
-  const rows = rowsOf(table);
-  for (const site of [path, ...resolver.paths.filter((one) => one.startsWith(`${path}/`))]) {
-    const patch = rows.has(site) ? patchIn(table, rowOfSite(table, site)) : undefined;
-    rows.set(site, withPatchIn(table, resolver.rowOf(site, table.inputs), patch));
-  }
-  return { ...spec, siteTable: createTable(table, rows) };
-}
-
-/**
  * A region knows no declarations, so a site that never had the earlier version keeps the secrets
  * that the parent has assigned to it last.
  */
-function withRowsAtRegion(
+export function withRowsAtRegion(
   state: OrchestratorState,
   service: ServiceRecord,
   target: VersionRecord,
@@ -229,7 +197,7 @@ function reachesBelowRegion(state: OrchestratorState, path: string): boolean {
 }
 
 /** Gives a table to a spec from the time before one of its secrets differed by site. */
-function withTableForSecrets(spec: ServiceSpec, paths: readonly string[]): ServiceSpec {
+export function withTableForSecrets(spec: ServiceSpec, paths: readonly string[]): ServiceSpec {
   const { sealed, ...rest } = spec;
   const inputs = [...new Set(sealed?.used.map(({ name }) => `secrets.${name}`))];
   if (!sealed) return spec;

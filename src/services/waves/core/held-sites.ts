@@ -13,7 +13,7 @@ import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { pathOfChild, problemAtChild } from '../../values/core/child-specs.ts';
-import { withCurrentValues } from '../../values/core/rollouts.ts';
+import { withCurrentValues } from '../../values/core/earlier-specs.ts';
 import {
   clusterOfInstance,
   ordersForChild,

@@ -19,7 +19,7 @@ import { rolloutOf, wavePolicyOf } from './records.ts';
 const NO_ORDERS: RolloutOrders = {};
 const ordersByRollout = new WeakMap<RolloutRecord, Map<string, RolloutOrders>>();
 
-/** The versions of the pins are in the numbers of whoever has issued the orders. */
+/** The versions of the pins use the numbers of the orchestrator that issued the orders. */
 export function ordersOf(state: OrchestratorState, service: ServiceRecord): RolloutOrders {
   if (service.owner === 'parent') return service.parentOrders ?? NO_ORDERS;
   const rollout = rolloutOf(state, service);

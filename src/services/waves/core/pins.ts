@@ -15,7 +15,7 @@ import { declaredSite } from '../../sites/core/declared-sites.ts';
 import { storedStatusOf } from '../../sites/core/site-index.ts';
 import { splitSitePath } from '../../sites/core/site-path.ts';
 import { problemAtChild } from '../../values/core/child-specs.ts';
-import { withCurrentValues } from '../../values/core/rollouts.ts';
+import { withCurrentValues } from '../../values/core/earlier-specs.ts';
 import { clusterOfInstance } from './orders.ts';
 import type { RolloutRecord, RolloutTarget, SitePin } from './records.ts';
 import { servicesOfRollout } from './records.ts';

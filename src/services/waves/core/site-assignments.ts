@@ -24,7 +24,7 @@ import {
 import { applyDecision } from '../../reconcile/core/apply-decision.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { changeAtChild, problemAtChild } from '../../values/core/child-specs.ts';
-import { withCurrentValues } from '../../values/core/rollouts.ts';
+import { withCurrentValues } from '../../values/core/earlier-specs.ts';
 import type { RolloutOrders } from './messages.ts';
 import {
   clusterOfInstance,
