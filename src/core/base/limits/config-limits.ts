@@ -20,6 +20,8 @@ export const configLimits = {
   secretValues: 256,
   /** Total size of one secret. Protects the memory of nodes, which keep a secret's files in RAM. */
   secretBytes: 64 * 1024,
+  /** Different encrypted values that are decrypted at once. Protects the leader's event loop. */
+  encryptedValues: 256,
   /**
    * Configs and secrets that one orchestrator distributes to nodes as files. Protects its CPU time,
    * because every child is matched against all of them.

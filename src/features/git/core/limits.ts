@@ -10,8 +10,6 @@ export const gitLimits = {
   gitRecords: 100,
   /** The pause between the syncs of a namespace that has reached `gitRecords`. Protects the log. */
   gitRecordMs: 10_000,
-  /** Different encrypted values that are decrypted at once. Protects the leader's event loop. */
-  encryptedValues: 256,
   /** The shortest time between two polls of a Git source. Protects against floods of webhooks. */
   gitPollGapMs: 1_000,
   /** How long a Git server may take to list its refs. Protects the other sources. */
