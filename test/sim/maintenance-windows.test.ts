@@ -90,6 +90,17 @@ describe('outside its window', () => {
     expect(fleet.view.versions[1]?.outcome).toBe('failed');
   });
 
+  it.each([
+    ['1', []],
+    ['2', [{ service: 'db' }]],
+  ])('a broken till leads to db %s if it depends on %j', async (db, dependsOn) => {
+    const more = { till: { ...QUICK, dependsOn } };
+    const { fleet } = await openShop({}, { db: '1', till: '1' }, more);
+    await fleet.apply({ db: '2', till: '1' }, more);
+    await fleet.run(MINUTE, () => fleet.versions().till === '1' && fleet.exit('till', 1));
+    expect(fleet.versions().db).toBe(db);
+  });
+
   it('a broken application takes the fix, but a crash is only repaired', async () => {
     const { becomes, fleet } = await openShop({}, FIRST, { till: QUICK });
     await fleet.apply(NEXT);

@@ -19,6 +19,8 @@ const UPDATE = { provenAfter: '2s', deadline: '20s', maxFailures: 2 };
 export class WaveFleet extends Scenario {
   /** Fields of all members in the following versions. */
   common: object = {};
+  /** Fields of single members, by their names. */
+  own: Record<string, object> = {};
   /** Entries such as `ulm 2`, for a version that crashes at one site. */
   readonly crashing = new Set<string>();
   /** The sites that have ever started each version. */
@@ -86,7 +88,10 @@ export class WaveFleet extends Scenario {
     const env = { VERSION, KEY: '${site.values.KEY}' };
     const spec = { replicas: 'per-site', env, update: UPDATE, ...this.common };
     const volumes = [{ name: 'data', path: 'data' }];
-    const members = names.map((name) => [name, name === 'db' ? { ...spec, volumes } : spec]);
+    const members = names.map((name) => [
+      name,
+      { ...spec, ...(name === 'db' && { volumes }), ...this.own[name] },
+    ]);
     return this.send(applicationRequest('shop', Object.fromEntries(members)), seconds);
   }
 
@@ -172,4 +177,17 @@ export async function releaseBadVersion(count: number, share = '1%') {
   const { state, waves } = fleet.view;
   const firstWave = waves[0]?.sites.map(({ name }) => name) ?? [];
   return { state, firstWave, sitesThatRan: fleet.sitesThatRan('bad') };
+}
+
+/** Gives the sites a window that opens in this many minutes. */
+export async function closeWindows(
+  fleet: WaveFleet,
+  paths: string[],
+  inMinutes: number,
+): Promise<void> {
+  const at = (minutes: number) =>
+    new Date(fleet.root.clock.nowMs() + minutes * 60_000).toISOString().slice(11, 16);
+  const maintenanceWindows = [{ from: at(inMinutes), to: at(inMinutes + 30) }];
+  for (const path of paths) await fleet.declare(path, { timeZone: 'UTC', maintenanceWindows });
+  await fleet.run(3);
 }

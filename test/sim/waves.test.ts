@@ -2,22 +2,13 @@
 import { describe, expect, it } from 'vitest';
 import { AlertTable } from '../../src/features/alerts/core/alerts.ts';
 import { siteView } from '../../src/services/sites/core/site-views.ts';
-import { releaseBadVersion, SHOP, WaveFleet } from './wave-fleet.ts';
+import { closeWindows, releaseBadVersion, SHOP, WaveFleet } from './wave-fleet.ts';
 
 const TEST = { name: 'test', sites: 'name=a' };
 const APPROVED = { name: 'shops', approval: 'manual' };
 const policy = (waves: object[], onFailure = 'halt') => ({ rollout: { waves, onFailure } });
 const start = (waves: object[] = [TEST, APPROVED], paths = ['a', 'b', 'c']) =>
   WaveFleet.start(paths, policy(waves));
-
-/** Gives the sites a window that opens in this many minutes. */
-async function closeWindows(fleet: WaveFleet, paths: string[], inMinutes: number): Promise<void> {
-  const at = (minutes: number) =>
-    new Date(fleet.root.clock.nowMs() + minutes * 60_000).toISOString().slice(11, 16);
-  const maintenanceWindows = [{ from: at(inMinutes), to: at(inMinutes + 30) }];
-  for (const path of paths) await fleet.declare(path, { timeZone: 'UTC', maintenanceWindows });
-  await fleet.run(3);
-}
 
 describe('a working version', () => {
   it('is staged everywhere, and has worked only after the last wave', async () => {

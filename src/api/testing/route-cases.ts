@@ -179,7 +179,7 @@ const WORK_ROWS = [
   row('POST /v1/services/:name/start', WRITERS, service),
   row('GET /v1/rollouts', READERS),
   row('GET /v1/rollouts/:name', READERS, service),
-  ...['pause', 'resume', 'promote', 'abort', 'expedite'].map((word) =>
+  ...['pause', 'resume', 'promote', 'skip', 'abort', 'expedite'].map((word) =>
     row(`POST /v1/rollouts/:name/${word}`, WRITERS, service),
   ),
   ...['pin', 'unpin'].map((word) =>

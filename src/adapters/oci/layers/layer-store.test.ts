@@ -141,6 +141,15 @@ test('layers/keep-leased: only unused layers make way for a new one', async () =
   expect(layers.map(existsSync)).toEqual([true, false, true]);
 });
 
+test('staged layers stay for weeks, even on a low disk', async () => {
+  const [layer = ''] = await unpack(large('a', 2));
+  writeFileSync(join(directory, 'volume'), Buffer.alloc(7 * 2 ** 20));
+  const earlier = new Date(Date.now() - 60 * 24 * 3_600_000);
+  utimesSync(layer, earlier, earlier);
+  await new LayerStore(directory).removeUnused();
+  expect(existsSync(layer)).toBe(true);
+});
+
 test('unused layers are removed when something else fills the disk', async () => {
   const image = await writeImage(folder, large('a', 2));
   const [layer = ''] = await new LayerStore(directory).unpack(image, null);

@@ -11,7 +11,8 @@
  */
 
 import { findEquivalentRequests } from '../../../services/applications/core/requests.ts';
-import { rollbackTarget, specOf } from '../../../services/rollouts/core/versions.ts';
+import { rollbackTarget } from '../../../services/rollouts/core/release-requests.ts';
+import { specOf } from '../../../services/rollouts/core/versions.ts';
 import { findMoveGroup } from '../../../services/volume-moves/core/group.ts';
 import { findStartingRequests } from '../../../services/waves/core/requests.ts';
 import {
@@ -125,7 +126,7 @@ function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly
     case 'startService':
     case 'rollbackService': {
       const service = state.services.get(request.name);
-      return service ? ofRelease(service, request) : [];
+      return service ? ofRelease(state, service, request) : [];
     }
     case 'applyApplication':
       return findEquivalentRequests(state, request).flatMap((one) => hostUsersOf(state, one));
@@ -162,6 +163,7 @@ function ofService({ generation, key, specs }: ServiceRecord): HostUser {
 }
 
 function ofRelease(
+  state: OrchestratorState,
   service: ServiceRecord,
   request: RequestOf<'scaleService' | 'restartService' | 'startService' | 'rollbackService'>,
 ): HostUser[] {
@@ -169,7 +171,7 @@ function ofRelease(
   // (host-access/stopping-is-allowed).
   if (request.type === 'scaleService' && request.replicas <= service.replicas) return [];
   if (request.type !== 'rollbackService') return [ofService(service)];
-  const version = rollbackTarget(service, request.to);
+  const version = rollbackTarget(state, service, request.to);
   return version ? [ofSpec(service.key, specOf(service, version))] : [];
 }
 

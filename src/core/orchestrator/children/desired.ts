@@ -4,6 +4,7 @@
  * (state/unique-versions), so a long list can be split at any version.
  */
 
+import { withPortsOfChild } from '../../../services/connections/core/serving-ports.ts';
 import { isHeldInstance } from '../../../services/maintenance/core/switches.ts';
 import { placementHintsOf } from '../../../services/reconcile/core/assignments.ts';
 import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
@@ -47,7 +48,10 @@ export function assignmentFor(
   const service = must(state.services.get(instance.service), `service ${instance.service}`);
   const { toCluster, toNode } = sentSpecsOf(state.specOf(instance), cluster, state.name);
   const isCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
-  const spec = isCluster ? specForChild(toCluster, instance.child ?? '') : toNode;
+  const name = instance.child ?? '';
+  const spec = isCluster
+    ? withPortsOfChild(specForChild(toCluster, name), service.key, name)
+    : toNode;
   const old = replacedInstances(state, instance).find(({ child }) => child === instance.child);
   const isNear = isCluster && instance.avoid === null && old?.id === instance.replaces;
   const knownVolumes = knownVolumesOf(state, instance);

@@ -82,7 +82,9 @@ export function findUsedDownloads(state: OrchestratorState): DownloadedImage[] {
 function keptSpecsOf(state: OrchestratorState, service: ServiceRecord): ServiceSpec[] {
   if (service.owner === 'user') return [...service.specs.values()];
   const worked = (service.versions ?? []).filter(({ outcome }) => outcome === 'worked').slice(-2);
-  return [service, ...worked, ...state.instancesOf(service.key)].flatMap(
+  // A version that is set aside is staged again, perhaps offline.
+  const postponed = service.rejected?.isPostponed ? [service.rejected] : [];
+  return [service, ...worked, ...postponed, ...state.instancesOf(service.key)].flatMap(
     ({ generation }) => service.specs.get(generation) ?? [],
   );
 }

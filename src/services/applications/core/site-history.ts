@@ -20,6 +20,7 @@ import {
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord, VersionRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { activeSpecOf, awaitsSwitch, setPendingAside } from '../../maintenance/core/switches.ts';
 import { forgetUndoneRollback, retryRejected } from '../../rollouts/core/site-versions.ts';
 import {
   addVersion,
@@ -139,7 +140,7 @@ export function findSiteRollback(
 ): readonly MemberReturn[] | null {
   for (const version of historyOf(state, name).toReversed()) {
     if (to !== undefined && version.version !== to) continue;
-    const returns = findReturns(state.servicesOfApplication(name), version);
+    const returns = findReturns(state, state.servicesOfApplication(name), version);
     // Never skip a version that cannot be restored, because an older one is a bigger surprise.
     if (returns === null || returns.length > 0 || to !== undefined) return returns;
   }
@@ -147,6 +148,7 @@ export function findSiteRollback(
 }
 
 function findReturns(
+  state: OrchestratorState,
   services: readonly ServiceRecord[],
   { generations }: ApplicationVersion,
 ): MemberReturn[] | null {
@@ -159,7 +161,7 @@ function findReturns(
         ? service.versions?.findLast((one) => isAbsent(specOf(service, one)))
         : versionOf(service, generation);
     if (!target) return null;
-    if (!isSameProgram(specOf(service, target), currentSpecOf(service)))
+    if (!isSameProgram(specOf(service, target), activeSpecOf(state, service)))
       returns.push([service, target]);
   }
   return returns;
@@ -179,14 +181,19 @@ export const rollBackAtSite: RequestHandler<'rollbackApplication'> = (
       'not_found',
       `this site does not have all services of an earlier version of application ${splitServiceKey(name).name}; roll back where it was applied`,
     );
+  if (returns.length === 0) return ok({ effect: 'unchanged', name });
+  const services = state.servicesOfApplication(name);
+  // A version that waits has not failed. All members stage it again after the rollback.
+  const held = services.find((one) => awaitsSwitch(state, one));
+  if (held) setPendingAside(state, held, atMs, changes);
   const reason = `requested by ${changes.actor ?? 'an operator'}`;
   for (const [service, target] of returns) {
     returnTo(state, service, { target, cause: 'rollback', reason, atMs }, changes);
     forgetUndoneRollback(service);
   }
   // Members that had rolled back by themselves must not return to a later version alone.
-  for (const service of returns.length > 0 ? state.servicesOfApplication(name) : [])
+  for (const service of held ? [] : services)
     service.rejected &&= { ...service.rejected, isRequested: true };
-  if (returns.length > 0) changes.event(`application/${name}`, 'rolling back');
-  return ok({ effect: returns.length > 0 ? 'changed' : 'unchanged', name });
+  changes.event(`application/${name}`, 'rolling back');
+  return ok({ effect: 'changed', name });
 };

@@ -20,6 +20,7 @@ import type { ObservedChild } from '../../../core/orchestrator/children/observed
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { PublishedAddresses } from './published-addresses.ts';
+import { findServingPorts, withServingPorts } from './serving-ports.ts';
 import { instancesOfOwnSite } from './site-scope.ts';
 
 export class PublishedPorts {
@@ -27,6 +28,8 @@ export class PublishedPorts {
   readonly #context: OrchestratorContext;
   /** The specs of this orchestrator's own services that publish ports, by key. */
   readonly #declared = new Map<string, ServiceSpec>();
+  /** By the key of the service (connections/ports-follow-serving). */
+  readonly #serving = new Map<string, readonly PublishedPort[]>();
   /**
    * All published ports, including the parent's. The array is only replaced when something changes.
    */
@@ -53,8 +56,8 @@ export class PublishedPorts {
       childChanged: (name) => this.#due.add(name),
       observationsReset: () => {
         const { services } = context.state;
-        for (const key of new Set([...this.#declared.keys(), ...services.keys()]))
-          this.#noteService(key);
+        const known = [...this.#declared.keys(), ...this.#serving.keys()];
+        for (const key of new Set([...known, ...services.keys()])) this.#noteService(key);
       },
     });
   }
@@ -116,8 +119,10 @@ export class PublishedPorts {
     const ports = this.#all.flatMap((one) => (one.service === service ? one.port : []));
     return this.#context.state
       .servicesOfParent(service.slice(service.lastIndexOf('/') + 1))
-      .filter(({ generation, specs }) =>
-        specs.get(generation)?.publish.some(({ port }) => ports.includes(port)),
+      .filter(
+        ({ generation, key, specs }) =>
+          this.#serving.get(key)?.some((one) => one.service === service) ||
+          specs.get(generation)?.publish.some(({ port }) => ports.includes(port)),
       )
       .map(({ key }) => key);
   }
@@ -287,6 +292,10 @@ export class PublishedPorts {
   }
 
   #noteService(key: string): void {
+    const serving = findServingPorts(this.#context.state, key);
+    this.#isOutdated ||= !isEqual(serving, this.#serving.get(key) ?? []);
+    if (serving.length > 0) this.#serving.set(key, serving);
+    else this.#serving.delete(key);
     const spec = publishingSpec(this.#context.state, key);
     if (spec === this.#declared.get(key)) return;
     if (spec) this.#declared.set(key, spec);
@@ -309,7 +318,8 @@ export class PublishedPorts {
         })),
       ),
     );
-    this.#all = [...own, ...parentPublished].slice(0, limits.publishedPorts);
+    const all = withServingPorts([...own, ...parentPublished], [...this.#serving.values()].flat());
+    this.#all = all.slice(0, limits.publishedPorts);
     this.#here = this.#all.filter(({ at }) => at === '');
     for (const child of this.#context.observations.children.keys()) this.#due.add(child);
   }

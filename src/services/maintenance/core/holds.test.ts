@@ -65,11 +65,11 @@ describe('a site', () => {
     const shop = new Shop();
     shop.closeWindow();
     shop.assign(1);
-    shop.assign(4, { isFallback: true });
+    shop.assign(4, { orders: { undone: { first: 3, last: 3 } } });
     expect(shop.status).toEqual(['1', 'window']);
     shop.assign(5, { activation: 'now' });
     expect(shop.status).toEqual(['5', undefined]);
-    shop.assign(6, { isFallback: true });
+    shop.assign(6, { orders: { undone: { first: 5, last: 5 } } });
     expect(shop.status).toEqual(['6', undefined]);
   });
 

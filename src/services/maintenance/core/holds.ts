@@ -2,13 +2,15 @@
  * The gate between a staged version and its activation at a site (ADR 0110).
  *
  * Invariants:
- *  - maintenance/released-only: A site begins no switch while the parent holds any of its members.
+ *  - maintenance/released-only: A site begins no switch while the parent holds any of its members,
+ *    except to leave a version that the parent has rolled back.
  *  - maintenance/in-window-only: Outside its windows, a site switches only for a first deployment,
- *    a rollback, `--now`, or an application that is broken.
+ *    a rollback, `--now`, or a version that changes a broken service or one of its dependencies.
  */
 import { isEqual } from '../../../core/base/equal.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import { currentSpecOf } from '../../applications/core/members.ts';
 import { hasWorked } from '../../applications/core/trials.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
@@ -18,7 +20,7 @@ import type { UpdateHold } from './schema.ts';
 import { type HoldCause, SiteClock } from './site-clock.ts';
 import {
   awaitsSwitch,
-  hasActivation,
+  isUnreleased,
   isUrgent,
   membersWith,
   ownInstancesOf,
@@ -43,7 +45,7 @@ function findCause(
   isStaged: boolean,
 ): HoldCause | undefined {
   const pending = pendingMembersOf(state, service);
-  if (pending.some((one) => hasActivation(one, 'held')))
+  if (pending.some((one) => isUnreleased(state, one)))
     return { cause: 'release', reason: 'waiting for the version to be released to the site' };
   if (pending.some(isUrgent)) return undefined;
   const watch = local(HoldWatch);
@@ -115,7 +117,9 @@ export class HoldWatch {
         !(watched.hold || awaitsSwitch(state, service) || hasClosedLocks(state, service))
       )
         continue;
-      const [down] = membersWith(state, service).flatMap((one) => findOutage(context, one));
+      const [down] = findFixableMembers(context, service).flatMap((one) =>
+        findOutage(context, one),
+      );
       if (down) watched.brokenAtMs ??= clock.steadyMs + state.specOf(down).update.deadline;
       else watched.brokenAtMs = undefined;
       if (findUnstaged(context, service)) watched.stagedAtMs = undefined;
@@ -127,6 +131,18 @@ export class HoldWatch {
       for (const id of service.assignments?.keys() ?? []) feed.assignmentChanged(id);
     }
   }
+}
+
+/** The members that the switch changes, and all that depend on them, directly or not. */
+function findFixableMembers({ state }: HoldContext, service: ServiceRecord): ServiceRecord[] {
+  const members = membersWith(state, service);
+  const fixable = new Set(pendingMembersOf(state, service));
+  for (const { service: name } of fixable)
+    for (const member of members) {
+      const { dependsOn = [], uses } = currentSpecOf(member);
+      if ([...dependsOn, ...uses].some((one) => one.service === name)) fixable.add(member);
+    }
+  return [...fixable];
 }
 
 /** The instances that should serve, if none of them does and their nodes are not to blame. */

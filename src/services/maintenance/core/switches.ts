@@ -10,11 +10,12 @@
  */
 
 import { isAbsent } from '../../../core/model/spec/membership.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { isOutdatedInstance, siblingsOf } from '../../applications/core/members.ts';
+import { currentSpecOf, isOutdatedInstance, siblingsOf } from '../../applications/core/members.ts';
 import { activeAssignments, recountReplicas } from '../../reconcile/core/assignments.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { isOnTrial } from '../../rollouts/core/versions.ts';
@@ -36,10 +37,16 @@ export function ownInstancesOf(state: OrchestratorState, { key }: ServiceRecord)
   return state.instancesOf(key).filter(isOwn);
 }
 
-export function hasActivation(service: ServiceRecord, wanted: 'held' | 'now'): boolean {
+function hasActivation(service: ServiceRecord, wanted: 'held' | 'now'): boolean {
   return activeAssignments(service).some(
     ({ activation, generation }) => activation === wanted && generation === undefined,
   );
+}
+
+/** A rollback needs no release, even if it arrives together with new values that are held. */
+export function isUnreleased(state: OrchestratorState, service: ServiceRecord): boolean {
+  const isRollback = pendingMembersOf(state, service).some((one) => one.pendingSwitch?.isRollback);
+  return hasActivation(service, 'held') && !isRollback;
 }
 
 export function isUrgent(service: ServiceRecord): boolean {
@@ -69,6 +76,17 @@ export function servingGenerationOf({ pendingSwitch, specs }: ServiceRecord): nu
   return spec && !isAbsent(spec) ? pendingSwitch?.from : undefined;
 }
 
+/** Whether any member of the service's application awaits its switch. */
+export function hasHeldMember(state: OrchestratorState, service: ServiceRecord): boolean {
+  return membersWith(state, service).some((one) => awaitsSwitch(state, one));
+}
+
+/** The spec that a command at the site refers to, which is never one that awaits its switch. */
+export function activeSpecOf(state: OrchestratorState, service: ServiceRecord): ServiceSpec {
+  const serving = service.specs.get(service.pendingSwitch?.from ?? 0);
+  return serving && hasHeldMember(state, service) ? serving : currentSpecOf(service);
+}
+
 /** maintenance/switch-together */
 export function beginSwitch(state: OrchestratorState, service: ServiceRecord): void {
   if (!service.pendingSwitch) return;
@@ -85,7 +103,7 @@ export function applySwitch(
   const decided = new Map([decision, ...decision.siblings].map((one) => [one.service, one]));
   const isOutdated = (one: ServiceRecord) =>
     awaitsSwitch(state, one) &&
-    (hasActivation(one, 'held') || decided.get(one.key)?.generation !== one.generation);
+    (isUnreleased(state, one) || decided.get(one.key)?.generation !== one.generation);
   if (!service.pendingSwitch || pendingMembersOf(state, service).some(isOutdated)) return;
   for (const { key } of pendingMembersOf(state, service)) {
     changes.changedServices.add(key);

@@ -6,7 +6,8 @@
  *  - places/one-instance-each: Each place has at most one instance, besides its successor. With
  *    `autoscale`, the own nodes have as many as their scaling group's count.
  *  - places/withdraw-if-excluded: No instance stays at a child that does not meet `placement`,
- *    that is being drained, or that is dedicated to another namespace.
+ *    that is being drained, or that is dedicated to another namespace. A pinned site keeps the
+ *    `placement` of its version.
  *  - places/otherwise-keep: Nothing else withdraws an instance from its place: no cordon, no
  *    offline node, and no lack of a runtime, a device or capacity (ADR 0048).
  *  - places/replacement-waits: A member that replaces another one is not skipped at a site that
@@ -40,6 +41,7 @@ import { groupCountOf } from '../../autoscaling/core/scaling-groups.ts';
 import { isRecreating } from '../../rollouts/core/update-progress.ts';
 import type { PlacementDemand } from '../../scheduling/core/demands.ts';
 import { isChildExcluded } from '../../values/core/child-specs.ts';
+import { isPlacedByPin } from '../../waves/core/held-sites.ts';
 import { isOmittedAt } from '../../waves/core/orders.ts';
 import type { ServicePlan } from './service-plan.ts';
 
@@ -140,7 +142,8 @@ export function matchPlaces(plan: ServicePlan): void {
     if (plan.isSuccessor(instance) || plan.stopped.has(instance.id)) continue;
     const place = plan.placeOf(instance) ?? OWN_NODES;
     if (plan.isBeingReplaced(instance) && places.has(place)) continue; // by another own node
-    if (!places.has(place) || missingAt(place) <= 0) {
+    const isSelected = places.has(place) || isPlacedByPin(plan, instance, place);
+    if (!isSelected || missingAt(place) <= 0) {
       plan.withdraw(instance, 'scaling');
       plan.dropSuccessorOf(instance);
     } else covered.set(place, (covered.get(place) ?? 0) + 1);

@@ -25,9 +25,13 @@ import {
   useOfSpecs,
 } from '../../../core/quotas/namespace-use.ts';
 import { refusePriority } from '../../preemption/core/admission.ts';
-import { restartService, rollbackService } from '../../rollouts/core/release-requests.ts';
+import {
+  restartService,
+  rollbackService,
+  rollbackTarget,
+} from '../../rollouts/core/release-requests.ts';
 import { startService, stopService } from '../../rollouts/core/stop-requests.ts';
-import { replicasAfterRollback, rollbackTarget, specOf } from '../../rollouts/core/versions.ts';
+import { replicasAfterRollback, specOf } from '../../rollouts/core/versions.ts';
 import { withoutPatches } from '../../values/core/site-patches.ts';
 import { withContents } from './contents.ts';
 import {
@@ -88,7 +92,7 @@ export const SERVICE_REQUESTS = {
     refuse(state, { name, to }) {
       // A site keeps the priority that its parent has admitted (`returnTo`).
       const service = findOwnService(state, name);
-      const target = service && rollbackTarget(service, to);
+      const target = service && rollbackTarget(state, service, to);
       return target ? refusePriority(state, name, specOf(service, target)) : null;
     },
     quota: (state, request) =>
@@ -178,7 +182,7 @@ function growthOfRollback(
   { name, to }: RequestOf<'rollbackService'>,
 ): QuotaUse {
   const service = state.services.get(name);
-  const target = service && rollbackTarget(service, to);
+  const target = service && rollbackTarget(state, service, to);
   if (!service || !target) return NO_USE;
   const spec = specOf(service, target);
   return growthOfService(state, name, replicasAfterRollback(service, spec), spec);

@@ -8,13 +8,13 @@ import {
   refuseRequest,
 } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
-import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { ServiceRecord, VersionRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { currentSpecOf } from '../../applications/core/members.ts';
-import { awaitsSwitch, membersWith, setPendingAside } from '../../maintenance/core/switches.ts';
+import { activeSpecOf, hasHeldMember, setPendingAside } from '../../maintenance/core/switches.ts';
 import { forgetUndoneRollback } from './site-versions.ts';
 import { describeStop, stopOf } from './stops.ts';
-import { addVersion, dropUnusedSpecs, returnTo, rollbackTarget, specOf } from './versions.ts';
+import { addVersion, dropUnusedSpecs, returnTo, specOf, versionOf } from './versions.ts';
 
 export const rollbackService: RequestHandler<'rollbackService'> = (
   state,
@@ -25,7 +25,7 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
   // A site may also roll back a service of its parent (site-versions/rollback-holds).
   const service = state.services.get(name);
   if (!service || service.deleting) return refuseRequest('not_found', `service ${name}`);
-  const target = rollbackTarget(service, to);
+  const target = rollbackTarget(state, service, to);
   if (!target)
     return refuseRequest(
       'not_found',
@@ -33,15 +33,34 @@ export const rollbackService: RequestHandler<'rollbackService'> = (
         ? `service ${name} has no earlier version that worked`
         : `version ${to} of service ${name}; ${explainHistory(service)}`,
     );
-  const present = must(service.specs.get(service.generation), 'present spec');
-  if (changeOf(present, specOf(service, target)) === 'none')
+  const change = changeOf(activeSpecOf(state, service), specOf(service, target));
+  if (change === 'none' || target.generation === service.generation)
     return ok({ effect: 'unchanged', name });
+  if (hasHeldMember(state, service)) setPendingAside(state, service, atMs, changes);
   const reason = `requested by ${changes.actor ?? 'an operator'}`;
   returnTo(state, service, { target, cause: 'rollback', reason, atMs }, changes);
   forgetUndoneRollback(service);
   changes.event(`service/${name}`, `rolling back to version ${target.generation}`);
   return ok({ effect: 'changed', name });
 };
+
+/**
+ * The version that `tendril rollback` restores. Without `to`, this is the latest version with a
+ * different program that worked, or else that has not failed.
+ */
+export function rollbackTarget(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  to?: number,
+): VersionRecord | undefined {
+  if (to !== undefined) return versionOf(service, to);
+  const active = activeSpecOf(state, service);
+  const last = (hasHeldMember(state, service) && service.pendingSwitch?.from) || service.generation;
+  const others = (service.versions ?? [])
+    .filter(({ generation, outcome }) => generation <= last && outcome !== 'failed')
+    .filter((version) => changeOf(specOf(service, version), active) === 'instances');
+  return others.findLast(({ outcome }) => outcome === 'worked') ?? others.at(-1);
+}
 
 function explainHistory({ owner, service }: ServiceRecord): string {
   return owner === 'user'
@@ -64,8 +83,7 @@ export const restartService: RequestHandler<'restartService'> = (
       `service ${service.service} was ${describeStop(stop.by)}; use tendril start`,
     );
   // The restart is for the version that serves (maintenance/repair-with-serving).
-  if (membersWith(state, service).some((one) => awaitsSwitch(state, one)))
-    setPendingAside(state, service, atMs, changes);
+  if (hasHeldMember(state, service)) setPendingAside(state, service, atMs, changes);
   const spec = must(service.specs.get(service.generation), 'present spec');
   // A site does not put its parent's version on trial again, because a failure would count as a
   // rollback and halt the parent's rollout.

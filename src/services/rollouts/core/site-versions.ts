@@ -42,6 +42,7 @@ import {
 } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { changeSettings, specOfAssignment } from '../../reconcile/core/services.ts';
+import { isUndone } from '../../waves/core/messages.ts';
 import type { SiteRollback } from './describe-rollback.ts';
 import {
   addVersion,
@@ -158,7 +159,10 @@ function acceptVersion(
     else service.specs.set(service.generation, spec);
   }
   if (!current && assigned.activation === 'held') service.pendingSwitch = { from: 0 };
-  if (assigned.isFallback) markRollback(service, version);
+  service.pendingSwitch &&= {
+    from: service.pendingSwitch.from,
+    ...(servesUndoneVersion(service) && { isRollback: true }),
+  };
   recordParentVersion(service, assigned);
 }
 
@@ -166,21 +170,17 @@ function acceptVersion(
 function mayReturnAtOnce(
   state: OrchestratorState,
   service: ServiceRecord,
-  { activation, isFallback }: AssignedVersion,
+  { activation }: AssignedVersion,
 ): boolean {
   if (service.pendingSwitch?.from === lastWorking(service)?.generation) return true;
-  return activation ? activation === 'now' : isFallback === true || !ownScheduleOf(state);
+  if (servesUndoneVersion(service)) return true;
+  return activation ? activation === 'now' : !ownScheduleOf(state);
 }
 
-/** A fallback is an update at a site that has run neither it nor the failed version. */
-function markRollback(service: ServiceRecord, fallback: number): void {
-  const { pendingSwitch, versions = [] } = service;
-  if (!pendingSwitch) return;
-  const runsFailed = parentVersionOf(service, pendingSwitch.from) === fallback - 1;
-  const hasRunFallback = versions.some(
-    (one) => one.outcome === 'worked' && isSameProgram(specOf(service, one), wantedSpec(service)),
-  );
-  if (runsFailed || hasRunFallback) service.pendingSwitch = { ...pendingSwitch, isRollback: true };
+/** At any other site, the parent's rollback is an ordinary update. */
+function servesUndoneVersion(service: ServiceRecord): boolean {
+  const serving = service.pendingSwitch?.from ?? service.generation;
+  return isUndone(parentVersionOf(service, serving) ?? 0, service.parentOrders);
 }
 
 /** Applies the parent's priority and maximum count to a service that this site has rolled back. */

@@ -14,7 +14,6 @@ import {
   replicasOf,
 } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { changeOf } from '../../../core/model/spec/spec-change.ts';
 import { writeSpec } from '../../../core/model/spec/stored-spec.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
@@ -236,20 +235,6 @@ export function lastWorking({ versions, generation }: ServiceRecord): VersionRec
   return versions?.findLast(
     (version) => version.outcome === 'worked' && version.generation !== generation,
   );
-}
-
-/**
- * The version that `tendril rollback` restores. Without `to`, this is the latest version with a
- * different program that worked, or else that has not failed.
- */
-export function rollbackTarget(service: ServiceRecord, to?: number): VersionRecord | undefined {
-  if (to !== undefined) return versionOf(service, to);
-  const present = must(service.specs.get(service.generation), 'present spec');
-  const others = (service.versions ?? []).filter(
-    (version) =>
-      version.outcome !== 'failed' && changeOf(specOf(service, version), present) === 'instances',
-  );
-  return others.findLast(({ outcome }) => outcome === 'worked') ?? others.at(-1);
 }
 
 /** Removes specs that no version or instance refers to any more. */

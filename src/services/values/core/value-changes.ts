@@ -22,6 +22,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { withContents } from '../../reconcile/core/contents.ts';
 import { changeService } from '../../reconcile/core/services.ts';
 import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
+import { followAmendedValues } from '../../waves/core/follow-versions.ts';
 import { passValuesOn } from '../../waves/core/site-assignments.ts';
 import { changeAtChild, pathOfChild } from './child-specs.ts';
 import {
@@ -202,6 +203,7 @@ export function changeSiteTable(
       changes.changedInstances.add(instance.id);
     }
     service.specs.set(generation, spec);
+    followAmendedValues(state, service, present, changes);
   } else {
     const { declared } = service;
     addVersion(service, { spec, declared, cause: 'apply', isSameRelease: true, atMs }, changes);

@@ -12,7 +12,7 @@ import type { RolloutRecord, RolloutTarget } from '../core/records.ts';
 import type { RolloutAction } from '../core/requests.ts';
 import { ROLLOUT_ACTIONS } from '../core/requests.ts';
 import type { RolloutView } from '../core/view-schema.ts';
-import { rolloutListSchema, rolloutViewSchema } from '../core/view-schema.ts';
+import { findCertainVersion, rolloutListSchema, rolloutViewSchema } from '../core/view-schema.ts';
 
 export interface RolloutApiComponents {
   readonly list: () => readonly RolloutRecord[];
@@ -24,6 +24,7 @@ const SUMMARIES: Readonly<Record<RolloutAction, string>> = {
   pause: 'Holds the version at all sites that have not activated it',
   resume: 'Continues a paused or halted rollout, and accepts the known failures',
   promote: 'Approves the next wave, ends the wait of the current one, or promotes a canary',
+  skip: 'Ends the current wave, even if some of its sites are still waiting',
   abort: 'Returns all sites to the last version that worked',
   expedite: 'Lets the released sites activate this version outside their maintenance windows',
 };
@@ -125,10 +126,12 @@ function pinRoutes(api: Api, components: RolloutApiComponents): void {
     (request) => {
       const rollout = requireRollout(components, request);
       const [{ kind, name }, { site }] = [rollout, request.body];
-      const sites = components.view(rollout).waves.flatMap((wave) => wave.sites);
-      const version = request.body.version ?? sites.find((one) => one.name === site)?.version;
+      const version = request.body.version ?? findCertainVersion(components.view(rollout), site);
       if (!version)
-        throw new CodedError('conflict', `${site} runs no known version of ${name}; name one`);
+        throw new CodedError(
+          'conflict',
+          `${site} is offline or runs no known version of ${name}; name one with --version`,
+        );
       return submit(request, { type: 'pinSite', kind, name, site, version });
     },
   );

@@ -1,4 +1,4 @@
-/** `tendril rollout status | pause | resume | promote | abort | pin | unpin` */
+/** `tendril rollout status | pause | resume | promote | skip | abort | pin | unpin` */
 import { type Command, InvalidArgumentError } from 'commander';
 import { cellContext } from '../../../cli/commands/get.ts';
 import { withClient } from '../../../cli/connect.ts';
@@ -24,6 +24,7 @@ const ACTIONS = [
     'promoted',
     'Approves the next wave, ends the soak time of the current one, or promotes a canary.',
   ],
+  ['skip', 'continues', 'Ends the current wave, even if some of its sites are still waiting.'],
   [
     'abort',
     'rolling back',

@@ -3,12 +3,13 @@
  * restarts and failures create versions too.
  *
  * Invariant:
- *  - waves/no-shortcut-by-rollback: Only a return to a version that has worked, or to the one that
- *    the rollout was replacing, skips waves and maintenance windows.
+ *  - waves/no-shortcut-by-rollback: Waves and maintenance windows are skipped only if every member
+ *    ends on a version that has worked, or on the one that the rollout was replacing.
  */
 
 import { isEqual } from '../../../core/base/equal.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
@@ -16,10 +17,12 @@ import { currentSpecOf, isRemoved } from '../../applications/core/members.ts';
 import { APPLICATION_KIND, historyOf } from '../../applications/core/records.ts';
 import { isOfParent } from '../../applications/core/site-history.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
-import { differsOnlyInRows } from '../../values/core/child-specs.ts';
-import type { RolloutRecord, RolloutTarget } from './records.ts';
+import { changeAtChild, differsOnlyInRows } from '../../values/core/child-specs.ts';
+import { clusterOfInstance } from './orders.ts';
+import type { RolloutMember, RolloutRecord, RolloutTarget } from './records.ts';
 import {
   RolloutTable,
+  rolloutOf,
   servicesOfRollout,
   storeRollout,
   subjectOfRollout,
@@ -70,17 +73,25 @@ function deriveRollout(
     const isAmended = before.policy && policy && !isEqual(before.policy, policy);
     return isAmended ? { ...before, policy, isApproved: undefined } : before;
   }
-  const cause = before ? findCause(state, before, changed) : 'creation';
-  const isContinued = before && cause === 'values' && isUnfinished(before, services);
-  const members = services.map((service) => {
+  const cause = before ? findRolloutCause(state, before, changed) : 'creation';
+  if (before && cause === 'values' && isUnfinished(before, services)) {
+    const members = services.map((one) => ({
+      ...(memberIn(before, one) ?? { key: one.key, previous: 0 }),
+      generation: one.generation,
+    }));
+    const isRestarting = changed.some((one) =>
+      restartsAnySite(state, one, one.specs.get(memberIn(before, one)?.generation ?? 0)),
+    );
+    return { ...(isRestarting ? withNewValues(before) : before), members };
+  }
+  const members = services.map((service): RolloutMember => {
     const { generation, key } = service;
-    const known = memberIn(before, service);
     if (!before) return { key, generation, previous: generation };
-    if (isContinued) return { key, generation, previous: known?.previous ?? 0 };
-    if (cause === 'rollback') return { key, generation, previous: known?.generation ?? 0 };
-    return { key, generation, previous: findWorkingGeneration(before, service) };
+    if (cause === 'rollback')
+      return { key, generation, previous: generation, undone: findUndone(state, before, service) };
+    const undone = cause === 'values' ? memberIn(before, service)?.undone : undefined;
+    return { key, generation, previous: findWorkingGeneration(before, service), undone };
   });
-  if (isContinued) return { ...before, members };
   return {
     ...target,
     revision: before?.revision ?? 0,
@@ -91,12 +102,42 @@ function deriveRollout(
     progress: { released: [], passed: 0 },
     pins: before?.pins ?? [],
     accepted: [],
-    isUrgent: cause === 'rollback' || undefined,
   };
 }
 
 function memberIn(rollout: RolloutRecord | undefined, { key }: ServiceRecord) {
   return rollout?.members.find((one) => one.key === key);
+}
+
+/** Call this if the values of the current generation have changed without a new version. */
+export function followAmendedValues(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  earlier: ServiceSpec,
+  changes: Changes,
+): void {
+  const rollout = rolloutOf(state, service);
+  if (!rollout || currentVersion(service)?.outcome !== 'open') return;
+  if ((rollout.policy || rollout.isUrgent) && restartsAnySite(state, service, earlier))
+    storeRollout(state, withNewValues(rollout), changes);
+}
+
+/** New values inherit neither `--now`, nor the waves that earlier values may have passed empty. */
+function withNewValues(rollout: RolloutRecord): RolloutRecord {
+  const unhurried = { ...rollout, isUrgent: undefined };
+  if (rollout.cause !== 'values' || !rollout.policy) return unhurried;
+  return {
+    ...unhurried,
+    progress: { released: [], passed: 0 },
+    accepted: [],
+    isApproved: undefined,
+  };
+}
+
+function restartsAnySite(state: OrchestratorState, service: ServiceRecord, earlier?: ServiceSpec) {
+  const isRestarted = (path: string) =>
+    !earlier || changeAtChild(earlier, currentSpecOf(service), path) === 'instances';
+  return state.instancesOf(service.key).some((one) => isRestarted(clusterOfInstance(state, one)));
 }
 
 function isUnfinished(rollout: RolloutRecord, services: readonly ServiceRecord[]): boolean {
@@ -107,34 +148,49 @@ function isUnfinished(rollout: RolloutRecord, services: readonly ServiceRecord[]
 
 /** One broken site can keep a first version from counting as working, so that counts regardless. */
 function findWorkingGeneration(before: RolloutRecord, service: ServiceRecord): number {
-  const { generation = 0, previous = 0 } = memberIn(before, service) ?? {};
-  if (before.cause === 'rollback' && generation > 0) return generation;
+  const { previous = 0 } = memberIn(before, service) ?? {};
   const worked = service.versions?.findLast(({ outcome }) => outcome === 'worked');
   return Math.max(worked?.generation ?? 0, previous);
 }
 
-function findCause(
+function findRolloutCause(
   state: OrchestratorState,
   before: RolloutRecord,
   changed: readonly ServiceRecord[],
 ): RolloutRecord['cause'] {
   if (changed.every((one) => hasOnlyNewValues(one, memberIn(before, one)?.generation)))
     return 'values';
+  const isSafe = (one: ServiceRecord) =>
+    findRestoredGeneration(state, before, one) !== undefined ||
+    (!changed.includes(one) && hasOnlyNewValues(one, findWorkingGeneration(before, one)));
+  return servicesOfRollout(state, before).every(isSafe) ? 'rollback' : 'update';
+}
+
+/** The working generation to which the service has returned, if any. 0 stands for its absence. */
+function findRestoredGeneration(
+  state: OrchestratorState,
+  before: RolloutRecord,
+  service: ServiceRecord,
+): number | undefined {
+  const { previous = 0 } = memberIn(before, service) ?? {};
+  const { outcome, sameAs } = currentVersion(service) ?? {};
+  if (sameAs !== undefined) return outcome === 'worked' || sameAs === previous ? sameAs : undefined;
+  // The members of an application return through ordinary versions.
   const history = before.kind === 'Application' ? historyOf(state, before.name) : [];
   const latest = history.at(-1);
   const restored = history.find(({ version }) => version === latest?.sameAs);
-  const isSafeReturn = (service: ServiceRecord) => {
-    const { outcome, sameAs } = currentVersion(service) ?? {};
-    const { previous = 0 } = memberIn(before, service) ?? {};
-    const isPrevious = (one = 0) => one === previous && before.cause !== 'rollback';
-    if (sameAs !== undefined) return outcome === 'worked' || isPrevious(sameAs);
-    // The members of an application return through ordinary versions.
-    const isRestored =
-      isRemoved(service) || latest?.generations[service.key] === service.generation;
-    if (!restored || !isRestored) return false;
-    return restored.outcome === 'worked' || isPrevious(restored.generations[service.key]);
-  };
-  return changed.every(isSafeReturn) ? 'rollback' : 'update';
+  const isRestored = isRemoved(service) || latest?.generations[service.key] === service.generation;
+  if (!restored || !isRestored) return undefined;
+  const generation = restored.generations[service.key] ?? 0;
+  return restored.outcome === 'worked' || generation === previous ? generation : undefined;
+}
+
+function findUndone(state: OrchestratorState, before: RolloutRecord, service: ServiceRecord) {
+  const { generation: last = 0, undone } = memberIn(before, service) ?? {};
+  if (last === service.generation) return undone;
+  // A site that has already deleted a removed member serves generation 0.
+  if (last === 0 || isAbsent(service.specs.get(last))) return { first: 0, last };
+  return { first: Math.min(last, (findRestoredGeneration(state, before, service) ?? 0) + 1), last };
 }
 
 function hasOnlyNewValues(service: ServiceRecord, since = 0): boolean {

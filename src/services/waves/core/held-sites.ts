@@ -16,10 +16,10 @@ import { pathOfChild, problemAtChild } from '../../values/core/child-specs.ts';
 import { withCurrentValues } from '../../values/core/rollouts.ts';
 import {
   clusterOfInstance,
+  heldGenerationOf,
   ordersForChild,
   ordersOf,
   pinOfChild,
-  previousGenerationOf,
 } from './orders.ts';
 import { rolloutOf } from './records.ts';
 
@@ -67,15 +67,19 @@ export function supplyEmptySites(plan: ServicePlan): void {
   const { context, decisions, service } = plan;
   const { observations, state } = context;
   const orders = ordersOf(state, service);
-  const previous = orders.released ? previousGenerationOf(state, service) : 0;
-  if (!service.specs.has(previous)) return;
+  if (!orders.released) return;
   for (const instance of plan.kept) {
     const cluster = clusterOfInstance(state, instance);
     const isEmpty = instance.child === null || observations.reportOf(instance)?.needsPrevious;
     if (!isEmpty || instance.stays || cluster === '' || plan.isFull) continue;
     if (ordersForChild(orders, cluster).released?.length !== 0) continue;
     if (problemAtChild(plan.spec, cluster) !== null) continue; // values/skip-if-missing
-    const spec = withCurrentValues(state, service, previous, cluster);
+    const spec = withCurrentValues(
+      state,
+      service,
+      heldGenerationOf(state, service, instance),
+      cluster,
+    );
     if (spec && !isAbsent(spec) && problemAtChild(spec, cluster) === null)
       decisions.push({ do: 'keepBehind', instance: instance.id });
   }
@@ -130,4 +134,17 @@ export function isWithheld({ context, service }: ServicePlan, instance: Instance
   // A site stages a held version on its own nodes.
   if (cluster === '' && service.owner === 'parent') return false;
   return ordersForChild(ordersOf(context.state, service), cluster).released?.length === 0;
+}
+
+/** Whether a pin at or below the place keeps a version whose `placement` selects that place. */
+export function isPlacedByPin(
+  { context, service }: ServicePlan,
+  instance: InstanceRecord,
+  place: string,
+): boolean {
+  const { generation, orders, stays } = instance;
+  const pins = stays === 'pinned' ? [{ version: generation }] : (orders?.pins ?? []);
+  return pins
+    .flatMap(({ version }) => service.specs.get(version ?? 0) ?? [])
+    .some((spec) => context.placesOf(spec).has(place));
 }

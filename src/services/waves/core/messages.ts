@@ -17,6 +17,8 @@ export const rolloutOrdersSchema = z.strictObject({
   waves: z.optional(z.enum(['running', 'complete'])),
   /** The released sites do not wait for their maintenance windows. */
   isUrgent: z.optional(z.literal(true)),
+  /** The versions that a rollback has undone. A site that serves one of them switches at once. */
+  undone: z.optional(z.strictObject({ first: z.int(), last: z.int() })),
   pins: z.optional(
     z
       .array(
@@ -31,6 +33,10 @@ export const rolloutOrdersSchema = z.strictObject({
   ),
 });
 export type RolloutOrders = z.output<typeof rolloutOrdersSchema>;
+
+export function isUndone(version: number, { undone }: RolloutOrders = {}): boolean {
+  return undone !== undefined && undone.first <= version && version <= undone.last;
+}
 
 const siteOutcomeSchema = z.strictObject({
   site: pathSchema,

@@ -36,11 +36,13 @@ function deriveOrders(state: OrchestratorState, rollout: RolloutRecord, key: str
     const version = members.find((one) => one.key === key)?.generation ?? null;
     return { site: relative(site), version, isUrgent };
   });
-  if (rollout.members.some((one) => one.key === key && one.previous === one.generation))
-    return { pins };
+  const { generation, previous, undone } = rollout.members.find((one) => one.key === key) ?? {};
+  const { cause, isUrgent } = rollout;
+  if (generation !== undefined && previous === generation)
+    return { isUrgent: cause === 'rollback' ? isUrgent : undefined, undone, pins };
   const waves = wavePolicyOf(rollout) && (rollout.progress.isComplete ? 'complete' : 'running');
   const released = findReleasedSites(rollout)?.map(relative);
-  return { released, waves, isUrgent: rollout.isUrgent, pins } satisfies RolloutOrders;
+  return { released, waves, isUrgent, undone, pins } satisfies RolloutOrders;
 }
 
 /** Undefined if the version has been released to all sites. */
@@ -99,6 +101,19 @@ export function clusterOfInstance(state: OrchestratorState, { child, place }: In
 export function previousGenerationOf(state: OrchestratorState, service: ServiceRecord): number {
   if (service.owner === 'parent') return lastWorking(service)?.generation ?? 0;
   return rolloutOf(state, service)?.members.find(({ key }) => key === service.key)?.previous ?? 0;
+}
+
+/**
+ * The generation for a held site that has nothing to run. A site may have migrated its data with
+ * any version that was released to it, so it never gets an earlier one.
+ */
+export function heldGenerationOf(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  { releasedGeneration = 0 }: InstanceRecord,
+): number {
+  const released = service.specs.has(releasedGeneration) ? releasedGeneration : 0;
+  return Math.max(released, previousGenerationOf(state, service));
 }
 
 /** Whether waves judge the version here. A site still judges it for its own nodes. */

@@ -17,7 +17,7 @@ import { declaredSite } from '../../sites/core/declared-sites.ts';
 import type { RolloutPolicy } from './policy.ts';
 import { REMAINING_WAVE } from './policy.ts';
 import type { RolloutProgress, RolloutRecord } from './records.ts';
-import { servicesOfRollout, wavePolicyOf } from './records.ts';
+import { NO_SOAK, servicesOfRollout, wavePolicyOf } from './records.ts';
 import type { RolloutSite } from './site-states.ts';
 import { assessSites } from './site-states.ts';
 import type { WaveTally, WaveWithSites } from './waves.ts';
@@ -78,7 +78,7 @@ export function tallyWave(
   for (const path of paths) {
     const { state } = sites.get(path) ?? {};
     if (state === 'active') tally.succeeded += 1;
-    else if (state === 'failed') tally.failed += known.has(path) ? 0 : 1;
+    else if (state === 'failed') tally[known.has(path) ? 'unavailable' : 'failed'] += 1;
     else if (state === 'offline' || state === 'skipped') tally.unavailable += 1;
     else tally.pending += 1;
   }
@@ -115,8 +115,8 @@ export function decideProgress(
   const switched = [...new Set([...(progress.switched ?? []), ...done])].filter((path) =>
     sites.has(path),
   );
-  if (!halt) return { ...progress, halt, switched };
-  return { ...progress, halt: { ...halt, sites: failed }, switched, soak: undefined };
+  if (!halt) return { ...progress, ...suspendSoak(facts), halt, switched };
+  return { ...progress, halt: { ...halt, sites: failed }, switched, ...NO_SOAK };
 }
 
 function sitesIn(sites: RolloutSites, states: readonly RolloutSite['state'][]): string[] {
@@ -180,17 +180,25 @@ function advanceWaves(facts: RolloutFacts): RolloutProgress {
 
 function watchWave(facts: RolloutFacts, current: PlannedWave): Partial<RolloutProgress> {
   const { nowMs, rollout, sites, soakedMs, waves } = facts;
-  const { passed, soak } = rollout.progress;
+  const { passed, soak, suspendedSoakMs = 0 } = rollout.progress;
   const { name, soak: soakMs } = current.wave;
   const tally = tallyWave(rollout, current.sites, sites);
   const isOfValues = rollout.cause === 'values';
   if (current.sites.length === 0 && !isOfValues)
-    return { awaited: `wave ${name} has no site left to update` };
-  if (judgeWave(current.wave, tally) !== 'succeeded')
-    return tally.pending > 0 ? {} : { awaited: `wave ${name} waits for offline or skipped sites` };
-  const elapsedMs = soak ? soak.elapsedMs + soakedMs : 0;
+    return { ...suspendSoak(facts), awaited: `wave ${name} has no site left to update` };
+  if (judgeWave(current.wave, tally) !== 'succeeded') {
+    const awaited = `wave ${name} waits for offline, skipped or failed sites`;
+    return { ...suspendSoak(facts), awaited: tally.pending > 0 ? undefined : awaited };
+  }
+  const elapsedMs = soak ? soak.elapsedMs + soakedMs : suspendedSoakMs;
   const isLast = waves.slice(passed + 1).every((one) => one.sites.length === 0);
-  if (elapsedMs >= soakMs || (isOfValues && isLast)) return { passed: passed + 1, soak: undefined };
+  if (elapsedMs >= soakMs || (isOfValues && isLast)) return { passed: passed + 1, ...NO_SOAK };
   const isDue = !soak || soakedMs >= soakMs / limits.soakCheckpoints;
-  return isDue ? { soak: { elapsedMs, atMs: nowMs } } : {};
+  return isDue ? { soak: { elapsedMs, atMs: nowMs }, suspendedSoakMs: undefined } : {};
+}
+
+/** Keeps the time so far, because a site on a poor link would never finish a soak that restarts. */
+function suspendSoak({ rollout, soakedMs }: RolloutFacts): Partial<RolloutProgress> {
+  const { soak } = rollout.progress;
+  return soak ? { soak: undefined, suspendedSoakMs: soak.elapsedMs + soakedMs } : {};
 }

@@ -4,6 +4,7 @@ import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
 import type { SiteView } from '../../sites/core/schema.ts';
+import type { RolloutOrders } from './messages.ts';
 import type { RolloutPolicy } from './policy.ts';
 import type { WaveWithSites } from './waves.ts';
 
@@ -15,14 +16,16 @@ export interface RolloutTarget {
 export interface RolloutMember {
   readonly key: string;
   readonly generation: number;
-  /** The generation that the rollout replaces, or 0. Equals `generation` if nothing changes. */
+  /** The last generation that all sites may run, or 0. Only a later one needs a release. */
   readonly previous: number;
+  /** Set by a rollback, and kept until the next update. */
+  readonly undone?: RolloutOrders['undone'];
 }
 
 export interface SitePin {
   readonly site: string;
   readonly version: number;
-  readonly members: readonly Omit<RolloutMember, 'previous'>[];
+  readonly members: readonly Pick<RolloutMember, 'key' | 'generation'>[];
   /** The pin rolls the site back, so it waits for no maintenance window. */
   readonly isUrgent?: true | undefined;
 }
@@ -35,6 +38,8 @@ export interface RolloutProgress {
   readonly passed: number;
   /** How long the current wave had soaked at `atMs`. */
   readonly soak?: { readonly elapsedMs: number; readonly atMs: number } | undefined;
+  /** Replaces `soak` during a pause, and while the wave lacks its successful sites. */
+  readonly suspendedSoakMs?: number | undefined;
   /** Why the rollout waits, if `tendril rollout promote` would end the wait. */
   readonly awaited?: string | undefined;
   readonly halt?: { readonly reason: string; readonly sites: readonly string[] } | undefined;
@@ -42,6 +47,8 @@ export interface RolloutProgress {
   readonly switched?: readonly string[] | undefined;
   readonly isComplete?: true | undefined;
 }
+
+export const NO_SOAK = { soak: undefined, suspendedSoakMs: undefined };
 
 /** A change creates a new object. */
 export interface RolloutRecord extends RolloutTarget {

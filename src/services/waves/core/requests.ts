@@ -15,12 +15,13 @@ import type { Changes, RequestResult } from '../../../core/orchestrator/state/ch
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { applyVersionDecision } from '../../applications/core/verdicts.ts';
 import { hasCanary, promoteCanary } from '../../rollouts/core/release-requests.ts';
-import { isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
+import { currentVersion, isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
 import { clusterOfInstance } from './orders.ts';
 import type { PinRequest } from './pins.ts';
 import { createPin, findPinRollbacks, refusePinnedSpecs } from './pins.ts';
 import type { RolloutRecord, RolloutTarget } from './records.ts';
 import {
+  NO_SOAK,
   RolloutTable,
   servicesOfRollout,
   storeRollout,
@@ -28,7 +29,7 @@ import {
   wavePolicyOf,
 } from './records.ts';
 
-export const ROLLOUT_ACTIONS = ['pause', 'resume', 'promote', 'abort', 'expedite'] as const;
+export const ROLLOUT_ACTIONS = ['pause', 'resume', 'promote', 'skip', 'abort', 'expedite'] as const;
 export type RolloutAction = (typeof ROLLOUT_ACTIONS)[number];
 
 export type RolloutRequest =
@@ -130,15 +131,19 @@ const ACTIONS: Readonly<Record<RolloutAction, (steering: Steering) => RequestRes
   pause,
   resume,
   promote,
+  skip,
   abort,
   expedite: (steering) =>
     amend(steering, { isUrgent: true }, 'the rollout ignores maintenance windows'),
 };
 
 function pause(steering: Steering): RequestResult {
-  const { cause } = steering.rollout;
+  const { rollout, state } = steering;
+  const { cause } = rollout;
   if (cause === 'creation') return refuse(steering, 'is its first, so sites have nothing to keep');
   if (cause === 'rollback') return refuse(steering, 'is a rollback, which cannot be paused');
+  if (servicesOfRollout(state, rollout).every((one) => currentVersion(one)?.outcome === 'worked'))
+    return refuse(steering, 'has finished; to keep a site on its version, use tendril rollout pin');
   return amend(steering, { isPaused: true }, 'the rollout is paused');
 }
 
@@ -168,11 +173,18 @@ function promote(steering: Steering): RequestResult {
   }
   // A repeated command must not skip a wave whose sites are still updating.
   if (!awaited && !soak) return refuse(steering, 'has no canary or wave that waits for promotion');
-  const progress = { ...rollout.progress, awaited: undefined, soak: undefined };
-  const current = released[passed];
-  if (!current) return amend(steering, { isApproved: true, progress }, 'the next wave is approved');
-  const fields = { progress: { ...progress, passed: passed + 1 } };
-  return amend(steering, fields, `wave ${current.wave.name} is ended early`);
+  if (released[passed]) return skip(steering);
+  const progress = { ...rollout.progress, awaited: undefined };
+  return amend(steering, { isApproved: true, progress }, 'the next wave is approved');
+}
+
+/** A site can report a window or a lock forever, so an operator must be able to move on. */
+function skip(steering: Steering): RequestResult {
+  const { isPaused, progress: before } = steering.rollout;
+  const current = before.released[before.passed];
+  if (!current || before.halt || isPaused) return refuse(steering, 'has no wave in progress');
+  const progress = { ...before, ...NO_SOAK, awaited: undefined, passed: before.passed + 1 };
+  return amend(steering, { progress }, `wave ${current.wave.name} is ended early`);
 }
 
 function abort(steering: Steering): RequestResult {

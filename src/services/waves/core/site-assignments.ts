@@ -5,7 +5,7 @@
  *  - waves/held-with-the-entry: The log entry that pauses, halts or supersedes a version also holds
  *    it in the desired state of each site, for all members, whether or not the site is online.
  *  - waves/working-version-first: A site that has nothing to run, and to which the version has not
- *    been released, gets the version that the rollout replaces.
+ *    been released, gets the last version that was released to it, or else the one that has worked.
  */
 
 import { must } from '../../../core/base/assert.ts';
@@ -23,12 +23,15 @@ import {
 } from '../../applications/core/members.ts';
 import { applyDecision } from '../../reconcile/core/apply-decision.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
+import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
+import { currentVersion } from '../../rollouts/core/versions.ts';
 import { changeAtChild, problemAtChild } from '../../values/core/child-specs.ts';
 import { withCurrentValues } from '../../values/core/rollouts.ts';
-import type { RolloutOrders } from './messages.ts';
+import { isUndone, type RolloutOrders } from './messages.ts';
 import {
   clusterOfInstance,
   findReleasedSites,
+  heldGenerationOf,
   keptOwnGeneration,
   ordersForChild,
   ordersOf,
@@ -95,31 +98,53 @@ function followOrders(update: AssignmentUpdate): RolloutOrders {
     instance.stays = 'pinned';
     return moveTo(update, pin.version) ? { isUrgent: pin.isUrgent } : { released: [] };
   }
-  const previous = previousGenerationOf(state, service);
   const isBehind = instance.stays === 'behind' && given.released?.length === 0;
-  if (isBehind && moveTo(update, previous)) return { pins };
+  if (isBehind && moveTo(update, heldGenerationOf(state, service, instance))) {
+    // A region must not pass a version on that only some of its sites were allowed to run.
+    const isUnproven = instance.generation > previousGenerationOf(state, service);
+    return { released: isUnproven ? [OWN_NODES] : undefined, pins };
+  }
   instance.stays = undefined;
   // Only an update in place can wait. Any other instance of a counted service is needed now.
   if (!isForEachPlace(currentSpecOf(service)) && instance.updatedSince === undefined) return {};
-  if (isSuperseded(update, previous)) return { ...instance.orders, released: [], pins };
-  if (sentGenerationOf(instance) > previous)
-    return service.rejected ? { isUrgent: true, pins } : { ...given, pins };
-  // Sites that the version does not concern are sent nothing (values/affected-sites-only).
-  const isUrgent = previous === service.generation ? undefined : instance.orders?.isUrgent;
-  const released = isOutdatedInstance(state, instance) ? instance.orders?.released : undefined;
-  return { waves: instance.orders?.waves && 'complete', released, isUrgent, pins };
+  const undone = toUndoneGenerations(service, given);
+  const hasRollback = undone && sentGenerationOf(instance) > undone.last;
+  const orders = ordersForSentVersion(update, { ...given, undone });
+  return { ...orders, undone: hasRollback ? undone : undefined, pins };
 }
 
-/** Whether the site has a version that it must no longer activate. */
-function isSuperseded({ cluster, instance, service, state }: AssignmentUpdate, previous: number) {
-  if (!isOutdatedInstance(state, instance)) return false;
-  const [own, current] = [state.specOf(instance), currentSpecOf(service)];
-  const isUnproven = previous > 0 && sentGenerationOf(instance) > previous;
-  const isUndone =
-    service.owner === 'user'
-      ? rolloutOf(state, service)?.cause === 'rollback' && previous !== service.generation
-      : service.rejected !== undefined || service.parentOrders?.isUrgent === true;
-  return (isUnproven || isUndone) && changeAtChild(own, current, cluster) === 'instances';
+/** `given` is about the current version, which the site may not have been sent. */
+function ordersForSentVersion(update: AssignmentUpdate, given: RolloutOrders): RolloutOrders {
+  const { cluster, instance, service, state } = update;
+  const [sent, previous] = [sentGenerationOf(instance), previousGenerationOf(state, service)];
+  const isOutdated = isOutdatedInstance(state, instance);
+  const isWithdrawn =
+    isOutdated &&
+    ((previous > 0 && sent > previous) || isUndone(sent, given)) &&
+    changeAtChild(state.specOf(instance), currentSpecOf(service), cluster) === 'instances';
+  if (isWithdrawn) return { ...instance.orders, released: [] };
+  if (sent > previous || (given.undone && sent === service.generation))
+    return service.rejected ? {} : given;
+  // Sites that the version does not concern are sent nothing (values/affected-sites-only).
+  const isUrgent = previous === service.generation ? undefined : instance.orders?.isUrgent;
+  const released = isOutdated ? instance.orders?.released : undefined;
+  return { waves: instance.orders?.waves && 'complete', released, isUrgent };
+}
+
+/** What the parent or this region has rolled back, in the numbers that the sites below know. */
+function toUndoneGenerations(
+  service: ServiceRecord,
+  given: RolloutOrders,
+): RolloutOrders['undone'] {
+  if (service.owner === 'user') return given.undone;
+  const { cause, sameAs } = currentVersion(service) ?? {};
+  if (service.rejected && sameAs !== undefined && cause !== 'restart')
+    return { first: sameAs + 1, last: service.generation - 1 };
+  if (!given.undone) return undefined;
+  const undone = [0, ...(service.versions ?? []).map(({ generation }) => generation)].filter(
+    (one) => isUndone(parentVersionOf(service, one) ?? 0, given),
+  );
+  return undone.length > 0 ? { first: Math.min(...undone), last: Math.max(...undone) } : undefined;
 }
 
 /** Converts the version of a pin. Returns 0 if this region does not have that version. */
@@ -145,7 +170,7 @@ function moveTo(update: AssignmentUpdate, generation: number | null): boolean {
   return true;
 }
 
-/** Returns the held members at the instance's site to the version that the rollout replaces. */
+/** Returns the held members at the instance's site to their `heldGenerationOf`. */
 export function keepBehind(state: OrchestratorState, id: string, changes: Changes): void {
   const instance = state.instances.get(id);
   for (const one of instance ? withSiblingInstances(state, instance) : []) {

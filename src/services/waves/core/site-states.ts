@@ -98,7 +98,9 @@ function testAffected(state: OrchestratorState, { cause }: RolloutRecord, servic
   const before = service.specs.get(previous);
   const isIdle = stopOf(service) && siblingsOf(state, service).some((one) => !stopOf(one));
   return (path: string) => {
-    if (isIdle || previous === service.generation) return !isIdle && cause === 'creation';
+    if (isIdle) return false;
+    if (cause === 'rollback') return ordersOf(state, service).undone !== undefined;
+    if (previous === service.generation) return cause === 'creation';
     if (cause !== 'values' || !before) return true;
     return changeAtChild(before, currentSpecOf(service), path) === 'instances';
   };

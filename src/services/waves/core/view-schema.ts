@@ -66,3 +66,9 @@ export const rolloutListSchema = z.strictObject({ items: z.array(rolloutViewSche
 
 /** The last entry of `waves`, for sites that are pinned or that the version does not change. */
 export const NOT_UPDATED = 'not updated';
+
+/** The version that the site runs. An offline site may have switched since its last report. */
+export function findCertainVersion({ waves }: RolloutView, path: string): number | null {
+  const site = waves.flatMap(({ sites }) => sites).find(({ name }) => name === path);
+  return site && site.state !== 'offline' ? site.version : null;
+}

@@ -92,6 +92,6 @@ function describePromotion({ state, waves }: RolloutView): string | false {
   return (
     waves.length > 1 &&
     isIdle === true &&
-    `Wave ${wave?.name} ends without its offline or skipped sites.`
+    `Wave ${wave?.name} ends without its offline, skipped or failed sites.`
   );
 }

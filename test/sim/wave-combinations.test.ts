@@ -1,0 +1,188 @@
+/** Waves together with rollbacks, values, pins, ports and offline sites, in virtual time. */
+import { describe, expect, it } from 'vitest';
+import { must } from '../../src/core/base/assert.ts';
+import { parentKey } from '../../src/core/base/parent-key.ts';
+import { findCertainVersion } from '../../src/services/waves/core/view-schema.ts';
+import { closeWindows, SHOP, WaveFleet } from './wave-fleet.ts';
+
+const TEST = { name: 'test', sites: 'name=a' };
+const APPROVED = { name: 'shops', approval: 'manual' };
+const start = (waves: object[] = [TEST, APPROVED], paths = ['a', 'b']) =>
+  WaveFleet.start(paths, { rollout: { waves } });
+
+function setDefault(fleet: WaveFleet, KEY: string): Promise<void> {
+  const defaults = { name: 'defaults', labels: {}, spec: { values: { KEY } } };
+  return fleet.send({ type: 'applyResource', kind: 'ValueSet', ...defaults });
+}
+
+describe('a rollback', () => {
+  it('of one member does not release another one that is unproven', async () => {
+    const fleet = await start();
+    fleet.own = { till: { env: { VERSION: '2' } } };
+    await fleet.release('1');
+    await fleet.release('3');
+    await fleet.send({ type: 'rollbackApplication', name: 'shop', to: 2 });
+    expect(fleet.sitesThatRan('2')).toEqual(['a']);
+  });
+
+  it.each(['b', 'south/b'])('stays urgent for %s after a change of values', async (site) => {
+    const fleet = await start([{ ...TEST, soak: '1h' }], ['a', site]);
+    await fleet.release('2');
+    await fleet.steer('promote');
+    await closeWindows(fleet, [site], 600);
+    fleet.cutOff(site);
+    await fleet.send({ type: 'rollbackApplication', name: 'shop' }, 40);
+    await setDefault(fleet, 'new');
+    expect(fleet.running()).toBe(`a:11 ${site}:22`);
+    fleet.reconnect(site);
+    await fleet.run(60);
+    expect(fleet.running()).toBe(`a:11 ${site}:11`);
+  });
+
+  it.each(['b', 'south/b'])('waits for the window at %s, which it updates', async (site) => {
+    const fleet = await start([{ ...TEST, soak: '1h' }], ['a', site]);
+    await closeWindows(fleet, [site], 600);
+    await fleet.send({ type: 'pinSite', ...SHOP, site, version: 1 }, 0);
+    await fleet.release('2');
+    await fleet.steer('promote');
+    await fleet.release('3');
+    await fleet.steer('abort');
+    await fleet.send({ type: 'unpinSite', ...SHOP, site });
+    expect(fleet.running()).toBe(`a:22 ${site}:11`);
+    expect(fleet.site(site)?.hold).toBe('window');
+  });
+
+  it('at a site leaves the serving version, and keeps the staged one', async () => {
+    const fleet = await start();
+    await fleet.release('2');
+    await fleet.steer('promote');
+    fleet.own = { till: { env: { VERSION: '3' } } };
+    await fleet.release('2');
+    const request = { type: 'rollbackApplication', name: parentKey('shop', 1) } as const;
+    await fleet.world.submit(fleet.world.orchestrator('b'), request);
+    await fleet.run(30);
+    expect(fleet.running()).toContain('b:11');
+    expect(fleet.site('b')?.state).toBe('staged');
+    await fleet.steer('promote');
+    expect(fleet.running()).toMatch(/b:(23|32)/);
+  });
+});
+
+describe('values for all sites', () => {
+  it('start at the first wave although a change for one site is pending', async () => {
+    const fleet = await start([{ ...TEST, soak: '1h' }], ['a', 'b', 'c']);
+    fleet.cutOff('c');
+    await fleet.declare('c', { values: { KEY: 'own' } });
+    await fleet.run(10);
+    await setDefault(fleet, 'new');
+    expect(fleet.running('KEY')).toBe('a:newnew b:oldold c:oldold');
+  });
+
+  it('do not inherit --now', async () => {
+    const fleet = await start();
+    await closeWindows(fleet, ['a'], 600);
+    await fleet.release('2', 1);
+    await fleet.steer('expedite');
+    await setDefault(fleet, 'new');
+    expect([fleet.running(), fleet.running('KEY')]).toEqual(['a:22 b:11', 'a:oldold b:oldold']);
+  });
+});
+
+describe('a wave', () => {
+  it('does not soak while its site is offline', async () => {
+    const fleet = await start([{ ...TEST, soak: '100s' }]);
+    await fleet.release('2');
+    fleet.cutOff('a');
+    await fleet.run(100);
+    fleet.reconnect('a');
+    await fleet.world.until(() => fleet.site('a')?.state === 'active', 90_000, 'a returns');
+    await fleet.run(15);
+    expect(fleet.running()).toBe('a:22 b:11');
+    await fleet.run(80);
+    expect(fleet.running()).toBe('a:22 b:22');
+  });
+
+  it('can be skipped while a site reports a hold', async () => {
+    const fleet = await start([TEST]);
+    await closeWindows(fleet, ['a'], 600);
+    await fleet.release('2');
+    await expect(fleet.steer('promote')).rejects.toThrow('no canary or wave');
+    await fleet.steer('skip');
+    expect(fleet.running()).toBe('a:11 b:22');
+  });
+
+  it('without a success is not passed by resume', async () => {
+    const fleet = await start([TEST]);
+    fleet.crashing.add('a 2');
+    await fleet.release('2', 30);
+    await fleet.steer('resume');
+    expect(fleet.sitesThatRan('2')).toEqual(['a']);
+    await fleet.steer('promote');
+    expect(fleet.running()).toBe('a:11 b:22');
+  });
+});
+
+describe('a replaced box is not downgraded', () => {
+  it('by a pause of a finished rollout', async () => {
+    const fleet = await start([TEST], ['a']);
+    await fleet.release('2');
+    await expect(fleet.steer('pause')).rejects.toThrow('has finished');
+  });
+
+  it('from an unfinished version', async () => {
+    const fleet = await start([TEST, { ...APPROVED, soak: '1h' }]);
+    await fleet.release('2');
+    await fleet.steer('promote');
+    await fleet.release('3');
+    await fleet.replace('b');
+    await fleet.run(60);
+    expect(fleet.running()).toBe('a:33 b:22');
+  });
+});
+
+describe('a pin', () => {
+  it('has no default version at an offline site', async () => {
+    const fleet = await start([TEST], ['a']);
+    await closeWindows(fleet, ['a'], 600);
+    await fleet.release('2');
+    expect(findCertainVersion(fleet.view, 'a')).toBe(1);
+    fleet.cutOff('a');
+    await fleet.run(60);
+    expect(findCertainVersion(fleet.view, 'a')).toBeNull();
+  });
+
+  it.each(['b', 'south/b'])('outlasts a placement that drops %s', async (site) => {
+    const fleet = await start([TEST], ['a', site]);
+    await fleet.send({ type: 'pinSite', ...SHOP, site, version: 1 }, 0);
+    fleet.common = { ...fleet.common, placement: { cluster: 'a' } };
+    await fleet.release('2', 25);
+    expect(fleet.running()).toBe(`a:22 ${site}:11`);
+    await fleet.send({ type: 'unpinSite', ...SHOP, site });
+    expect(fleet.running()).toBe('a:22');
+  });
+});
+
+it.each(['b', 'south/b', 'root'])(
+  'connections/ports-follow-serving: %s keeps its ports until it switches',
+  async (site) => {
+    const fleet = await start(undefined, ['a', site]);
+    const publishing = (...numbers: number[]) => ({
+      ports: [{ name: 'http' }],
+      publish: numbers.map((port) => ({ at: [site], port })),
+    });
+    const servicesAt = (port: number) => {
+      const { clock, driver } = fleet.world.orchestrator(site);
+      const { published, state } = must(driver, site).core.viewContext(clock.nowMs());
+      return published.here
+        .flatMap((one) => (one.port === port ? published.runningHere(one.service) : []))
+        .map((key) => state.services.get(key)?.service);
+    };
+    fleet.own = { till: publishing(8000, 8001), web: publishing(8000) };
+    await fleet.release('2');
+    await fleet.steer('promote');
+    await fleet.release('3', 25, ['db', 'web']);
+    expect([8000, 8001].map(servicesAt)).toEqual([['shop-till'], ['shop-till']]);
+    await fleet.steer('promote', 25);
+    expect([8000, 8001].map(servicesAt)).toEqual([['shop-web'], []]);
+  },
+);
