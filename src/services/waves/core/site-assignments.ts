@@ -26,7 +26,7 @@ import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { changeAtChild, problemAtChild } from '../../values/core/child-specs.ts';
-import { withCurrentValues } from '../../values/core/rollouts.ts';
+import { withCurrentValues } from '../../values/core/earlier-specs.ts';
 import { isUndone, type RolloutOrders } from './messages.ts';
 import {
   clusterOfInstance,
