@@ -174,7 +174,9 @@ function mayReturnAtOnce(
 ): boolean {
   if (service.pendingSwitch?.from === lastWorking(service)?.generation) return true;
   if (servesUndoneVersion(service)) return true;
-  return activation ? activation === 'now' : !ownScheduleOf(state);
+  if (activation) return activation === 'now';
+  // If the other members wait for a switch, this one must not go ahead of them.
+  return !ownScheduleOf(state) && !membersWith(state, service).some((one) => one.mayBeHeld);
 }
 
 /** At any other site, the parent's rollback is an ordinary update. */
