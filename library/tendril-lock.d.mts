@@ -7,7 +7,8 @@ export class UpdateLock {
   constructor(options?: { socketPath?: string; ttlMs?: number });
   /**
    * Takes the lock, and renews it until `work` has finished. Calls may overlap. Rejects without
-   * calling `work` if an update is waiting, or if Tendril does not respond.
+   * calling `work` only if an update is waiting. After any other failure, or five seconds without a
+   * response, it emits a process warning, calls `work`, and keeps trying to take the lock.
    */
   run<Result>(reason: string, work: () => Result | Promise<Result>): Promise<Result>;
 }

@@ -1,8 +1,10 @@
 // Holds Tendril's update lock while a Node program does work that must not be interrupted
 // (docs/how-to/update-locks.md). It has no dependencies. tendril-lock.d.mts has the interface.
 import { request } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 const TIMEOUT_MS = 5_000;
+const RETRY_MS = 1_000;
 
 export class UpdateWaitingError extends Error {
   constructor() {
@@ -25,38 +27,52 @@ export class UpdateLock {
   async run(reason, work) {
     if (!this.#socketPath) return work();
     const path = `/lock?${new URLSearchParams({ ttl: `${this.#ttlMs}ms`, reason })}`;
-    let renewal;
+    const finished = new AbortController();
     this.#jobs += 1;
     try {
-      const { isUpdateWaiting, ttlMs } = await this.#send('PUT', path);
+      const lease = await this.#send('PUT', path).catch((error) => {
+        if (error instanceof UpdateWaitingError) throw error;
+        // An outage of Tendril must not stop a healthy program.
+        process.emitWarning(`continuing without the update lock: ${error.message}`);
+      });
       // Overlapping jobs would otherwise keep the lease until its maximum interrupts one of them.
-      if (isUpdateWaiting) throw new UpdateWaitingError();
-      renewal = setInterval(() => this.#send('PUT', path).catch(() => undefined), ttlMs / 3);
+      if (lease?.isUpdateWaiting) throw new UpdateWaitingError();
+      void this.#renew(path, lease, finished.signal);
       return await work();
     } finally {
-      clearInterval(renewal);
+      finished.abort();
       this.#jobs -= 1;
-      if (this.#jobs === 0) await this.#send('DELETE', '/lock').catch(() => undefined);
+      if (this.#jobs === 0) this.#send('DELETE', '/lock').catch(() => undefined);
+    }
+  }
+
+  /** Renews the lease, or keeps trying to get one, until `signal` aborts. */
+  async #renew(path, first, signal) {
+    for (let lease = first; ; ) {
+      await sleep(lease ? lease.ttlMs / 3 : RETRY_MS, null, { signal }).catch(() => undefined);
+      if (signal.aborted) return;
+      lease = await this.#send('PUT', path).catch(() => undefined);
     }
   }
 
   /** Sends requests in order, so that a release never ends the lease of a later job. */
   #send(method, path) {
-    const result = this.#queue.then(() => exchange({ socketPath: this.#socketPath, method, path }));
+    // The timeout includes the time in the queue, so that delays do not add up if Tendril hangs.
+    const signal = AbortSignal.timeout(TIMEOUT_MS);
+    const result = this.#queue.then(() => exchange({ socketPath: this.#socketPath, method, path, signal }));
     this.#queue = result.catch(() => undefined);
     return result;
   }
 }
 
 async function exchange(options) {
-  const signal = AbortSignal.timeout(TIMEOUT_MS);
   const response = await new Promise((resolve, reject) => {
-    request({ ...options, agent: false, signal }, resolve)
+    request({ ...options, agent: false }, resolve)
       .on('error', reject)
       .end();
   });
   const body = Buffer.concat(await response.toArray()).toString();
   if (response.statusCode === 409) throw new UpdateWaitingError();
-  if (response.statusCode >= 400) throw new Error(`cannot take the update lock: ${body}`);
+  if (response.statusCode >= 400) throw new Error(`status ${response.statusCode}: ${body}`);
   return body ? JSON.parse(body) : null;
 }

@@ -34,8 +34,8 @@ const errorBodySchema = z.object({
  * Resolves to the parsed JSON body, or undefined if the body is empty. Throws if the response is an
  * API error.
  */
-export async function readResponse(response: IncomingMessage, host: string): Promise<unknown> {
-  const body = await readBody(response, limits.responseBodyBytes).catch((error: unknown) => {
+export async function readResponse(response: IncomingMessage, host: string, maxBytes: number = limits.responseBodyBytes): Promise<unknown> {
+  const body = await readBody(response, maxBytes).catch((error: unknown) => {
     throw error instanceof BodyTooLarge
       ? new CodedError('too_large', `the response from ${host} exceeds the size limit`)
       : error;

@@ -41,6 +41,11 @@ test('a call reaches its handler over a connection, and within the process', asy
   });
 });
 
+test('a caller can limit the size of the response', async () => {
+  const call = callNode(nodeWith(double), 'n1', DOUBLE, { value: 2 }, { maxBytes: 5 });
+  await expect(call).rejects.toMatchObject({ code: 'too_large' });
+});
+
 test('the path and the query carry the input with its types', async () => {
   const inputs: unknown[] = [];
   const node = nodeWith(

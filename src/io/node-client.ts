@@ -25,6 +25,8 @@ export interface NodeCallOptions {
   readonly signal?: AbortSignal | undefined;
   /** Overrides the timeout in the call's declaration. */
   readonly timeoutMs?: number | undefined;
+  /** Overrides the size limit of a JSON response. */
+  readonly maxBytes?: number | undefined;
   /** Returns further headers, such as the one that continues a trace. */
   readonly headersFor?: ((child: string) => Record<string, string>) | undefined;
 }
@@ -83,7 +85,7 @@ export async function callNode<Input extends object, Output>(
   child: string,
   call: NodeCall<Input, Output>,
   input: Input,
-  { headersFor, signal, timeoutMs = call.timeoutMs }: NodeCallOptions = {},
+  { headersFor, maxBytes, signal, timeoutMs = call.timeoutMs }: NodeCallOptions = {},
 ): Promise<Output> {
   const { method, output } = call;
   const deadline = new Deadline(clock, child, timeoutMs, signal);
@@ -110,7 +112,7 @@ export async function callNode<Input extends object, Output>(
     }
     let body: unknown;
     try {
-      body = await deadline.race(readResponse(response, child));
+      body = await deadline.race(readResponse(response, child, maxBytes));
     } catch (error) {
       const isRefusal = error instanceof CodedError && !deadline.signal.aborted;
       if (isRefusal && call.onRefusal) return call.onRefusal(error, input);

@@ -114,5 +114,6 @@ test('shows the data on a lost node, and an offline site as unknown', async () =
   const file = await rig.file(...till(2));
   expect(await plan('-f', file)).toMatchObject({ exitCode: 0, sites: [{ name: 'ulm', unknown: 'offline' }] });
   expect((await plan('-f', file, '--strict')).exitCode).toBe(1);
+  expect((await rig.cli('plan', '--lose', 'ulm/nowhere')).stderr).toContain('ulm is offline');
   await rig.site.cluster('ulm').start();
 });

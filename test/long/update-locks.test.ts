@@ -76,6 +76,7 @@ inOwnNetwork('programs hold off updates', fileURLToPath(import.meta.url), () => 
     await lock.run('payment', async () => {
       await lock.run('payment', () => undefined);
       await box.kill();
+      expect(await lock.run('payment', () => 'paid')).toBe('paid');
       await box.start();
       await apply('2');
       await shows(site, 'get service till -o json', /till-\S+ holds an update lock: payment/);

@@ -59,6 +59,13 @@ test('sites stage an upgrade, and switch by wave and window', {
   const report = await new UpgradeClient(site.api('root').transport).send(['ulm'], 'ulm', order);
   expect(report).toMatchObject({ phase: 'prepared', hold: { untilMs: expect.any(Number) } });
 
+  const typo = join(site.directory, 'typo.yaml');
+  writeFileSync(typo, JSON.stringify({ waves: [{ name: 'test', sites: 'town=uml' }] }));
+  const empty = startCommand(site, '--context', 'root', ...words, '--waves', typo, '--now');
+  onTestFinished(async () => void (await empty.interrupt()));
+  expect(await empty.ended).toBe(1);
+  expect(empty.said.stderr).toContain('wave test selects no site');
+
   await declare('ulm', 1.2);
   const first = startCommand(site, '--context', 'root', ...words, '--waves', policy);
   onTestFinished(async () => void (await first.interrupt()));

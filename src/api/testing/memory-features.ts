@@ -79,7 +79,13 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
     }),
     createImageApi({ access: artifacts.access, blobs, load: async () => NO_IMAGES }),
     createRebootApi(fail),
-    createPlanApi(fail),
+    createPlanApi(async () => ({
+      plan: async ({ requests }) => ({
+        results: requests.map(() => ({ ok: true, value: { effect: 'changed' } })),
+        plan: { sites: [], failures: [], lastWindowClosesAtMs: null, notes: [] },
+      }),
+      rehearse: fail,
+    })),
     createMicroCloudApi({
       formations: { formationOf: fail, found: fail, reportProblem: fail },
       pool: () => backend.pool(),

@@ -10,6 +10,8 @@ import type { Manifest } from './parse-manifests.ts';
 export interface PreparationFlags {
   /** Nothing is built, and a question becomes a note. */
   readonly dryRun?: boolean;
+  /** In a dry run, receives the reason why a real run would stop to protect a volume. */
+  readonly onUnconfirmed?: (application: string, reason: string) => void;
   readonly yes?: boolean;
   readonly projectName?: string;
   /** False with `--no-build`. */

@@ -8,7 +8,7 @@ import type { ClientRequest } from '../../../src/core/model/requests.ts';
 import { encodeRehearsal } from '../../../src/features/plans/core/call.ts';
 import { type FleetPlan, rehearsalRequestSchema, rehearsalResponseSchema } from '../../../src/features/plans/core/schema.ts';
 import type { Orchestrator } from '../../../src/core/orchestrator/orchestrator.ts';
-import { Planner } from '../../../src/features/plans/node/planner.ts';
+import { Planner, type PlannerComponents } from '../../../src/features/plans/node/planner.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import type { Resource } from '../../../src/core/kinds/kind.ts';
 import { resolveNames } from '../../../src/core/kinds/resolve-names.ts';
@@ -43,15 +43,17 @@ export abstract class PlannerTree {
   timers: Omit<Clock, 'nowMs'> = { ...systemClock, elapsedMs: () => ++this.#steps / 10 };
   /** Carries the JSON of a call to a site, and of its response. */
   wire = (_site: string, body: string, serve: (body: string) => Promise<string>) => serve(body);
+  prepare: PlannerComponents['prepare'] = async (_copy, request) => ok(request);
+  measure: PlannerComponents['measure'] = async () => null;
   #steps = 0;
   readonly #planners = new Map<string, Planner>();
 
   abstract get nowMs(): number;
   abstract coreOf(name: string): Orchestrator;
 
-  async plan(requests: readonly ClientRequest[], more: Partial<PlanQuery> = {}): Promise<FleetPlan> {
+  async plan(requests: readonly ClientRequest[], more: Partial<PlanQuery> = {}, at = 'root'): Promise<FleetPlan> {
     const { signal } = new AbortController();
-    const { plan, results } = await this.#plannerOf('root').plan({ principal: ADMIN, requests, ...more }, signal);
+    const { plan, results } = await this.#plannerOf(at).plan({ principal: ADMIN, requests, ...more }, signal);
     for (const result of results) assert(result.ok, JSON.stringify(result));
     return plan;
   }
@@ -62,15 +64,16 @@ export abstract class PlannerTree {
     const planner = new Planner({
       clock: { ...this.timers, nowMs: () => this.nowMs },
       core: this.coreOf(name),
-      prepare: async (_copy, request) => ok(request),
+      prepare: (...call) => this.prepare(...call),
       followUp: async () => [],
-      measure: async () => null,
-      callChild: async (child, request, { signal }) => {
+      measure: (...call) => this.measure(...call),
+      callChild: async (child, request, { maxBytes, signal }) => {
         const site = machineName(name, child);
         const response = await this.wire(site, JSON.stringify(encodeRehearsal(request)), async (body) => {
           const received = rehearsalRequestSchema.parse(JSON.parse(body));
           return JSON.stringify(await this.#plannerOf(site).rehearse(received, signal));
         });
+        assert(response.length <= maxBytes, 'a response is within its limit');
         return rehearsalResponseSchema.parse(JSON.parse(response));
       },
     });

@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
 import { painter } from '../../../src/cli/output/painter.ts';
-import type { Principal } from '../../../src/core/access/principal.ts';
+import { once } from 'node:events';
+import { planLimits } from '../../../src/features/plans/core/limits.ts';
+import { type Principal, principalOfRole } from '../../../src/core/access/principal.ts';
 import { CodedError } from '../../../src/core/model/errors.ts';
 import type { ClientRequest } from '../../../src/core/model/requests.ts';
-import { formatPlan } from '../../../src/features/plans/cli/format-plan.ts';
+import { formatPlan, hasProblem } from '../../../src/features/plans/cli/format-plan.ts';
 import { applicationRequest } from '../../../src/services/applications/core/testing/manifests.ts';
 import { series } from '../../rig/series.ts';
 import { specOf } from '../scenario.ts';
@@ -24,6 +26,27 @@ async function start(sites: Record<string, number[]>, more: object = {}): Promis
   await fleet.apply(till('100Mi', more));
   await fleet.world.run(15_000);
   return fleet;
+}
+
+const asUser = (name: string) => ({ principal: principalOfRole(name, 'admin') });
+
+/** The planners' time then passes only when the test says so. */
+function stopTime(fleet: PlannedFleet) {
+  let elapsedMs = 0;
+  const timers = new Map<() => void, number>();
+  fleet.timers = {
+    ...fleet.timers,
+    elapsedMs: () => elapsedMs,
+    startTimer(ms, fire) {
+      if (ms === 0) setImmediate(fire);
+      else timers.set(fire, elapsedMs + ms);
+      return () => timers.delete(fire);
+    },
+  };
+  return (ms: number) => {
+    elapsedMs += ms;
+    for (const [fire, atMs] of timers) if (atMs <= elapsedMs && timers.delete(fire)) fire();
+  };
 }
 
 test.each(Array.from({ length: series(6, 200) }, (_, at) => at + 1))(
@@ -150,12 +173,80 @@ test('limits concurrent plans, and recovers from a defect', async () => {
   const fleet = await start({ a: [512] });
   const [before, { wire }] = [fleet.dump(), fleet];
   fleet.wire = () => Promise.reject(new TypeError('a defect'));
-  const results = await Promise.allSettled([1, 2, 3].map(() => fleet.plan([till('200Mi')])));
+  const results = await Promise.allSettled(['ada', 'ada', 'bob', 'eve'].map((name) => fleet.plan([till('200Mi')], asUser(name))));
   const defect = { reason: { message: 'a defect' } };
-  expect(results).toMatchObject([defect, defect, { reason: { code: 'limit_reached' } }]);
+  const busy = { reason: { code: 'limit_reached' } };
+  expect(results).toMatchObject([defect, busy, defect, busy]);
   expect(fleet.dump()).toBe(before);
   fleet.wire = wire;
   expect(tallyOf(await fleet.plan([till('200Mi')]))).toEqual({ 'a till': [1, 1] });
+});
+
+test("stalled plans of a site's users leave the parent a slot, and end in time", async () => {
+  const fleet = await start({ a: [512] });
+  const [pass, { prepare }] = [stopTime(fleet), fleet];
+  fleet.prepare = (copy, request) => copy.state.name === 'a' ? new Promise(() => {}) : prepare(copy, request);
+  const stalled = ['ada', 'bob'].map((name) => fleet.plan([till('1Mi')], asUser(name), 'a'));
+  expect(tallyOf(await fleet.plan([till('200Mi')]))).toEqual({ 'a till': [1, 1] });
+  pass(planLimits.planMs);
+  expect(await Promise.allSettled(stalled)).toMatchObject(Array(2).fill({ reason: { code: 'timed_out' } }));
+});
+
+test('a stalled registry leaves the download unknown at the deadline', async () => {
+  const fleet = await start({ a: [512] });
+  const pass = stopTime(fleet);
+  fleet.wire = async (_site, body, serve) => {
+    const response = JSON.parse(await serve(body));
+    const image = { name: 'till', architecture: 'amd64' };
+    response.sites[0].contents = [{ service: 'till', level: 1, isPresent: false, image }];
+    return JSON.stringify(response);
+  };
+  fleet.measure = (_content, _state, signal) => {
+    setImmediate(pass, planLimits.planMs);
+    return once(signal, 'abort').then(() => null);
+  };
+  expect((await fleet.plan([till('200Mi')])).sites).toMatchObject([{ changes: [{ action: 'restart' }], downloadBytes: null }]);
+});
+
+test('a site that exceeds its budget of reports or of time is unknown', async () => {
+  const fleet = await start({ a: [512], b: [512], c: [512] });
+  const pass = stopTime(fleet);
+  fleet.wire = async (site, body, serve) => {
+    const { reports, sites } = JSON.parse(await serve(body));
+    const flood = Array.from({ length: 1_000 }, (_, at) => ({ ...reports[0], afterMs: at * 1_000 }));
+    return JSON.stringify({ reports: site === 'b' ? flood : reports, sites });
+  };
+  const restarted = { changes: [{ action: 'restart' }] };
+  expect((await fleet.plan([till('200Mi')])).sites).toMatchObject([restarted, { unknown: 'b has sent too many reports' }, restarted]);
+  const single = await start({ a: [512] });
+  single.timers = fleet.timers;
+  single.wire = async () => {
+    pass(0.6 * planLimits.planSiteMs);
+    setImmediate(pass, 1_000);
+    throw new CodedError('conflict');
+  };
+  expect((await single.plan([till('200Mi')])).sites).toMatchObject([{ unknown: 'the plan has no time left for a' }]);
+});
+
+test('a busy site is retried, and is a problem if it stays busy, unlike an offline one', async () => {
+  const fleet = await start({ a: [512], b: [512], c: [512] });
+  await fleet.takeOffline('c');
+  let calls = 0;
+  fleet.wire = async (site, body, serve) => {
+    if (site === 'b' || calls++ === 0) throw new CodedError('limit_reached', 'busy');
+    return serve(body);
+  };
+  const { sites } = await fleet.plan([till('200Mi')]);
+  expect(sites.map(({ unknown }) => unknown)).toEqual([undefined, 'busy', 'offline']);
+  expect(sites.map(hasProblem)).toEqual([false, true, false]);
+});
+
+test('a loss cannot be planned at a site that is offline or silent', async () => {
+  const fleet = await start({ a: [512], 'south/b': [512] });
+  await fleet.takeOffline('a');
+  for (const lose of ['a', 'a/typo']) await expect(fleet.plan([], { lose })).rejects.toThrow('a is offline');
+  fleet.wire = (site, body, serve) => site === 'south' ? serve(body) : Promise.reject(new CodedError('unreachable', 'b is silent'));
+  await expect(fleet.plan([], { lose: 'south/b/n1' })).rejects.toThrow('b is silent');
 });
 
 test('asks each site of a large fleet once, although they update one by one', async () => {

@@ -89,15 +89,15 @@ export class ImageService implements ImageBackend {
    * The uncompressed size of each of the image's files, by a prefix of its hash, without
    * downloading a layer. Null stands for a size, or a whole image, that is unknown.
    */
-  async measure(key: ImageKey, name: string): Promise<FileSizes | null> {
+  async measure(key: ImageKey, name: string, signal: AbortSignal): Promise<FileSizes | null> {
     const stored = this.#components.core.state.part(ImageTable).get(key);
     const { sizes } = choosePlatform(stored?.platforms ?? [], key.architecture) ?? {};
     if (sizes) return sizes;
     const image = this.pinner.find(key, name);
     const { manifest } = choosePlatform(image?.platforms ?? [], key.architecture) ?? {};
-    if (!image || !manifest) return null;
+    if (!image || !manifest || signal.aborted) return null;
     const query = { namespace: key.namespace, image: image.name, imageLogin: image.login };
-    return measureInRegistry(this.#resolver.connect(query), manifest);
+    return measureInRegistry(this.#resolver.connect(query, signal), manifest);
   }
 
   async list(): Promise<readonly ImageView[]> {

@@ -217,13 +217,15 @@ export type FileSizes = Readonly<Record<string, number | null>>;
 /** The `sizes` that a download of the manifest would record. */
 export async function measureInRegistry(client: RegistryClient, digest: string): Promise<FileSizes> {
   const { manifest, rootfs } = await readDocuments(client, digest);
-  const layers = rootfs.diff_ids.map(async (id, at) => {
+  // One layer at a time, so that an image costs the registry a single connection.
+  const layers = [];
+  for (const [at, id] of rootfs.diff_ids.entries()) {
     const layer = manifest.layers[at];
     const bytes = layer?.digest === id ? layer.size : layer && (await measureGzip(client, layer));
-    return { sha256: hashOfDigest(id), bytes: bytes ?? null };
-  });
+    layers.push({ sha256: hashOfDigest(id), bytes: bytes ?? null });
+  }
   const config = { sha256: hashOfDigest(manifest.config.digest), bytes: manifest.config.size };
-  return sizesOf([config, ...(await Promise.all(layers))]);
+  return sizesOf([config, ...layers]);
 }
 
 /** A larger layer could plausibly expand to more than the 4 GiB that gzip can count. */

@@ -59,7 +59,7 @@ export const imagesOnReplica: ReplicaFeature<ImageHooks> = {
         follow();
       },
       api: createImageApi({ access: api.access, blobs, load }),
-      measure: async (key, name) => (await load()).measure(key, name),
+      measure: async (...query) => (await load()).measure(...query),
       async prepareRequest(request, isDryRun) {
         try {
           return ok(hasImages(request) ? await (await load()).pinner.prepare(request, isDryRun) : request);

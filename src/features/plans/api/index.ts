@@ -1,5 +1,12 @@
 /** The route of `tendril plan`, and the one at which a cluster rehearses for its parent. */
 import type { UserBackend } from '../../../api/access/user-backend.ts';
+import { scopeOfResource } from '../../../api/access/needs.ts';
+import { visibleRefusal } from '../../../api/access/visibility.ts';
+import { refused } from '../../../core/base/result.ts';
+import type { Resource } from '../../../core/kinds/kind.ts';
+import { APPLICATION_KIND } from '../../../services/applications/core/records.ts';
+import { type ApplicationSpec, memberKindOf } from '../../../services/applications/core/schema.ts';
+import { kindNamed } from '../../../core/kinds/registry.ts';
 import { callSignal } from '../../../api/context.ts';
 import { refusalError } from '../../../api/errors.ts';
 import type { ApiFeature } from '../../../api/feature.ts';
@@ -17,7 +24,7 @@ export interface PlanService {
   rehearse(request: RehearsalRequest, signal: AbortSignal): Promise<RehearsalResponse>;
 }
 
-const errors = ['not_found', 'limit_reached', 'timed_out'] as const;
+const errors = ['not_found', 'limit_reached', 'timed_out', 'unreachable'] as const;
 
 export function createPlanApi(load: () => Promise<PlanService>): ApiFeature {
   return {
@@ -29,7 +36,7 @@ export function createPlanApi(load: () => Promise<PlanService>): ApiFeature {
             operationId: 'plan',
             summary: 'Predicts what applying resources, or losing a node, would do at each site',
             description:
-              'Changes nothing, and needs the same permissions as /v1/apply. With dryRun=true, replicas that lead on demand hold no election for it.',
+              'Changes nothing, and needs the permissions to apply and to read the resources. With dryRun=true, replicas that lead on demand hold no election for it.',
             tags: ['services'],
             querystring: applyQuerySchema,
             body: planBodySchema,
@@ -41,10 +48,12 @@ export function createPlanApi(load: () => Promise<PlanService>): ApiFeature {
           const { signal } = callSignal(reply, clock);
           if (lose !== undefined || resources.length === 0) backend.require('nodes.read');
           const groups = inOrder(await admitResources(backend, resources));
+          for (const resource of groups.flat()) requireReadable(backend, resource);
           const requests = groups.map((group) => withSizes(requestFor(backend, group), folderBytes));
           for (const request of requests) await requireAccepted(backend, request);
           const { plan, results } = await (await load()).plan({ principal, requests, lose, now }, signal);
-          const items = groups.flatMap((group, at) => resultsOf(group, must(results[at], 'a result')));
+          const visible = results.map((one) => one.ok ? one : refused(visibleRefusal(principal, one.error)));
+          const items = groups.flatMap((group, at) => resultsOf(group, must(visible[at], 'a result')));
           return { resources: items, ...plan };
         },
       );
@@ -69,6 +78,15 @@ export function createPlanApi(load: () => Promise<PlanService>): ApiFeature {
       );
     },
   };
+}
+
+/** `unchanged` confirms a guess at a resource's contents, and a plan leaves no audit entry. */
+function requireReadable(backend: UserBackend, resource: Resource): void {
+  const kind = must(kindNamed(resource.kind), `kind ${resource.kind}`);
+  const scope = scopeOfResource(kind, resource.metadata.name);
+  // The cast is safe, because the spec was parsed with the schema of its kind.
+  const members = resource.kind === APPLICATION_KIND ? (resource.spec as ApplicationSpec).resources : [];
+  for (const { permissions } of [kind, ...members.map(memberKindOf)]) backend.require(permissions.read, scope);
 }
 
 /** A missing artifact is no obstacle, because only `apply` uploads the files. */

@@ -7,7 +7,7 @@ import { LINE_WIDTH, wrapText } from '../../../cli/output/wrap-text.ts';
 import { printable } from '../../../cli/shell.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import type { PlanResponse } from '../api/schemas.ts';
-import type { PlannedChange, PlannedProblem, PlannedSite } from '../core/schema.ts';
+import { OFFLINE, type PlannedChange, type PlannedProblem, type PlannedSite } from '../core/schema.ts';
 
 type PlanRow = readonly [label: string, text: string];
 
@@ -19,10 +19,11 @@ const PROBLEM_LABELS: Readonly<Record<PlannedProblem['kind'], string>> = {
   data: 'data',
   clock: 'clock',
 };
-const OUTCOMES = { halts: 'halt', waits: 'wait', 'rolls-back': 'be rolled back' } as const;
+const OUTCOMES = { halts: 'halt', waits: 'wait', 'rolls-back': 'be rolled back', refused: 'be refused' } as const;
 
-export function hasProblem({ isLost, problems }: PlannedSite): boolean {
-  return problems.length > 0 || isLost === true;
+/** An online site that has not rehearsed counts, because it would get the version unchecked. */
+export function hasProblem({ isLost, problems, unknown }: PlannedSite): boolean {
+  return problems.length > 0 || isLost === true || (unknown !== undefined && unknown !== OFFLINE);
 }
 
 /** `showsNodes` names the node of each change, which keeps most sites from being grouped. */

@@ -18,6 +18,7 @@ import { blobReferenceSchema, diskBytesOf } from '../../../core/model/spec/artif
 import { originsOf } from '../../artifacts/cli/sources.ts';
 import { planResponseSchema } from '../api/schemas.ts';
 import { planLimits } from '../core/limits.ts';
+import type { PlannedFailure } from '../core/schema.ts';
 import { formatPlan, hasProblem } from './format-plan.ts';
 
 interface PlanFlags extends PreparationFlags, NowFlag {
@@ -33,11 +34,11 @@ export function register(program: Command, shell: Shell): void {
     .description(
       'Predicts what `tendril apply`, or the failure of a node, would do at each site, and changes nothing.\n\n' +
         'Every orchestrator rehearses on a copy of its state, and assumes that programs become ready.\n\n' +
-        'Exit codes: 0 no problems, 1 a site has a problem or the rollout would fail, 2 or more an error.',
+        'Exit codes: 0 no problems, 1 a site has a problem, an online site has not responded, or the rollout would fail, 2 or more an error.',
     )
     .option('-f, --filename <file>', FILES, fileOption)
     .option('--lose <node>', 'assume that NODE, SITE/NODE or a whole SITE fails')
-    .option('--strict', 'also exit with 1 if a site is unknown, such as an offline one');
+    .option('--strict', 'also exit with 1 if a site is offline');
   addOutputOption(addNowOption(addPreparationOptions(command)), ['text', 'json']);
   addExamples(
     command,
@@ -49,12 +50,15 @@ export function register(program: Command, shell: Shell): void {
       throw new CodedError('invalid_request', 'nothing to plan; add -f FILE or --lose NODE');
     const { manifestsOf } = await import('../../../cli/manifest/command-manifests.ts');
     const manifests = flags.filename ? await manifestsOf(shell, called, flags.filename) : [];
+    const refusals: PlannedFailure[] = [];
+    const onUnconfirmed = (name: string, reason: string) => refusals.push({ name, outcome: 'refused', reason });
     const plan = await withClient(shell, called, (client) => {
       const context = { client, shell, command: called };
-      return withPrepared(context, manifests, { ...flags, dryRun: true }, (prepared) =>
+      return withPrepared(context, manifests, { ...flags, dryRun: true, onUnconfirmed }, (prepared) =>
         requestPlan(context, prepared, flags),
       );
     });
+    plan.failures.push(...refusals);
     if (flags.output === 'json') shell.stdout.write(`${JSON.stringify(plan, null, 2)}\n`);
     refuse(plan.resources, manifests);
     if (flags.output === 'text') shell.stdout.write(formatPlan(plan, painter(wantsColour(shell)), !flags.filename));

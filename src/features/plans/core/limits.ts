@@ -1,11 +1,19 @@
 /** The limits of `tendril plan`. */
 export const planLimits = {
-  /** Plans that one replica computes at a time. Protects its memory. */
+  /** Plans that a replica computes at a time for users, and for its parent. Protects its memory. */
   concurrentPlans: 2,
   /** The time for one plan. Protects it from the timeout of a replica that forwards it. */
   planMs: 28_000,
-  /** The time for one call to a site. Protects the plan from a site that does not respond. */
+  /** The time for all calls to a site. Protects the plan from a site that does not respond. */
   planSiteMs: 10_000,
+  /** The size of a site's response, which is parsed without a break. Protects heartbeats. */
+  planSiteBytes: 512 * 1024,
+  /** Responses and reports of a site in one pass. Each costs a tick. Protects the plan's time. */
+  planSiteTicks: 200,
+  /** The share by which the three limits above grow for each site and instance in a child. */
+  planGrowth: 0.05,
+  /** Retries of a call to a site that is busy. Protects the plan's time. */
+  planRetries: 3,
   /** Open calls of one plan. Protects the streams for logs and debugging. */
   planCalls: 64,
   /** Images that one plan measures at a time. Protects registries. */

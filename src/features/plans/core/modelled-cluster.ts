@@ -18,6 +18,8 @@ export class ModelledCluster {
   sites: readonly RehearsedSite[] = [];
   /** Why the cluster has not responded. */
   failure: string | undefined;
+  /** How many responses and reports the cluster has sent. */
+  ticks = 0;
   #reports: TimedReport[] = [];
 
   /** Returns whether the message matters, so that the cluster has to be asked again. */

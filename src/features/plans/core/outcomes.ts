@@ -17,7 +17,7 @@ import { findSkippedSites } from '../../../services/values/core/skipped-sites.ts
 import { planLimits } from './limits.ts';
 import type { ModelledNode } from './modelled-node.ts';
 import type { Rehearsal } from './rehearsal.ts';
-import type { PlannedChange, PlannedProblem, SiteContent, RehearsedSite } from './schema.ts';
+import { OFFLINE, type PlannedChange, type PlannedProblem, type SiteContent, type RehearsedSite } from './schema.ts';
 
 interface Obstacle extends Pick<PlannedProblem, 'kind' | 'reason'> {
   readonly path: string;
@@ -105,7 +105,7 @@ export class SiteOutcomes {
           sites.set(path, { ...site, path });
         }
     for (const path of context.local(SiteIndex).statuses().keys()) outcomeAt(sites, path);
-    for (const path of this.#offline) outcomeAt(sites, path).unknown = 'offline';
+    for (const path of this.#offline) outcomeAt(sites, path).unknown = OFFLINE;
     // An instance that is gone although its version still stands was merely no longer needed.
     const unplaced = [...this.#unplaced].flatMap(([{ generation, id }, obstacle]) =>
       context.state.instances.has(id) || generation !== obstacle.service.generation ? obstacle : [],

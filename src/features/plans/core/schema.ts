@@ -59,8 +59,10 @@ const contentSchema = z.extend(subjectSchema, {
 });
 export type SiteContent = z.output<typeof contentSchema>;
 
+export const OFFLINE = 'offline';
+
 const siteFields = {
-  /** Why the site could not be asked. */
+  /** `offline`, or the reason why an online site has not rehearsed. */
   unknown: z.optional(reason),
   /** The site is lost, or has lost too many of its orchestrator's voters. */
   isLost: z.optional(z.literal(true)),
@@ -118,7 +120,8 @@ export type PlannedSite = z.output<typeof plannedSiteSchema>;
 const failureSchema = z.strictObject({
   /** An application, or a service that belongs to none. */
   name: z.string(),
-  outcome: z.enum(['rolls-back', 'halts', 'waits']),
+  /** Only the command line adds `refused`, if `apply` would need a confirmation. */
+  outcome: z.enum(['rolls-back', 'halts', 'waits', 'refused']),
   reason: z.string(),
 });
 export type PlannedFailure = z.output<typeof failureSchema>;

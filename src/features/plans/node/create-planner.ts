@@ -41,12 +41,12 @@ export function createPlanner(components: ReplicaFeatureComponents): Planner {
       return result && !result.ok ? result : checker.prepare(request);
     },
     followUp: (state, run) => convertProjects(state, identity.cipher, run),
-    async measure({ blob, image, service }, state) {
+    async measure({ blob, image, service }, state, signal) {
       const namespace = namespaceOf(service);
       if (blob) return { [blob.sha256]: blob.folder ? sizeOfFolder(state, namespace, blob) : blob.bytes };
       if (!image?.digest) return null;
       const { architecture, digest, name } = image;
-      return images.measure({ namespace, digest, architecture }, name).catch((error: unknown) => {
+      return images.measure({ namespace, digest, architecture }, name, signal).catch((error: unknown) => {
         if (error instanceof CodedError) return null;
         throw error;
       });

@@ -27,7 +27,8 @@ export interface PlannerComponents extends PlanRunComponents {
   readonly prepare: (copy: Orchestrator, request: ClientRequest) => Promise<Result<ClientRequest, RequestRefusal>>;
   /** The requests that the leader would submit by itself once the user's are committed. */
   readonly followUp: (state: OrchestratorState, run: PlanRun) => Promise<ClientRequest[]>;
-  readonly measure: (content: SiteContent, state: OrchestratorState) => Promise<ContentSizes | null>;
+  /** Once `signal` has aborted, resolves to null instead of waiting for a registry. */
+  readonly measure: (content: SiteContent, state: OrchestratorState, signal: AbortSignal) => Promise<ContentSizes | null>;
 }
 
 interface Prediction {
@@ -43,45 +44,53 @@ interface Prediction {
 /** A defect in a rehearsal only rejects its promise, because the live core takes no part in it. */
 export class Planner {
   readonly #components: PlannerComponents;
-  #running = 0;
+  /** The users whose plans are running. The parent has its own slots, which they cannot take. */
+  readonly #users = new Set<string>();
+  readonly #rehearsals = new Set<RehearsalRequest>();
 
   constructor(components: PlannerComponents) {
     this.#components = components;
   }
 
-  plan(query: PlanQuery, signal: AbortSignal): Promise<PlanResult> {
-    return this.#admit(planLimits.planMs, signal, async (run) => {
+  async plan(query: PlanQuery, signal: AbortSignal): Promise<PlanResult> {
+    const { name } = query.principal.identity ?? query.principal;
+    if (this.#users.has(name))
+      throw new CodedError('limit_reached', `another plan of ${name} is running; try again`);
+    return this.#admit(this.#users, name, async () => {
+      const run = new PlanRun(this.#components, planLimits.planMs, signal);
       const survey = await this.#predict(run, query, false);
       const dependsOnOrder =
         survey.maxParallel < survey.sites.length - 1 &&
         (survey.failures.length > 0 || survey.sites.some((one) => one.problems.length > 0 || one.windowClosesAtMs));
       const prediction = dependsOnOrder ? await this.#takeTurns(run, query, survey) : survey;
-      return { results: prediction.results, plan: await this.#present(prediction, query.principal) };
+      const plan = await run.withDeadline((ended) => this.#present(prediction, query.principal, ended));
+      return { results: prediction.results, plan };
     });
   }
 
   rehearse(request: RehearsalRequest, signal: AbortSignal): Promise<RehearsalResponse> {
-    return this.#admit(request.withinMs, signal, async (run) => {
+    return this.#admit(this.#rehearsals, request, async () => {
+      const run = new PlanRun(this.#components, request.withinMs, signal);
       const pass = await run.begin(request);
       await run.finish(pass);
       return { reports: pass.rehearsal.reports, sites: pass.outcomes.list() };
     });
   }
 
-  async #admit<Value>(withinMs: number, signal: AbortSignal, work: (run: PlanRun) => Promise<Value>): Promise<Value> {
+  async #admit<Holder, Value>(slots: Set<Holder>, holder: Holder, work: () => Promise<Value>): Promise<Value> {
     const { areChildrenKnown, state } = this.#components.core;
     const { concurrentPlans, planInstances } = planLimits;
-    if (this.#running >= concurrentPlans)
+    if (slots.size >= concurrentPlans)
       throw new CodedError('limit_reached', `${state.name} is computing ${concurrentPlans} other plans; try again`);
     if (state.instances.size > planInstances)
       throw new CodedError('limit_reached', `${state.name} has more than ${planInstances} instances, too many for a plan`);
     if (!areChildrenKnown && state.children.size > 0)
       throw new CodedError('unavailable', `${state.name} is waiting for its children to reconnect`);
-    this.#running += 1;
+    slots.add(holder);
     try {
-      return await work(new PlanRun(this.#components, withinMs, signal));
+      return await work();
     } finally {
-      this.#running -= 1;
+      slots.delete(holder);
     }
   }
 
@@ -112,7 +121,7 @@ export class Planner {
   async #submit(run: PlanRun, { rehearsal }: PlanPass, requests: readonly ClientRequest[]) {
     const results: RequestResult[] = [];
     for (const request of requests) {
-      const prepared = await this.#components.prepare(rehearsal.core, request);
+      const prepared = await run.waitFor(() => this.#components.prepare(rehearsal.core, request));
       results.push(prepared.ok ? await run.compute(rehearsal.submit(prepared.value)) : prepared);
     }
     return results;
@@ -135,14 +144,14 @@ export class Planner {
     return { ...paced, sites: [...sites.values()], notes };
   }
 
-  async #present({ failures, notes, places, sites: all, state }: Prediction, principal: Principal): Promise<FleetPlan> {
+  async #present({ failures, notes, places, sites: all, state }: Prediction, principal: Principal, signal: AbortSignal): Promise<FleetPlan> {
     const visible = all.flatMap((site) => visibleOutcome(principal, state, site, places.has(site.path || state.name)) ?? []);
     const distinct = new Map(visible.flatMap(({ contents }) => contents).map((one) => [keyOfContent(one), one]));
     const sizes = new Map<string, ContentSizes | null>();
     const queue = new LimitedQueue(planLimits.planImages);
     await Promise.all(
       [...distinct].map(async ([key, content]) =>
-        sizes.set(key, await queue.run(() => this.#components.measure(content, state))),
+        sizes.set(key, await queue.run(() => this.#components.measure(content, state, signal))),
       ),
     );
     const sites = visible

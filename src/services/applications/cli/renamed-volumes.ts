@@ -54,11 +54,12 @@ export async function confirmRenames(preparation: Preparation, written: Resource
     ? []
     : [`The application ${previous?.name} has the same services as ${name}.`];
   const facts = [...cause, ...new Set(renames)];
+  const hint = 'To keep the data, restore the old name. To start empty, add --yes.';
+  if (!flags.yes && flags.onUnconfirmed) return flags.onUnconfirmed(name, [...facts, hint].join(' '));
   if (flags.yes || flags.dryRun) {
     for (const fact of facts) shell.stderr.write(`warning: ${printable(fact)}\n`);
     return;
   }
-  const hint = 'To keep the data, restore the old name. To start empty, add --yes.';
   if (await ask(shell, { facts: facts.join('\n'), text: 'Continue?', hint })) return;
   shell.stderr.write('Nothing was changed.\n');
   throw new Exit('failed');

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { rolloutPolicySchema } from '../../waves/core/policy.ts';
-import { assignWaves } from '../../waves/core/waves.ts';
-import { runWaves, type SiteAttempt } from './command-waves.ts';
+import { divideTargets, runWaves, type SiteAttempt } from './command-waves.ts';
 
 const HOUR = 3_600_000;
 const DONE = { type: 'succeeded', ageMs: 0 } as const;
@@ -11,11 +10,12 @@ interface Fleet {
   readonly second?: object;
   readonly outcome?: (site: string, nowMs: number) => SiteAttempt | false;
   readonly unhealthy?: string;
+  readonly targets?: string;
   readonly approved?: string[];
 }
 
 /** Runs the waves `a b` and `c d`. `done` has the hour at which each site has succeeded. */
-async function run({ approved = [], first, outcome, second, unhealthy = '' }: Fleet) {
+async function run({ approved = [], first, outcome, second, targets = 'abcd', unhealthy = '' }: Fleet) {
   const waves = [
     { name: 'test', share: '50%', ...first },
     { name: 'rest', ...second },
@@ -41,7 +41,7 @@ async function run({ approved = [], first, outcome, second, unhealthy = '' }: Fl
         nowMs += ms;
       },
     },
-    assignWaves(rolloutPolicySchema.parse({ waves }), labels),
+    divideTargets(rolloutPolicySchema.parse({ waves }), labels, [...targets]),
     approved,
   );
   return { done, lines, reason: halt?.reason };
@@ -89,4 +89,16 @@ test('a manual wave needs its approval', async () => {
   const { done, reason } = await run({ second });
   expect([done, reason]).toEqual([{ a: 0, b: 0 }, 'wave rest needs approval']);
   expect((await run({ second, approved: ['rest'] })).done).toHaveProperty('d');
+});
+
+test('a wave that selects no site needs approval (waves/no-silent-skip)', async () => {
+  const first = { sites: 'ring=tset' };
+  const { done, reason } = await run({ first });
+  expect([done, reason]).toEqual([{}, 'wave test selects no site that has ever connected']);
+  expect((await run({ first, approved: ['test'] })).done).toHaveProperty('d');
+});
+
+test('a wave passes if its sites are no targets, or belong to an earlier wave', async () => {
+  expect((await run({ targets: 'd' })).done).toEqual({ d: 0 });
+  expect((await run({ first: { share: '100%' } })).reason).toBeUndefined();
 });

@@ -4,8 +4,10 @@
  */
 import { formatTime } from '../../../cli/output/age.ts';
 import { listNames } from '../../../core/base/list-names.ts';
-import type { Wave } from '../../waves/core/policy.ts';
-import { judgeWave, type WaveWithSites } from '../../waves/core/waves.ts';
+import type { RolloutPolicy, Wave } from '../../waves/core/policy.ts';
+import type { PlannedWave } from '../../waves/core/progress.ts';
+import type { Labels } from '../../../core/model/labels.ts';
+import { assignWaves, judgeWave } from '../../waves/core/waves.ts';
 import type { MachineHold } from '../core/schema.ts';
 
 export type SiteAttempt =
@@ -43,14 +45,28 @@ const RETRY_MAX_MS = 600_000;
 /** The site's clock may be behind this one. */
 const RETRY_MIN_MS = 5_000;
 
+/** Shares refer to all sites, so a site's wave does not depend on which others are targets. */
+export function divideTargets(policy: RolloutPolicy, labelsBySite: ReadonlyMap<string, Labels>, targets: readonly string[]): PlannedWave[] {
+  return assignWaves(policy, labelsBySite).map(({ sites, wave }) => ({
+    wave,
+    sites: sites.filter((site) => targets.includes(site)),
+    selectsNone: assignWaves({ ...policy, waves: [wave] }, labelsBySite)[0]?.sites.length === 0,
+  }));
+}
+
 /** Resolves with the reason if it stops before the end. */
 export async function runWaves(
   components: CommandWavesComponents,
-  waves: readonly WaveWithSites[],
+  waves: readonly PlannedWave[],
   approved: readonly string[],
 ): Promise<WavesHalt | null> {
-  for (const [index, { sites, wave }] of waves.entries()) {
+  for (const [index, { selectsNone, sites, wave }] of waves.entries()) {
     const { approval, name } = wave;
+    // waves/no-silent-skip
+    if (selectsNone && !approved.includes(name)) {
+      const hint = `correct its selector, or skip the wave with --approve ${name}`;
+      return { reason: `wave ${name} selects no site that has ever connected`, hint };
+    }
     if (approval === 'manual' && !approved.includes(name)) {
       const hint = `run the command again, and add --approve ${name}`;
       return { reason: `wave ${name} needs approval`, hint };

@@ -16,8 +16,8 @@ import { validate } from '../../../core/model/validation.ts';
 import { parseYamlDocuments } from '../../../formats/yaml-documents.ts';
 import { type SiteView, siteViewSchema } from '../../sites/core/schema.ts';
 import { type RolloutPolicy, rolloutPolicySchema, type Wave } from '../../waves/core/policy.ts';
-import { assignWaves, type WaveWithSites } from '../../waves/core/waves.ts';
-import { runWaves, type WavePass, type WavesHalt } from './command-waves.ts';
+import type { PlannedWave } from '../../waves/core/progress.ts';
+import { divideTargets, runWaves, type WavePass, type WavesHalt } from './command-waves.ts';
 
 export interface MaintenanceFlags {
   readonly waves?: string;
@@ -49,7 +49,7 @@ export function addMaintenanceOptions(command: Command): Command {
     .addOption(
       new Option('--waves-of <application>', "use the application's waves").conflicts('waves'),
     )
-    .option('--approve <wave>', 'release a wave with manual approval; repeatable', collect)
+    .option('--approve <wave>', 'release a manual wave, or skip an empty one; repeatable', collect)
     .option('--now', 'do not wait for maintenance windows; audited');
 }
 
@@ -125,16 +125,12 @@ export class FleetMaintenance {
     throw new Exit('failed');
   }
 
-  /** Shares refer to all sites, so a site's wave does not depend on which others are targets. */
-  async #divide(targets: readonly string[]): Promise<WaveWithSites[]> {
+  async #divide(targets: readonly string[]): Promise<PlannedWave[]> {
     if (!this.#policy) return [{ wave: LAST_WAVE, sites: targets }];
     const all = await this.listSites([]);
     const leaves = all.filter(({ name }) => !all.some((one) => one.name.startsWith(`${name}/`)));
     const labels = new Map(leaves.map((site) => [site.name, site.labels]));
-    const waves = assignWaves(this.#policy, labels).map(({ sites, wave }) => ({
-      wave,
-      sites: sites.filter((site) => targets.includes(site)),
-    }));
+    const waves = divideTargets(this.#policy, labels, targets);
     const others = targets.filter((site) => !labels.has(site));
     return others.length > 0 ? [...waves, { wave: LAST_WAVE, sites: others }] : waves;
   }
