@@ -59,7 +59,9 @@ export class UpdateLock {
   #send(method, path) {
     // The timeout includes the time in the queue, so that delays do not add up if Tendril hangs.
     const signal = AbortSignal.timeout(TIMEOUT_MS);
-    const result = this.#queue.then(() => exchange({ socketPath: this.#socketPath, method, path, signal }));
+    const result = this.#queue.then(() =>
+      exchange({ socketPath: this.#socketPath, method, path, signal }),
+    );
     this.#queue = result.catch(() => undefined);
     return result;
   }

@@ -27,7 +27,10 @@ test('work starts while the agent is down, and takes the lock when it returns', 
   expect(await nextMethod()).toBe('DELETE');
 });
 
-test.each([['is starting', 503], ['hangs', undefined]])('work runs if the agent %s', async (_, status) => {
+test.each([
+  ['is starting', 503],
+  ['hangs', undefined],
+])('work runs if the agent %s', async (_, status) => {
   const { lock, start } = agentWith(status);
   await start();
   expect(await Promise.all([1, 2].map((job) => lock.run('payment', () => job)))).toEqual([1, 2]);

@@ -81,7 +81,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
     createRebootApi(fail),
     createPlanApi(async () => ({
       plan: async ({ requests }) => ({
-        results: requests.map(() => ({ ok: true, value: { effect: 'changed' } })),
+        results: requests.map(() => ({ ok: true, value: { name: '', effect: 'changed' } })),
         plan: { sites: [], failures: [], lastWindowClosesAtMs: null, notes: [] },
       }),
       rehearse: fail,

@@ -1,11 +1,11 @@
+import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { painter } from '../../../src/cli/output/painter.ts';
-import { once } from 'node:events';
-import { planLimits } from '../../../src/features/plans/core/limits.ts';
 import { type Principal, principalOfRole } from '../../../src/core/access/principal.ts';
 import { CodedError } from '../../../src/core/model/errors.ts';
 import type { ClientRequest } from '../../../src/core/model/requests.ts';
 import { formatPlan, hasProblem } from '../../../src/features/plans/cli/format-plan.ts';
+import { planLimits } from '../../../src/features/plans/core/limits.ts';
 import { applicationRequest } from '../../../src/services/applications/core/testing/manifests.ts';
 import { series } from '../../rig/series.ts';
 import { specOf } from '../scenario.ts';
@@ -22,7 +22,9 @@ function till(memory: string, more: object = {}, name = 'till'): ClientRequest {
 
 /** Sites with nodes of this much memory, which run the first version of the till. */
 async function start(sites: Record<string, number[]>, more: object = {}): Promise<PlannedFleet> {
-  const fleet = await PlannedFleet.start(Object.entries(sites).map(([path, nodes]) => ({ path, nodes })));
+  const fleet = await PlannedFleet.start(
+    Object.entries(sites).map(([path, nodes]) => ({ path, nodes })),
+  );
   await fleet.apply(till('100Mi', more));
   await fleet.world.run(15_000);
   return fleet;
@@ -86,7 +88,10 @@ test('names every site that is too small, although the rollout ends at the first
 });
 
 test('passes through soak times, approvals and windows, and leaves a pinned site alone', async () => {
-  const fleet = await start({ a: [512], b: [512], 'south/c': [512] }, { update: { maxLock: '1h' } });
+  const fleet = await start(
+    { a: [512], b: [512], 'south/c': [512] },
+    { update: { maxLock: '1h' } },
+  );
   await fleet.apply({ type: 'pinSite', kind: 'Service', name: 'till', site: 'b', version: 1 });
   const waves = [
     { name: 'pilot', share: '1%', soak: '36h' },
@@ -112,7 +117,9 @@ test('passes through soak times, approvals and windows, and leaves a pinned site
 test('says that a rollout would wait at a wave without sites', async () => {
   const fleet = await start({ a: [512] });
   const rollout = { waves: [{ name: 'pilot', sites: 'tier=tset' }] };
-  expect((await fleet.plan([till('200Mi', { rollout })])).failures).toMatchObject([{ outcome: 'waits' }]);
+  expect((await fleet.plan([till('200Mi', { rollout })])).failures).toMatchObject([
+    { outcome: 'waits' },
+  ]);
 });
 
 test('a lost node keeps the service whose data it has', async () => {
@@ -145,7 +152,9 @@ test('a user sees only the own namespace (plans/own-namespaces-only)', async () 
   const fleet = await start({ a: [512], b: [512] });
   await fleet.takeOffline('b');
   const sitesFor = async (namespace: string) => {
-    const grants: Principal['grants'] = [{ permissions: ['services.read'], namespaces: [namespace], level: 0 }];
+    const grants: Principal['grants'] = [
+      { permissions: ['services.read'], namespaces: [namespace], level: 0 },
+    ];
     const { sites } = await fleet.plan([till('200Mi')], { principal: { name: 'ada', grants } });
     return sites.map(({ name }) => name);
   };
@@ -173,7 +182,9 @@ test('limits concurrent plans, and recovers from a defect', async () => {
   const fleet = await start({ a: [512] });
   const [before, { wire }] = [fleet.dump(), fleet];
   fleet.wire = () => Promise.reject(new TypeError('a defect'));
-  const results = await Promise.allSettled(['ada', 'ada', 'bob', 'eve'].map((name) => fleet.plan([till('200Mi')], asUser(name))));
+  const results = await Promise.allSettled(
+    ['ada', 'ada', 'bob', 'eve'].map((name) => fleet.plan([till('200Mi')], asUser(name))),
+  );
   const defect = { reason: { message: 'a defect' } };
   const busy = { reason: { code: 'limit_reached' } };
   expect(results).toMatchObject([defect, busy, defect, busy]);
@@ -185,11 +196,14 @@ test('limits concurrent plans, and recovers from a defect', async () => {
 test("stalled plans of a site's users leave the parent a slot, and end in time", async () => {
   const fleet = await start({ a: [512] });
   const [pass, { prepare }] = [stopTime(fleet), fleet];
-  fleet.prepare = (copy, request) => copy.state.name === 'a' ? new Promise(() => {}) : prepare(copy, request);
+  fleet.prepare = (copy, request) =>
+    copy.state.name === 'a' ? new Promise(() => {}) : prepare(copy, request);
   const stalled = ['ada', 'bob'].map((name) => fleet.plan([till('1Mi')], asUser(name), 'a'));
   expect(tallyOf(await fleet.plan([till('200Mi')]))).toEqual({ 'a till': [1, 1] });
   pass(planLimits.planMs);
-  expect(await Promise.allSettled(stalled)).toMatchObject(Array(2).fill({ reason: { code: 'timed_out' } }));
+  expect(await Promise.allSettled(stalled)).toMatchObject(
+    Array(2).fill({ reason: { code: 'timed_out' } }),
+  );
 });
 
 test('a stalled registry leaves the download unknown at the deadline', async () => {
@@ -205,7 +219,9 @@ test('a stalled registry leaves the download unknown at the deadline', async () 
     setImmediate(pass, planLimits.planMs);
     return once(signal, 'abort').then(() => null);
   };
-  expect((await fleet.plan([till('200Mi')])).sites).toMatchObject([{ changes: [{ action: 'restart' }], downloadBytes: null }]);
+  expect((await fleet.plan([till('200Mi')])).sites).toMatchObject([
+    { changes: [{ action: 'restart' }], downloadBytes: null },
+  ]);
 });
 
 test('a site that exceeds its budget of reports or of time is unknown', async () => {
@@ -213,11 +229,18 @@ test('a site that exceeds its budget of reports or of time is unknown', async ()
   const pass = stopTime(fleet);
   fleet.wire = async (site, body, serve) => {
     const { reports, sites } = JSON.parse(await serve(body));
-    const flood = Array.from({ length: 1_000 }, (_, at) => ({ ...reports[0], afterMs: at * 1_000 }));
+    const flood = Array.from({ length: 1_000 }, (_, at) => ({
+      ...reports[0],
+      afterMs: at * 1_000,
+    }));
     return JSON.stringify({ reports: site === 'b' ? flood : reports, sites });
   };
   const restarted = { changes: [{ action: 'restart' }] };
-  expect((await fleet.plan([till('200Mi')])).sites).toMatchObject([restarted, { unknown: 'b has sent too many reports' }, restarted]);
+  expect((await fleet.plan([till('200Mi')])).sites).toMatchObject([
+    restarted,
+    { unknown: 'b has sent too many reports' },
+    restarted,
+  ]);
   const single = await start({ a: [512] });
   single.timers = fleet.timers;
   single.wire = async () => {
@@ -225,7 +248,9 @@ test('a site that exceeds its budget of reports or of time is unknown', async ()
     setImmediate(pass, 1_000);
     throw new CodedError('conflict');
   };
-  expect((await single.plan([till('200Mi')])).sites).toMatchObject([{ unknown: 'the plan has no time left for a' }]);
+  expect((await single.plan([till('200Mi')])).sites).toMatchObject([
+    { unknown: 'the plan has no time left for a' },
+  ]);
 });
 
 test('a busy site is retried, and is a problem if it stays busy, unlike an offline one', async () => {
@@ -244,8 +269,10 @@ test('a busy site is retried, and is a problem if it stays busy, unlike an offli
 test('a loss cannot be planned at a site that is offline or silent', async () => {
   const fleet = await start({ a: [512], 'south/b': [512] });
   await fleet.takeOffline('a');
-  for (const lose of ['a', 'a/typo']) await expect(fleet.plan([], { lose })).rejects.toThrow('a is offline');
-  fleet.wire = (site, body, serve) => site === 'south' ? serve(body) : Promise.reject(new CodedError('unreachable', 'b is silent'));
+  for (const lose of ['a', 'a/typo'])
+    await expect(fleet.plan([], { lose })).rejects.toThrow('a is offline');
+  fleet.wire = (site, body, serve) =>
+    site === 'south' ? serve(body) : Promise.reject(new CodedError('unreachable', 'b is silent'));
   await expect(fleet.plan([], { lose: 'south/b/n1' })).rejects.toThrow('b is silent');
 });
 

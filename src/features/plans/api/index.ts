@@ -1,22 +1,28 @@
 /** The route of `tendril plan`, and the one at which a cluster rehearses for its parent. */
-import type { UserBackend } from '../../../api/access/user-backend.ts';
+
 import { scopeOfResource } from '../../../api/access/needs.ts';
+import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { visibleRefusal } from '../../../api/access/visibility.ts';
-import { refused } from '../../../core/base/result.ts';
-import type { Resource } from '../../../core/kinds/kind.ts';
-import { APPLICATION_KIND } from '../../../services/applications/core/records.ts';
-import { type ApplicationSpec, memberKindOf } from '../../../services/applications/core/schema.ts';
-import { kindNamed } from '../../../core/kinds/registry.ts';
 import { callSignal } from '../../../api/context.ts';
 import { refusalError } from '../../../api/errors.ts';
 import type { ApiFeature } from '../../../api/feature.ts';
 import { admitResources, inOrder, requestFor, resultsOf } from '../../../api/routes/apply.ts';
 import { applyQuerySchema } from '../../../api/schemas.ts';
 import { must } from '../../../core/base/assert.ts';
+import { refused } from '../../../core/base/result.ts';
+import type { Resource } from '../../../core/kinds/kind.ts';
+import { kindNamed } from '../../../core/kinds/registry.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
+import { APPLICATION_KIND } from '../../../services/applications/core/records.ts';
+import { type ApplicationSpec, memberKindOf } from '../../../services/applications/core/schema.ts';
 import type { PlanQuery, PlanResult } from '../core/query.ts';
-import { type RehearsalRequest, type RehearsalResponse, rehearsalRequestSchema, rehearsalResponseSchema } from '../core/schema.ts';
+import {
+  type RehearsalRequest,
+  type RehearsalResponse,
+  rehearsalRequestSchema,
+  rehearsalResponseSchema,
+} from '../core/schema.ts';
 import { planBodySchema, planResponseSchema } from './schemas.ts';
 
 export interface PlanService {
@@ -49,11 +55,20 @@ export function createPlanApi(load: () => Promise<PlanService>): ApiFeature {
           if (lose !== undefined || resources.length === 0) backend.require('nodes.read');
           const groups = inOrder(await admitResources(backend, resources));
           for (const resource of groups.flat()) requireReadable(backend, resource);
-          const requests = groups.map((group) => withSizes(requestFor(backend, group), folderBytes));
+          const requests = groups.map((group) =>
+            withSizes(requestFor(backend, group), folderBytes),
+          );
           for (const request of requests) await requireAccepted(backend, request);
-          const { plan, results } = await (await load()).plan({ principal, requests, lose, now }, signal);
-          const visible = results.map((one) => one.ok ? one : refused(visibleRefusal(principal, one.error)));
-          const items = groups.flatMap((group, at) => resultsOf(group, must(visible[at], 'a result')));
+          const { plan, results } = await (await load()).plan(
+            { principal, requests, lose, now },
+            signal,
+          );
+          const visible = results.map((one) =>
+            one.ok ? one : refused(visibleRefusal(principal, one.error)),
+          );
+          const items = groups.flatMap((group, at) =>
+            resultsOf(group, must(visible[at], 'a result')),
+          );
           return { resources: items, ...plan };
         },
       );
@@ -85,8 +100,10 @@ function requireReadable(backend: UserBackend, resource: Resource): void {
   const kind = must(kindNamed(resource.kind), `kind ${resource.kind}`);
   const scope = scopeOfResource(kind, resource.metadata.name);
   // The cast is safe, because the spec was parsed with the schema of its kind.
-  const members = resource.kind === APPLICATION_KIND ? (resource.spec as ApplicationSpec).resources : [];
-  for (const { permissions } of [kind, ...members.map(memberKindOf)]) backend.require(permissions.read, scope);
+  const members =
+    resource.kind === APPLICATION_KIND ? (resource.spec as ApplicationSpec).resources : [];
+  for (const { permissions } of [kind, ...members.map(memberKindOf)])
+    backend.require(permissions.read, scope);
 }
 
 /** A missing artifact is no obstacle, because only `apply` uploads the files. */
@@ -95,7 +112,10 @@ async function requireAccepted(backend: UserBackend, request: ClientRequest): Pr
     if (refusal.code !== 'artifact_missing') throw refusalError(refusal);
 }
 
-function withSizes<Request extends ClientRequest>(request: Request, sizes: Readonly<Record<string, number>>): Request {
+function withSizes<Request extends ClientRequest>(
+  request: Request,
+  sizes: Readonly<Record<string, number>>,
+): Request {
   if (request.type === 'applyApplication')
     return { ...request, members: request.members.map((member) => withSizes(member, sizes)) };
   if (request.type !== 'applyResource' || request.kind !== 'Artifact') return request;

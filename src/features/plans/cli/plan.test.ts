@@ -23,7 +23,13 @@ test('a renamed volume fails the plan, unless it is confirmed', async () => {
     return run(words, 'compose.yaml', { name: 'shop', services, volumes: { [volume]: {} } });
   };
   await withVolume('apply', 'data');
-  rig.backend.keptVolumes.push({ name: 'shop/data', id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
+  rig.backend.keptVolumes.push({
+    name: 'shop/data',
+    id: 'used',
+    child: 'n1',
+    instance: null,
+    createdAtMs: 0,
+  });
   const { code, stderr, stdout } = await withVolume('plan -o json', 'pgdata');
   expect([code, stderr]).toEqual([1, '']);
   expect(JSON.parse(stdout).failures).toEqual([
@@ -32,7 +38,12 @@ test('a renamed volume fails the plan, unless it is confirmed', async () => {
   expect((await withVolume('plan --yes', 'pgdata')).code).toBe(0);
 });
 
-const manifestOf = (kind: string, spec: object) => ({ apiVersion: 'tendril/v1', kind, metadata: { name: 'shop' }, spec });
+const manifestOf = (kind: string, spec: object) => ({
+  apiVersion: 'tendril/v1',
+  kind,
+  metadata: { name: 'shop' },
+  spec,
+});
 const SECRET = manifestOf('Secret', { data: { KEY: 'guess' } });
 const SERVICE = manifestOf('Service', { runtime: 'process', command: ['serve'] });
 
@@ -41,7 +52,10 @@ test.each([SECRET, manifestOf('Application', { resources: [SECRET, SERVICE] })])
   async (manifest) => {
     expect(await run('plan', 'a.yaml', manifest)).toMatchObject({ code: 0 });
     const permissions = TOKEN_PERMISSIONS.admin.filter((one) => one !== 'secrets.read');
-    rig.backend.principals.set(ADMIN, { name: 'ada', grants: [{ permissions, namespaces: null, level: 0 }] });
+    rig.backend.principals.set(ADMIN, {
+      name: 'ada',
+      grants: [{ permissions, namespaces: null, level: 0 }],
+    });
     expect((await run('plan', 'a.yaml', manifest)).stderr).toContain('secrets.read');
   },
 );

@@ -7,7 +7,15 @@ import type { HookContext } from '../../../cli/feature.ts';
 import { refuse } from '../../../cli/manifest/apply-all.ts';
 import type { Manifest } from '../../../cli/manifest/parse-manifests.ts';
 import { type PreparationFlags, withPrepared } from '../../../cli/manifest/prepare-applications.ts';
-import { addExamples, addNowOption, type NowFlag, addOutputOption, addPreparationOptions, FILES, fileOption } from '../../../cli/options.ts';
+import {
+  addExamples,
+  addNowOption,
+  addOutputOption,
+  addPreparationOptions,
+  FILES,
+  fileOption,
+  type NowFlag,
+} from '../../../cli/options.ts';
 import { painter } from '../../../cli/output/painter.ts';
 import { type Shell, wantsColour } from '../../../cli/shell.ts';
 import { UploadGuard } from '../../../cli/upload-guard.ts';
@@ -51,34 +59,49 @@ export function register(program: Command, shell: Shell): void {
     const { manifestsOf } = await import('../../../cli/manifest/command-manifests.ts');
     const manifests = flags.filename ? await manifestsOf(shell, called, flags.filename) : [];
     const refusals: PlannedFailure[] = [];
-    const onUnconfirmed = (name: string, reason: string) => refusals.push({ name, outcome: 'refused', reason });
+    const onUnconfirmed = (name: string, reason: string) =>
+      refusals.push({ name, outcome: 'refused', reason });
     const plan = await withClient(shell, called, (client) => {
       const context = { client, shell, command: called };
-      return withPrepared(context, manifests, { ...flags, dryRun: true, onUnconfirmed }, (prepared) =>
-        requestPlan(context, prepared, flags),
+      return withPrepared(
+        context,
+        manifests,
+        { ...flags, dryRun: true, onUnconfirmed },
+        (prepared) => requestPlan(context, prepared, flags),
       );
     });
     plan.failures.push(...refusals);
     if (flags.output === 'json') shell.stdout.write(`${JSON.stringify(plan, null, 2)}\n`);
     refuse(plan.resources, manifests);
-    if (flags.output === 'text') shell.stdout.write(formatPlan(plan, painter(wantsColour(shell)), !flags.filename));
+    if (flags.output === 'text')
+      shell.stdout.write(formatPlan(plan, painter(wantsColour(shell)), !flags.filename));
     const isBad = plan.sites.some((site) => hasProblem(site) || (flags.strict && site.unknown));
     if (isBad || plan.failures.length > 0) throw new Exit('failed');
   });
 }
 
-async function requestPlan(context: HookContext, manifests: readonly Manifest[], { lose, now }: PlanFlags) {
+async function requestPlan(
+  context: HookContext,
+  manifests: readonly Manifest[],
+  { lose, now }: PlanFlags,
+) {
   const resources = manifests.map(({ resource }) => encodeResource(resource));
   const body = { resources, lose, now, folderBytes: await measureFolders(context, manifests) };
   const waitMs = planLimits.planMs + limits.imageResolveMs;
   const path = '/v1/plan?dryRun=true';
-  return accept(planResponseSchema, await context.client.transport.json('POST', path, { body, waitMs }));
+  return accept(
+    planResponseSchema,
+    await context.client.transport.json('POST', path, { body, waitMs }),
+  );
 }
 
 /** The manifest of a folder has only the size of its list of files. */
 async function measureFolders({ command, shell }: HookContext, manifests: readonly Manifest[]) {
   const sizes: Record<string, number> = {};
-  for (const { contentsPath, resource } of manifests.flatMap((one) => [one, ...(one.members ?? [])])) {
+  for (const { contentsPath, resource } of manifests.flatMap((one) => [
+    one,
+    ...(one.members ?? []),
+  ])) {
     if (contentsPath === undefined) continue;
     const { folder, sha256 } = blobReferenceSchema.parse(resource.spec);
     if (!folder) continue;

@@ -26,7 +26,11 @@ export interface PlanRunComponents {
   readonly callChild: (
     child: string,
     request: RehearsalRequest,
-    options: { readonly signal: AbortSignal; readonly timeoutMs: number; readonly maxBytes: number },
+    options: {
+      readonly signal: AbortSignal;
+      readonly timeoutMs: number;
+      readonly maxBytes: number;
+    },
   ) => Promise<RehearsalResponse>;
 }
 
@@ -34,7 +38,7 @@ export interface PlanPass {
   readonly rehearsal: Rehearsal;
   readonly outcomes: SiteOutcomes;
   readonly isPaced: boolean;
-  /** The child that is, or contains, the target of `--lose`. The plan fails without its response. */
+  /** The child that contains the target of `--lose`. The plan fails without its response. */
   readonly target: string;
 }
 
@@ -43,7 +47,7 @@ const SHARE_BELOW = 0.8;
 const TRANSIENT: readonly ErrorCode[] = ['limit_reached', 'conflict', 'unavailable'];
 const FIRST_RETRY_MS = 250;
 
-/** The time is up after `withinMs`, or once `signal` has aborted. Work then fails as `timed_out`. */
+/** The time is up after `withinMs`, or when `signal` aborts. Work then fails as `timed_out`. */
 export class PlanRun {
   /** Why each child has not responded. It is not asked again. */
   readonly #failures = new Map<string, string>();
@@ -112,7 +116,10 @@ export class PlanRun {
     if (lose !== undefined && !rehearsal.lose(lose))
       throw new CodedError('not_found', `node or site ${lose} in ${core.state.name}`);
     const [target] = splitSitePath(lose ?? '');
-    if (copy.state.children.get(target)?.record.kind === 'cluster' && !rehearsal.clusters.has(target))
+    if (
+      copy.state.children.get(target)?.record.kind === 'cluster' &&
+      !rehearsal.clusters.has(target)
+    )
       throw new CodedError('unreachable', `${target} is offline, so it cannot rehearse a failure`);
     return { rehearsal, outcomes, isPaced, target };
   }
@@ -154,7 +161,12 @@ export class PlanRun {
       } catch (error) {
         const delayMs = FIRST_RETRY_MS * 2 ** retries;
         const isTransient = error instanceof CodedError && TRANSIENT.includes(error.code);
-        if (!isTransient || retries === planLimits.planRetries || delayMs > SHARE_BELOW * this.#leftMs) throw error;
+        if (
+          !isTransient ||
+          retries === planLimits.planRetries ||
+          delayMs > SHARE_BELOW * this.#leftMs
+        )
+          throw error;
         await this.#charge(child, () => sleep(this.#components.clock, delayMs, this.#signal));
       }
     }

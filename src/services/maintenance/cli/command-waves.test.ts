@@ -15,7 +15,14 @@ interface Fleet {
 }
 
 /** Runs the waves `a b` and `c d`. `done` has the hour at which each site has succeeded. */
-async function run({ approved = [], first, outcome, second, targets = 'abcd', unhealthy = '' }: Fleet) {
+async function run({
+  approved = [],
+  first,
+  outcome,
+  second,
+  targets = 'abcd',
+  unhealthy = '',
+}: Fleet) {
   const waves = [
     { name: 'test', share: '50%', ...first },
     { name: 'rest', ...second },

@@ -4,9 +4,9 @@
  */
 import { formatTime } from '../../../cli/output/age.ts';
 import { listNames } from '../../../core/base/list-names.ts';
+import type { Labels } from '../../../core/model/labels.ts';
 import type { RolloutPolicy, Wave } from '../../waves/core/policy.ts';
 import type { PlannedWave } from '../../waves/core/progress.ts';
-import type { Labels } from '../../../core/model/labels.ts';
 import { assignWaves, judgeWave } from '../../waves/core/waves.ts';
 import type { MachineHold } from '../core/schema.ts';
 
@@ -46,7 +46,11 @@ const RETRY_MAX_MS = 600_000;
 const RETRY_MIN_MS = 5_000;
 
 /** Shares refer to all sites, so a site's wave does not depend on which others are targets. */
-export function divideTargets(policy: RolloutPolicy, labelsBySite: ReadonlyMap<string, Labels>, targets: readonly string[]): PlannedWave[] {
+export function divideTargets(
+  policy: RolloutPolicy,
+  labelsBySite: ReadonlyMap<string, Labels>,
+  targets: readonly string[],
+): PlannedWave[] {
   return assignWaves(policy, labelsBySite).map(({ sites, wave }) => ({
     wave,
     sites: sites.filter((site) => targets.includes(site)),
