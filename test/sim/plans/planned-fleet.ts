@@ -16,7 +16,7 @@ import {
   rehearsalRequestSchema,
   rehearsalResponseSchema,
 } from '../../../src/features/plans/core/schema.ts';
-import { Planner } from '../../../src/features/plans/node/planner.ts';
+import { Planner, type PlannerComponents } from '../../../src/features/plans/node/planner.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import { applicationKind } from '../../../src/services/applications/core/kind.ts';
 import type { ApplicationSpec } from '../../../src/services/applications/core/schema.ts';
@@ -51,6 +51,8 @@ export abstract class PlannerTree {
   timers: Omit<Clock, 'nowMs'> = { ...systemClock, elapsedMs: () => ++this.#steps / 10 };
   /** Carries the JSON of a call to a site, and of its response. */
   wire = (_site: string, body: string, serve: (body: string) => Promise<string>) => serve(body);
+  prepare: PlannerComponents['prepare'] = async (_copy, request) => ok(request);
+  measure: PlannerComponents['measure'] = async () => null;
   #steps = 0;
   readonly #planners = new Map<string, Planner>();
 
@@ -60,9 +62,10 @@ export abstract class PlannerTree {
   async plan(
     requests: readonly ClientRequest[],
     more: Partial<PlanQuery> = {},
+    at = 'root',
   ): Promise<FleetPlan> {
     const { signal } = new AbortController();
-    const { plan, results } = await this.#plannerOf('root').plan(
+    const { plan, results } = await this.#plannerOf(at).plan(
       { principal: ADMIN, requests, ...more },
       signal,
     );
@@ -76,10 +79,10 @@ export abstract class PlannerTree {
     const planner = new Planner({
       clock: { ...this.timers, nowMs: () => this.nowMs },
       core: this.coreOf(name),
-      prepare: async (_copy, request) => ok(request),
+      prepare: (...call) => this.prepare(...call),
       followUp: async () => [],
-      measure: async () => null,
-      callChild: async (child, request, { signal }) => {
+      measure: (...call) => this.measure(...call),
+      callChild: async (child, request, { maxBytes, signal }) => {
         const site = machineName(name, child);
         const response = await this.wire(
           site,
@@ -89,6 +92,7 @@ export abstract class PlannerTree {
             return JSON.stringify(await this.#plannerOf(site).rehearse(received, signal));
           },
         );
+        assert(response.length <= maxBytes, 'a response is within its limit');
         return rehearsalResponseSchema.parse(JSON.parse(response));
       },
     });
