@@ -81,7 +81,11 @@ export class WaveFleet extends Scenario {
   }
 
   /** Applies a version of these members, or one for each, and lets `seconds` pass. */
-  release(version: string | Record<string, string>, seconds = 15, names = ['db', 'till']): Promise<void> {
+  release(
+    version: string | Record<string, string>,
+    seconds = 15,
+    names = ['db', 'till'],
+  ): Promise<void> {
     const volumes = [{ name: 'data', path: 'data' }];
     const members = names.map((name) => {
       const VERSION = typeof version === 'string' ? version : version[name];

@@ -131,7 +131,9 @@ async function switchAfterPayment(journey: Journey, site: ShopName): Promise<voi
   await waitForLeases(1, false);
   await setWindows(journey, [site], 'open');
   const holder = monitor.find({ site, service: 'till' })[0]?.instance;
-  await waitForSites(journey, [site], { reason: expect.stringContaining(`${holder} holds an update lock: payment`) });
+  await waitForSites(journey, [site], {
+    reason: expect.stringContaining(`${holder} holds an update lock: payment`),
+  });
   expect.soft(await chain.tryTendril('rollout', 'status', PROJECT)).toContain(holder);
   await waitForLeases(RENEWALS, true);
   permitSwitch(journey, site);
@@ -149,7 +151,9 @@ async function predictSmallShop(journey: Journey, git: GitReleases): Promise<voi
   const before = monitor.find();
   const plan = await git.plan();
   const planOf = (site: ShopName) => plan.sites.find(({ name }) => name === site);
-  expect.soft(plan).toMatchObject({ exitCode: 1, failures: [], lastWindowClosesAtMs: opensAtMs + WINDOW_MS });
+  expect
+    .soft(plan)
+    .toMatchObject({ exitCode: 1, failures: [], lastWindowClosesAtMs: opensAtMs + WINDOW_MS });
   expect.soft(planOf(SMALL_SHOP)?.problems).toMatchObject([{ service: TILL, kind: 'capacity' }]);
   for (const site of large) {
     expect.soft(planOf(site)?.problems).toEqual([]);
@@ -159,7 +163,11 @@ async function predictSmallShop(journey: Journey, git: GitReleases): Promise<voi
 
   await git.announce();
   await waitForSites(journey, large, { state: 'active', commit: git.head });
-  await waitForSites(journey, [SMALL_SHOP], { state: 'failed', reason: expect.stringContaining('memory'), commit: fitting });
+  await waitForSites(journey, [SMALL_SHOP], {
+    state: 'failed',
+    reason: expect.stringContaining('memory'),
+    commit: fitting,
+  });
   await waitForCompletion(journey);
   await waitForSales(journey, SITES);
   for (const site of SITES) {
@@ -212,7 +220,9 @@ function waitForSites(
 ): Promise<void> {
   return waitForRollout(journey, `shows ${sites} as ${JSON.stringify(wanted)}`, ({ waves }) => {
     const shown = waves.flatMap((wave) => wave.sites);
-    return sites.every((name) => shown.some((one) => expect.objectContaining({ name, ...wanted }).asymmetricMatch(one)));
+    return sites.every((name) =>
+      shown.some((one) => expect.objectContaining({ name, ...wanted }).asymmetricMatch(one)),
+    );
   });
 }
 

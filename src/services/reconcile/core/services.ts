@@ -3,7 +3,6 @@
  * parent.
  */
 
-import { siblingInstancesOn } from '../../applications/core/members.ts';
 import { must } from '../../../core/base/assert.ts';
 import { levelOf } from '../../../core/base/ids.ts';
 import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';
@@ -20,6 +19,7 @@ import {
   sentGenerationOf,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { siblingInstancesOn } from '../../applications/core/members.ts';
 import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
 import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { changeAtChild, isChangedElsewhere, pathOfChild } from '../../values/core/child-specs.ts';

@@ -11,7 +11,12 @@ import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/s
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { stateOf } from '../../../core/orchestrator/views/views.ts';
-import { currentSpecOf, isRemoved, siblingInstancesOn, siblingsOf } from '../../applications/core/members.ts';
+import {
+  currentSpecOf,
+  isRemoved,
+  siblingInstancesOn,
+  siblingsOf,
+} from '../../applications/core/members.ts';
 import type { UpdateHold } from '../../maintenance/core/schema.ts';
 import { explainSkipped } from '../../reconcile/core/service-phase.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
@@ -174,7 +179,8 @@ function assessInstance(
   const isProven = observations.isProven(instance, currentSpecOf(service).update.provenAfter);
   const stored = isProven ? undefined : instance.haltReason;
   const failure = rollback ? `rolled back: ${rollback.reason}` : stored;
-  if (isCurrent && failure !== undefined && !awaitsRetry(state, service, instance)) return { state: 'failed', reason: failure };
+  if (isCurrent && failure !== undefined && !awaitsRetry(state, service, instance))
+    return { state: 'failed', reason: failure };
   if (cluster !== '' && !observations.hasSession(cluster)) return OFFLINE;
   const hold = isCurrent && observations.reportOf(instance)?.hold;
   if (hold) return progressOfHold(hold);
@@ -189,7 +195,11 @@ function assessInstance(
 }
 
 /** Whether the site has yet to be sent another member's new version, with which it tries again. */
-function awaitsRetry(state: OrchestratorState, service: ServiceRecord, { child, orders }: InstanceRecord): boolean {
+function awaitsRetry(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  { child, orders }: InstanceRecord,
+): boolean {
   if (child === null || !orders?.waves) return false;
   return siblingInstancesOn(state, service, child).some(
     (one) => one.leaving === null && one.generation !== state.services.get(one.service)?.generation,
