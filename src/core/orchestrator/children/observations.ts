@@ -194,9 +194,14 @@ export class Observations {
    */
   #storeReport(link: ObservedChild, report: InstanceReport, nowMs: number): void {
     if (!this.#isInstance(report.id)) return;
-    if (report.isUnheard && link.instances.has(report.id)) {
+    const previous = report.isUnheard && link.instances.get(report.id);
+    if (previous) {
       // The previous report still routes clients, but cannot show that the instance stayed ready.
       link.runs.delete(report.id);
+      // A cluster knows without its nodes that it has ended a rollback and begun another update.
+      const { rolledBack, updateFailures } = report;
+      if (previous.rolledBack && updateFailures !== undefined)
+        link.instances.set(report.id, { ...previous, rolledBack, updateFailures });
       return;
     }
     link.instances.set(report.id, report);
