@@ -3,8 +3,8 @@
  * may take, so that it reports the outcome instead of a timeout shortly before it.
  */
 import { downloadedShare, showsProgress } from '../core/model/download-progress.ts';
+import type { RolloutSiteView } from '../core/model/rollouts/view-schema.ts';
 import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
-import type { RolloutSiteView } from '../services/waves/core/view-schema.ts';
 
 /** The time for a rollback, and for its report to arrive, once a deadline has passed. */
 const AFTER_DEADLINE_MS = 60_000;

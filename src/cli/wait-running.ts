@@ -6,11 +6,11 @@
 import { fullName, namespaceOf } from '../core/base/namespaces.ts';
 import { downloadedShare, showsProgress } from '../core/model/download-progress.ts';
 import { CodedError, type ErrorDetail } from '../core/model/errors.ts';
+import type { RolloutView } from '../core/model/rollouts/view-schema.ts';
 import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
 import { printUndoOffers } from '../services/volumes/cli/undo-offers.ts';
 import { describeSiteProgress, sitesToUpdate } from '../services/waves/cli/rollout-progress.ts';
 import { ROLLOUT_POLL_MS, RolloutWatch } from '../services/waves/cli/rollout-watch.ts';
-import type { RolloutView } from '../services/waves/core/view-schema.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { follow } from './api/follow.ts';
 import { HintedError } from './hinted-error.ts';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { parentKey } from '../../src/core/base/parent-key.ts';
-import { findCertainVersion } from '../../src/services/waves/core/view-schema.ts';
+import { findCertainVersion } from '../../src/core/model/rollouts/view-schema.ts';
 import { closeWindows, SHOP, WaveFleet } from './wave-fleet.ts';
 
 const TEST = { name: 'test', sites: 'name=a' };

@@ -2,9 +2,9 @@
 import { assert, must } from '../../src/core/base/assert.ts';
 import { kindNamed } from '../../src/core/kinds/registry.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
+import { regionOfSite } from '../../src/core/model/sites/site-path.ts';
 import { applicationKind } from '../../src/services/applications/core/kind.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
-import { regionOfSite } from '../../src/services/sites/core/site-path.ts';
 import { findRollout } from '../../src/services/waves/core/records.ts';
 import type { RolloutAction } from '../../src/services/waves/core/requests.ts';
 import { rolloutView } from '../../src/services/waves/core/views.ts';

@@ -5,7 +5,7 @@
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { RolloutSiteView, RolloutView } from '../../../src/services/waves/core/view-schema.ts';
+import type { RolloutSiteView, RolloutView } from '../../../src/core/model/rollouts/view-schema.ts';
 import { GitServer } from '../../rig/git-server.ts';
 import { PAYLOAD_BYTES } from './application.ts';
 import { bootWith, cutLink } from './faults.ts';

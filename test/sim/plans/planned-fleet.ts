@@ -8,6 +8,8 @@ import { ok } from '../../../src/core/base/result.ts';
 import type { Resource } from '../../../src/core/kinds/kind.ts';
 import { resolveNames } from '../../../src/core/kinds/resolve-names.ts';
 import type { ClientRequest } from '../../../src/core/model/requests.ts';
+import { rolloutPolicySchema } from '../../../src/core/model/rollouts/policy.ts';
+import { regionOfSite } from '../../../src/core/model/sites/site-path.ts';
 import type { Orchestrator } from '../../../src/core/orchestrator/orchestrator.ts';
 import { encodeRehearsal } from '../../../src/features/plans/core/call.ts';
 import type { PlanQuery } from '../../../src/features/plans/core/query.ts';
@@ -26,8 +28,6 @@ import {
 } from '../../../src/services/applications/core/testing/manifests.ts';
 import { siteKind } from '../../../src/services/sites/core/kind.ts';
 import { siteSchema } from '../../../src/services/sites/core/schema.ts';
-import { regionOfSite } from '../../../src/services/sites/core/site-path.ts';
-import { rolloutPolicySchema } from '../../../src/services/waves/core/policy.ts';
 import { CALM_DEPLOYMENT } from '../../../src/sim/deployment/deployment-knobs.ts';
 import { DeploymentWorld } from '../../../src/sim/deployment/deployment-world.ts';
 import { machineName } from '../../../src/sim/uplink-end.ts';

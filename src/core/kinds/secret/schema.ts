@@ -1,12 +1,12 @@
 /** A Secret: values that only the instances of services can read. */
 
 import * as z from 'zod/mini';
-import { sitePathSchema } from '../../../services/sites/core/site-path.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
 import { contentsProgressSchema, valueNameSchema } from '../../model/messages/node-contents.ts';
 import { fullNameSchema, metadataSchema } from '../../model/names.ts';
 import { selectorSchema } from '../../model/selector-schema.ts';
+import { sitePathSchema } from '../../model/sites/site-path.ts';
 import { API_VERSION } from '../../model/spec/service.ts';
 import { nodesSchema } from '../config/schema.ts';
 

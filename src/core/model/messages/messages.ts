@@ -18,8 +18,6 @@
 
 import * as z from 'zod/mini';
 import { FEATURE_FIELDS, MESSAGE_FEATURES } from '../../../features/messages.ts';
-import { updateHoldSchema } from '../../../services/maintenance/core/schema.ts';
-import { rolloutOrdersSchema, siteOutcomesSchema } from '../../../services/waves/core/messages.ts';
 import { ID_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -31,6 +29,8 @@ import { INSTANCE_STATES } from '../instance-state.ts';
 import { labelChangesSchema } from '../labels.ts';
 import { fullNameSchema } from '../names.ts';
 import { protocolVersionSchema } from '../protocol-version.ts';
+import { updateHoldSchema } from '../rollouts/maintenance.ts';
+import { rolloutOrdersSchema, siteOutcomesSchema } from '../rollouts/orders.ts';
 import {
   closedPortSchema,
   publishedAddressesSchema,

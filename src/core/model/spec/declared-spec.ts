@@ -1,8 +1,8 @@
 /** The rules for new manifests. Specs that were stored before a rule existed stay readable. */
 
 import type * as z from 'zod/mini';
-import { explainUnfitForWaves } from '../../../services/waves/core/policy.ts';
 import { checkAutoscale } from '../autoscale.ts';
+import { explainUnfitForWaves } from '../rollouts/policy.ts';
 import { checkMountPoints } from './container.ts';
 import { checkContainerNetworks } from './container-networks.ts';
 import { checkAbilities } from './runtime-abilities.ts';

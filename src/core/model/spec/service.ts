@@ -5,7 +5,6 @@
  */
 
 import * as z from 'zod/mini';
-import { rolloutPolicySchema } from '../../../services/waves/core/policy.ts';
 import { NAME_HINT, NAME_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -17,6 +16,7 @@ import { connectionScopeSchema, TARGET_CHOICES } from '../messages/connections.t
 import { valueNameSchema } from '../messages/node-contents.ts';
 import { fullNameSchema, metadataSchema, sharedWithSchema } from '../names.ts';
 import { objectUseSchema } from '../object.ts';
+import { rolloutPolicySchema } from '../rollouts/policy.ts';
 import type { InstanceBlob } from './artifact.ts';
 import {
   checkContainer,

@@ -4,9 +4,7 @@
  */
 
 import type { MemberMachines } from '../../../services/enrolment/core/member-machines.ts';
-import type { SiteStatus } from '../../../services/sites/core/overview.ts';
 import type { LockClosing } from '../../../services/update-locks/core/closings.ts';
-import type { RolloutOrders } from '../../../services/waves/core/messages.ts';
 import type { ClockHistory } from '../../base/clock-history.ts';
 import type { CountChange } from '../../model/autoscale.ts';
 import type { LabelChanges } from '../../model/labels.ts';
@@ -16,6 +14,8 @@ import type { ChildRecord } from '../../model/messages/membership.ts';
 import type { Preemption, ServiceStop } from '../../model/messages/messages.ts';
 import type { KnownVolume } from '../../model/messages/volume-ids.ts';
 import type { RequestOutcome, RequestRefusal } from '../../model/requests.ts';
+import type { RolloutOrders } from '../../model/rollouts/orders.ts';
+import type { SiteStatus } from '../../model/sites/overview.ts';
 import type { MoveFailureCause } from '../../model/spec/self-organising.ts';
 import type { Position, ServiceSpec } from '../../model/spec/service.ts';
 import type { TraceContext } from '../../model/trace.ts';

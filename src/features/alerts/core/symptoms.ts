@@ -7,6 +7,7 @@
 
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { findFault, problemsIn } from '../../../core/model/conditions.ts';
+import { joinSitePath } from '../../../core/model/sites/site-path.ts';
 import { ALERT_TYPES } from '../../../core/model/views/active-alert.ts';
 import { trafficOfMonth, warnOfBudget } from '../../../core/model/views/link-traffic.ts';
 import { offlineForMs } from '../../../core/orchestrator/children/failure-detection.ts';
@@ -24,7 +25,6 @@ import {
 import { storedHaltOf } from '../../../services/rollouts/core/halts.ts';
 import { currentVersion, isRollbackManual } from '../../../services/rollouts/core/versions.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
-import { joinSitePath } from '../../../services/sites/core/site-path.ts';
 import { explainSkippedSites } from '../../../services/values/core/skipped-sites.ts';
 import { isInWaves } from '../../../services/waves/core/orders.ts';
 import { AlertTable } from './alerts.ts';

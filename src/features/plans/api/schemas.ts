@@ -1,8 +1,8 @@
 /** The bodies of `POST /v1/plan`. */
 import * as z from 'zod/mini';
 import { applyBodySchema, applyResultSchema } from '../../../api/schemas.ts';
+import { sitePathSchema } from '../../../core/model/sites/site-path.ts';
 import { hashSchema } from '../../../core/model/spec/artifact.ts';
-import { sitePathSchema } from '../../../services/sites/core/site-path.ts';
 import { planSchema } from '../core/schema.ts';
 
 export const planBodySchema = z.extend(applyBodySchema, {

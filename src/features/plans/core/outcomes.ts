@@ -7,6 +7,7 @@ import {
   NO_CAPACITY,
   reportedReason,
 } from '../../../core/model/messages/messages.ts';
+import { joinSitePath } from '../../../core/model/sites/site-path.ts';
 import { contentsOf } from '../../../core/model/spec/artifact.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf } from '../../../core/orchestrator/views/views.ts';
@@ -15,7 +16,6 @@ import { findHold } from '../../../services/maintenance/core/holds.ts';
 import { ownScheduleOf } from '../../../services/maintenance/core/schedules.ts';
 import { findOpenPeriod } from '../../../services/maintenance/core/windows.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
-import { joinSitePath } from '../../../services/sites/core/site-path.ts';
 import { pathOfChild } from '../../../services/values/core/child-specs.ts';
 import { findSkippedSites } from '../../../services/values/core/skipped-sites.ts';
 import { planLimits } from './limits.ts';

@@ -4,11 +4,11 @@ import { maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { desiredSchema, reportSchema } from '../../../core/model/messages/messages.ts';
 import { fullNameSchema } from '../../../core/model/names.ts';
+import { printableString } from '../../../core/model/sites/overview.ts';
+import { sitePathSchema } from '../../../core/model/sites/site-path.ts';
 import { blobReferenceSchema } from '../../../core/model/spec/artifact.ts';
 import { imageDigestSchema } from '../../../core/model/spec/container.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
-import { printableString } from '../../../services/sites/core/overview.ts';
-import { sitePathSchema } from '../../../services/sites/core/site-path.ts';
 import { planLimits } from './limits.ts';
 
 const count = z.int().check(z.minimum(0));

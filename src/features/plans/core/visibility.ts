@@ -7,8 +7,8 @@
 import { isAllowed, type Principal } from '../../../core/access/principal.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { splitSitePath } from '../../../services/sites/core/site-path.ts';
 import { depthOf } from './outcomes.ts';
 import type { PlanSubject, RehearsedSite } from './schema.ts';
 

@@ -4,9 +4,9 @@ import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
+import type { MachineHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { SiteAttempt } from '../../../services/maintenance/cli/command-waves.ts';
 import type { FleetMaintenance } from '../../../services/maintenance/cli/fleet-maintenance.ts';
-import type { MachineHold } from '../../../services/maintenance/core/schema.ts';
 import { type RebootOrder, type RebootView, rebootViewSchema } from '../core/schema.ts';
 
 export interface RebootComponents {

@@ -2,7 +2,7 @@
 import * as z from 'zod/mini';
 import { boundedString } from '../../../core/base/length-checks.ts';
 import type { NodeCall } from '../../../core/model/messages/node-call.ts';
-import { machineHoldSchema } from '../../../services/maintenance/core/schema.ts';
+import { machineHoldSchema } from '../../../core/model/rollouts/maintenance.ts';
 
 export const rebootOrderSchema = z.strictObject({
   step: z.enum(['status', 'announce', 'reboot']),

@@ -7,13 +7,13 @@ import { type ProgressDisplay, showProgress } from '../../../cli/output/progress
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { unreachable } from '../../../core/base/assert.ts';
 import { listNames } from '../../../core/base/list-names.ts';
+import type { MachineHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { SiteAttempt, WavePass } from '../../../services/maintenance/cli/command-waves.ts';
 import {
   type FleetMaintenance,
   isOutage,
   isWithin,
 } from '../../../services/maintenance/cli/fleet-maintenance.ts';
-import type { MachineHold } from '../../../services/maintenance/core/schema.ts';
 import type { UpgradeOutcome } from '../core/node-upgrade.ts';
 import { type NodeToUpgrade, sequenceNodes, UpgradeSchedule } from '../core/schedule.ts';
 import type { UpgradeReport } from '../core/schema.ts';

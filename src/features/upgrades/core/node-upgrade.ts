@@ -5,7 +5,7 @@
 
 import { unreachable } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import type { MachineHold } from '../../../services/maintenance/core/schema.ts';
+import type { MachineHold } from '../../../core/model/rollouts/maintenance.ts';
 import { upgradeLimits } from './limits.ts';
 import type { UpgradeOrder, UpgradeReport } from './schema.ts';
 

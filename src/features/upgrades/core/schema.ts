@@ -7,8 +7,8 @@ import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { UPGRADE_KEY_PATTERN, VERSION_PATTERN } from '../../../core/base/versions.ts';
+import { machineHoldSchema } from '../../../core/model/rollouts/maintenance.ts';
 import { fileBlobSchema } from '../../../core/model/spec/artifact.ts';
-import { machineHoldSchema } from '../../../services/maintenance/core/schema.ts';
 import { upgradeLimits } from './limits.ts';
 
 const releaseSchema = z.string().check(z.regex(VERSION_PATTERN));

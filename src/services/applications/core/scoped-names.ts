@@ -9,9 +9,9 @@ import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { mapReferences } from '../../../core/kinds/references.ts';
 import { fullNameOf } from '../../../core/model/names.ts';
+import { explainUnfitForWaves } from '../../../core/model/rollouts/policy.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { type Finding, formatPath } from '../../../core/model/validation.ts';
-import { explainUnfitForWaves } from '../../waves/core/policy.ts';
 import { type ApplicationSpec, MEMBER_KINDS } from './schema.ts';
 
 /** Returns the name of a member. Neither argument has a namespace. */

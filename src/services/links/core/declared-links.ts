@@ -1,9 +1,9 @@
 /** Looks up the settings of links: a node's in its record, and a site's in its Site. */
 
 import { type LinkSettings, pickLinkSettings } from '../../../core/model/messages/link-settings.ts';
+import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
 import { declaredSite, declaredSites } from '../../sites/core/declared-sites.ts';
-import { splitSitePath } from '../../sites/core/site-path.ts';
 import type { SiteLinks } from './message-fields.ts';
 
 /** The settings of the sites below this region whose Sites were declared above it. */

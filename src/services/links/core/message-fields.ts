@@ -3,8 +3,8 @@ import * as z from 'zod/mini';
 import { maxItems } from '../../../core/base/length-checks.ts';
 import type { MessageFeature } from '../../../core/model/messages/feature-fields.ts';
 import { linkSettingsSchema } from '../../../core/model/messages/link-settings.ts';
-import { siteLimits } from '../../sites/core/limits.ts';
-import { sitePathSchema } from '../../sites/core/site-path.ts';
+import { siteLimits } from '../../../core/model/sites/limits.ts';
+import { sitePathSchema } from '../../../core/model/sites/site-path.ts';
 
 const siteLinksSchema = z
   .array(z.tuple([sitePathSchema, linkSettingsSchema]))

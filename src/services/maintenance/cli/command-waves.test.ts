@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { rolloutPolicySchema } from '../../waves/core/policy.ts';
+import { rolloutPolicySchema } from '../../../core/model/rollouts/policy.ts';
 import { divideTargets, runWaves, type SiteAttempt } from './command-waves.ts';
 
 const HOUR = 3_600_000;

@@ -5,10 +5,10 @@
 import { formatTime } from '../../../cli/output/age.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import type { Labels } from '../../../core/model/labels.ts';
-import type { RolloutPolicy, Wave } from '../../waves/core/policy.ts';
+import type { MachineHold } from '../../../core/model/rollouts/maintenance.ts';
+import type { RolloutPolicy, Wave } from '../../../core/model/rollouts/policy.ts';
 import type { PlannedWave } from '../../waves/core/progress.ts';
 import { assignWaves, judgeWave } from '../../waves/core/waves.ts';
-import type { MachineHold } from '../core/schema.ts';
 
 export type SiteAttempt =
   /** `ageMs` is the time since the last of its nodes has restarted. */

@@ -12,10 +12,14 @@ import { fullNameIn } from '../../../cli/namespaces.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
+import {
+  type RolloutPolicy,
+  rolloutPolicySchema,
+  type Wave,
+} from '../../../core/model/rollouts/policy.ts';
 import { validate } from '../../../core/model/validation.ts';
 import { parseYamlDocuments } from '../../../formats/yaml-documents.ts';
 import { type SiteView, siteViewSchema } from '../../sites/core/schema.ts';
-import { type RolloutPolicy, rolloutPolicySchema, type Wave } from '../../waves/core/policy.ts';
 import type { PlannedWave } from '../../waves/core/progress.ts';
 import { divideTargets, runWaves, type WavePass, type WavesHalt } from './command-waves.ts';
 

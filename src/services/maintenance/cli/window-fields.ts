@@ -1,8 +1,8 @@
 /** Formats the maintenance windows in `tendril describe site`. */
 import { formatAge } from '../../../cli/output/age.ts';
 import type { Field } from '../../../cli/output/fields.ts';
+import { isTimeZone } from '../../../core/model/rollouts/maintenance.ts';
 import type { SiteView } from '../../sites/core/schema.ts';
-import { isTimeZone } from '../core/schema.ts';
 import { findOpenPeriod, formatOpening, type MaintenanceSchedule } from '../core/windows.ts';
 
 export function windowFields(spec: SiteView['spec'], nowMs: number): Field[] {

@@ -1,10 +1,10 @@
 /** What a site tells its parent and its users about a version that it holds. */
 import { showsProgress } from '../../../core/model/download-progress.ts';
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
+import type { UpdateHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { AssignmentRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { findHold, findUnstaged } from './holds.ts';
-import type { UpdateHold } from './schema.ts';
 
 /** The hold, whose reason also warns of a version that will not be able to start. */
 export function describeHold(service: ServiceRecord, context: ViewContext): UpdateHold | undefined {

@@ -8,6 +8,7 @@
  *    a rollback, `--now`, or a version that changes a broken service or one of its dependencies.
  */
 import { isEqual } from '../../../core/base/equal.ts';
+import type { UpdateHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { currentSpecOf } from '../../applications/core/members.ts';
@@ -16,7 +17,6 @@ import { findExcuse } from '../../conditions/core/excuses.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { findLockHold, hasClosedLocks } from '../../update-locks/core/handshake.ts';
 import { RETURN_GRACE_MS } from './parent-contact.ts';
-import type { UpdateHold } from './schema.ts';
 import { type HoldCause, SiteClock } from './site-clock.ts';
 import {
   awaitsSwitch,

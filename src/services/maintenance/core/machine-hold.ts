@@ -4,8 +4,9 @@
  *  - maintenance/site-refuses-restart: Without `isNow`, a site begins no upgrade's restart and no
  *    reboot outside its windows, whatever the command sends.
  */
+
+import type { MachineHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import type { MachineHold } from './schema.ts';
 import { SiteClock } from './site-clock.ts';
 
 export function findMachineHold({ local }: Pick<ViewContext, 'local'>): MachineHold | undefined {

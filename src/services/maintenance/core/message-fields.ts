@@ -1,9 +1,12 @@
 /** How a site learns the maintenance windows of the Site that is declared above it. */
 import * as z from 'zod/mini';
 import { maxItems } from '../../../core/base/length-checks.ts';
-import { siteLimits } from '../../sites/core/limits.ts';
-import { sitePathSchema } from '../../sites/core/site-path.ts';
-import { maintenanceWindowsSchema, timeZoneNameSchema } from './schema.ts';
+import {
+  maintenanceWindowsSchema,
+  timeZoneNameSchema,
+} from '../../../core/model/rollouts/maintenance.ts';
+import { siteLimits } from '../../../core/model/sites/limits.ts';
+import { sitePathSchema } from '../../../core/model/sites/site-path.ts';
 
 const siteSchedulesSchema = z
   .array(

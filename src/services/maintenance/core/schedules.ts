@@ -1,7 +1,8 @@
 /** Looks up the maintenance windows of this site, and of the sites below this orchestrator. */
+
+import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
 import { declaredSites } from '../../sites/core/declared-sites.ts';
-import { splitSitePath } from '../../sites/core/site-path.ts';
 import type { SiteSchedules } from './message-fields.ts';
 import type { MaintenanceSchedule } from './windows.ts';
 

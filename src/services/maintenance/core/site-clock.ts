@@ -7,9 +7,9 @@
  *    clock boots with the time of its last shutdown, which looks plausible.
  */
 import { CLOCK_SKEW_MAX_MS, isClockSet } from '../../../core/base/clock-history.ts';
+import { isTimeZone, type UpdateHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import { MaintenanceState, ownScheduleOf } from './schedules.ts';
-import { isTimeZone, type UpdateHold } from './schema.ts';
 import { findOpenPeriod, formatOpening, type MaintenanceSchedule } from './windows.ts';
 
 export type HoldCause = Omit<UpdateHold, 'isStaged'>;

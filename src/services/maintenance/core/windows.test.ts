@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { chance, integerBetween, Prng, pick } from '../../../core/base/prng.ts';
-import { WEEKDAYS } from './schema.ts';
+import { WEEKDAYS } from '../../../core/model/rollouts/maintenance.ts';
 import { findOpenPeriod, formatOpening, type MaintenanceSchedule } from './windows.ts';
 
 const STEP_MS = 15 * 60_000;

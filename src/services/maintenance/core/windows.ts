@@ -3,7 +3,7 @@
  * the site shows one of its times, so a change to summer time can shorten or skip it, but never
  * moves it into opening hours.
  */
-import { type MaintenanceWindow, WEEKDAYS } from './schema.ts';
+import { type MaintenanceWindow, WEEKDAYS } from '../../../core/model/rollouts/maintenance.ts';
 
 export interface MaintenanceSchedule {
   readonly windows: readonly MaintenanceWindow[];

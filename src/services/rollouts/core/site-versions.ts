@@ -21,6 +21,7 @@ import {
   reportedReason,
   type SentAssignment,
 } from '../../../core/model/messages/messages.ts';
+import { isUndone } from '../../../core/model/rollouts/orders.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { changeOf, isSameProgram } from '../../../core/model/spec/spec-change.ts';
@@ -42,7 +43,6 @@ import {
 } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { changeSettings, specOfAssignment } from '../../reconcile/core/services.ts';
-import { isUndone } from '../../waves/core/messages.ts';
 import type { SiteRollback } from './describe-rollback.ts';
 import {
   addVersion,

@@ -4,10 +4,10 @@ import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { inCluster } from '../../../cli/api/in-cluster.ts';
 import type { ResourceHooks } from '../../../cli/feature.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { regionOfSite } from '../../../core/model/sites/site-path.ts';
 import type { ChildView } from '../../../core/model/views/views.ts';
 import { siteKind } from '../core/kind.ts';
 import type { SiteView } from '../core/schema.ts';
-import { regionOfSite } from '../core/site-path.ts';
 import { formatSite } from './describe-site.ts';
 
 export const hooks: ResourceHooks = {

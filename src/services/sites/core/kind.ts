@@ -1,9 +1,9 @@
 import type { ResourceKind } from '../../../core/kinds/kind.ts';
+import { sitePathSchema } from '../../../core/model/sites/site-path.ts';
 import { impactOfSource, warnOfSource } from '../../values/core/value-changes.ts';
 import { siteColumns } from './columns.ts';
 import { SITE_KIND, type SiteSpec, type SiteView, siteSchema, siteViewSchema } from './schema.ts';
 import { deadlineMsOf } from './serial.ts';
-import { sitePathSchema } from './site-path.ts';
 import { siteView, siteViews, visibleSite } from './site-views.ts';
 
 export const siteKind: ResourceKind<SiteSpec, SiteView> = {

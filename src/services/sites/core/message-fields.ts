@@ -9,16 +9,16 @@ import * as z from 'zod/mini';
 import { maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { FieldReporter, MessageFeature } from '../../../core/model/messages/feature-fields.ts';
-import { nameSchema } from '../../../core/model/spec/service.ts';
-import { siteLimits } from './limits.ts';
+import { siteLimits } from '../../../core/model/sites/limits.ts';
 import {
   overviewSchema,
   printableString,
   SITE_CONTACTS,
   type SiteStatus,
   sizeOfStatus,
-} from './overview.ts';
-import { sitePathSchema } from './site-path.ts';
+} from '../../../core/model/sites/overview.ts';
+import { sitePathSchema } from '../../../core/model/sites/site-path.ts';
+import { nameSchema } from '../../../core/model/spec/service.ts';
 
 const siteReportSchema = z.strictObject({
   /** The path from the child to the site. Empty for the child itself. */

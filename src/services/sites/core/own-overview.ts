@@ -5,6 +5,12 @@ import { minBy } from '../../../core/base/collections/min-by.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { findFault, problemsIn, ruleOf } from '../../../core/model/conditions.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
+import { siteLimits } from '../../../core/model/sites/limits.ts';
+import {
+  EMPTY_OVERVIEW,
+  type OverviewService,
+  type SiteOverview,
+} from '../../../core/model/sites/overview.ts';
 import { withoutOfflineAges } from '../../../core/orchestrator/children/offline.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -13,8 +19,6 @@ import { describeHold } from '../../maintenance/core/hold-reports.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
 import { describeRollback } from '../../rollouts/core/describe-rollback.ts';
 import { ownRollbackOf, parentVersionOf } from '../../rollouts/core/site-versions.ts';
-import { siteLimits } from './limits.ts';
-import { EMPTY_OVERVIEW, type OverviewService, type SiteOverview } from './overview.ts';
 import { healthOfService, isNodeDown, isServiceReady } from './site-health.ts';
 
 type OverviewNode = SiteOverview['nodes'][number];

@@ -1,12 +1,12 @@
 /** Applies and deletes Sites. Neither touches the cluster, or the status that it has reported. */
 
 import { KindRecords } from '../../../core/kinds/records.ts';
+import { siteLimits } from '../../../core/model/sites/limits.ts';
+import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
 import { asInputSource } from '../../values/core/rules.ts';
 import { findSiteBySerial } from './declared-sites.ts';
-import { siteLimits } from './limits.ts';
 import { SITE_KIND, type SiteSpec } from './schema.ts';
-import { splitSitePath } from './site-path.ts';
 
 const records = new KindRecords(SITE_KIND, siteLimits.declaredSites);
 

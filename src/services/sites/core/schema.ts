@@ -4,16 +4,16 @@ import * as z from 'zod/mini';
 import { boundedString } from '../../../core/base/length-checks.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { linkFields, linkViewFields } from '../../../core/model/messages/link-settings.ts';
-import { API_VERSION, positionSchema } from '../../../core/model/spec/service.ts';
-import { commitSchema } from '../../applications/core/commit.ts';
 import {
   isTimeZone,
   maintenanceWindowsSchema,
   updateHoldSchema,
-} from '../../maintenance/core/schema.ts';
-import { siteLimits } from './limits.ts';
+} from '../../../core/model/rollouts/maintenance.ts';
+import { siteLimits } from '../../../core/model/sites/limits.ts';
+import { isSitePath, regionOfSite, sitePathSchema } from '../../../core/model/sites/site-path.ts';
+import { API_VERSION, positionSchema } from '../../../core/model/spec/service.ts';
+import { commitSchema } from '../../applications/core/commit.ts';
 import { serialSchema } from './serial.ts';
-import { isSitePath, regionOfSite, sitePathSchema } from './site-path.ts';
 
 export const SITE_KIND = 'Site';
 

@@ -5,11 +5,11 @@
  *  - sites/secrets-are-recorded: The entry that assigns a secret to a cluster records its name.
  */
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
+import { siteLimits } from '../../../core/model/sites/limits.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { ChildState, SentSecret } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { rowsBelow } from '../../values/core/site-table.ts';
-import { siteLimits } from './limits.ts';
 
 /** `level`: how far above this orchestrator the program was declared. */
 export function noteSentSecrets(member: ChildState, spec: ServiceSpec, level: number): void {

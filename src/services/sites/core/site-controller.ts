@@ -2,12 +2,12 @@
 
 import type { Hello, Report } from '../../../core/model/messages/messages.ts';
 import type { PeerReport } from '../../../core/model/messages/peer-report.ts';
+import type { SiteOverview, SiteStatus } from '../../../core/model/sites/overview.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { FeatureController } from '../../../core/orchestrator/feature.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { FeatureStatus } from '../../../features/messages.ts';
 import { toSiteReport } from './message-fields.ts';
-import type { SiteOverview, SiteStatus } from './overview.ts';
 import { OwnOverview } from './own-overview.ts';
 import { SITE_KIND } from './schema.ts';
 import { SiteIndex } from './site-index.ts';

@@ -7,20 +7,20 @@
  */
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { isEqual } from '../../../core/base/equal.ts';
-import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
-import type { ChildState } from '../../../core/orchestrator/state/records.ts';
-import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
-import { siteLimits } from './limits.ts';
-import type { SiteChanges, SiteReport } from './message-fields.ts';
+import { siteLimits } from '../../../core/model/sites/limits.ts';
 import {
   EMPTY_OVERVIEW,
   type OverviewService,
   type SiteOverview,
   type SiteStatus,
   sizeOfStatus,
-} from './overview.ts';
-import { isSitePath, joinSitePath, splitSitePath } from './site-path.ts';
+} from '../../../core/model/sites/overview.ts';
+import { isSitePath, joinSitePath, splitSitePath } from '../../../core/model/sites/site-path.ts';
+import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { ChildState } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
+import type { SiteChanges, SiteReport } from './message-fields.ts';
 
 /** Two times of last contact that are closer than this differ only by delays and clock drift. */
 const SAME_CONTACT_MS = 60_000;

@@ -8,14 +8,14 @@
  */
 import { isEqual } from '../../../core/base/equal.ts';
 import { TokenBucket } from '../../../core/base/token-bucket.ts';
+import { siteLimits } from '../../../core/model/sites/limits.ts';
+import { type SiteStatus, sizeOfStatus } from '../../../core/model/sites/overview.ts';
+import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { Decider } from '../../../core/orchestrator/rounds.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { siteLimits } from './limits.ts';
-import { type SiteStatus, sizeOfStatus } from './overview.ts';
 import { healthOfSite } from './site-health.ts';
 import { isSameStatus, SiteIndex, storedStatusOf } from './site-index.ts';
-import { splitSitePath } from './site-path.ts';
 
 interface StoredSite {
   readonly path: string;

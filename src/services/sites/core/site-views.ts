@@ -10,6 +10,13 @@ import type { Permission } from '../../../core/access/permissions.ts';
 import { isAllowed, type Principal } from '../../../core/access/principal.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
+import { siteLimits } from '../../../core/model/sites/limits.ts';
+import {
+  EMPTY_OVERVIEW,
+  type OverviewService,
+  type SiteStatus,
+} from '../../../core/model/sites/overview.ts';
+import { regionOfSite, splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { findSiteCommits } from '../../applications/core/site-commits.ts';
 import { findClaim } from '../../enrolment/core/state.ts';
@@ -20,13 +27,10 @@ import {
 } from '../../values/core/site-inputs.ts';
 import { pinsAtSite } from '../../waves/core/records.ts';
 import { declaredSite, declaredSites } from './declared-sites.ts';
-import { siteLimits } from './limits.ts';
-import { EMPTY_OVERVIEW, type OverviewService, type SiteStatus } from './overview.ts';
 import type { SiteServiceView, SiteView } from './schema.ts';
 import { listSentSecrets } from './sent-secrets.ts';
 import { healthOfSite, isServiceReady } from './site-health.ts';
 import { SiteIndex } from './site-index.ts';
-import { regionOfSite, splitSitePath } from './site-path.ts';
 
 /** The views of all sites, declared or not, sorted by path. */
 export function siteViews(context: ViewContext): SiteView[] {

@@ -4,13 +4,17 @@ import { BUILT_IN_ROLES } from '../../../core/access/permissions.ts';
 import { must } from '../../../core/base/assert.ts';
 import { encodeResource } from '../../../core/kinds/registry.ts';
 import { upMessageSchema } from '../../../core/model/messages/messages.ts';
+import { siteLimits } from '../../../core/model/sites/limits.ts';
+import {
+  EMPTY_OVERVIEW,
+  type SiteOverview,
+  type SiteStatus,
+} from '../../../core/model/sites/overview.ts';
 import { validate } from '../../../core/model/validation.ts';
 import { reportOf, web } from '../../../core/orchestrator/testing/site.ts';
 import { taskKind } from '../../../features/tasks/core/kinds/task/kind.ts';
 import { siteKind } from './kind.ts';
-import { siteLimits } from './limits.ts';
 import { type SiteReport, siteMessages } from './message-fields.ts';
-import { EMPTY_OVERVIEW, type SiteOverview, type SiteStatus } from './overview.ts';
 import { siteSchema } from './schema.ts';
 import { visibleSite } from './site-views.ts';
 import { manifest, TestTree } from './testing/tree.ts';

@@ -11,6 +11,7 @@
 import { limits } from '../../../core/base/limits/limits.ts';
 import { isRebooting } from '../../../core/model/conditions.ts';
 import type { CloseLock } from '../../../core/model/messages/update-locks.ts';
+import type { UpdateHold } from '../../../core/model/rollouts/maintenance.ts';
 import {
   assignedVersion,
   type InstanceRecord,
@@ -18,7 +19,6 @@ import {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { siblingsOf } from '../../applications/core/members.ts';
-import type { UpdateHold } from '../../maintenance/core/schema.ts';
 import type { ReconcileContext } from '../../reconcile/core/reconcile-context.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { currentVersion, isFallback } from '../../rollouts/core/versions.ts';

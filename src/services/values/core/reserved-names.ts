@@ -5,8 +5,9 @@
  *  - values/names-need-tokens: A new site gets a name that selects values or secrets only with a
  *    token that was created for that name.
  */
+
+import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { splitSitePath } from '../../sites/core/site-path.ts';
 import { sourcesOf } from './resolver.ts';
 
 /** A region is not sent the Sites that are declared above it, so any name could be one of them. */

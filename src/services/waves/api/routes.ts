@@ -7,12 +7,16 @@ import { outcomeSchema, readParamsSchema } from '../../../api/schemas.ts';
 import type { Permission } from '../../../core/access/permissions.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { sitePathSchema } from '../../sites/core/site-path.ts';
+import type { RolloutView } from '../../../core/model/rollouts/view-schema.ts';
+import {
+  findCertainVersion,
+  rolloutListSchema,
+  rolloutViewSchema,
+} from '../../../core/model/rollouts/view-schema.ts';
+import { sitePathSchema } from '../../../core/model/sites/site-path.ts';
 import type { RolloutRecord, RolloutTarget } from '../core/records.ts';
 import type { RolloutAction } from '../core/requests.ts';
 import { ROLLOUT_ACTIONS } from '../core/requests.ts';
-import type { RolloutView } from '../core/view-schema.ts';
-import { findCertainVersion, rolloutListSchema, rolloutViewSchema } from '../core/view-schema.ts';
 
 export interface RolloutApiComponents {
   readonly list: () => readonly RolloutRecord[];

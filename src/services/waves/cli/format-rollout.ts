@@ -7,9 +7,9 @@ import { formatFields, section } from '../../../cli/output/fields.ts';
 import { toneOf } from '../../../cli/output/painter.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import type { KindColumn } from '../../../core/kinds/kind.ts';
+import type { RolloutSiteView, RolloutView } from '../../../core/model/rollouts/view-schema.ts';
+import { NOT_UPDATED } from '../../../core/model/rollouts/view-schema.ts';
 import { shortCommitId } from '../../applications/core/commit.ts';
-import type { RolloutSiteView, RolloutView } from '../core/view-schema.ts';
-import { NOT_UPDATED } from '../core/view-schema.ts';
 
 const ROLLOUT_COLUMNS: readonly KindColumn<RolloutView>[] = [
   { head: 'NAME', value: ({ kind, name }) => `${kind.toLowerCase()}/${name}` },

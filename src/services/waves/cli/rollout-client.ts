@@ -5,9 +5,9 @@ import { outcomeSchema } from '../../../api/schemas.ts';
 import { accept } from '../../../cli/api/accept.ts';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import type { Reference } from '../../../cli/kinds.ts';
+import type { RolloutView } from '../../../core/model/rollouts/view-schema.ts';
+import { rolloutListSchema, rolloutViewSchema } from '../../../core/model/rollouts/view-schema.ts';
 import type { RolloutAction } from '../core/requests.ts';
-import type { RolloutView } from '../core/view-schema.ts';
-import { rolloutListSchema, rolloutViewSchema } from '../core/view-schema.ts';
 
 export async function listRollouts(client: ApiClient): Promise<RolloutView[]> {
   return accept(rolloutListSchema, await client.transport.json('GET', '/v1/rollouts')).items;

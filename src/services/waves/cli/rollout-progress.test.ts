@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { WaitLimit } from '../../../cli/wait-limit.ts';
-import type { RolloutSiteView, RolloutView } from '../core/view-schema.ts';
+import type { RolloutSiteView, RolloutView } from '../../../core/model/rollouts/view-schema.ts';
 import { describeSiteProgress, findRolloutDelay } from './rollout-progress.ts';
 
 const HOUR_MS = 3_600_000;

@@ -2,7 +2,11 @@
 import { formatAge } from '../../../cli/output/age.ts';
 import type { WaitStatus } from '../../../cli/output/progress.ts';
 import { downloadedShare, showsProgress } from '../../../core/model/download-progress.ts';
-import { NOT_UPDATED, type RolloutSiteView, type RolloutView } from '../core/view-schema.ts';
+import {
+  NOT_UPDATED,
+  type RolloutSiteView,
+  type RolloutView,
+} from '../../../core/model/rollouts/view-schema.ts';
 
 interface RolloutDelay {
   readonly reason: string;

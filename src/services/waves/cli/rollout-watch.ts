@@ -7,8 +7,8 @@ import { HintedError } from '../../../cli/hinted-error.ts';
 import type { Reference } from '../../../cli/kinds.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import type { WaitLimit } from '../../../cli/wait-limit.ts';
+import type { RolloutView } from '../../../core/model/rollouts/view-schema.ts';
 import type { ServiceView } from '../../../core/model/views/views.ts';
-import type { RolloutView } from '../core/view-schema.ts';
 import { readRollout } from './rollout-client.ts';
 import { findRolloutDelay, sitesToUpdate } from './rollout-progress.ts';
 

@@ -4,15 +4,15 @@
  */
 
 import type { SentAssignment } from '../../../core/model/messages/messages.ts';
+import type { RolloutOrders } from '../../../core/model/rollouts/orders.ts';
+import { REMAINING_WAVE } from '../../../core/model/rollouts/policy.ts';
+import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { lastWorking } from '../../rollouts/core/versions.ts';
-import { splitSitePath } from '../../sites/core/site-path.ts';
 import { pathOfChild } from '../../values/core/child-specs.ts';
-import type { RolloutOrders } from './messages.ts';
-import { REMAINING_WAVE } from './policy.ts';
 import type { RolloutRecord } from './records.ts';
 import { rolloutOf, wavePolicyOf } from './records.ts';
 

@@ -10,12 +10,12 @@
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { Labels } from '../../../core/model/labels.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
+import type { RolloutPolicy } from '../../../core/model/rollouts/policy.ts';
+import { REMAINING_WAVE } from '../../../core/model/rollouts/policy.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { storedHaltOf } from '../../rollouts/core/halts.ts';
 import { declaredSite } from '../../sites/core/declared-sites.ts';
-import type { RolloutPolicy } from './policy.ts';
-import { REMAINING_WAVE } from './policy.ts';
 import type { RolloutProgress, RolloutRecord } from './records.ts';
 import { NO_SOAK, servicesOfRollout, wavePolicyOf } from './records.ts';
 import type { RolloutSite } from './site-states.ts';

@@ -1,11 +1,11 @@
 /** The replicated progress of the latest rollout of each application and single service. */
 
+import type { RolloutOrders } from '../../../core/model/rollouts/orders.ts';
+import type { RolloutPolicy } from '../../../core/model/rollouts/policy.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
 import type { SiteView } from '../../sites/core/schema.ts';
-import type { RolloutOrders } from './messages.ts';
-import type { RolloutPolicy } from './policy.ts';
 import type { WaveWithSites } from './waves.ts';
 
 export interface RolloutTarget {

@@ -10,6 +10,7 @@
 
 import { must } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
+import { isUndone, type RolloutOrders } from '../../../core/model/rollouts/orders.ts';
 import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
@@ -27,7 +28,6 @@ import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { changeAtChild, problemAtChild } from '../../values/core/child-specs.ts';
 import { withCurrentValues } from '../../values/core/earlier-specs.ts';
-import { isUndone, type RolloutOrders } from './messages.ts';
 import {
   clusterOfInstance,
   findReleasedSites,

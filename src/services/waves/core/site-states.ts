@@ -6,6 +6,11 @@
 import { limits } from '../../../core/base/limits/limits.ts';
 import { showsProgress } from '../../../core/model/download-progress.ts';
 import type { InstanceReport } from '../../../core/model/messages/messages.ts';
+import type { UpdateHold } from '../../../core/model/rollouts/maintenance.ts';
+import type { SiteOutcome } from '../../../core/model/rollouts/orders.ts';
+import type { RolloutSiteView } from '../../../core/model/rollouts/view-schema.ts';
+import type { OverviewService, SiteStatus } from '../../../core/model/sites/overview.ts';
+import { isSitePath, joinSitePath, regionOfSite } from '../../../core/model/sites/site-path.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -18,23 +23,18 @@ import {
   siblingInstancesOn,
   siblingsOf,
 } from '../../applications/core/members.ts';
-import type { UpdateHold } from '../../maintenance/core/schema.ts';
 import { explainSkipped } from '../../reconcile/core/service-phase.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
 import { reportedRollback } from '../../rollouts/core/failures.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { ownRollbackOf } from '../../rollouts/core/site-versions.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
-import type { OverviewService, SiteStatus } from '../../sites/core/overview.ts';
 import { shortReason } from '../../sites/core/own-overview.ts';
 import { SiteIndex } from '../../sites/core/site-index.ts';
-import { isSitePath, joinSitePath, regionOfSite } from '../../sites/core/site-path.ts';
 import { changeAtChild, pathOfChild } from '../../values/core/child-specs.ts';
-import type { SiteOutcome } from './messages.ts';
 import { activationIn, clusterOfInstance, ordersOf, previousGenerationOf } from './orders.ts';
 import type { RolloutRecord } from './records.ts';
 import { servicesOfRollout, wavePolicyOf } from './records.ts';
-import type { RolloutSiteView } from './view-schema.ts';
 
 export type SiteProgress = Pick<RolloutSiteView, 'state' | 'reason' | 'hold' | 'untilMs'>;
 

@@ -1,6 +1,9 @@
 /** Builds the view of a rollout from its stored progress and the reports of its sites. */
 
 import { must } from '../../../core/base/assert.ts';
+import type { Wave } from '../../../core/model/rollouts/policy.ts';
+import type { RolloutSiteView, RolloutView } from '../../../core/model/rollouts/view-schema.ts';
+import { NOT_UPDATED } from '../../../core/model/rollouts/view-schema.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { ApplicationVersion } from '../../applications/core/records.ts';
@@ -10,15 +13,12 @@ import { isOnTrial } from '../../rollouts/core/versions.ts';
 import { SiteIndex } from '../../sites/core/site-index.ts';
 import { latestVersionOf } from './follow-versions.ts';
 import { clusterOfInstance } from './orders.ts';
-import type { Wave } from './policy.ts';
 import { planWaves, tallyWave } from './progress.ts';
 import { explainWaves } from './reasons.ts';
 import type { RolloutProgress, RolloutRecord } from './records.ts';
 import { servicesOfRollout, wavePolicyOf } from './records.ts';
 import type { RolloutSite } from './site-states.ts';
 import { assessSites, findOverviewEntry } from './site-states.ts';
-import type { RolloutSiteView, RolloutView } from './view-schema.ts';
-import { NOT_UPDATED } from './view-schema.ts';
 import { judgeWave } from './waves.ts';
 
 type WaveView = RolloutView['waves'][number];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
+import { rolloutPolicySchema } from '../../../core/model/rollouts/policy.ts';
 import { Fleet } from '../../values/core/testing/fleet.ts';
-import { rolloutPolicySchema } from './policy.ts';
 import { assignWaves, judgeWave } from './waves.ts';
 
 const policyOf = (waves: readonly object[]) =>

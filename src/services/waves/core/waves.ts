@@ -1,7 +1,11 @@
 /** Divides sites into waves, and judges a wave. Applications, upgrades and reboots share this. */
 import type { Labels } from '../../../core/model/labels.ts';
+import {
+  REMAINING_WAVE,
+  type RolloutPolicy,
+  type Wave,
+} from '../../../core/model/rollouts/policy.ts';
 import { matches, parseSelector } from '../../../core/model/selector.ts';
-import { REMAINING_WAVE, type RolloutPolicy, type Wave } from './policy.ts';
 
 export interface WaveWithSites {
   readonly wave: Wave;

@@ -1,6 +1,6 @@
 /** The latest rollout of each application and single service. */
 import { scopeOfName } from '../../../../src/core/access/scopes.ts';
-import type { RolloutView } from '../../../../src/services/waves/core/view-schema.ts';
+import type { RolloutView } from '../../../../src/core/model/rollouts/view-schema.ts';
 import { usePolling } from '../../api/use-polling.ts';
 import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';
 import { Page } from '../../components/page.tsx';

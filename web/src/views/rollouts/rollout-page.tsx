@@ -1,6 +1,6 @@
 /** One rollout: its state, the buttons that steer it, and its sites by wave. */
 import { namespaceOf } from '../../../../src/core/base/namespaces.ts';
-import type { RolloutView } from '../../../../src/services/waves/core/view-schema.ts';
+import type { RolloutView } from '../../../../src/core/model/rollouts/view-schema.ts';
 import { ActionButton } from '../../actions/action-dialog.tsx';
 import { steerRollout } from '../../actions/actions.ts';
 import { usePolling } from '../../api/use-polling.ts';

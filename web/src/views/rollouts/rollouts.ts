@@ -2,7 +2,7 @@
 import type {
   RolloutSiteView,
   RolloutView,
-} from '../../../../src/services/waves/core/view-schema.ts';
+} from '../../../../src/core/model/rollouts/view-schema.ts';
 import type { HealthCondition, HealthLevel } from '../../state/health.ts';
 import { href } from '../../state/router.ts';
 

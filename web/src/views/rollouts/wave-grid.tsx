@@ -4,7 +4,7 @@
  */
 import './rollouts.css';
 import { formatAge } from '../../../../src/cli/output/age.ts';
-import type { RolloutSiteView } from '../../../../src/services/waves/core/view-schema.ts';
+import type { RolloutSiteView } from '../../../../src/core/model/rollouts/view-schema.ts';
 import { Badge, HealthIcon } from '../../components/badge.tsx';
 import { stateColumn } from '../../components/columns.tsx';
 import { Meter } from '../../components/meter.tsx';
@@ -22,7 +22,7 @@ import {
 
 const TILES_MAX = 24;
 /** The type keeps this equal to the schema's constant, whose import would also load zod. */
-const NOT_UPDATED: typeof import('../../../../src/services/waves/core/view-schema.ts').NOT_UPDATED =
+const NOT_UPDATED: typeof import('../../../../src/core/model/rollouts/view-schema.ts').NOT_UPDATED =
   'not updated';
 
 type WaveSiteRow = RolloutSiteView & { readonly wave: string };

@@ -1,11 +1,11 @@
 /** What a site reports about itself, and what each orchestrator above it keeps (ADR 0067). */
 
 import * as z from 'zod/mini';
-import { ID_PATTERN } from '../../../core/base/ids.ts';
-import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
-import { fullNameSchema } from '../../../core/model/names.ts';
-import { nameSchema } from '../../../core/model/spec/service.ts';
-import { updateHoldSchema } from '../../maintenance/core/schema.ts';
+import { ID_PATTERN } from '../../base/ids.ts';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
+import { fullNameSchema } from '../names.ts';
+import { updateHoldSchema } from '../rollouts/maintenance.ts';
+import { nameSchema } from '../spec/service.ts';
 import { siteLimits } from './limits.ts';
 
 /** Users read these strings in terminals, where control characters could overwrite other output. */

@@ -4,8 +4,8 @@
  * `ulm`.
  */
 import * as z from 'zod/mini';
-import { isName, NAME_HINT } from '../../../core/base/ids.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
+import { isName, NAME_HINT } from '../../base/ids.ts';
+import { limits } from '../../base/limits/limits.ts';
 
 export function isSitePath(text: string): boolean {
   return text.length <= limits.nodePathLength && text.split('/').every(isName);

@@ -1,6 +1,6 @@
 /** What `tendril rollout status` and the dashboard show. */
 import * as z from 'zod/mini';
-import { updateHoldSchema } from '../../maintenance/core/schema.ts';
+import { updateHoldSchema } from './maintenance.ts';
 
 export const rolloutSiteViewSchema = z.strictObject({
   /** The site's path. */

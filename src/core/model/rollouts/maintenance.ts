@@ -1,7 +1,7 @@
 /** When a site may interrupt its services for an update, and why it has not done so yet. */
 import * as z from 'zod/mini';
-import { boundedString, maxItems } from '../../../core/base/length-checks.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
 
 export const WEEKDAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'] as const;
 

@@ -1,10 +1,10 @@
 /** What a parent and a region exchange about the sites below that region (ADR 0109). */
 import * as z from 'zod/mini';
-import { maxItems } from '../../../core/base/length-checks.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
-import { siteLimits } from '../../sites/core/limits.ts';
-import { printableString } from '../../sites/core/overview.ts';
-import { sitePathSchema } from '../../sites/core/site-path.ts';
+import { maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { siteLimits } from '../sites/limits.ts';
+import { printableString } from '../sites/overview.ts';
+import { sitePathSchema } from '../sites/site-path.ts';
 import { rolloutSiteViewSchema } from './view-schema.ts';
 
 /** Relative to the cluster. The empty path stands for its own nodes. */

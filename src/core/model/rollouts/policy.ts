@@ -1,10 +1,10 @@
 /** The `rollout` field of an application or a per-site service (ADR 0109). */
 import * as z from 'zod/mini';
-import { NAME_HINT, NAME_PATTERN } from '../../../core/base/ids.ts';
-import { maxItems } from '../../../core/base/length-checks.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
-import { selectorSchema } from '../../../core/model/selector-schema.ts';
-import { durationSchema, percentBetween } from '../../../core/model/spec/fields.ts';
+import { NAME_HINT, NAME_PATTERN } from '../../base/ids.ts';
+import { maxItems } from '../../base/length-checks.ts';
+import { limits } from '../../base/limits/limits.ts';
+import { selectorSchema } from '../selector-schema.ts';
+import { durationSchema, percentBetween } from '../spec/fields.ts';
 
 /** The name of the wave that takes the sites which no declared wave selects. */
 export const REMAINING_WAVE = 'remaining';
