@@ -51,7 +51,7 @@ async function operations(): Promise<Operation[]> {
   );
 }
 
-test('without a certificate or token, the API offers only health and what joining needs', async () => {
+test('without a certificate or token, the API offers only health, joining and signed webhooks', async () => {
   const all = await operations();
   expect(all.length).toBeGreaterThan(20);
   const answered: string[] = [];
@@ -76,6 +76,7 @@ test('without a certificate or token, the API offers only health and what joinin
     'health 200',
     'join 400 invalid_request',
     'joinReplica 400 invalid_request',
+    'notifyGitSource 403 forbidden',
   ]);
 });
 

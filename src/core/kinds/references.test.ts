@@ -52,7 +52,7 @@ const OTHER_TEXTS = `
   prefer regions.*.*.nodes.*.name regions.*.*.nodes.*.labels.* regions.*.*.select
   regions.*.*.labels.* site sites backup.schedule backup.verify backup.timeZone backup.command.*
   volumes.*.backup.schedule volumes.*.backup.verify volumes.*.backup.timeZone
-  volumes.*.backup.command.*
+  volumes.*.backup.command.* rollout.waves.*.name rollout.waves.*.sites
 `
   .trim()
   .split(/\s+/)
