@@ -186,3 +186,60 @@ it.each(['b', 'south/b', 'root'])(
     expect([8000, 8001].map(servicesAt)).toEqual([['shop-web'], []]);
   },
 );
+
+describe('waves/soak-failure-rolls-back: a site that crashes in the soak', () => {
+  const SOAK = { ...TEST, soak: '1h' };
+  async function crash(fleet: WaveFleet, siteAndVersion: string): Promise<void> {
+    fleet.crashing.add(siteAndVersion);
+    await fleet.run(15);
+    fleet.crashing.clear();
+    await fleet.run(20);
+  }
+
+  it.each(['a', 'south/a'])('returns %s outside its window, and takes a fix', async (site) => {
+    const fleet = await start([SOAK], [site, 'z']);
+    for (const till of ['3', '4']) {
+      await closeWindows(fleet, [site], -1);
+      await fleet.release({ db: '2', till }, 20);
+      expect(fleet.view.waves[0]?.state).toBe('soaking');
+      await closeWindows(fleet, [site], 600);
+      await crash(fleet, `${site} ${till}`);
+      expect(fleet.running()).toBe(`${site}:11 z:11`);
+      expect([fleet.view.state, fleet.site(site)?.state]).toEqual(['halted', 'failed']);
+    }
+    await closeWindows(fleet, [site], -1);
+    await fleet.release('2', 20);
+    await fleet.steer('promote');
+    expect([fleet.view.state, fleet.running()]).toEqual(['complete', `${site}:22 z:22`]);
+  });
+
+  it('undoes a rename while offline, and stays failed if that is tolerated', async () => {
+    const fleet = await start([{ ...SOAK, sites: 'name!=c', maxFailed: '50%' }], ['a', 'b', 'c']);
+    await fleet.release('2', 20, ['db', 'web']);
+    fleet.cutOff('a');
+    await crash(fleet, 'a 2');
+    expect(fleet.running()).toBe('a:11 b:22 c:11');
+    fleet.reconnect('a');
+    await fleet.run(60);
+    await fleet.steer('promote', 30);
+    expect([fleet.view.state, fleet.site('a')?.state]).toEqual(['complete', 'failed']);
+    expect(fleet.running()).toBe('a:11 b:22 c:22');
+  });
+
+  it('keeps the version if another member may have migrated its data', async () => {
+    const fleet = await start([SOAK]);
+    fleet.own = { db: { update: { rollback: 'manual' } } };
+    await fleet.release({ db: '2', till: '3' }, 30);
+    expect(fleet.view.waves[0]?.state).toBe('soaking');
+    await crash(fleet, 'a 3');
+    expect(fleet.running()).toMatch(/a:(23|32) /);
+  });
+
+  it('keeps a version that has since passed all waves', async () => {
+    const fleet = await start([SOAK]);
+    await fleet.release('2');
+    await fleet.steer('promote');
+    await crash(fleet, 'a 2');
+    expect(fleet.running()).toBe('a:22 b:22');
+  });
+});

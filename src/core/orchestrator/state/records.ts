@@ -145,6 +145,8 @@ export interface ServiceRecord {
     | undefined;
   /** The parent has used waves or a pause, so it may hold a version that is still downloading. */
   mayBeHeld?: true | undefined;
+  /** The version that passed this site's last trial, if its waves were still running. */
+  soaking?: Pick<VersionRecord, 'generation' | 'parentVersion'> | undefined;
   /** Set while this site has rolled back from the generation that the parent has assigned. */
   rejected?:
     | {

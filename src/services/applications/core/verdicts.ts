@@ -9,7 +9,13 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { applySwitch } from '../../maintenance/core/switches.ts';
 import { deleteService } from '../../reconcile/core/service-requests.ts';
 import { postponeTrial, resumeTrial } from '../../rollouts/core/postponement.ts';
-import { applyVerdict, currentVersion, lastWorking } from '../../rollouts/core/versions.ts';
+import {
+  applyVerdict,
+  currentVersion,
+  isOnTrial,
+  lastWorking,
+} from '../../rollouts/core/versions.ts';
+import { beginSoak, reopenTrial } from '../../waves/core/soak-failures.ts';
 import { hasOpenVersions } from './application-requests.ts';
 import { checkMembers } from './check-members.ts';
 import { generationsOf, isRemoved } from './members.ts';
@@ -31,6 +37,8 @@ export function applyVersionDecision(
   const service = state.services.get(decision.service);
   if (service?.generation !== decision.generation) return;
   const { application, key } = service;
+  if (decision.do === 'failVersion') reopenTrial(state, service, atMs, changes);
+  if (decision.do === 'completeVersion' && isOnTrial(service)) beginSoak(state, service);
   if (decision.do === 'deleteRemoved') {
     if (isRemoved(service))
       deleteService(state, { type: 'deleteService', name: key }, changes, atMs);

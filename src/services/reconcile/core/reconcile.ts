@@ -86,6 +86,7 @@ import {
   supplyEmptySites,
   supplyRemovedMember,
 } from '../../waves/core/held-sites.ts';
+import { judgeSoak } from '../../waves/core/soak-failures.ts';
 import { groupsOf, selfOrganisingRules } from './assignments.ts';
 import { matchPlaces } from './places.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
@@ -117,7 +118,8 @@ function reconcileGroup(plan: ServicePlan): void {
   if (decideSwitch(plan)) return;
   // A failed version changes the desired state of every instance, so all other decisions wait for
   // it.
-  if (judgeVersion(plan) || decidePostponement(plan) || refusePlacelessVersion(plan)) return;
+  if (judgeVersion(plan) || judgeSoak(plan)) return;
+  if (decidePostponement(plan) || refusePlacelessVersion(plan)) return;
   recordHalts(plan);
   adoptSameProgram(plan);
   supplyEmptySites(plan);

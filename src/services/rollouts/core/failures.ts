@@ -13,7 +13,7 @@ import { isJudgedAtSite } from './site-versions.ts';
 export function failureOf(plan: ServicePlan, instance: InstanceRecord): string | null {
   if (isHeldAtSite(plan, instance)) return null;
   const { nowMs, observations, problemOf } = plan.context;
-  const { deadline, maxFailures, provenAfter } = plan.spec.update;
+  const { deadline, provenAfter } = plan.spec.update;
   // A staged member may be waiting for another one, which has a deadline of its own. An urgent
   // instance waits for its victims to stop.
   const mayWait = !!(plan.spec.application ?? instance.displaces);
@@ -21,25 +21,32 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
   const waitsMs = nowMs - observations.unprovenSinceMs(instance, provenAfter, nowMs, isWaiting);
   // A program that alternates between ready and dead never proves itself.
   const limitMs = plan.isReady(instance) ? deadline + provenAfter : deadline;
-  const {
-    isFinal = false,
-    restarts = 0,
-    state,
-    updateFailures,
-  } = observations.reportOf(instance) ?? {};
-  const failures = updateFailures ?? (state === 'FAILED' ? restarts + 1 : 0);
-  // Until a cluster has received the update, its report counts the failures of the old program.
-  const isCrashing =
-    (isFinal || failures >= maxFailures) && hasReceivedUpdate(instance, observations);
-  if (!isCrashing && (waitsMs <= limitMs || plan.isProven(instance))) return null;
+  const failures = countFailures(plan, instance);
+  const hasCrashed = isCrashing(plan, instance);
+  if (!hasCrashed && (waitsMs <= limitMs || plan.isProven(instance))) return null;
   const problem = problemOf(instance);
   const subject = instance.place
     ? `${instance.id} on ${instance.child ?? instance.place}`
     : instance.id;
-  const said = isCrashing
+  const said = hasCrashed
     ? `${subject} has failed${failures > 1 ? ` ${failures} times` : ''}`
     : `${subject} was not ready for ${Math.round(deadline / 1000)} s`;
   return problem === '' ? said : `${said}: ${problem}`;
+}
+
+function countFailures({ context }: ServicePlan, instance: InstanceRecord): number {
+  const { restarts = 0, state, updateFailures } = context.observations.reportOf(instance) ?? {};
+  return updateFailures ?? (state === 'FAILED' ? restarts + 1 : 0);
+}
+
+/** Whether the instance has failed for good, or at least `update.maxFailures` times. */
+export function isCrashing(plan: ServicePlan, instance: InstanceRecord): boolean {
+  const { observations } = plan.context;
+  const hasFailed =
+    observations.reportOf(instance)?.isFinal ||
+    countFailures(plan, instance) >= plan.spec.update.maxFailures;
+  // Until a cluster has received the update, its report counts the failures of the old program.
+  return hasFailed && hasReceivedUpdate(instance, observations);
 }
 
 /** Starts the deadline of an instance anew for as long as a fault or a download excuses it. */

@@ -1,0 +1,93 @@
+/**
+ * A site judges a version within seconds, but its waves can take days. Until they are complete, a
+ * crash loop reopens the site's last trial, which then fails like any other.
+ *
+ * Invariant:
+ *  - waves/soak-failure-rolls-back: A site whose version keeps crashing during the waves returns
+ *    all members of its last trial, or none of them.
+ */
+import { must } from '../../../core/base/assert.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { historyOf, storeHistory } from '../../applications/core/records.ts';
+import { findExcuse } from '../../conditions/core/excuses.ts';
+import { membersWith } from '../../maintenance/core/switches.ts';
+import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
+import { failureOf, isCrashing } from '../../rollouts/core/failures.ts';
+import { isJudgedAtSite } from '../../rollouts/core/site-versions.ts';
+import {
+  currentVersion,
+  isOnTrial,
+  isRollbackManual,
+  lastWorking,
+} from '../../rollouts/core/versions.ts';
+import { isInWaves } from './orders.ts';
+
+function hasRunningWaves({ parentOrders }: ServiceRecord): boolean {
+  return parentOrders?.waves === 'running';
+}
+
+/** Records the members of the service's trial. Call this just before the trial completes. */
+export function beginSoak(state: OrchestratorState, service: ServiceRecord): void {
+  const members = membersWith(state, service);
+  const trial = members.filter(isOnTrial);
+  for (const one of members) one.soaking &&= undefined;
+  if (!trial.some(hasRunningWaves) || trial.some(isRollbackManual)) return;
+  for (const one of trial)
+    one.soaking = { generation: one.generation, parentVersion: one.parentVersion };
+}
+
+/** The members of the last trial. Empty if the application has changed since, or cannot return. */
+function findSoakingMembers(state: OrchestratorState, service: ServiceRecord): ServiceRecord[] {
+  const members = membersWith(state, service);
+  const soaking = members.filter((one) => one.soaking);
+  // The rollback of a region would also return the sites below it.
+  const isSettled = (one: ServiceRecord) =>
+    currentVersion(one)?.outcome === 'worked' && !one.rejected && !isInWaves(state, one);
+  const canReturn = (one: ServiceRecord) =>
+    one.soaking?.generation === one.generation &&
+    one.soaking.parentVersion === one.parentVersion &&
+    lastWorking(one) !== undefined &&
+    !isRollbackManual(one);
+  return soaking.every(canReturn) && members.every(isSettled) ? soaking : [];
+}
+
+/** Fails a version that has worked at this site if it keeps crashing, and returns true if so. */
+export function judgeSoak(plan: ServicePlan): boolean {
+  const { context, decisions, generation, service } = plan;
+  if (!service.soaking || !hasRunningWaves(service) || generation !== service.generation)
+    return false;
+  const crashing = plan.kept.find(
+    (one) =>
+      one.generation === generation &&
+      isCrashing(plan, one) &&
+      plan.isUpdatable(one) &&
+      isJudgedAtSite(plan, one) &&
+      !findExcuse(context, one),
+  );
+  const reason = crashing && failureOf(plan, crashing);
+  if (!reason || findSoakingMembers(context.state, service).length === 0) return false;
+  decisions.push({ do: 'failVersion', service: service.key, generation, reason });
+  return true;
+}
+
+/** Withdraws the verdict on a soaking version, so that no later rollback returns to it. */
+export function reopenTrial(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  atMs: number,
+  changes: Changes,
+): void {
+  const members = service.soaking ? findSoakingMembers(state, service) : [];
+  for (const one of members) {
+    must(currentVersion(one), 'a version').outcome = 'open';
+    one.soaking = undefined;
+  }
+  const key = service.application;
+  if (members.length === 0 || key === undefined) return;
+  const versions = historyOf(state, key).filter(
+    ({ generations }) => generations[service.key] !== service.generation,
+  );
+  storeHistory(state, { key, versions, atMs }, changes);
+}
