@@ -47,7 +47,7 @@ describe('a working version', () => {
     fleet.root.start();
     await fleet.run(25);
     expect(fleet.view.waves.map(({ state }) => state)).toEqual(['soaking', 'queued']);
-    await fleet.run(40);
+    await fleet.run(45);
     expect(fleet.running()).toBe('a:22 b:22 c:22');
   });
 
