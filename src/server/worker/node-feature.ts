@@ -78,7 +78,7 @@ export interface SocketRoutes {
   /** Whether such a program must not run on a node that cannot give it a socket. */
   readonly isEssential?: true;
   /** Returns false if the request is for another route. May throw a `CodedError`. */
-  answer(id: string, request: IncomingMessage, response: ServerResponse): boolean;
+  respond(id: string, request: IncomingMessage, response: ServerResponse): boolean;
 }
 
 /** Creates a set of runtimes whose instances are separate from those of any other home. */

@@ -25,7 +25,7 @@ const BOOT_WAIT_MS = 120_000;
 const NEWS_MS = 5_000;
 export const MONITOR_TICK_MS = 500;
 
-/** The times are those of `#workingMs`. */
+/** The times are measured by `#workingMs`. */
 interface ReleaseKnowledge {
   /** How long the site has been connected since the release was withdrawn. */
   withdrawnMs: number;

@@ -81,7 +81,7 @@ export class ObjectServer {
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const program = must(this.#programs.get(request.socket), 'a program');
-    if (this.#components.routes?.some((one) => one.answer(program.id, request, response))) return;
+    if (this.#components.routes?.some((one) => one.respond(program.id, request, response))) return;
     const { key, query } = parseTarget(request.url ?? '');
     const path = `/v1/children/instances/${program.id}/objects`;
     if (key === null && request.method === 'GET')

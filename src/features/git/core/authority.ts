@@ -29,7 +29,7 @@ export function explainLostAuthority(
   if (tokenId === undefined) return null;
   const token = state.tokens.get(tokenId);
   if (token && !hasExpired(token, timeForToken(state, token, nowMs))) return null;
-  // An expired token is removed when its user needs the room.
+  // An expired token is removed when its user reaches the token limit.
   const cause = token ? 'has expired' : 'was revoked or has expired';
   return `the token ${tokenId} that applied this source ${cause}; check the source and apply it again`;
 }

@@ -24,7 +24,7 @@ export function lockRoutes(agent: () => LockingAgent): SocketRoutes {
   return {
     isWantedBy: ({ update }) => update?.maxLock !== undefined,
     isEssential: true,
-    answer(id, { headers, method, url = '' }, response): boolean {
+    respond(id, { headers, method, url = '' }, response): boolean {
       if (url !== '/lock' && !url.startsWith('/lock?')) return false;
       if (method !== 'PUT' && method !== 'DELETE')
         throw new CodedError('not_found', `/lock does not support ${method}; use PUT or DELETE`);
