@@ -42,12 +42,10 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   cron: TASKS,
   compose: 'tendril apply -f compose.yaml (docs/how-to/compose.md)',
   wait: APPLY,
-  rollout: `${APPLY}; then tendril history, rollback or restart SERVICE`,
   update: APPLY,
   edit: 'tendril get service NAME -o yaml > FILE, change it, then tendril apply -f FILE',
   set: 'change the file of the service, then tendril apply -f FILE',
   label: 'for a service, change its file; for a node: tendril node label NAME KEY=VALUE',
-  plan: PREVIEW,
   validate: PREVIEW,
   'secret create': 'tendril apply -f FILE, with kind: Secret (docs/how-to/secrets.md)',
   // Changing

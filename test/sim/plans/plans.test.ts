@@ -114,6 +114,16 @@ test('passes through soak times, approvals and windows, and leaves a pinned site
   expect(Object.keys(tallyOf(urgent))).toEqual(['a till', 'south/c till']);
 });
 
+test('includes a rollout that is waiting for a window, also with --now', async () => {
+  const fleet = await start({ a: [512] });
+  await fleet.apply(siteRequest({ path: 'a', spec: NIGHTS }));
+  await fleet.apply(till('200Mi'));
+  await fleet.world.run(20_000);
+  const sites = [{ name: 'a', changes: [{ action: 'restart', count: 1 }] }];
+  expect(await fleet.plan([till('200Mi')])).toMatchObject({ sites, lastWindowClosesAtMs: Date.UTC(2026, 0, 1, 3) });
+  expect(await fleet.plan([till('200Mi')], { now: true })).toMatchObject({ sites, lastWindowClosesAtMs: null });
+});
+
 test('says that a rollout would wait at a wave without sites', async () => {
   const fleet = await start({ a: [512] });
   const rollout = { waves: [{ name: 'pilot', sites: 'tier=tset' }] };

@@ -58,6 +58,8 @@ export function register(program: Command, shell: Shell): void {
       throw new CodedError('invalid_request', 'nothing to plan; add -f FILE or --lose NODE');
     const { manifestsOf } = await import('../../../cli/manifest/command-manifests.ts');
     const manifests = flags.filename ? await manifestsOf(shell, called, flags.filename) : [];
+    if (manifests.some(({ resource }) => resource.kind === 'GitSource'))
+      shell.stderr.write('Note: a plan fetches no GitSource. Plan a checkout of its files instead.\n');
     const refusals: PlannedFailure[] = [];
     const onUnconfirmed = (name: string, reason: string) =>
       refusals.push({ name, outcome: 'refused', reason });

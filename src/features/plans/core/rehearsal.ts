@@ -54,10 +54,13 @@ export class Rehearsal {
   *begin(live: OrchestratorContext): Generator<void, void> {
     const { observations, state } = this.context;
     for (const [name, { record }] of state.children) {
-      const { session, summary } = observations.children.get(name) ?? {};
+      const { instances, session, summary } = observations.children.get(name) ?? {};
       if (!session || !summary) continue;
       if (record.kind === 'cluster') this.clusters.set(name, new ModelledCluster());
       else this.nodes.set(name, new ModelledNode(this.context, name, summary));
+      // A site that waits for its window switches without a further message.
+      const isWaiting = [...(instances?.values() ?? [])].some(({ hold }) => hold);
+      if (isWaiting && record.kind === 'cluster') this.#dueClusters.add(name);
       yield;
     }
     for (const node of this.nodes.values()) this.#dueNodes.add(node);

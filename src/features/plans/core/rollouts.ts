@@ -17,6 +17,14 @@ import type { PlannedFailure, PlannedSite } from './schema.ts';
 
 export type WavePlace = Pick<PlannedSite, 'wave' | 'pinnedVersion'>;
 
+/** Includes unchanged services, whose rollout may be under way and is subject to `--now`. */
+export function findAppliedServices(state: ViewContext['state'], requests: readonly ClientRequest[]): ServiceRecord[] {
+  return requests.flatMap((request) => {
+    if (request.type === 'applyApplication') return state.servicesOfApplication(request.name);
+    return request.type === 'applyService' ? (state.services.get(request.name) ?? []) : [];
+  });
+}
+
 export class PlannedRollouts {
   /** The lowest `update.maxParallel` that makes sites take turns, or infinity if none does. */
   readonly maxParallel: number;

@@ -17,7 +17,7 @@ import { childrenPerTurn, contextOf } from '../core/fork.ts';
 import { planLimits } from '../core/limits.ts';
 import { addProblem, outcomeAt } from '../core/outcomes.ts';
 import type { PlanQuery, PlanResult } from '../core/query.ts';
-import { PlannedRollouts, type WavePlace } from '../core/rollouts.ts';
+import { findAppliedServices, PlannedRollouts, type WavePlace } from '../core/rollouts.ts';
 import type {
   FleetPlan,
   PlannedFailure,
@@ -132,7 +132,7 @@ export class Planner {
     const views = () => rehearsal.core.viewContext(rehearsal.context.nowMs);
     const results = await this.#submit(run, pass, requests);
     await this.#submit(run, pass, await this.#components.followUp(state, run));
-    const rollouts = new PlannedRollouts(views, outcomes.changedServices);
+    const rollouts = new PlannedRollouts(views, [...outcomes.changedServices, ...findAppliedServices(state, requests)]);
     const { maxParallel } = rollouts;
     const places = rollouts.listPlaces((name) => mayReadService(principal, name));
     if (now) await this.#submit(run, pass, rollouts.expedite());

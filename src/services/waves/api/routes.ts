@@ -134,7 +134,7 @@ function pinRoutes(api: Api, components: RolloutApiComponents): void {
       if (!version)
         throw new CodedError(
           'conflict',
-          `${site} is offline or runs no known version of ${name}; name one with --version`,
+          `${site} is unknown, offline or runs no known version of ${name}; name one with --version`,
         );
       return submit(request, { type: 'pinSite', kind, name, site, version });
     },
