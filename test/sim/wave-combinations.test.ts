@@ -186,3 +186,40 @@ it.each(['b', 'south/b', 'root'])(
     expect([8000, 8001].map(servicesAt)).toEqual([['shop-web'], []]);
   },
 );
+
+it('a pin to a later version waits for the window', async () => {
+  const fleet = await start([TEST]);
+  await closeWindows(fleet, ['b'], 600);
+  await fleet.release('2');
+  await fleet.release('3');
+  await fleet.send({ type: 'pinSite', ...SHOP, site: 'b', version: 2 });
+  expect(fleet.running()).toBe('a:33 b:11');
+});
+
+it('a pin to an earlier version waits for no window', async () => {
+  const fleet = await start([TEST]);
+  await fleet.release('2', 25);
+  await closeWindows(fleet, ['b'], 600);
+  await fleet.send({ type: 'pinSite', ...SHOP, site: 'b', version: 1 });
+  expect(fleet.running()).toBe('a:22 b:11');
+});
+
+it('a wave waits for a changed member that is stopped', async () => {
+  const fleet = await start([TEST]);
+  await fleet.send({ type: 'stopService', name: 'shop-till' }, 5);
+  await fleet.release({ db: '2', till: 'bad' }, 25);
+  expect(fleet.site('a')?.reason).toContain('shop-till is stopped');
+  await fleet.send({ type: 'startService', name: 'shop-till' }, 25);
+  expect(fleet.sitesThatRan('bad')).toEqual(['a']);
+  expect(fleet.running()).toContain('b:11');
+});
+
+it('a site that renames a member is never skipped', async () => {
+  const fleet = await start();
+  await fleet.release('2', 0, ['db', 'pos']);
+  for (let step = 0; step < 60; step++) {
+    await fleet.run(0.25);
+    expect(fleet.site('a')?.state).not.toBe('skipped');
+  }
+  expect(fleet.site('a')?.state).toBe('active');
+});

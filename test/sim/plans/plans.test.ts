@@ -120,8 +120,14 @@ test('includes a rollout that is waiting for a window, also with --now', async (
   await fleet.apply(till('200Mi'));
   await fleet.world.run(20_000);
   const sites = [{ name: 'a', changes: [{ action: 'restart', count: 1 }] }];
-  expect(await fleet.plan([till('200Mi')])).toMatchObject({ sites, lastWindowClosesAtMs: Date.UTC(2026, 0, 1, 3) });
-  expect(await fleet.plan([till('200Mi')], { now: true })).toMatchObject({ sites, lastWindowClosesAtMs: null });
+  expect(await fleet.plan([till('200Mi')])).toMatchObject({
+    sites,
+    lastWindowClosesAtMs: Date.UTC(2026, 0, 1, 3),
+  });
+  expect(await fleet.plan([till('200Mi')], { now: true })).toMatchObject({
+    sites,
+    lastWindowClosesAtMs: null,
+  });
 });
 
 test('says that a rollout would wait at a wave without sites', async () => {

@@ -26,7 +26,6 @@ export const rolloutOrdersSchema = z.strictObject({
           site: pathSchema,
           /** Null if the pinned version of the application does not have the service. */
           version: z.nullable(z.int()),
-          isUrgent: z.optional(z.literal(true)),
         }),
       )
       .check(maxItems(limits.pins)),

@@ -115,7 +115,8 @@ export function activeAlertOf(problem: Problem): ActiveAlert {
   const { kind, permission, predicate, severity } = PROBLEM_TYPES[type];
   const sites = kind === 'site' ? [name] : sources.filter((source) => source !== OWN_SOURCE);
   // An orchestrator raises this alert for the whole rollout, not for its own nodes.
-  const places = type === 'UpdateFailed' ? sites : sources.map((source) => source || 'its own nodes');
+  const places =
+    type === 'UpdateFailed' ? sites : sources.map((source) => source || 'its own nodes');
   const where = sites.length > 0 && !isMachine(type) ? ` at ${listNames(places)}` : '';
   return {
     id: idOf(problem),

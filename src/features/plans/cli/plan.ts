@@ -59,7 +59,9 @@ export function register(program: Command, shell: Shell): void {
     const { manifestsOf } = await import('../../../cli/manifest/command-manifests.ts');
     const manifests = flags.filename ? await manifestsOf(shell, called, flags.filename) : [];
     if (manifests.some(({ resource }) => resource.kind === 'GitSource'))
-      shell.stderr.write('Note: a plan fetches no GitSource. Plan a checkout of its files instead.\n');
+      shell.stderr.write(
+        'Note: a plan fetches no GitSource. Plan a checkout of its files instead.\n',
+      );
     const refusals: PlannedFailure[] = [];
     const onUnconfirmed = (name: string, reason: string) =>
       refusals.push({ name, outcome: 'refused', reason });

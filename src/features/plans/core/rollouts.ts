@@ -18,7 +18,10 @@ import type { PlannedFailure, PlannedSite } from './schema.ts';
 export type WavePlace = Pick<PlannedSite, 'wave' | 'pinnedVersion'>;
 
 /** Includes unchanged services, whose rollout may be under way and is subject to `--now`. */
-export function findAppliedServices(state: ViewContext['state'], requests: readonly ClientRequest[]): ServiceRecord[] {
+export function findAppliedServices(
+  state: ViewContext['state'],
+  requests: readonly ClientRequest[],
+): ServiceRecord[] {
   return requests.flatMap((request) => {
     if (request.type === 'applyApplication') return state.servicesOfApplication(request.name);
     return request.type === 'applyService' ? (state.services.get(request.name) ?? []) : [];

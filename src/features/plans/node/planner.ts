@@ -132,7 +132,10 @@ export class Planner {
     const views = () => rehearsal.core.viewContext(rehearsal.context.nowMs);
     const results = await this.#submit(run, pass, requests);
     await this.#submit(run, pass, await this.#components.followUp(state, run));
-    const rollouts = new PlannedRollouts(views, [...outcomes.changedServices, ...findAppliedServices(state, requests)]);
+    const rollouts = new PlannedRollouts(views, [
+      ...outcomes.changedServices,
+      ...findAppliedServices(state, requests),
+    ]);
     const { maxParallel } = rollouts;
     const places = rollouts.listPlaces((name) => mayReadService(principal, name));
     if (now) await this.#submit(run, pass, rollouts.expedite());

@@ -20,6 +20,7 @@ import type { Changes, RequestResult } from '../../../core/orchestrator/state/ch
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { authorityOf } from '../../../services/authority/core/state.ts';
 import { versionOf } from '../../../services/rollouts/core/versions.ts';
+import { ordersOf } from '../../../services/waves/core/orders.ts';
 import { adoptInstances, discardReplaced, type KeptInstance } from './adoption.ts';
 import type { OrchestratorBackupSettings, UnknownMember } from './schema.ts';
 import { recoveryOf } from './state.ts';
@@ -173,7 +174,9 @@ function acceptRestore(
   );
   for (const [key, generation] of request.proven) {
     const service = state.services.get(key);
-    const version = service && versionOf(service, generation);
+    // During waves, sites have been assigned a version that most of them have only staged.
+    if (!service || ordersOf(state, service).waves === 'running') continue;
+    const version = versionOf(service, generation);
     if (version?.outcome === 'open') version.outcome = 'worked';
   }
   return ok({ effect: 'changed', name: state.name });

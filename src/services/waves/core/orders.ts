@@ -32,9 +32,9 @@ export function ordersOf(state: OrchestratorState, service: ServiceRecord): Roll
 
 function deriveOrders(state: OrchestratorState, rollout: RolloutRecord, key: string) {
   const relative = (site: string) => (site === state.name ? OWN_NODES : site);
-  const pins = rollout.pins.map(({ isUrgent, members, site }) => {
+  const pins = rollout.pins.map(({ members, site }) => {
     const version = members.find((one) => one.key === key)?.generation ?? null;
-    return { site: relative(site), version, isUrgent };
+    return { site: relative(site), version };
   });
   const { generation, previous, undone } = rollout.members.find((one) => one.key === key) ?? {};
   const { cause, isUrgent } = rollout;

@@ -43,7 +43,6 @@ export function createPin(
     return refuse('limit_reached', `${name} can have at most ${limits.pins} pinned sites`);
   const members = findPinnedMembers(state, request);
   if (!members) return refuse('not_found', `version ${version} of ${name} with all its services`);
-  let isUrgent: true | undefined;
   for (const { generation, key } of members) {
     const service = must(state.services.get(key), key);
     const path = site === state.name ? OWN_NODES : site;
@@ -56,9 +55,8 @@ export function createPin(
     if (problem) return refuse('conflict', `${site} ${problem} for version ${version}`);
     if (path === OWN_NODES && own.some((one) => one.generation !== generation))
       return refuse('conflict', `the nodes of ${site} can only be pinned to the version they run`);
-    if (own.some(({ releasedGeneration = 0 }) => releasedGeneration > generation)) isUrgent = true;
   }
-  return ok({ site, version, members, isUrgent });
+  return ok({ site, version, members });
 }
 
 /** Undefined unless the specs of all services of that version are still stored. */

@@ -26,8 +26,6 @@ export interface SitePin {
   readonly site: string;
   readonly version: number;
   readonly members: readonly Pick<RolloutMember, 'key' | 'generation'>[];
-  /** The pin rolls the site back, so it waits for no maintenance window. */
-  readonly isUrgent?: true | undefined;
 }
 
 /** The part of a rollout that the leader decides. Sites are identified by their paths. */

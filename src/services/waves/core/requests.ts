@@ -172,7 +172,11 @@ function promote(steering: Steering): RequestResult {
     return ok({ effect: isChanged ? 'changed' : 'unchanged', name: rollout.name });
   }
   // A repeated command must not skip a wave whose sites are still updating.
-  if (!awaited && !soak) return refuse(steering, 'has no canary or wave that waits for promotion; to skip its windows, use tendril rollout resume --now');
+  if (!awaited && !soak)
+    return refuse(
+      steering,
+      'has no canary or wave that waits for promotion; to skip its windows, use tendril rollout resume --now',
+    );
   if (released[passed]) return skip(steering);
   const progress = { ...rollout.progress, awaited: undefined };
   return amend(steering, { isApproved: true, progress }, 'the next wave is approved');

@@ -38,7 +38,7 @@ import {
   pinOfChild,
   previousGenerationOf,
 } from './orders.ts';
-import { ChangedRollouts, RolloutTable, rolloutOf, storeRollout } from './records.ts';
+import { ChangedRollouts, RolloutTable, rolloutOf } from './records.ts';
 
 export function updateAssignments(state: OrchestratorState, atMs: number, changes: Changes): void {
   const instances = new Set<InstanceRecord | undefined>();
@@ -96,7 +96,9 @@ function followOrders(update: AssignmentUpdate): RolloutOrders {
   const pin = pins?.find(({ site }) => site === '');
   if (pin) {
     instance.stays = 'pinned';
-    return moveTo(update, pin.version) ? { isUrgent: pin.isUrgent } : { released: [] };
+    // Only the site knows whether it serves a later version, which makes the pin a rollback.
+    const undone = { first: (pin.version ?? 0) + 1, last: Number.MAX_SAFE_INTEGER };
+    return moveTo(update, pin.version) ? { undone } : { released: [] };
   }
   const isBehind = instance.stays === 'behind' && given.released?.length === 0;
   if (isBehind && moveTo(update, heldGenerationOf(state, service, instance))) {
@@ -207,7 +209,6 @@ export function passValuesOn(
     rollout.cause === 'update' &&
     affected.length === 1 &&
     withSiblingInstances(state, one).every(isUnreleased);
-  const updated = new Set<string>();
   for (const instance of affected.filter((one) => one.stays === 'pinned' || mayStayBehind(one))) {
     const cluster = clusterOfInstance(state, instance);
     const generation = instance.stays ? instance.generation : previousGenerationOf(state, service);
@@ -217,11 +218,5 @@ export function passValuesOn(
     service.specs.set(generation, spec);
     keepBehind(state, instance.id, changes);
     reviseAssignment(state, instance, changes);
-    updated.add(cluster);
   }
-  // Unlike the rollback to the pinned version, new values wait for the maintenance window.
-  const pins = rollout.pins.map((one) =>
-    updated.has(one.site) ? { ...one, isUrgent: undefined } : one,
-  );
-  if (updated.size > 0) storeRollout(state, { ...rollout, pins }, changes);
 }

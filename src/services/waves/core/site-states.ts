@@ -29,6 +29,7 @@ import { reportedRollback } from '../../rollouts/core/failures.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { ownRollbackOf } from '../../rollouts/core/site-versions.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
+import { isOnTrial } from '../../rollouts/core/versions.ts';
 import { shortReason } from '../../sites/core/own-overview.ts';
 import { SiteIndex } from '../../sites/core/site-index.ts';
 import { changeAtChild, pathOfChild } from '../../values/core/child-specs.ts';
@@ -74,10 +75,12 @@ export function assessSites(rollout: RolloutRecord, context: ViewContext) {
   const services = servicesOfRollout(state, rollout);
   for (const service of services) {
     const isAffected = testAffected(state, rollout, service);
+    const untested = findUntested(rollout, service);
     for (const [path, progress] of assessService(service, context)) {
       const name = path || state.name;
-      if (!isAffected(path)) unaffected.add(name);
-      else sites.set(name, worstOf(sites.get(name), { ...progress, isAffected: true }));
+      if (!untested && !isAffected(path)) unaffected.add(name);
+      else
+        sites.set(name, worstOf(sites.get(name), { ...progress, ...untested, isAffected: true }));
     }
   }
   // An added member has no instance yet at a site that is offline, or that no round has reached.
@@ -96,6 +99,13 @@ export function assessSites(rollout: RolloutRecord, context: ViewContext) {
     if (path !== '') sites.set(name, { state: 'pinned', reason, isAffected: false });
   }
   return sites;
+}
+
+/** A wave waits for a stopped member that has changed, which would otherwise start untested. */
+function findUntested(rollout: RolloutRecord, service: ServiceRecord): SiteProgress | undefined {
+  const isInWaves = rollout.cause === 'update' && rollout.policy && !rollout.progress.isComplete;
+  if (!isInWaves || !stopOf(service) || isRemoved(service) || !isOnTrial(service)) return undefined;
+  return { state: 'queued', reason: `${service.service} is stopped; start it to continue` };
 }
 
 function testAffected(state: OrchestratorState, { cause }: RolloutRecord, service: ServiceRecord) {
@@ -194,6 +204,10 @@ function assessInstance(
   if (instance.stays || (isHeld && !isCurrent))
     return { state: 'queued', reason: 'the version has not been released to this site' };
   if (isCurrent && isProven && !isUpdatingCopies(instance, observations)) return ACTIVE;
+  // A site defers a removed member until the other changes have proved themselves.
+  const isChanging = (one: ServiceRecord) => isOnTrial(one) && !isRemoved(one);
+  if (isCurrent && isRemoved(service) && siblingsOf(state, service).some(isChanging))
+    return { state: 'updating', reason: '' };
   if (!canProgress(context, instance, isCurrent) || (cluster !== '' && instance.child === null))
     return { state: 'skipped', reason: explainSkipped(instance, context) };
   if (!isCurrent && !state.successorOf(instance.id)) return { state: 'queued', reason: '' };
