@@ -27,7 +27,7 @@ async function startInstance(name: string) {
   const moved = new MovedUsers();
   const node = createServer((request, response) => {
     try {
-      moveRoutes(moved).answer(name, request, response);
+      moveRoutes(moved).respond(name, request, response);
     } catch (error) {
       sendError(response, error);
     }

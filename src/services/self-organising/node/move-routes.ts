@@ -16,7 +16,7 @@ export function moveRoutes(moved: MovedUsers): SocketRoutes {
   return {
     isWantedBy: ({ runtime, selfOrganising }) =>
       selfOrganising !== undefined && runtime !== undefined && isAble(runtime, 'useObjects'),
-    answer(id: string, { method, url = '' }: IncomingMessage, response: ServerResponse): boolean {
+    respond(id: string, { method, url = '' }: IncomingMessage, response: ServerResponse): boolean {
       const [path, address, query] = /^\/moves(?:\/([^?]*))?(?:\?(.*))?$/.exec(url) ?? [];
       if (path === undefined) return false;
       if (method !== 'GET')
