@@ -245,7 +245,7 @@ test('a site that exceeds its budget of reports or of time is unknown', async ()
   const pass = stopTime(fleet);
   fleet.wire = async (site, body, serve) => {
     const { reports, sites } = JSON.parse(await serve(body));
-    const flood = Array.from({ length: 1_000 }, (_, at) => ({
+    const flood = Array.from({ length: 1.5 * planLimits.planSiteTicks }, (_, at) => ({
       ...reports[0],
       afterMs: at * 1_000,
     }));
