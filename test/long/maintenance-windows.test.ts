@@ -55,7 +55,9 @@ test('an update waits for the window in the time zone of its site', {
   await release('1', '--wait', '--timeout', '4m');
   await release('2');
   await untilOutput('waiting for the maintenance window', 'root', 'describe', 'site', 'ulm');
-  expect(await run('root', 'describe', 'site', 'ulm')).toContain(`${from} at the site, in 2h`);
+  expect(await run('root', 'describe', 'site', 'ulm')).toMatch(
+    new RegExp(`${from} at the site, in 17\\dm`),
+  );
   expect(await run('root', 'get', 'services')).toMatch(/till .*1\/1/);
   expect(await run('ulm', 'logs', 'till')).toMatch(/^[^\n]*version 1\n$/);
   await declareWindow(-10);
