@@ -298,7 +298,7 @@ describe.each([
   });
 });
 
-it('treats the sites of a region, its own nodes and those of the root individually', async () => {
+it('treats sites below a region, region nodes and root nodes individually', async () => {
   const waves = [
     TEST,
     { name: 'hubs', sites: 'name in (south,root)', approval: 'manual' },
