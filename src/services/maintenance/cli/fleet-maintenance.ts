@@ -42,9 +42,9 @@ const LAST_WAVE: Wave = {
 };
 
 const sitePageSchema = z.object({ items: z.array(siteViewSchema), next: z.optional(z.string()) });
-const applicationSchema = z.object({
-  spec: z.object({ rollout: z.optional(rolloutPolicySchema) }),
-});
+/** An application stores its policy in the spec of each of its services. */
+const memberSchema = z.object({ spec: z.object({ rollout: z.optional(rolloutPolicySchema) }) });
+const applicationSchema = z.object({ spec: z.object({ resources: z.array(memberSchema) }) });
 
 export function addMaintenanceOptions(command: Command): Command {
   const collect = (name: string, before: readonly string[] = []) => [...before, name];
@@ -172,7 +172,8 @@ async function readPolicyOf(client: ApiClient, written: string): Promise<Rollout
   const name = fullNameIn(client, 'application', written);
   const path = `/v1/applications/${encodeURIComponent(name)}`;
   const response = await client.transport.json('GET', path, { cluster: [] });
-  const { rollout } = accept(applicationSchema, response).spec;
+  const { resources } = accept(applicationSchema, response).spec;
+  const rollout = resources.find(({ spec }) => spec.rollout)?.spec.rollout;
   if (!rollout) throw new CodedError('invalid_request', `application ${name} has no spec.rollout`);
   return rollout;
 }
