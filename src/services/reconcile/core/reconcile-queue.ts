@@ -29,6 +29,7 @@ import type { PlacementRequest, PlacementResult, Placer } from '../../scheduling
 import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { hasClosedLocks } from '../../update-locks/core/handshake.ts';
 import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.ts';
+import { isSoaking } from '../../waves/core/soak-failures.ts';
 import { reconcileService } from './reconcile.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
 
@@ -167,7 +168,8 @@ export class ReconcileQueue {
       // A hold may last for days, and `HoldWatch` announces its end.
       if (service && isUpdating(this.#state, service) && !findHold(this.#components, service))
         this.#dirty.add(key);
-      else if (service && hasClosedLocks(this.#state, service)) this.#dirty.add(key);
+      else if (service && (isSoaking(service) || hasClosedLocks(this.#state, service)))
+        this.#dirty.add(key);
       else this.#updating.delete(key);
     }
     if (this.#hasCapacityFreed || this.#observed.refusalsExpired(nowMs)) {

@@ -1,9 +1,9 @@
 /**
  * A site judges a version within seconds, but its waves can take days. Until they are complete, a
- * crash loop reopens the site's last trial, which then fails like any other.
+ * crash loop or a loss of readiness reopens the site's last trial, which then fails like any other.
  *
  * Invariant:
- *  - waves/soak-failure-rolls-back: A site whose version keeps crashing during the waves returns
+ *  - waves/soak-failure-rolls-back: A site whose version fails later during the waves returns
  *    all members of its last trial, or none of them.
  */
 import { must } from '../../../core/base/assert.ts';
@@ -14,7 +14,7 @@ import { historyOf, storeHistory } from '../../applications/core/records.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
 import { membersWith } from '../../maintenance/core/switches.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
-import { failureOf, isCrashing } from '../../rollouts/core/failures.ts';
+import { failureOf } from '../../rollouts/core/failures.ts';
 import { isJudgedAtSite } from '../../rollouts/core/site-versions.ts';
 import {
   currentVersion,
@@ -26,6 +26,11 @@ import { isInWaves } from './orders.ts';
 
 function hasRunningWaves({ parentOrders }: ServiceRecord): boolean {
   return parentOrders?.waves === 'running';
+}
+
+/** Whether the site still watches a version that has worked there. */
+export function isSoaking(service: ServiceRecord): boolean {
+  return service.soaking?.generation === service.generation && hasRunningWaves(service);
 }
 
 /** Records the members of the service's trial. Call this just before the trial completes. */
@@ -53,20 +58,22 @@ function findSoakingMembers(state: OrchestratorState, service: ServiceRecord): S
   return soaking.every(canReturn) && members.every(isSettled) ? soaking : [];
 }
 
-/** Fails a version that has worked at this site if it keeps crashing, and returns true if so. */
+/** Fails a version that has worked at this site and no longer does, and returns true if so. */
 export function judgeSoak(plan: ServicePlan): boolean {
   const { context, decisions, generation, service } = plan;
-  if (!service.soaking || !hasRunningWaves(service) || generation !== service.generation)
-    return false;
-  const crashing = plan.kept.find(
-    (one) =>
-      one.generation === generation &&
-      isCrashing(plan, one) &&
-      plan.isUpdatable(one) &&
-      isJudgedAtSite(plan, one) &&
-      !findExcuse(context, one),
+  if (!isSoaking(service) || generation !== service.generation) return false;
+  // A program may be unready because its database is stopped, or is on a node that is down.
+  const isExcused = [plan, ...plan.siblings].some((member) =>
+    member.kept.some((one) => !member.isUpdatable(one) || findExcuse(context, one)),
   );
-  const reason = crashing && failureOf(plan, crashing);
+  const judged = plan.kept.filter(
+    (one) => one.generation === generation && isJudgedAtSite(plan, one),
+  );
+  if (isExcused) for (const { id } of judged) context.observations.restartDeadline(id);
+  const reason = judged
+    .filter((one) => plan.isUpdatable(one) && !findExcuse(context, one))
+    .map((one) => failureOf(plan, one))
+    .find(Boolean);
   if (!reason || findSoakingMembers(context.state, service).length === 0) return false;
   decisions.push({ do: 'failVersion', service: service.key, generation, reason });
   return true;
