@@ -1,4 +1,5 @@
 /** What a restored orchestrator sends to its children, before and after the review (ADR 0092). */
+
 import { describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { apply } from '../../src/core/orchestrator/state/apply.ts';
@@ -9,6 +10,7 @@ import { holdRestoredState } from '../../src/features/recovery/core/state.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
 import { decideEnrolment } from '../../src/services/enrolment/core/decide.ts';
 import { Scenario } from './scenario.ts';
+import { WaveFleet } from './wave-fleet.ts';
 
 class RestoredFleet {
   readonly scenario: Scenario;
@@ -291,4 +293,18 @@ test('restore/hold-until-accepted: a site keeps its newer files and users', asyn
   });
   await fleet.accept();
   expect([access.inherited.length, parentContents.size]).toEqual([0, 0]);
+});
+
+test('a rollout that was restored between two waves can be paused and aborted', async () => {
+  const waves = [{ name: 'test', sites: 'name=a', soak: '1h' }];
+  const shops = await WaveFleet.start(['a', 'b'], { rollout: { waves } });
+  const fleet = new RestoredFleet(shops, 'root');
+  await shops.release('2');
+  fleet.backUp();
+  await fleet.restore();
+  await fleet.accept();
+  await shops.steer('pause');
+  expect([shops.view.state, shops.running()]).toEqual(['paused', 'a:22 b:11']);
+  await shops.steer('abort');
+  expect([shops.running(), shops.sitesThatRan('2')]).toEqual(['a:11 b:11', ['a']]);
 });
