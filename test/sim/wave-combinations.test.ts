@@ -140,6 +140,66 @@ describe('a replaced box is not downgraded', () => {
   });
 });
 
+it('a replaced box is not given the version that its site has rolled back', async () => {
+  const fleet = await start();
+  await fleet.release({ db: '2', till: 'bad' }, 25);
+  await fleet.replace('a');
+  await fleet.run(60);
+  expect(fleet.running()).toBe('a:11 b:11');
+});
+
+describe('waves/deselect-last: a narrower placement', () => {
+  const placement = { labels: { floor: '0' } };
+
+  it.each(['b', 'south/b', 'root'])('keeps %s running until the last wave', async (site) => {
+    const fleet = await start([{ ...TEST, soak: '1h' }], ['a', site]);
+    const { host } = must(fleet.world.nodes[1], site);
+    const before = host.running();
+    fleet.common = { ...fleet.common, placement: { cluster: 'a' } };
+    await fleet.release('2');
+    await fleet.steer('abort');
+    await fleet.release('3');
+    expect([fleet.running(), host.running()]).toEqual([`a:33 ${site}:11`, before]);
+    await fleet.steer('promote');
+    expect([fleet.view.state, fleet.running()]).toEqual(['complete', 'a:33']);
+    expect(fleet.sitesThatRan('3')).toEqual(['a']);
+  });
+
+  it.each(['upstairs', 'south/upstairs'])('of one member lets %s update the rest', async (site) => {
+    const fleet = await start([TEST, { ...APPROVED, soak: '1h' }], ['a', 'south/b', site]);
+    await fleet.release('2');
+    fleet.own = { till: { placement } };
+    await fleet.release('3');
+    expect(fleet.running()).toBe(`a:33 south/b:11 ${site}:11`);
+    await fleet.steer('promote', 25);
+    expect([fleet.site(site)?.state, fleet.running()]).toEqual([
+      'active',
+      `a:33 south/b:33 ${site}:13`,
+    ]);
+    await fleet.steer('promote');
+    expect([fleet.view.state, fleet.membersAt(site)]).toEqual(['complete', ['shop-db']]);
+  });
+
+  it('without a new program can be corrected before it stops anything', async () => {
+    const fleet = await start([{ ...TEST, soak: '1h' }], ['a', 'upstairs']);
+    fleet.own = { db: { placement }, till: { placement } };
+    await fleet.release('1');
+    expect(fleet.running()).toBe('a:11 upstairs:11');
+    fleet.own = {};
+    await fleet.release('2');
+    await fleet.steer('promote');
+    expect([fleet.view.state, fleet.running()]).toEqual(['complete', 'a:22 upstairs:22']);
+  });
+
+  it('does not pass a first wave in which nothing has run', async () => {
+    const fleet = await start([{ name: 'test', sites: 'name=upstairs' }], ['a', 'upstairs']);
+    fleet.own = { db: { placement }, till: { placement } };
+    await fleet.release('2');
+    expect(fleet.running()).toBe('a:11 upstairs:11');
+    expect(fleet.site('upstairs')?.reason).toContain('no longer selected');
+  });
+});
+
 describe('a pin', () => {
   it('has no default version at an offline site', async () => {
     const fleet = await start([TEST], ['a']);
@@ -224,7 +284,7 @@ it('a site that renames a member is never skipped', async () => {
   expect(fleet.site('a')?.state).toBe('active');
 });
 
-describe('waves/soak-failure-rolls-back: a site that crashes in the soak', () => {
+describe('waves/soak-failure-rolls-back: a site that fails in the soak', () => {
   const SOAK = { ...TEST, soak: '1h' };
   async function crash(fleet: WaveFleet, siteAndVersion: string): Promise<void> {
     fleet.crashing.add(siteAndVersion);
@@ -261,6 +321,22 @@ describe('waves/soak-failure-rolls-back: a site that crashes in the soak', () =>
     await fleet.steer('promote', 30);
     expect([fleet.view.state, fleet.site('a')?.state]).toEqual(['complete', 'failed']);
     expect(fleet.running()).toBe('a:11 b:22 c:22');
+  });
+
+  it.each([
+    ['returns if the version hangs', false, 'a:11 b:11'],
+    ['does not blame a hang on the version while its database is stopped', true, 'a:2 b:1'],
+  ])('%s', async (_, isStopped, running) => {
+    const fleet = await start([SOAK]);
+    const readiness = { command: ['check'], interval: '2s', threshold: 1 };
+    fleet.own = { till: { health: { readiness } } };
+    await fleet.release('2', 20);
+    if (isStopped) await fleet.send({ type: 'stopService', name: 'shop-db' }, 5);
+    fleet.cutOff('a');
+    const { host } = must(fleet.world.nodes[0], 'a');
+    for (const id of host.running()) host.stall(id);
+    await fleet.run(50);
+    expect(fleet.running()).toBe(running);
   });
 
   it('keeps the version if another member may have migrated its data', async () => {

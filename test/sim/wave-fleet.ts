@@ -15,7 +15,10 @@ import { Scenario } from './scenario.ts';
 export const SHOP = { kind: 'Application', name: 'shop' } as const;
 const UPDATE = { provenAfter: '2s', deadline: '20s', maxFailures: 2 };
 
-/** The version `bad` crashes everywhere, and a site called `small` has a quarter of the memory. */
+/**
+ * The version `bad` crashes everywhere. A site called `small` has a quarter of the memory, and all
+ * nodes except at `upstairs` have the label `floor=0`.
+ */
 export class WaveFleet extends Scenario {
   /** Fields of all members in the following versions. */
   common: object = {};
@@ -52,7 +55,8 @@ export class WaveFleet extends Scenario {
   #addBox(path: string) {
     const memoryBytes = path.endsWith('small') ? 2 ** 29 : 2 ** 31;
     const total = { cpuMilli: 2_000, memoryBytes, diskBytes: 2 ** 33 };
-    return this.world.addNode(this.#cluster(path), 'box', { total, architecture: 'amd64' });
+    const labels = { floor: path.endsWith('upstairs') ? '1' : '0' };
+    return this.world.addNode(this.#cluster(path), 'box', { total, labels, architecture: 'amd64' });
   }
 
   async join(path: string): Promise<void> {

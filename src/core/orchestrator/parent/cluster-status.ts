@@ -374,8 +374,8 @@ function stateOfPlaces(
   // replaced.
   const first = unready.find(isPresent) ?? unready[0];
   if (!first) {
-    // Pinned sites alone must not make the version look as if it had run.
-    const due = here.some(isDone) ? here.filter(({ stays }) => stays !== 'pinned') : here;
+    // Pinned and deselected sites alone must not make the version look as if it had run.
+    const due = here.some(isDone) ? here.filter(({ stays }) => !stays || stays === 'behind') : here;
     const waiting = here.length === 0 ? kept : due.filter((one) => !isDone(one) && !isAdded(one));
     const deferred = waiting.find((one) => isDeferred(context, one)) ?? waiting[0];
     // The reason of an instance that is still starting is not a warning.

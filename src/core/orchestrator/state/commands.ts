@@ -137,8 +137,16 @@ export type Decision =
     }
   /** Gives the instance's site the previous version (waves/working-version-first). */
   | { readonly do: 'keepBehind'; readonly instance: string }
+  /** waves/deselect-last */
+  | { readonly do: 'setDeselected'; readonly instance: string; readonly value: boolean }
   /** Records why the instance halts the rollout, or without `reason` that it no longer does. */
-  | { readonly do: 'setHalt'; readonly instance: string; readonly reason?: string | undefined }
+  | {
+      readonly do: 'setHalt';
+      readonly instance: string;
+      readonly reason?: string | undefined;
+      /** The generation to which the instance's site has rolled back. */
+      readonly returnedTo?: number | undefined;
+    }
   /** Changes the count of an autoscaled service on this orchestrator's own nodes. */
   | {
       readonly do: 'scale';

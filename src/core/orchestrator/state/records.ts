@@ -397,10 +397,13 @@ export interface InstanceRecord {
   haltReason?: string | undefined;
   /** What the instance's cluster may do with the version (site-assignments.ts). */
   orders?: RolloutOrders | undefined;
-  /** The last generation that the instance's cluster was allowed to activate. */
+  /** The last generation that the instance's cluster was allowed to activate and has not undone. */
   releasedGeneration?: number | undefined;
-  /** It keeps its generation: because of a pin, or until the current one is released to it. */
-  stays?: 'pinned' | 'behind' | undefined;
+  /**
+   * Why the instance keeps its generation: a pin, the wait for a release, or a version in waves
+   * that no longer selects its place.
+   */
+  stays?: 'pinned' | 'behind' | 'deselected' | undefined;
   leaving: StopReason | null;
   /**
    * Whether the instance counts as lost, because its child has been silent for too long. A

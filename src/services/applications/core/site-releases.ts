@@ -5,6 +5,7 @@
  *  - applications/release-together: A site is sent the changes of all members by one log entry, so
  *    it can finish the update, or roll it back, without its uplink.
  */
+
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type {
@@ -21,6 +22,7 @@ import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { canClusterUpdate, isPlaceless } from '../../rollouts/core/site-updates.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { currentVersion, isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
+import { isDeselected } from '../../waves/core/deselected-sites.ts';
 import { isOmittedAt, pinOfChild } from '../../waves/core/orders.ts';
 import {
   isColocated,
@@ -56,7 +58,8 @@ export function releaseSiblings(plan: ServicePlan, site: string): boolean {
 
 function isDue(plan: ServicePlan, instance: InstanceRecord): boolean {
   if (plan.hasCurrentVersion(instance) || instance.isStaging) return false;
-  if (!isOutdatedInstance(plan.context.state, instance)) return false;
+  if (!isOutdatedInstance(plan.context.state, instance) || isDeselected(plan, instance))
+    return false;
   return plan.isUpdatable(instance) && canClusterUpdate(plan, instance);
 }
 
@@ -108,6 +111,7 @@ export function awaitsRelease(plan: ServicePlan, place?: string): boolean {
       ? siblingsOf(state, service).flatMap(({ key }) => state.instancesOf(key))
       : siblingInstancesOn(state, service, place);
   return instances.some((one) => {
+    if (one.stays === 'deselected') return false;
     const sibling = state.services.get(one.service);
     const isAtSite = one.leaving === null && !isLocalPlace(state, one.child);
     // Without data, a service with a fixed count moves away from a lost site.

@@ -52,6 +52,7 @@ import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { setLock } from '../../update-locks/core/closings.ts';
 import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
 import { claimVolumes, keepVolumes, leaveVolumes } from '../../volumes/core/volumes.ts';
+import { setDeselected } from '../../waves/core/deselected-sites.ts';
 import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
 
 /**
@@ -79,6 +80,9 @@ export function applyDecision(
   switch (decision.do) {
     case 'create':
       createInstance(state, decision, decider, changes);
+      return;
+    case 'setDeselected':
+      setDeselected(state, decision, changes);
       return;
     case 'setHalt':
       applyHalt(state, decision, changes);
@@ -232,12 +236,14 @@ function adjustStaging(
 
 function applyHalt(
   state: OrchestratorState,
-  { instance: id, reason }: Extract<Decision, { do: 'setHalt' }>,
+  { instance: id, reason, returnedTo }: Extract<Decision, { do: 'setHalt' }>,
   changes: Changes,
 ): void {
   const instance = state.instances.get(id);
   if (!instance) return;
   instance.haltReason = reason;
+  if (returnedTo !== undefined) instance.releasedGeneration = returnedTo;
+  if (reason === undefined) changes.changedInstances.add(id);
   changes.changedServices.add(instance.service);
 }
 

@@ -7,7 +7,7 @@
  *    `autoscale`, the own nodes have as many as their scaling group's count.
  *  - places/withdraw-if-excluded: No instance stays at a child that does not meet `placement`,
  *    that is being drained, or that is dedicated to another namespace. A pinned site keeps the
- *    `placement` of its version.
+ *    `placement` of its version, and so does every site during waves (waves/deselect-last).
  *  - places/otherwise-keep: Nothing else withdraws an instance from its place: no cordon, no
  *    offline node, and no lack of a runtime, a device or capacity (ADR 0048).
  *  - places/replacement-waits: A member that replaces another one is not skipped at a site that
@@ -142,7 +142,8 @@ export function matchPlaces(plan: ServicePlan): void {
     if (plan.isSuccessor(instance) || plan.stopped.has(instance.id)) continue;
     const place = plan.placeOf(instance) ?? OWN_NODES;
     if (plan.isBeingReplaced(instance) && places.has(place)) continue; // by another own node
-    const isSelected = places.has(place) || isPlacedByPin(plan, instance, place);
+    const isSelected =
+      places.has(place) || instance.stays === 'deselected' || isPlacedByPin(plan, instance, place);
     if (!isSelected || missingAt(place) <= 0) {
       plan.withdraw(instance, 'scaling');
       plan.dropSuccessorOf(instance);

@@ -81,6 +81,7 @@ import {
 import { organiseForUsers } from '../../self-organising/core/self-organisation.ts';
 import { settleLocks } from '../../update-locks/core/handshake.ts';
 import { hasVolumes, isStateful, unusedVolumes } from '../../volumes/core/volumes.ts';
+import { markDeselected } from '../../waves/core/deselected-sites.ts';
 import {
   needsPreviousVersion,
   supplyEmptySites,
@@ -119,7 +120,7 @@ function reconcileGroup(plan: ServicePlan): void {
   // A failed version changes the desired state of every instance, so all other decisions wait for
   // it.
   if (judgeVersion(plan) || judgeSoak(plan)) return;
-  if (decidePostponement(plan) || refusePlacelessVersion(plan)) return;
+  if (decidePostponement(plan) || refusePlacelessVersion(plan) || markDeselected(plan)) return;
   recordHalts(plan);
   adoptSameProgram(plan);
   supplyEmptySites(plan);

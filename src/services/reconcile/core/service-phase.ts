@@ -19,7 +19,7 @@ import { describeStop, isStillRunning, stopOf, stoppedBy } from '../../rollouts/
 import { isOnTrial } from '../../rollouts/core/versions.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { findSkippedSites } from '../../values/core/skipped-sites.ts';
-import { explainWaves } from '../../waves/core/reasons.ts';
+import { DESELECTED, explainWaves } from '../../waves/core/reasons.ts';
 import { rolloutOf } from '../../waves/core/records.ts';
 import { wantedGeneration } from './assignments.ts';
 import { explainDeletion } from './deletion-reasons.ts';
@@ -371,6 +371,7 @@ function isSkipped(instance: InstanceRecord, facts: PhaseFacts): boolean {
 export function explainSkipped(instance: InstanceRecord, context: ViewContext): string {
   const place = instance.child ?? instance.place ?? '';
   if (instance.stays === 'pinned') return `${place || context.state.name} is pinned`;
+  if (instance.stays === 'deselected') return `${place} is ${DESELECTED}`;
   const lack = explainSkippedSite(context.state, instance);
   if (lack !== null) return `${place || context.state.name} ${lack}`;
   const service = must(context.state.services.get(instance.service), 'service');

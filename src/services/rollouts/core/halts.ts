@@ -55,8 +55,17 @@ export function recordHalts(plan: ServicePlan): void {
     const isPassed = instance.orders?.waves || isFailureAccepted(plan.context.state, instance);
     const isWatched = isRollingOut || (isPassed && instance.haltReason !== undefined);
     const reason = isWatched && !instance.stays ? findHaltReason(plan, instance) : undefined;
-    if (reason !== instance.haltReason)
-      decisions.push({ do: 'setHalt', instance: instance.id, reason });
+    // A replaced box must not be given the version that its site has rolled back.
+    const rollback = reason && instance.orders?.waves && reportedRollback(plan.context, instance);
+    const returnedTo = rollback ? (rollback.to ?? 0) : undefined;
+    const hasReturned = returnedTo !== undefined && returnedTo < (instance.releasedGeneration ?? 0);
+    if (reason !== instance.haltReason || hasReturned)
+      decisions.push({
+        do: 'setHalt',
+        instance: instance.id,
+        reason,
+        returnedTo: hasReturned ? returnedTo : undefined,
+      });
   }
 }
 

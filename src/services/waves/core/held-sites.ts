@@ -95,6 +95,7 @@ export function supplyRemovedMember(plan: ServicePlan): void {
     for (const { child, stays } of sibling.kept) {
       const cluster = pathOfChild(state, child);
       if (!stays || cluster === '' || covered.has(cluster) || !isForEachPlace(spec)) continue;
+      if (stays === 'deselected') continue;
       if (stays === 'pinned' ? !pinOfChild(state, service, cluster)?.version : !isHeld) continue;
       covered.add(cluster);
       for (const part of plan.parts) part.createAt(cluster);

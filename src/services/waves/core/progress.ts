@@ -16,6 +16,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { storedHaltOf } from '../../rollouts/core/halts.ts';
 import { declaredSite } from '../../sites/core/declared-sites.ts';
+import { DESELECTED } from './reasons.ts';
 import type { RolloutProgress, RolloutRecord } from './records.ts';
 import { NO_SOAK, servicesOfRollout, wavePolicyOf } from './records.ts';
 import type { RolloutSite } from './site-states.ts';
@@ -186,6 +187,13 @@ function watchWave(facts: RolloutFacts, current: PlannedWave): Partial<RolloutPr
   const isOfValues = rollout.cause === 'values';
   if (current.sites.length === 0 && !isOfValues)
     return { ...suspendSoak(facts), awaited: `wave ${name} has no site left to update` };
+  // If only deselected sites are left, there is nothing more to prove.
+  const isIdle =
+    passed > 0 &&
+    waves
+      .slice(passed)
+      .every((one) => one.sites.every((path) => sites.get(path)?.reason === DESELECTED));
+  if (isIdle) return { passed: passed + 1, ...NO_SOAK };
   if (judgeWave(current.wave, tally) !== 'succeeded') {
     const awaited = `wave ${name} waits for offline, skipped or failed sites`;
     return { ...suspendSoak(facts), awaited: tally.pending > 0 ? undefined : awaited };

@@ -3,6 +3,8 @@ import { listNames } from '../../../core/base/list-names.ts';
 import type { RolloutRecord } from './records.ts';
 import { wavePolicyOf } from './records.ts';
 
+export const DESELECTED = 'no longer selected; stops after the last wave';
+
 export function explainWaves(rollout: RolloutRecord | undefined): string {
   if (!rollout) return '';
   const { awaited, isComplete, passed, released, soak } = rollout.progress;

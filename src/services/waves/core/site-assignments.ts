@@ -63,6 +63,7 @@ export function updateAssignments(state: OrchestratorState, atMs: number, change
 /** A replacement that has begun on the own nodes continues, as it does at a site. */
 function findOwnStay(state: OrchestratorState, service: ServiceRecord, instance: InstanceRecord) {
   if (pinOfChild(state, service, OWN_NODES)) return 'pinned';
+  if (instance.stays === 'deselected') return instance.stays;
   if (keptOwnGeneration(state, service) === undefined) return undefined;
   const latest = state.successorOf(instance.id) ?? instance;
   return isOutdatedInstance(state, latest) ? 'behind' : undefined;
@@ -81,7 +82,11 @@ function updateAssignment(update: AssignmentUpdate): void {
   const { changes, instance, state } = update;
   const set = Object.entries(followOrders(update)).filter(([, value]) => value !== undefined);
   const orders: RolloutOrders | undefined = set.length > 0 ? Object.fromEntries(set) : undefined;
-  if (orders?.released?.length !== 0 && instance.child !== null)
+  if (
+    orders?.released?.length !== 0 &&
+    instance.child !== null &&
+    instance.haltReason === undefined
+  )
     instance.releasedGeneration = instance.generation;
   if (isEqual(orders, instance.orders)) return;
   instance.orders = orders;
@@ -101,12 +106,13 @@ function followOrders(update: AssignmentUpdate): RolloutOrders {
     return moveTo(update, pin.version) ? { undone } : { released: [] };
   }
   const isBehind = instance.stays === 'behind' && given.released?.length === 0;
-  if (isBehind && moveTo(update, heldGenerationOf(state, service, instance))) {
+  const isDeselected = instance.stays === 'deselected' && given.waves === 'running';
+  if ((isBehind || isDeselected) && moveTo(update, heldGenerationOf(state, service, instance))) {
     // A region must not pass a version on that only some of its sites were allowed to run.
     const isUnproven = instance.generation > previousGenerationOf(state, service);
     return { released: isUnproven ? [OWN_NODES] : undefined, pins };
   }
-  instance.stays = undefined;
+  if (!isDeselected) instance.stays = undefined;
   // Only an update in place can wait. Any other instance of a counted service is needed now.
   if (!isForEachPlace(currentSpecOf(service)) && instance.updatedSince === undefined) return {};
   const undone = toUndoneGenerations(service, given);

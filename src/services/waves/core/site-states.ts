@@ -34,6 +34,7 @@ import { shortReason } from '../../sites/core/own-overview.ts';
 import { SiteIndex } from '../../sites/core/site-index.ts';
 import { changeAtChild, pathOfChild } from '../../values/core/child-specs.ts';
 import { activationIn, clusterOfInstance, ordersOf, previousGenerationOf } from './orders.ts';
+import { DESELECTED } from './reasons.ts';
 import type { RolloutRecord } from './records.ts';
 import { servicesOfRollout, wavePolicyOf } from './records.ts';
 
@@ -138,11 +139,14 @@ function* assessService(
     const isSent = instance.generation === service.generation;
     const { outcomes = [] } = (isSent && observations.reportOf(instance)) || {};
     const reported = new Map(outcomes.map(({ site, ...progress }) => [site, progress]));
+    const deselected =
+      instance.stays === 'deselected' && assessInstance(service, instance, context);
     for (const [below, status] of statuses) {
       const path = joinSitePath(cluster, below);
       const entry = findOverviewEntry(status, path, service);
       const isListed = !regions.has(below) && (entry || hasSiblingAt(state, status, path, service));
-      const own = reported.get(below) ?? (isListed && assessOverview(service, path, entry));
+      const own =
+        reported.get(below) ?? (isListed && (deselected || assessOverview(service, path, entry)));
       if (own) yield [path, status.contact === 'online' ? own : worstOf(own, OFFLINE)];
     }
   }
@@ -198,6 +202,7 @@ function assessInstance(
   if (isCurrent && failure !== undefined && !awaitsRetry(state, service, instance))
     return { state: 'failed', reason: failure };
   if (cluster !== '' && !observations.hasSession(cluster)) return OFFLINE;
+  if (instance.stays === 'deselected') return assessDeselected(service, instance, context);
   const hold = isCurrent && observations.reportOf(instance)?.hold;
   if (hold) return progressOfHold(hold);
   const isHeld = cluster === '' && activationIn(ordersOf(state, service)) === 'held';
@@ -214,6 +219,19 @@ function assessInstance(
   return { state: 'updating', reason: stateOf(instance, context).reason };
 }
 
+/** The site vouches for the version only through other members that it does update. */
+function assessDeselected(
+  service: ServiceRecord,
+  instance: InstanceRecord,
+  { state }: ViewContext,
+): SiteProgress {
+  const changed = siblingsOf(state, service).filter((one) => isOnTrial(one) && !isRemoved(one));
+  const isTested = siblingInstancesOn(state, service, instance.child ?? '').some(
+    (one) => one.stays !== 'deselected' && changed.some(({ key }) => key === one.service),
+  );
+  return isTested ? ACTIVE : { state: 'skipped', reason: DESELECTED };
+}
+
 /** Whether the site has yet to be sent another member's new version, with which it tries again. */
 function awaitsRetry(
   state: OrchestratorState,
@@ -222,7 +240,10 @@ function awaitsRetry(
 ): boolean {
   if (child === null || !orders?.waves) return false;
   return siblingInstancesOn(state, service, child).some(
-    (one) => one.leaving === null && one.generation !== state.services.get(one.service)?.generation,
+    (one) =>
+      one.leaving === null &&
+      one.stays !== 'deselected' &&
+      one.generation !== state.services.get(one.service)?.generation,
   );
 }
 
@@ -250,6 +271,7 @@ export function reportOutcomes(
     else if (below && instance.generation === service.generation)
       for (const one of below) add(joinSitePath(cluster, one.site), one);
     else if (cluster === '' || own.state === 'failed' || own.state === 'skipped') add(cluster, own);
+    else if (instance.stays === 'deselected') add(cluster, own);
   }
   // The nearest sites come first, so that a child cannot displace its neighbours.
   const depthOf = ({ site }: SiteOutcome) => (site === '' ? 0 : site.split('/').length);
