@@ -26,7 +26,8 @@ export function sharedSetsAt(
   volume: VolumeReference,
   child: string | null,
 ): readonly VolumeSet[] {
-  return setsWith(state, service, volume).filter((set) => set.users && set.child === child);
+  const sets = state.volumes.at(ownerOfVolume(service, volume), child);
+  return sets.filter(({ names, users }) => users && names.includes(volume.name));
 }
 
 interface SharedClaim {

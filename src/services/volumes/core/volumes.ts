@@ -48,6 +48,8 @@ interface ReportedVolume extends Pick<VolumeSet, 'child' | 'isUnconfirmed' | 'ow
 export class VolumeTable {
   /** Keyed by owner. The most recently released set comes last. */
   readonly #sets = new Map<string, readonly VolumeSet[]>();
+  /** An index of each list in `#sets`, because a per-site service has a set at every site. */
+  readonly #byChild = new WeakMap<readonly VolumeSet[], Map<string | null, VolumeSet[]>>();
   #size = 0;
   readonly ids = new VolumeIdTable();
 
@@ -61,6 +63,19 @@ export class VolumeTable {
 
   of(owner: string): readonly VolumeSet[] {
     return this.#sets.get(owner) ?? [];
+  }
+
+  /** The owner's volume sets at one child, both private and shared. */
+  at(owner: string, child: string | null): readonly VolumeSet[] {
+    const sets = this.#sets.get(owner);
+    if (!sets) return [];
+    let index = this.#byChild.get(sets);
+    if (!index) {
+      index = new Map();
+      for (const set of sets) index.set(set.child, [...(index.get(set.child) ?? []), set]);
+      this.#byChild.set(sets, index);
+    }
+    return index.get(child) ?? [];
   }
 
   /** The owner's volume sets that are not shared. */
@@ -148,7 +163,9 @@ function hasContainerVolume(
 ): boolean {
   const service = state.volumes.size > 0 && keepsImageVolumes(spec) && state.services.get(key);
   if (!service) return false;
-  return state.volumes.confirmedOf(ownerOfService(service)).some((set) => set.names.some(matches));
+  return state.volumes
+    .of(ownerOfService(service))
+    .some((set) => !set.users && !set.isUnconfirmed && set.names.some(matches));
 }
 
 /** The volumes that instances of a service with this spec use. */
@@ -318,8 +335,8 @@ export function unusedVolumes(
   const shared = state
     .specOf(instance)
     .volumes.flatMap((volume) => sharedSetsAt(state, service, volume, instance.child));
-  const sets = [...state.volumes.privateOf(service), ...shared];
-  return sets.filter(({ child, isUsed }) => child === instance.child && !isUsed);
+  const own = state.volumes.at(service, instance.child).filter(({ users }) => !users);
+  return [...own, ...shared].filter(({ isUsed }) => !isUsed);
 }
 
 /**
