@@ -42,9 +42,23 @@ export class ModelledCluster {
       unused,
       withdrawn,
     };
+    const isIdle = this.#onlyEndsWaves(sent);
     this.messages.push({ afterMs, message: { ...message, schedules } });
+    if (isIdle) return false;
     this.#reports = []; // they did not foresee this message
     return true;
+  }
+
+  /** The end of the waves changes nothing at a site that already has the release. */
+  #onlyEndsWaves({ schedules, set, unset }: DesiredMessage): boolean {
+    const isRegion = this.sites.some(({ path }) => path !== '');
+    if (isRegion || schedules || unset.length > 0 || set.length === 0) return false;
+    const earlier = this.messages.flatMap(({ message }) => message.set);
+    return set.every(({ activation, id, orders, version }) => {
+      const last = earlier.findLast((one) => one.id === id);
+      const isSame = last?.version === version && last?.activation === activation;
+      return isSame && last?.orders?.waves === 'running' && orders?.waves === 'complete';
+    });
   }
 
   responded({ reports, sites }: RehearsalResponse): void {

@@ -18,6 +18,8 @@ const MARGIN_MS = 2_000;
 /** Whether a log entry does more than retry a refused instance, which can go on forever. */
 export function isProgress(entry: string): boolean {
   const { command } = decodeCommand(entry);
+  // The checkpoints of a soak start no timeout.
+  if (command.type === 'advanceRollout') return !command.progress.soak?.elapsedMs;
   if (command.type !== 'decide') return command.type !== 'storeSites';
   return command.decisions.some((one) => one.do !== 'place' && one.do !== 'unplace');
 }
@@ -46,7 +48,10 @@ function* listTimeouts(context: OrchestratorContext, progressAtMs: number): Iter
   }
   for (const { progress } of state.part(RolloutTable).bySubject.values()) {
     const { passed, released, soak } = progress;
-    if (soak) yield soak.atMs + (released[passed]?.wave.soak ?? 0) - soak.elapsedMs + MARGIN_MS;
+    if (!soak) continue;
+    // The controller measures a soak from the first tick at which it sees a checkpoint.
+    yield soak.atMs + 1;
+    yield soak.atMs + (released[passed]?.wave.soak ?? 0) - soak.elapsedMs + MARGIN_MS;
   }
   for (const [name, { record }] of state.children) {
     const link = observations.children.get(name);
