@@ -81,6 +81,10 @@ async function countWrongPlans({ logProgress, planSeeds }: RolloutTrial): Promis
 async function timePlan({ sites }: RolloutTrial): Promise<Figure[]> {
   const { longestSliceMs, plan, rootCpuMs, wallMs } = await measurePlan(sites, true);
   assert(plan.sites.filter(({ unknown }) => !unknown).length === sites, 'all sites have responded');
+  assert(
+    plan.sites.every((one) => one.changes[0] ?? one.problems[0]),
+    'all waves were rehearsed',
+  );
   const name = `plan over ${formatCount(sites)} sites`;
   const goal = { atMost: 5 };
   return [

@@ -29,7 +29,8 @@ export async function comparePlan(seed: number): Promise<PlanComparison> {
   const release = randomReleases(random);
   const kind = pick(random, ['first', 'update', 'update', 'update', 'update', 'lose'] as const);
   if (kind !== 'first') await fleet.apply(release(1));
-  await fleet.world.run(15_000);
+  // The place of a replacement depends on the load, which takes this long to reach the root.
+  await fleet.world.run(kind === 'lose' ? 130_000 : 15_000);
   const requests = kind === 'lose' ? [] : [release(2)];
   const lose =
     kind === 'lose' ? `${pick(random, sites).path}${pick(random, ['', '/n1', '/n1'])}` : undefined;
@@ -66,8 +67,8 @@ async function carryOut(
     for (const machine of world.machines())
       if (`${machine.name}/`.startsWith(`${lose}/`)) machine.cutPower();
     await fleet.apply(...requests);
-    // A site counts as lost after a minute, and a window opens before that.
-    let endMs = world.clock.nowMs() + (lose ? 70_000 : 50_000);
+    // A site counts as lost after 90 s at most, and a window opens before that.
+    let endMs = world.clock.nowMs() + (lose ? 100_000 : 50_000);
     while (world.clock.nowMs() < endMs) {
       const before = progress();
       await world.run(5_000);

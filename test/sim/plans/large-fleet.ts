@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { systemClock } from '../../../src/adapters/system-clock/clock.ts';
 import { LimitedQueue } from '../../../src/async/limited-queue.ts';
-import { must } from '../../../src/core/base/assert.ts';
+import { assert, must } from '../../../src/core/base/assert.ts';
 import { summaryOfNode } from '../../../src/core/capacity/summaries.ts';
 import type { ClientRequest } from '../../../src/core/model/requests.ts';
 import { TestOrchestrator } from '../../../src/core/orchestrator/testing/site.ts';
@@ -50,6 +50,7 @@ class LargeFleet extends PlannerTree {
       site.report('box', [], [], { summary: summaryOfNode({ ...box, total, free: total }) });
       site.step({ type: 'uplinkOpened', session: name });
       this.#root.cluster(name, []);
+      this.#root.request({ type: 'revokeToken', id: name }); // their number is limited
       this.#sites.set(name, site);
     }
     this.#exchange();
@@ -108,6 +109,7 @@ export async function measurePlan(count: number, hasWaves: boolean): Promise<Pla
   const plan = await fleet.plan([release('600Mi')]).finally(() => {
     isDone = true;
   });
+  assert(plan.sites.some(({ wave }) => wave) === hasWaves, 'the plan has the requested waves');
   await nextTurn();
   const rootCpuMs = cpuMs() - startCpuMs - sitesCpuMs;
   return {

@@ -5,10 +5,7 @@ import { principalOfRole } from '../../../src/core/access/principal.ts';
 import { assert, must } from '../../../src/core/base/assert.ts';
 import { serviceOfId } from '../../../src/core/base/ids.ts';
 import { ok } from '../../../src/core/base/result.ts';
-import type { Resource } from '../../../src/core/kinds/kind.ts';
-import { resolveNames } from '../../../src/core/kinds/resolve-names.ts';
 import type { ClientRequest } from '../../../src/core/model/requests.ts';
-import { rolloutPolicySchema } from '../../../src/core/model/rollouts/policy.ts';
 import { regionOfSite } from '../../../src/core/model/sites/site-path.ts';
 import type { Orchestrator } from '../../../src/core/orchestrator/orchestrator.ts';
 import { encodeRehearsal } from '../../../src/features/plans/core/call.ts';
@@ -20,10 +17,8 @@ import {
 } from '../../../src/features/plans/core/schema.ts';
 import { Planner, type PlannerComponents } from '../../../src/features/plans/node/planner.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
-import { applicationKind } from '../../../src/services/applications/core/kind.ts';
-import type { ApplicationSpec } from '../../../src/services/applications/core/schema.ts';
 import {
-  applicationManifest,
+  applicationRequest,
   type MemberSpecs,
 } from '../../../src/services/applications/core/testing/manifests.ts';
 import { siteKind } from '../../../src/services/sites/core/kind.ts';
@@ -190,12 +185,8 @@ export function siteRequest({
   return siteKind.applyRequest({ ...site.metadata, spec: site.spec });
 }
 
-export function shopRequest(members: MemberSpecs, policy?: object): ClientRequest {
-  const resolved = resolveNames(applicationManifest('shop', members), 'default');
-  assert(resolved.ok, JSON.stringify(resolved));
-  const { metadata, spec } = resolved.value as Resource<ApplicationSpec>;
-  const rollout = policy && rolloutPolicySchema.parse(policy);
-  return applicationKind.applyRequest({ ...metadata, spec: { ...spec, rollout } });
+export function shopRequest(members: MemberSpecs, rollout?: object): ClientRequest {
+  return applicationRequest('shop', members, false, rollout);
 }
 
 export function tallyOf({ sites }: FleetPlan): Tally {
