@@ -44,6 +44,20 @@ test('a silent server runs into the idle timeout', async () => {
   await expect(sendRequest({ to, idleTimeoutMs: 20 })).rejects.toThrow('no response in time');
 });
 
+test('a slow reader keeps its response, and a silent server still times out after it', async () => {
+  const to = await serve((_request, response) => response.write('first'));
+  const response = await sendRequest({ to, idleTimeoutMs: 500 });
+  await once(response.socket, 'timeout');
+  expect(response.socket.destroyed).toBe(false);
+  await expect(text(response)).rejects.toThrow('aborted');
+});
+
+test('a response that nobody reads is aborted in the end', async () => {
+  const to = await serve((_request, response) => response.write('first'));
+  const response = await sendRequest({ to, idleTimeoutMs: 500 });
+  expect(String(await once(response, 'error'))).toContain('aborted');
+});
+
 test('an upgrade keeps its first bytes, and is accepted only if it was requested', async () => {
   const to = await serve(({ socket }) => socket.end(`${SWITCH}first`));
   const response = await sendRequest({ to, headers: { connection: 'Upgrade', upgrade: 'echo' } });

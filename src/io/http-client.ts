@@ -27,6 +27,8 @@ import { findProxy } from './proxy-settings.ts';
  * response.
  */
 const INFORMATIONAL_MAX = 8;
+/** How many idle timeouts in a row a reader may cause, before it is assumed to have left. */
+const READER_EXTENSIONS_MAX = 10;
 
 export interface HttpRequest {
   /** An `http:` or `https:` URL, a Unix socket, or a connection that is already open. */
@@ -89,8 +91,7 @@ export function sendRequest(request: HttpRequest): Promise<IncomingMessage> {
         accept(response);
       });
     if (onSocket) outgoing.once('socket', (socket) => onSocket(socket, outgoing.reusedSocket));
-    if (idleTimeoutMs)
-      outgoing.once('timeout', () => outgoing.destroy(new Error('no response in time')));
+    if (idleTimeoutMs) abortWhenSilent(outgoing, idleTimeoutMs);
     // This only rejects before the response arrives. Later errors go to the reader of the response.
     outgoing.on('error', reject);
     outgoing.once('close', () => hasResponse || reject(new NoResponse('no response')));
@@ -98,6 +99,28 @@ export function sendRequest(request: HttpRequest): Promise<IncomingMessage> {
       body.on('error', (error) => outgoing.destroy(error)).pipe(outgoing);
     else outgoing.end(body);
   });
+}
+
+/**
+ * A connection is also silent while its reader is behind, for example on a slow disk. Aborting it
+ * then would discard megabytes in the kernel's buffer, which a metered link has already paid for.
+ */
+function abortWhenSilent(outgoing: ClientRequest, timeoutMs: number): void {
+  let response: IncomingMessage | undefined;
+  let [bytesRead, extensions] = [0, 0];
+  const check = (): void => {
+    const { socket } = outgoing;
+    extensions = socket?.bytesRead === bytesRead ? extensions + 1 : 1;
+    bytesRead = socket?.bytesRead ?? 0;
+    if (socket && response?.readableLength && extensions <= READER_EXTENSIONS_MAX)
+      socket.setTimeout(timeoutMs, check);
+    else outgoing.destroy(new Error('no response in time'));
+  };
+  outgoing.once('response', (incoming) => {
+    response = incoming;
+  });
+  outgoing.once('timeout', check);
+  outgoing.once('close', () => outgoing.socket?.off('timeout', check));
 }
 
 /**
