@@ -15,6 +15,18 @@ function setDefault(fleet: WaveFleet, KEY: string): Promise<void> {
   return fleet.send({ type: 'applyResource', kind: 'ValueSet', ...defaults });
 }
 
+/** The site's node returns `lateSeconds` after its orchestrator. */
+async function cutPower(fleet: WaveFleet, path: string, lateSeconds: number): Promise<void> {
+  const site = fleet.world.orchestrator(path);
+  const box = must(fleet.world.nodesOf(site)[0], 'a box');
+  for (const machine of [site, box]) machine.cutPower();
+  await fleet.run(5);
+  site.start();
+  await fleet.run(lateSeconds);
+  box.start();
+  await fleet.run(30);
+}
+
 describe('a rollback', () => {
   it('of one member does not release another one that is unproven', async () => {
     const fleet = await start();
@@ -100,6 +112,15 @@ describe('a wave', () => {
     expect(fleet.running()).toBe('a:22 b:11');
     await fleet.run(80);
     expect(fleet.running()).toBe('a:22 b:22');
+  });
+
+  it('is not halted by an earlier failure of a member, nor by a prompt reboot', async () => {
+    const fleet = await start([{ ...TEST, soak: '1h' }]);
+    await fleet.release({ db: '2', till: 'bad' }, 40);
+    await fleet.release('2', 25);
+    expect(fleet.view.state).toBe('progressing');
+    await cutPower(fleet, 'a', 3);
+    expect([fleet.view.state, fleet.running()]).toEqual(['progressing', 'a:22 b:11']);
   });
 
   it('can be skipped while a site reports a hold', async () => {
@@ -189,6 +210,46 @@ describe('waves/deselect-last: a narrower placement', () => {
     await fleet.release('2');
     await fleet.steer('promote');
     expect([fleet.view.state, fleet.running()]).toEqual(['complete', 'a:22 upstairs:22']);
+  });
+
+  it('keeps a renamed member, also through a power cut', async () => {
+    const fleet = await start([TEST, { name: 'rest', soak: '1h' }], ['a', 'b', 'upstairs']);
+    fleet.own = { db: { placement }, pos: { placement } };
+    await fleet.release('2', 30, ['db', 'pos']);
+    await cutPower(fleet, 'upstairs', 3);
+    expect(fleet.running()).toBe('a:22 b:22 upstairs:11');
+    await fleet.steer('promote');
+    expect([fleet.view.state, fleet.running()]).toEqual(['complete', 'a:22 b:22']);
+  });
+
+  it('does not release a version that was halted', async () => {
+    const fleet = await start([{ name: 'all', soak: '1h' }]);
+    await closeWindows(fleet, ['b'], 2);
+    await fleet.release('bad', 25);
+    fleet.common = { ...fleet.common, placement: { cluster: 'a' } };
+    await fleet.release('3', 120);
+    expect([fleet.running(), fleet.sitesThatRan('bad')]).toEqual(['a:33 b:11', ['a']]);
+  });
+
+  it('does not downgrade a region in which one site has rolled back', async () => {
+    const fleet = await start(
+      [{ name: 'all', soak: '1h', maxFailed: '50%' }],
+      ['a', 'south/b', 'south/c'],
+    );
+    fleet.crashing.add('south/c 2');
+    await fleet.release('2', 30);
+    fleet.common = { ...fleet.common, placement: { cluster: 'a' } };
+    await fleet.release('3', 30);
+    expect(fleet.running()).toBe('a:33 south/b:22 south/c:11');
+  });
+
+  it('does not wait for an offline site that it drops', async () => {
+    const fleet = await start([TEST]);
+    fleet.cutOff('b');
+    await fleet.run(40);
+    fleet.common = { ...fleet.common, placement: { cluster: 'a' } };
+    await fleet.release('2', 25);
+    expect(fleet.view.state).toBe('complete');
   });
 
   it('does not pass a first wave in which nothing has run', async () => {

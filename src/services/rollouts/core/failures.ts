@@ -56,9 +56,15 @@ export function pauseDeadlines(plan: ServicePlan): void {
     if (
       findExcuse(context, instance) ||
       isPreparingAtSite(plan, instance) ||
+      hasFailedInWave(plan, instance) ||
       isHeldAtSite(plan, instance)
     )
       context.observations.restartDeadline(instance.id);
+}
+
+/** Waves outlast the failure of a site, whose next attempt gets a full deadline. */
+function hasFailedInWave(plan: ServicePlan, instance: InstanceRecord): boolean {
+  return instance.haltReason !== undefined && isJudgedByWaves(plan, instance);
 }
 
 /**

@@ -55,9 +55,10 @@ export function recordHalts(plan: ServicePlan): void {
     const isPassed = instance.orders?.waves || isFailureAccepted(plan.context.state, instance);
     const isWatched = isRollingOut || (isPassed && instance.haltReason !== undefined);
     const reason = isWatched && !instance.stays ? findHaltReason(plan, instance) : undefined;
-    // A replaced box must not be given the version that its site has rolled back.
+    // A replaced box must not be given the version that its site has rolled back. A region that
+    // only passes a rollback on omits `to`, because its other sites still run the version.
     const rollback = reason && instance.orders?.waves && reportedRollback(plan.context, instance);
-    const returnedTo = rollback ? (rollback.to ?? 0) : undefined;
+    const returnedTo = rollback ? rollback.to : undefined;
     const hasReturned = returnedTo !== undefined && returnedTo < (instance.releasedGeneration ?? 0);
     if (reason !== instance.haltReason || hasReturned)
       decisions.push({

@@ -110,6 +110,8 @@ function followOrders(update: AssignmentUpdate): RolloutOrders {
   if ((isBehind || isDeselected) && moveTo(update, heldGenerationOf(state, service, instance))) {
     // A region must not pass a version on that only some of its sites were allowed to run.
     const isUnproven = instance.generation > previousGenerationOf(state, service);
+    // A superseded version may have been halted since its release.
+    if (isDeselected && isUnproven) return { released: [], waves: 'running', pins };
     return { released: isUnproven ? [OWN_NODES] : undefined, pins };
   }
   if (!isDeselected) instance.stays = undefined;

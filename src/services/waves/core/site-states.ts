@@ -147,7 +147,9 @@ function* assessService(
       const isListed = !regions.has(below) && (entry || hasSiblingAt(state, status, path, service));
       const own =
         reported.get(below) ?? (isListed && (deselected || assessOverview(service, path, entry)));
-      if (own) yield [path, status.contact === 'online' ? own : worstOf(own, OFFLINE)];
+      if (!own) continue;
+      const isKnown = status.contact === 'online' || own.reason === DESELECTED;
+      yield [path, isKnown ? own : worstOf(own, OFFLINE)];
     }
   }
 }
@@ -201,8 +203,8 @@ function assessInstance(
   const failure = rollback ? `rolled back: ${rollback.reason}` : stored;
   if (isCurrent && failure !== undefined && !awaitsRetry(state, service, instance))
     return { state: 'failed', reason: failure };
-  if (cluster !== '' && !observations.hasSession(cluster)) return OFFLINE;
   if (instance.stays === 'deselected') return assessDeselected(service, instance, context);
+  if (cluster !== '' && !observations.hasSession(cluster)) return OFFLINE;
   const hold = isCurrent && observations.reportOf(instance)?.hold;
   if (hold) return progressOfHold(hold);
   const isHeld = cluster === '' && activationIn(ordersOf(state, service)) === 'held';

@@ -62,9 +62,14 @@ function findSoakingMembers(state: OrchestratorState, service: ServiceRecord): S
 export function judgeSoak(plan: ServicePlan): boolean {
   const { context, decisions, generation, service } = plan;
   if (!isSoaking(service) || generation !== service.generation) return false;
-  // A program may be unready because its database is stopped, or is on a node that is down.
+  // A program may be unready because its database is stopped, or is down without having changed.
   const isExcused = [plan, ...plan.siblings].some((member) =>
-    member.kept.some((one) => !member.isUpdatable(one) || findExcuse(context, one)),
+    member.kept.some(
+      (one) =>
+        !member.isUpdatable(one) ||
+        findExcuse(context, one) ||
+        !(member.service.soaking || member.isReady(one)),
+    ),
   );
   const judged = plan.kept.filter(
     (one) => one.generation === generation && isJudgedAtSite(plan, one),
