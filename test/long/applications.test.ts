@@ -78,7 +78,6 @@ test('a project is built, seeded, updated, and operated at its offline site', as
   await write('web/page', 'second page\n');
   await writeProject({ db, web });
   expect(await run('root', ...APPLY)).toBe(`application/shop changed
-  artifact/shop-web-image changed
   service/shop-web changed
   service/shop-old removed
 application/shop is running
