@@ -341,6 +341,16 @@ describe('applications/one-home', () => {
     expect([...site.servicesOn('n1'), ...site.servicesOn('n2')]).toHaveLength(5);
   });
 
+  test.each(['n1', 'n2'])('an application that a user moves to the site goes to %s', (node) => {
+    const source = new Site();
+    source.apply({ a: {}, b: {} });
+    const site = new Site('n1', 'n2');
+    site.fromParent(
+      ...[...(source.told.get('n1')?.values() ?? [])].map((one) => ({ ...one, node })),
+    );
+    expect(site.servicesOn(node)).toEqual(['shop-a', 'shop-b']);
+  });
+
   test.each([
     ['moves as a whole', {}, 0],
     ['stays with its data', VOLUME, 2],

@@ -141,7 +141,7 @@ export class ApplicationHomes {
 
   /** Adds the children that the instance's application rules out to `excluded`. */
   restrict(
-    { avoid, place, service: key }: PlacementRequest,
+    { avoid, place, service: key, target }: PlacementRequest,
     excluded: Exclusions,
     all: Iterable<Candidate>,
   ): Result<Exclusions, readonly RefusalView[]> {
@@ -164,7 +164,9 @@ export class ApplicationHomes {
     const isLeaving = known === avoid && isFaulty(known) && mayLeave(state, members);
     const choices = isLeaving ? candidates.filter(({ name }) => !isFaulty(name)) : candidates;
     const isOpen = known === undefined || isLeaving;
-    const home = isOpen ? this.#choose(service, members, choices, lacking) : ok(known);
+    const home = isOpen
+      ? this.#choose(service, members, choices, { exclude: lacking, target })
+      : ok(known);
     if (!home.ok) return home;
     this.#chosen.set(first.key, home.value);
     const others = candidates.filter(({ name }) => name !== home.value);
@@ -176,14 +178,14 @@ export class ApplicationHomes {
     service: ServiceRecord,
     members: readonly ServiceRecord[],
     candidates: readonly Candidate[],
-    exclude: Exclusions,
+    { exclude, target }: Pick<PlacementRequest, 'target'> & { readonly exclude: Exclusions },
   ): Result<string, readonly RefusalView[]> {
     const own = nameWithOwner(service);
     const group = new Map<string, StartingService>();
     for (const member of members) {
       const spec = currentSpecOf(member);
       if (member !== service && (isRemoved(member) || spec.replicas === 0)) continue;
-      const { demand, policy } = this.#demands.of(spec, { service: member.key });
+      const { demand, policy } = this.#demands.of(spec, { service: member.key, target });
       const name = nameWithOwner(member);
       const uses = name === own ? [] : [{ service: own, near: 'node' } as const];
       group.set(name, { service: name, demand: { ...demand, exclude }, policy, count: 1, uses });
