@@ -29,6 +29,8 @@ export const MONITOR_TICK_MS = 500;
 interface ReleaseKnowledge {
   /** How long the site has been connected since the release was withdrawn. */
   withdrawnMs: number;
+  /** Whether the site has been connected during the release, and has not restarted since. */
+  isConfirmed?: boolean;
   releasedAtMs: number;
   allowedAtMs: number;
 }
@@ -78,7 +80,9 @@ export class ActivationMonitor {
       if (release === released) known.withdrawnMs = 0;
       else if (hearsRoot) known.withdrawnMs += MONITOR_TICK_MS;
       else if (known.withdrawnMs < NEWS_MS) known.withdrawnMs = 0;
-      if (release !== released && (hasBooted || known.withdrawnMs >= NEWS_MS)) continue;
+      known.isConfirmed = isReady && (known.isConfirmed || (hearsRoot && release === released));
+      const isInDoubt = hasBooted && !known.isConfirmed;
+      if (release !== released && (isInDoubt || known.withdrawnMs >= NEWS_MS)) continue;
       known.releasedAtMs = this.#workingMs;
       if (isOpen) known.allowedAtMs = this.#workingMs;
     }
