@@ -335,6 +335,14 @@ it('a wave waits for a changed member that is stopped', async () => {
   expect(fleet.running()).toContain('b:11');
 });
 
+it('a member that is added again after an abort waits for its wave', async () => {
+  const fleet = await start();
+  await fleet.release('1', 15, ['db', 'till', 'mail']);
+  await fleet.steer('abort', 25);
+  await fleet.release('1', 15, ['db', 'till', 'mail']);
+  expect(fleet.running()).toBe('a:111 b:11');
+});
+
 it('a site that renames a member is never skipped', async () => {
   const fleet = await start();
   await fleet.release('2', 0, ['db', 'pos']);

@@ -44,6 +44,9 @@ export function followRollouts(state: OrchestratorState, atMs: number, changes: 
     if (kind === APPLICATION_KIND && !isOfParent(name)) add({ kind, name });
   }
   const { bySubject } = state.part(RolloutTable);
+  const removed = new Set(changes.removedServices);
+  for (const { kind, members, name } of removed.size > 0 ? bySubject.values() : [])
+    if (members.some(({ key }) => removed.has(key))) add({ kind, name });
   for (const [subject, target] of targets) {
     const before = bySubject.get(subject);
     const after = deriveRollout(state, target, before, atMs);
@@ -71,7 +74,10 @@ function deriveRollout(
   if (before && changed.length === 0) {
     // Without its waves, a running rollout would activate all held sites at once.
     const isAmended = before.policy && policy && !isEqual(before.policy, policy);
-    return isAmended ? { ...before, policy, isApproved: undefined } : before;
+    const amended = isAmended ? { ...before, policy, isApproved: undefined } : before;
+    // A deleted member starts at generation 1 if it is added again, and would count as released.
+    const members = services.flatMap((one) => memberIn(before, one) ?? []);
+    return members.length < before.members.length ? { ...amended, members } : amended;
   }
   const cause = before ? findRolloutCause(state, before, changed) : 'creation';
   if (before && cause === 'values' && isUnfinished(before, services)) {
