@@ -67,8 +67,8 @@ async function carryOut(
     for (const machine of world.machines())
       if (`${machine.name}/`.startsWith(`${lose}/`)) machine.cutPower();
     await fleet.apply(...requests);
-    // A site counts as lost after 90 s at most, and a window opens before that.
-    let endMs = world.clock.nowMs() + (lose ? 100_000 : 50_000);
+    // A site counts as lost after 90 s at most, and a deadline may begin only with a window.
+    let endMs = world.clock.nowMs() + (lose ? 100_000 : 50_000 + QUIET_MS);
     while (world.clock.nowMs() < endMs) {
       const before = progress();
       await world.run(5_000);
