@@ -163,7 +163,7 @@ describe('a replaced box is not downgraded', () => {
 
 it('a replaced box is not given the version that its site has rolled back', async () => {
   const fleet = await start();
-  await fleet.release({ db: '2', till: 'bad' }, 25);
+  await fleet.release({ db: '2', till: 'bad', mail: '2' }, 25, ['db', 'till', 'mail']);
   await fleet.replace('a');
   await fleet.run(60);
   expect(fleet.running()).toBe('a:11 b:11');

@@ -11,6 +11,7 @@
  */
 
 import { listNames } from '../../../core/base/list-names.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import {
   type InstanceRecord,
   type ServiceRecord,
@@ -55,19 +56,20 @@ export function recordHalts(plan: ServicePlan): void {
     const isPassed = instance.orders?.waves || isFailureAccepted(plan.context.state, instance);
     const isWatched = isRollingOut || (isPassed && instance.haltReason !== undefined);
     const reason = isWatched && !instance.stays ? findHaltReason(plan, instance) : undefined;
-    // A replaced box must not be given the version that its site has rolled back. A region that
-    // only passes a rollback on omits `to`, because its other sites still run the version.
-    const rollback = reason && instance.orders?.waves && reportedRollback(plan.context, instance);
-    const returnedTo = rollback ? rollback.to : undefined;
-    const hasReturned = returnedTo !== undefined && returnedTo < (instance.releasedGeneration ?? 0);
-    if (reason !== instance.haltReason || hasReturned)
-      decisions.push({
-        do: 'setHalt',
-        instance: instance.id,
-        reason,
-        returnedTo: hasReturned ? returnedTo : undefined,
-      });
+    const returnedTo = reason ? findUnrecordedReturn(plan, instance) : undefined;
+    if (reason !== instance.haltReason || returnedTo !== undefined)
+      decisions.push({ do: 'setHalt', instance: instance.id, reason, returnedTo });
   }
+}
+
+/** A replaced box gets the generation to which its site has rolled back, or 0 for a new member. */
+function findUnrecordedReturn({ context, spec }: ServicePlan, instance: InstanceRecord) {
+  const rollback = instance.orders?.waves && reportedRollback(context, instance);
+  if (!rollback) return undefined;
+  // A region that passes a rollback on omits `to` as well, but its other sites keep the version.
+  const isSite = isForEachPlace(spec) && !context.observations.reportOf(instance)?.outcomes;
+  const { to = isSite ? 0 : Infinity } = rollback;
+  return to < (instance.releasedGeneration ?? 0) ? to : undefined;
 }
 
 function findHaltReason(plan: ServicePlan, instance: InstanceRecord): string | undefined {
