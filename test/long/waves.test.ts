@@ -51,6 +51,9 @@ test('waves, a halt and a pin', { timeout: 3 * BOUND_MS }, async () => {
   await release('echo second; exec sleep 100000', ' --now');
   await untilStatus(/awaiting-approval.*ulm +active +2.*graz +staged +1/s);
   await run('rollout promote shop --wait');
+  // The command returns before `provenAfter`, and an abort needs a version that has worked.
+  const hasWorked = async () => !/^2 +updating/m.test(await run('history shop'));
+  await fleet.until('version 2 has worked', hasWorked, BOUND_MS);
 
   await release('exit 1');
   await untilStatus(/halted.*ulm +failed +2.*graz +staged +2/s);
