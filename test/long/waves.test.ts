@@ -51,7 +51,7 @@ test('waves, a halt and a pin', { timeout: 3 * BOUND_MS }, async () => {
   await release('echo second; exec sleep 100000', ' --now');
   await untilStatus(/awaiting-approval.*ulm +active +2.*graz +staged +1/s);
   await run('rollout promote shop --wait');
-  // The command returns before `provenAfter`, and an abort needs a version that has worked.
+  // The command returns before `provenAfter`, and the abort below has to return to this version.
   const hasWorked = async () => !/^2 +updating/m.test(await run('history shop'));
   await fleet.until('version 2 has worked', hasWorked, BOUND_MS);
 

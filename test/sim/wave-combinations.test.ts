@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { parentKey } from '../../src/core/base/parent-key.ts';
 import { findCertainVersion } from '../../src/core/model/rollouts/view-schema.ts';
+import { web } from '../../src/core/orchestrator/testing/site.ts';
 import { closeWindows, SHOP, WaveFleet } from './wave-fleet.ts';
 
 const TEST = { name: 'test', sites: 'name=a' };
@@ -77,6 +78,36 @@ describe('a rollback', () => {
     expect(fleet.site('b')?.state).toBe('staged');
     await fleet.steer('promote');
     expect(fleet.running()).toMatch(/b:(23|32)/);
+  });
+});
+
+describe('an abort without a version that has worked everywhere', () => {
+  // The second version arrives within `provenAfter`.
+  const common = { rollout: { waves: [TEST, APPROVED] }, update: { provenAfter: '20s' } };
+
+  it.each(['a', 'south/a'])('returns %s to the version of the held sites', async (site) => {
+    const fleet = await WaveFleet.start([site, 'b'], common);
+    await fleet.release('2', 30);
+    await closeWindows(fleet, [site], 600);
+    await fleet.release('3', 0, ['db', 'till', 'mail']);
+    await fleet.steer('expedite', 30);
+    expect(fleet.application.versions.map(({ outcome }) => outcome)).not.toContain('worked');
+    expect(fleet.sitesThatRan('3')).toEqual([site]);
+    await fleet.steer('abort', 30);
+    expect(fleet.running().split(' ')).toEqual([`${site}:11`, 'b:11'].sort());
+    await expect(fleet.steer('abort')).rejects.toThrow('no unfinished update');
+  });
+
+  it('works for a single service', async () => {
+    const fleet = await start();
+    const release = (VERSION: string, seconds: number) =>
+      fleet.send(web({ ...common, replicas: 'per-site', env: { VERSION } }), seconds);
+    await release('x', 8);
+    await release('y', 30);
+    expect(fleet.running()).toBe('a:11y b:11x');
+    expect(fleet.context.state.services.get('web')?.versions?.[0]?.outcome).toBe('open');
+    await fleet.send({ type: 'steerRollout', kind: 'Service', name: 'web', action: 'abort' }, 30);
+    expect(fleet.running()).toBe('a:11x b:11x');
   });
 });
 

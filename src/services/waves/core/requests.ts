@@ -12,9 +12,14 @@ import type {
 } from '../../../core/orchestrator/requests/definition.ts';
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
+import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { rollbackApplication } from '../../applications/core/application-requests.ts';
+import { historyOf } from '../../applications/core/records.ts';
+import { APPLICATION_REQUESTS } from '../../applications/core/requests.ts';
 import { applyVersionDecision } from '../../applications/core/verdicts.ts';
-import { hasCanary, promoteCanary } from '../../rollouts/core/release-requests.ts';
+import { SERVICE_REQUESTS } from '../../reconcile/core/requests.ts';
+import { hasCanary, promoteCanary, rollbackService } from '../../rollouts/core/release-requests.ts';
 import { currentVersion, isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
 import { clusterOfInstance } from './orders.ts';
 import type { PinRequest } from './pins.ts';
@@ -55,6 +60,19 @@ export const ROLLOUT_REQUESTS = {
   steerRollout: {
     ...common,
     audit: (request) => ({ action: request.action, subject: subjectOfRollout(request) }),
+    refuseSender: (state, sender, request) => {
+      const rollback = findAbortRollback(state, request);
+      return rollback?.type === 'rollbackApplication'
+        ? APPLICATION_REQUESTS.rollbackApplication.refuseSender(state, sender, rollback)
+        : null;
+    },
+    // The rollback of an application checks its quota itself.
+    quota: (state, request) => {
+      const rollback = findAbortRollback(state, request);
+      const { quota, refuse } = SERVICE_REQUESTS.rollbackService;
+      if (rollback?.type !== 'rollbackService') return null;
+      return refuse(state, rollback) ?? quota(state, rollback);
+    },
     apply: withRollout((steering, { action }) => ACTIONS[action](steering)),
   },
   pinSite: {
@@ -96,6 +114,8 @@ export function findStartingRequests(
   request: RolloutRequest,
 ): readonly ClientRequest[] {
   if (request.type === 'pinSite') return findPinRollbacks(state, request);
+  const rollback = request.type === 'steerRollout' && findAbortRollback(state, request);
+  if (rollback) return [rollback];
   const action = request.type === 'steerRollout' && request.action;
   const services = action === 'pause' ? [] : servicesOfRollout(state, request);
   if (action !== 'abort') return services.map(({ key }) => ({ type: 'startService', name: key }));
@@ -193,12 +213,38 @@ function skip(steering: Steering): RequestResult {
 
 function abort(steering: Steering): RequestResult {
   const { atMs, changes, rollout, state } = steering;
+  const rollback = findAbortRollback(state, { ...rollout, action: 'abort' });
+  if (rollback?.type === 'rollbackService') return rollbackService(state, rollback, changes, atMs);
+  if (rollback) return rollbackApplication(state, rollback, changes, atMs);
   const service = servicesOfRollout(state, rollout).find(isOnTrial);
   if (!service || rollout.cause === 'rollback')
-    return refuse(steering, 'has no unfinished update of a working version; use tendril rollback');
+    return refuse(steering, 'has no unfinished update; use tendril rollback');
   const { generation, key } = service;
   const reason = `aborted by ${changes.actor ?? 'an operator'}`;
   const failure = { do: 'failVersion', service: key, generation, reason } as const;
   applyVersionDecision(state, failure, atMs, changes);
   return ok({ effect: 'changed', name: rollout.name });
+}
+
+/**
+ * The rollback that an abort stands for if no version has worked everywhere. One site without
+ * capacity, or an update within `provenAfter`, is enough for that, although the held sites run
+ * the previous version well.
+ */
+function findAbortRollback(
+  state: OrchestratorState,
+  request: RolloutTarget & { readonly action: RolloutAction },
+) {
+  const rollout = state.part(RolloutTable).bySubject.get(subjectOfRollout(request));
+  if (request.action !== 'abort' || rollout?.cause !== 'update') return undefined;
+  const services = servicesOfRollout(state, rollout);
+  const isOpen = (service: ServiceRecord) => currentVersion(service)?.outcome === 'open';
+  if (services.some(isOnTrial) || !services.some(isOpen)) return undefined;
+  const { kind, members, name } = rollout;
+  if (kind === 'Service')
+    return { type: 'rollbackService', name, to: members[0]?.previous } as const;
+  const previous = historyOf(state, name).findLast(({ generations }) =>
+    members.every(({ key, previous }) => (generations[key] ?? 0) <= previous),
+  );
+  return previous && ({ type: 'rollbackApplication', name, to: previous.version } as const);
 }
