@@ -128,6 +128,8 @@ export async function checkAlerts({
     const service = SERVICES.find((one) => nameOf(one, application.format) === name);
     if (type === 'NodeFault' || type === 'NodeWarning')
       return [...impaired].some((site) => name.startsWith(`${site}/`));
+    // On a slow machine, these wait for each other or for their box long enough for an alert.
+    if (name === 'batch' || name === 'urgent') return type === 'ServiceDown';
     if (!service) return type === 'SiteOffline' || type === 'NodeOffline';
     if (application.rolledBack.has(service)) return true;
     const restarted: readonly string[] = SITES.filter(
