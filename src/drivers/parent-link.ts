@@ -14,6 +14,8 @@ export interface ParentLinkComponents {
   readonly roundTripMs?: () => number | undefined;
   /** Called when the parent sends the URLs of its replicas, with the leader first. */
   readonly onOrchestrators?: (orchestrators: readonly string[]) => void;
+  /** Called whenever the link has opened, which may be to another replica than before. */
+  readonly onOpened?: () => void;
 }
 
 export interface ParentLinkListener {
@@ -45,6 +47,7 @@ export class ParentLink {
     this.#isOpen = true;
     this.#components.uplink.open({
       opened: () => {
+        this.#components.onOpened?.();
         this.#listener.opened(this.#components.newSessionId());
       },
       received: (message) => {

@@ -74,6 +74,8 @@ export interface DeploymentOptions {
   readonly program?: (name: string) => string | undefined;
   /** The port of each orchestrator or replica, by its name. Default: any free port. */
   readonly port?: (name: string) => number;
+  /** The loopback address of each orchestrator or replica. Not for `wires` or a `network`. */
+  readonly host?: (name: string) => string;
   readonly env?: NodeJS.ProcessEnv;
   /** Where each process lives, when not on the machine's own network. */
   readonly network?: Pick<Network, 'add'>;
@@ -177,7 +179,7 @@ export class Deployment {
     const flags = works ? this.#capacity() : ['--no-worker'];
     const publicUrl = this.#options.wires ? ['--public-url', NOWHERE] : [];
     const place = await this.#options.network?.add(name);
-    const listen = ['--listen', `${place?.address ?? '127.0.0.1'}:${port}`];
+    const listen = ['--listen', `${place?.address ?? this.#hostOf(name)}:${port}`];
     const one = await this.#add(name, port, {
       link,
       place,
@@ -238,7 +240,7 @@ export class Deployment {
       await this.token(at, role),
     ];
     const place = await this.#options.network?.add(name);
-    const firstFlags = ['--listen', `${place?.address ?? '127.0.0.1'}:${port}`, ...joining];
+    const firstFlags = ['--listen', `${place?.address ?? this.#hostOf(name)}:${port}`, ...joining];
     const one = await this.#add(name, port, {
       link: null,
       place,
@@ -281,13 +283,17 @@ export class Deployment {
    */
   async enter({ name, port, place }: TendrilProcess, like: string): Promise<void> {
     if (port === null) return;
-    const server = `https://127.0.0.1:${place ? await place.entrance(port) : port}`;
+    const server = `https://${this.#hostOf(name)}:${place ? await place.entrance(port) : port}`;
     const context = { ...(await this.#context(like)), name, server, servers: [server] };
     await saveContext(context, { makeCurrent: false }, { env: this.env, home: this.directory });
     this.#clients.set(
       name,
       new FullClient(new ApiTransport(await this.target(name), this.#over.signal)),
     );
+  }
+
+  #hostOf(name: string): string {
+    return this.#options.host?.(name) ?? '127.0.0.1';
   }
 
   #capacity(): string[] {
@@ -303,7 +309,7 @@ export class Deployment {
 
   #url(parent: string, link: TcpProxy | null): string {
     const { port, place } = this.node(parent);
-    return `https://${place?.address ?? '127.0.0.1'}:${link?.port ?? port}`;
+    return `https://${place?.address ?? this.#hostOf(parent)}:${link?.port ?? port}`;
   }
 
   async token(orchestrator: string, role: TokenRole, name?: string): Promise<string> {

@@ -142,6 +142,12 @@ export class Tunnel {
     this.#session.close();
   }
 
+  /** Like `end`, but also fails the streams that are waiting for a response. */
+  abandon(error: Error): void {
+    for (const stream of this.#opening) stream.destroy(error);
+    this.end();
+  }
+
   close(): void {
     this.#session.destroy();
   }
@@ -168,9 +174,7 @@ export class Tunnel {
     this.#responseTimer = setTimeout(() => {
       this.#responseTimer = null;
       if (this.#flow.receivedBytes > before) return;
-      for (const stream of this.#opening)
-        stream.destroy(new Error('the other end of the link is not responding'));
-      this.end();
+      this.abandon(new Error('the other end of the link is not responding'));
     }, limits.tunnelResponseMs).unref();
   }
 }

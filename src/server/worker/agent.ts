@@ -137,7 +137,15 @@ export async function startAgent(
     settings.machine.directory,
   );
   const driver: AgentDriver = await createDriver(
-    { ...components, cleaner, images, migrations, removedOutputs, services: connections.support },
+    {
+      ...components,
+      cleaner,
+      images,
+      migrations,
+      removedOutputs,
+      link: { ...components.link, onOpened: () => connections.orchestratorChanged() },
+      services: connections.support,
+    },
     settings,
     runtimes,
     detections,

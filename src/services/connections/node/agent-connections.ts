@@ -84,6 +84,11 @@ export class AgentConnections {
     (await this.opened()).serveOrchestrator(socket, head, handlers);
   }
 
+  /** Call this when the uplink has opened, possibly to a new leader. */
+  orchestratorChanged(): void {
+    void this.#opening?.then((opened) => opened.orchestratorChanged());
+  }
+
   async views(): Promise<readonly ConnectionView[]> {
     return (await this.#opening)?.views() ?? [];
   }

@@ -1,5 +1,8 @@
 /**
  * Handles the connections from a node's instances to services, and from others to its instances.
+ *
+ *  - connections/follow-the-leader: A connection that is opened during a change of leader waits for
+ *    the new leader, and does not depend on a response from the previous one.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -153,6 +156,17 @@ export class NodeConnections {
   views(): readonly ConnectionView[] {
     const used = [...this.#used.values()].flatMap((ofInstance) => [...ofInstance.values()]);
     return used.flatMap((service) => service.views());
+  }
+
+  /**
+   * Call this when `openTunnel` may lead to another replica. A leader that has lost power does not
+   * close its connections, so waiting for it would use up the time that a connection may take
+   * (connections/follow-the-leader).
+   */
+  orchestratorChanged(): void {
+    this.#tunnel.abandon();
+    for (const used of this.#used.values())
+      for (const service of used.values()) service.abandonRelays();
   }
 
   /** Call this when the instance has ended. */

@@ -38,8 +38,10 @@ export class PublishedServices implements Subsystem {
   /** Null until a port is published. */
   #publisher: Promise<PortPublisher> | null = null;
   #open: PortPublisher | null = null;
-  /** Keyed by the URL of the replica that tracks the instances. */
-  readonly #connections = new Map<string, NodeConnections>();
+  /** Null until a user connects. */
+  #connections: Promise<NodeConnections> | null = null;
+  /** The replica to which the last tunnel was dialled. */
+  #dialledUrl = '';
 
   constructor(components: PublishedServicesComponents, { listen }: Profile) {
     this.#components = components;
@@ -53,13 +55,14 @@ export class PublishedServices implements Subsystem {
 
   start(): void {
     this.#components.events.on('stateChanged', () => void this.#update());
+    this.#components.events.on('groupChanged', () => this.#followLeader());
     void this.#update();
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true;
     (await this.#publisher)?.close();
-    for (const connections of this.#connections.values()) connections.close();
+    (await this.#connections)?.close();
   }
 
   /** Brings the open ports in line with the state. Called after each log entry. */
@@ -79,8 +82,7 @@ export class PublishedServices implements Subsystem {
   #forgetAllBut(published: readonly PublishedPort[]): void {
     const kept = new Set(published.map(({ service }) => service));
     for (const { service } of this.#known)
-      if (!kept.has(service))
-        for (const connections of this.#connections.values()) connections.forget(service);
+      if (!kept.has(service)) void this.#connections?.then((open) => open.forget(service));
   }
 
   async #createPublisher(): Promise<PortPublisher> {
@@ -108,23 +110,39 @@ export class PublishedServices implements Subsystem {
     });
   }
 
-  async #connectionsOfLeader(): Promise<NodeConnections> {
-    const { clock, core, group, identity, ownPort } = this.#components;
-    const host = isAnyAddress(this.#host) ? '127.0.0.1' : this.#host;
+  get #ownHost(): string {
+    return isAnyAddress(this.#host) ? '127.0.0.1' : this.#host;
+  }
+
+  /** The replica that tracks the instances, or this replica while it knows no other. */
+  get #leaderUrl(): string {
+    const { core, group, ownPort } = this.#components;
     const leader = core.leads ? null : knownLeader(core, group);
-    const url = leader?.url ?? `https://${host}:${ownPort()}`;
-    const known = this.#connections.get(url);
-    if (known) return known;
+    return leader?.url ?? `https://${this.#ownHost}:${ownPort()}`;
+  }
+
+  #followLeader(): void {
+    if (this.#connections === null || this.#dialledUrl === this.#leaderUrl) return;
+    this.#dialledUrl = this.#leaderUrl;
+    void this.#connections.then((open) => open.orchestratorChanged());
+  }
+
+  #connectionsOfLeader(): Promise<NodeConnections> {
+    this.#connections ??= this.#createConnections();
+    return this.#connections;
+  }
+
+  async #createConnections(): Promise<NodeConnections> {
+    const { clock, identity } = this.#components;
     const { NodeConnections } = await import('./node-connections.ts');
     const { dialTunnel } = await import('./dial-tunnel.ts');
-    // Check again, because another user's connection may have created the entry in the meantime. A
-    // duplicate would leak its tunnel after `stop`.
-    const meanwhile = this.#connections.get(url);
-    if (meanwhile) return meanwhile;
-    const connections = new NodeConnections({
-      openTunnel: () => dialTunnel(url, identity.replica),
+    return new NodeConnections({
+      openTunnel: () => {
+        this.#dialledUrl = this.#leaderUrl;
+        return dialTunnel(this.#dialledUrl, identity.replica);
+      },
       identity: () => identity.replica,
-      address: () => host,
+      address: () => this.#ownHost,
       clock,
       instances: {
         isMeasured: () => false,
@@ -136,7 +154,5 @@ export class PublishedServices implements Subsystem {
       },
       peerUrl: () => null,
     });
-    this.#connections.set(url, connections);
-    return connections;
   }
 }

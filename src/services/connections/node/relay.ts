@@ -281,8 +281,12 @@ export class Relay implements Subsystem {
   async #targetsForUsers(service: string, child: string | null): Promise<readonly ServiceTarget[]> {
     const ready = () => readyForUsers(this.#context(), service, child);
     if (ready().length === 0) await this.#wake(service, () => ready().length > 0);
-    if (ready().length > 0 || !this.#mayAskParent(service, child))
+    if (ready().length > 0)
       return ready().flatMap((instance) => targetsOf(this.#context(), instance, null));
+    if (!this.#mayAskParent(service, child)) {
+      this.#requireKnownInstances();
+      return [];
+    }
     const above = await listTargets(await this.#toParent.get(), undefined, service);
     return above.map((one) => ({ ...one, id: ABOVE + one.id, isHere: false }));
   }
@@ -325,11 +329,19 @@ export class Relay implements Subsystem {
       : await this.#parentTargets.list(this.#components.core.state, use.service, found);
     const targets = targetsFor(this.#context(), use, found, above);
     if (targets.length > 0) return targets;
-    // An empty list would make a node close its sessions with all instances.
-    if (!this.#components.core.areChildrenKnown)
-      throw new CodedError('unavailable', 'not all nodes have connected yet');
+    this.#requireKnownInstances();
     checkLocalInstance(this.#context(), use, found);
     return targets;
+  }
+
+  /**
+   * Call this before responding with an empty list, which fails the connection and closes the
+   * sessions with all instances. After `unavailable`, the connection is retried instead.
+   */
+  #requireKnownInstances(): void {
+    const { areChildrenKnown, isServing } = this.#components.core;
+    if (!isServing) throw new CodedError('unavailable', 'the orchestrator has no leader');
+    if (!areChildrenKnown) throw new CodedError('unavailable', 'not all nodes have connected yet');
   }
 
   /**

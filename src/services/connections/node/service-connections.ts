@@ -148,6 +148,11 @@ export class ServiceConnections {
     for (const session of this.#sessions.values()) session.end();
   }
 
+  /** Makes new connections avoid the sessions that the previous orchestrator relays. */
+  abandonRelays(): void {
+    for (const session of this.#sessions.values()) session.abandonRelay();
+  }
+
   /** Like `end`, but also closes existing connections. */
   close(): void {
     this.#isEnded = true;

@@ -86,6 +86,11 @@ export class TargetSession {
     this.#direct?.end();
   }
 
+  /** See `KeptTunnel.abandon`. A direct session does not depend on the orchestrator. */
+  abandonRelay(): void {
+    this.#relayed.abandon();
+  }
+
   /** Like `end`, but also closes existing connections. */
   close(): void {
     this.#isEnded = true;
