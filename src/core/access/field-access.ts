@@ -15,6 +15,7 @@ import {
   UNLIMITED,
 } from '../model/spec/engine-options.ts';
 import { toAbsolutePath } from '../model/spec/paths.ts';
+import { HTTPS_PORT, httpPortOf, portOf } from '../model/spec/publish.ts';
 import type { PlainSpec } from '../model/spec/service.ts';
 
 export interface HostAccess {
@@ -174,7 +175,11 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
     protocol: 'harmless',
     reach: 'harmless',
   },
-  publish: ({ port }) => portAccess(port),
+  // A public certificate for a host is what control of port 443 gives, wherever the route is.
+  publish: (entry) =>
+    [...new Set([portOf(entry), httpPortOf(entry), entry.tls && HTTPS_PORT])].flatMap((port) =>
+      port ? portAccess(port) : [],
+    ),
 
   // An image can set any label itself. Tendril's own are refused (`checkEngineOptions`).
   containerLabels: 'harmless',

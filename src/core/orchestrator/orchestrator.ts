@@ -442,6 +442,7 @@ export class Orchestrator {
       feed.instanceRemoved(id);
     }
     for (const key of changes.removedServices) feed.serviceRemoved(key);
+    context.published.entryApplied(changes);
     for (const feature of this.#features) feature.entryApplied?.(changes);
     for (const name of changes.changedResources)
       context.emit({ type: 'changed', kind: 'resource', name });

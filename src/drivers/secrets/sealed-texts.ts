@@ -17,6 +17,7 @@ export function openTexts(texts: readonly string[], open: Convert): SecretValues
 export function hasSecrets(message: DesiredMessage): boolean {
   return (
     message.contents?.set.some(isSealed) === true ||
+    message.published?.some(({ certificate }) => certificate !== undefined) === true ||
     message.set.some(({ spec }) => isSealed(spec)) ||
     MESSAGE_FEATURES.some(({ specs }) => specs?.of(message).some(isSealed))
   );
@@ -71,7 +72,12 @@ export function resealMessage(
       sealed: one.sealed && reseal(one.sealed),
     })),
   };
-  const resealed = { ...message, set, contents };
+  const published = message.published?.map(({ certificate, ...port }) =>
+    certificate
+      ? { ...port, certificate: { ...certificate, texts: reseal(certificate.texts) } }
+      : port,
+  );
+  const resealed = { ...message, set, contents, ...(published && { published }) };
   for (const { specs } of MESSAGE_FEATURES)
     Object.assign(resealed, specs?.map(message, resealSpec));
   return resealed;

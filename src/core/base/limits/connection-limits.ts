@@ -65,6 +65,17 @@ export const connectionLimits = {
    * Concurrent user connections to one published port. Protects memory and the other connections.
    */
   publishedConnections: 2_000,
+  /** Length of the path prefix of a route. Protects the size of messages to clusters. */
+  routePathLength: 200,
+  /**
+   * Sealed certificates of routes in one message to a cluster. Protects `uplinkMessageBytes`.
+   * Further routes are sent without a certificate.
+   */
+  routeCertificateBytes: 2 * 1024 * 1024,
+  /** Pending HTTP-01 challenges of one host. Protects the size of messages to clusters. */
+  hostChallenges: 4,
+  /** Length of the token or the response of a challenge. Protects the same messages. */
+  challengeLength: 256,
   /**
    * Time without a response after which a tunnel and its connections are closed. Protects programs
    * from a link that is cut.

@@ -5,6 +5,8 @@ import { checkAutoscale } from '../autoscale.ts';
 import { explainUnfitForWaves } from '../rollouts/policy.ts';
 import { checkMountPoints } from './container.ts';
 import { checkContainerNetworks } from './container-networks.ts';
+import { hasSiteName, PER_SITE } from './publish.ts';
+import { isForEachPlace } from './replica-count.ts';
 import { checkAbilities } from './runtime-abilities.ts';
 import { findSharedFolder } from './secrets.ts';
 import type { PlainSpec } from './service.ts';
@@ -35,6 +37,12 @@ export function checkDeclaredSpec(context: z.core.ParsePayload<PlainSpec>): void
   context.issues.push(...checkAutoscale(context.value));
   const unfit = context.value.rollout && explainUnfitForWaves(context.value);
   if (unfit) refuse(['rollout'], unfit);
+  for (const [index, { at, host }] of context.value.publish.entries())
+    if ((at === PER_SITE || hasSiteName(host)) && !isForEachPlace(context.value))
+      refuse(
+        ['publish', index, at === PER_SITE ? 'at' : 'host'],
+        'needs replicas: per-site or per-node',
+      );
   const path = pathOfNul(context.value);
   if (path !== null) refuse(path, 'contains a NUL character, which cannot be passed to a program');
   const { env, files } = context.value;

@@ -1,9 +1,10 @@
-/** Ports that orchestrators open for users of a service (docs/how-to/connections.md). */
+/** Ports that orchestrators open for users of a service (docs/how-to/connections.md, https.md). */
 import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { FULL_NAME_SOURCE } from '../../base/namespaces.ts';
+import { forManifests } from '../compatibility.ts';
 import { connectionScopeSchema } from '../messages/connections.ts';
 import { fullNameSchema } from '../names.ts';
 
@@ -17,46 +18,130 @@ const placeSchema = boundedString(limits.nodePathLength).check(
   ),
 );
 
-const hostSchema = boundedString(253).check(
+const HOST_PATTERN = new RegExp(`^${NAME}(\\.${NAME})+$`);
+const HOST_HINT = 'expected a host such as shop.example.org, in lower case';
+const hostSchema = boundedString(253).check(z.regex(HOST_PATTERN, HOST_HINT));
+
+// biome-ignore lint/suspicious/noTemplateCurlyInString: it is a template of manifests
+const SITE_NAME = '${site.name}';
+/** The value of `at` that opens a port at every site that runs the service. */
+export const PER_SITE = 'per-site';
+export const HTTPS_PORT = 443;
+const HTTP_PORT = 80;
+
+/** Only characters that need no escaping, so that a path has one spelling. */
+const pathSchema = boundedString(limits.routePathLength).check(
   z.regex(
-    new RegExp(`^${NAME}(\\.${NAME})+$`),
-    'expected a host such as shop.example.org, in lower case',
+    /^(\/|(\/(?!\.\.?(\/|$))[\w.~-]+)+)$/,
+    'expected a path such as /api, without wildcards or a final slash',
   ),
 );
+
+const entrySchema = z.strictObject({
+  /**
+   * Where the port is opened: at the orchestrator where the service is declared, at clusters below
+   * it, or at every site that runs the service.
+   */
+  at: z._default(
+    z.union(
+      [z.array(placeSchema).check(maxItems(limits.publishedPlaces)), z.literal(PER_SITE)],
+      'expected per-site, or a list of orchestrators such as [region/munich]',
+    ),
+    [],
+  ),
+  /** Optional for a route. See `portOf`. */
+  port: z.optional(portNumber),
+  /** For TLS: the server name that the client sends. */
+  host: z.optional(
+    boundedString(253).check(
+      z.refine((host) => HOST_PATTERN.test(hostAtSite(host, 'a')), HOST_HINT),
+    ),
+  ),
+  /** Makes the entry a route whose certificate is obtained by ACME. */
+  tls: z.optional(z.literal('auto', 'expected auto, or omit the field')),
+  /** Makes the entry a route, for the requests at or below this path. */
+  path: z.optional(pathSchema),
+  /** The port that redirects to a route and serves HTTP-01 responses. See `httpPortOf`. */
+  httpPort: z.optional(z.union([portNumber, z.literal('none')], 'expected a port number, or none')),
+  /**
+   * A secret with `certificate` and `key` for the host. Without it or `tls`, the program
+   * terminates TLS itself.
+   */
+  certificate: z.optional(fullNameSchema),
+  /** Whether the user's address is passed to the program in a PROXY protocol header. */
+  proxyProtocol: z._default(z.boolean(), false),
+  scope: connectionScopeSchema,
+});
+export type PublishEntry = z.output<typeof entrySchema>;
 
 /** The `publish` field of a service's spec. */
 export const publishSchema = z
   .array(
-    z
-      .strictObject({
-        /**
-         * Where the port is opened: at the orchestrator where the service is declared, or at
-         * clusters below it.
-         */
-        at: z._default(z.array(placeSchema).check(maxItems(limits.publishedPlaces)), []),
-        port: portNumber,
-        /** For TLS: the server name that the client sends. */
-        host: z.optional(hostSchema),
-        /**
-         * A secret with `certificate` and `key` for the host. Without it, the program terminates
-         * TLS itself.
-         */
-        certificate: z.optional(fullNameSchema),
-        /** Whether the user's address is passed to the program in a PROXY protocol header. */
-        proxyProtocol: z._default(z.boolean(), false),
-        scope: connectionScopeSchema,
-      })
-      .check(
-        z.refine(({ certificate, host }) => certificate === undefined || host !== undefined, {
-          path: ['host'],
-          error: 'a certificate requires a host',
+    // Only in manifests, because the specs that children get lack the names of certificates.
+    entrySchema.check(
+      forManifests(
+        z.superRefine((entry, { issues }) => {
+          const [field, message] = findProblem(entry) ?? [];
+          if (field) issues.push({ code: 'custom', path: [field], message, input: entry });
         }),
       ),
+    ),
   )
   .check(maxItems(limits.servicePublishedPorts));
 
-/** A published port, as an orchestrator keeps it and sends it to its clusters. */
-export const publishedPortSchema = z.strictObject({
+function findProblem(entry: PublishEntry): [keyof PublishEntry, string] | null {
+  const { certificate, host, httpPort, port, proxyProtocol, scope, tls } = entry;
+  if (host === undefined && certificate !== undefined)
+    return ['host', 'a certificate requires a host'];
+  if (!isRoute(entry)) {
+    const needsRoute = 'needs a route: add tls: auto, or a path and a certificate';
+    if (hasSiteName(host)) return ['host', `${SITE_NAME} ${needsRoute}`];
+    if (httpPort !== undefined) return ['httpPort', needsRoute];
+    return port === undefined ? ['port', 'is required, unless the entry has tls or path'] : null;
+  }
+  if (host === undefined) return ['host', 'is required with tls or path'];
+  if (!tls && !certificate) return ['path', 'needs tls: auto, or a certificate'];
+  if (tls && certificate) return ['certificate', 'cannot be combined with tls; remove one of them'];
+  if (proxyProtocol)
+    return ['proxyProtocol', "a route passes the client's address in X-Forwarded-For instead"];
+  if (httpPortOf(entry) === portOf(entry)) return ['httpPort', 'must differ from port'];
+  return scope && hasSiteName(host)
+    ? ['scope', `a host with ${SITE_NAME} reaches only its own site; remove scope`]
+    : null;
+}
+
+/** Whether the orchestrator terminates TLS and routes each HTTP request (ADR 0115). */
+export function isRoute({ path, tls }: PublishEntry): boolean {
+  return tls !== undefined || path !== undefined;
+}
+
+export function portOf({ port }: PublishEntry): number {
+  return port ?? HTTPS_PORT;
+}
+
+/** The port that redirects to the entry, or null if there is none. */
+export function httpPortOf(entry: PublishEntry): number | null {
+  const { httpPort = HTTP_PORT } = entry;
+  return isRoute(entry) && httpPort !== 'none' ? httpPort : null;
+}
+
+export function hasSiteName(host: string | undefined): host is string {
+  return host?.includes(SITE_NAME) === true;
+}
+
+export function hostAtSite(host: string, site: string): string {
+  return host.replace(SITE_NAME, site);
+}
+
+/** A pending HTTP-01 challenge (RFC 8555, section 8.3). Neither part is secret. */
+const challengeSchema = z.strictObject({
+  token: boundedString(limits.challengeLength),
+  /** The key authorisation. */
+  response: boundedString(limits.challengeLength),
+});
+export type HttpChallenge = z.output<typeof challengeSchema>;
+
+const portIdentitySchema = z.strictObject({
   /**
    * The path from this orchestrator to the cluster that opens the port. Empty if this orchestrator
    * opens the port itself.
@@ -67,6 +152,15 @@ export const publishedPortSchema = z.strictObject({
   proxyProtocol: z._default(z.boolean(), false),
   /** Users reach only instances at the site that opens the port (ADR 0052). */
   staysInSite: z.optional(z.literal(true)),
+  /** Set for a route. */
+  path: z.optional(pathSchema),
+  /**
+   * The only site that a route reaches, as a path from the orchestrator that opens the port. Empty
+   * for that orchestrator's own nodes.
+   */
+  site: z.optional(z.union([z.literal(''), placeSchema])),
+  /** Set for a plain HTTP port: the port of the route to which it redirects. */
+  redirectTo: z.optional(portNumber),
   /**
    * The name of the service, prefixed with `../` for each level between this orchestrator and the
    * one where the service is declared.
@@ -75,10 +169,27 @@ export const publishedPortSchema = z.strictObject({
     z.regex(new RegExp(`^(\\.\\./)*${FULL_NAME_SOURCE}$`), `expected ${NAME_HINT}`),
   ),
 });
+
+/** A published port, as an orchestrator keeps it and sends it to its clusters. */
+export const publishedPortSchema = z.extend(portIdentitySchema, {
+  /** The sealed `certificate` and `key` of a route, like the values of a secret. */
+  certificate: z.optional(z.strictObject({ digest: z.string(), texts: z.array(z.string()) })),
+  /** Only on a port with `redirectTo`. */
+  challenges: z.optional(z.array(challengeSchema).check(maxItems(limits.hostChallenges))),
+});
 export type PublishedPort = z.output<typeof publishedPortSchema>;
 
+export function isValidHost(host: string): boolean {
+  return z.safeParse(hostSchema, host).success;
+}
+
+/** The port without its certificate and challenges, which reports must not contain. */
+export function identityOf({ certificate, challenges, ...port }: PublishedPort): PublishedPort {
+  return port;
+}
+
 /** A published port that could not be opened. */
-export const closedPortSchema = z.extend(publishedPortSchema, {
+export const closedPortSchema = z.extend(portIdentitySchema, {
   /** A human-readable reason why the port could not be opened. */
   reason: boundedString(limits.reasonLength),
 });
@@ -100,5 +211,7 @@ export const openPortSchema = z.strictObject({
   ...publishedAddressSchema.shape,
   port: portNumber,
   host: z.optional(hostSchema),
+  /** Set for a route. */
+  path: z.optional(pathSchema),
 });
 export type OpenPort = z.output<typeof openPortSchema>;

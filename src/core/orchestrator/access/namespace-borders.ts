@@ -3,9 +3,19 @@
  * namespaces have published.
  */
 
+import { nameOfSite, sitesOf } from '../../../services/connections/core/declared-ports.ts';
+import { declaredSites } from '../../../services/sites/core/declared-sites.ts';
 import { namespaceOf, namespaceOfKey, relativeKey } from '../../base/namespaces.ts';
 import { foreignReferences } from '../../kinds/references.ts';
 import { matchesPattern } from '../../model/object.ts';
+import {
+  hasSiteName,
+  hostAtSite,
+  httpPortOf,
+  PER_SITE,
+  type PublishEntry,
+  portOf,
+} from '../../model/spec/publish.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { mayUse } from '../../model/spec/sharing.ts';
 import { storedObjects } from '../state/queries.ts';
@@ -42,11 +52,10 @@ export function findUnshared(
   });
 }
 
-type Publication = ServiceSpec['publish'][number];
-
 /**
- * Finds the first port or host that a service of another namespace already publishes at the same
- * place. Without this check, one team could capture the users of another.
+ * Finds the first host, or port at the same place, that a service of another namespace already
+ * publishes. Without this check, one team could capture the users of another, or get a certificate
+ * for its host (routes/one-namespace-per-host).
  */
 export function findTakenPort(
   state: OrchestratorState,
@@ -54,17 +63,42 @@ export function findTakenPort(
   namespace: string,
 ): string | undefined {
   if (publish.length === 0) return undefined;
-  const placesOf = ({ at }: Publication) => (at.length === 0 ? [state.name] : at);
-  const collide = (one: Publication, other: Publication) =>
-    one.port === other.port &&
-    (one.host === undefined || other.host === undefined || one.host === other.host) &&
-    placesOf(one).some((place) => placesOf(other).includes(place));
   const others = [...state.services.values()]
     .filter(
       ({ deleting, key, owner }) => owner === 'user' && !deleting && namespaceOf(key) !== namespace,
     )
     // Check all stored versions, because a rollback restores the ports of an earlier one.
     .flatMap(({ specs }) => [...specs.values()].flatMap((spec) => spec.publish));
-  const taken = publish.find((one) => others.some((other) => collide(one, other)));
-  return taken && (taken.host === undefined ? `port ${taken.port}` : `${taken.host}:${taken.port}`);
+  const paths = [
+    '',
+    ...sitesOf(state, state.children.keys()),
+    ...declaredSites(state).map(({ name }) => name),
+  ];
+  const sites = paths.map((path) => nameOfSite(state, path));
+  const hostsOf = ({ host }: PublishEntry) =>
+    hasSiteName(host) ? [host, ...sites.map((site) => hostAtSite(host, site))] : (host ?? []);
+  const takenHosts = new Set(others.flatMap(hostsOf));
+  for (const entry of publish) {
+    const host = [hostsOf(entry)].flat().find((one) => takenHosts.has(one));
+    if (host !== undefined) return `${host}:${portOf(entry)}`;
+    const rivals = others.filter((other) => sharePlace(state, entry, other)).flatMap(listenersOf);
+    const taken = listenersOf(entry).find(({ port, protocol }) =>
+      rivals.some((one) => one.port === port && (protocol === 'tcp' || one.protocol !== protocol)),
+    );
+    if (taken) return `port ${taken.port}`;
+  }
+  return undefined;
+}
+
+/** Hosts can share a port with TLS, or a port with plain HTTP. */
+function listenersOf(entry: PublishEntry): { port: number; protocol: 'tcp' | 'tls' | 'http' }[] {
+  const main = { port: portOf(entry), protocol: entry.host ? 'tls' : 'tcp' } as const;
+  const port = httpPortOf(entry);
+  return port === null ? [main] : [main, { port, protocol: 'http' }];
+}
+
+function sharePlace({ name }: OrchestratorState, one: PublishEntry, other: PublishEntry): boolean {
+  if (one.at === PER_SITE || other.at === PER_SITE) return true;
+  const [own, others] = [one.at, other.at].map((at) => (at.length === 0 ? [name] : at));
+  return own?.some((place) => others?.includes(place)) === true;
 }

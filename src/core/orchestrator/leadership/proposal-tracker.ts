@@ -3,6 +3,7 @@
  * the clients and the parent that wait for them.
  */
 
+import { areSamePorts } from '../../../services/connections/core/published-ports.ts';
 import { must } from '../../base/assert.ts';
 import { isEqual } from '../../base/equal.ts';
 import type { Sender } from '../../model/views/audit.ts';
@@ -83,7 +84,7 @@ export class ProposalTracker {
     for (const orders of parent.takeContents())
       this.#fromParent.add(this.propose({ type: 'parentContents', ...orders }));
     const ports = parent.takePublished();
-    if (ports && !isEqual(ports, this.#context.state.parentPublished))
+    if (ports && !areSamePorts(ports, this.#context.state.parentPublished))
       this.#fromParent.add(this.propose({ type: 'parentPublished', ports }));
     for (const command of features.flatMap((one) => one.takeCommandForSettings?.() ?? []))
       this.#fromParent.add(this.propose(command));

@@ -37,6 +37,8 @@ export interface AppliedChanges {
   readonly changedResources: ReadonlySet<string>;
   /** Whether the configs or secrets that nodes get as files have changed (node-contents.ts). */
   readonly hasNewNodeContents: boolean;
+  /** Whether a response to `StateQueries.automaticCertificate` has changed. */
+  readonly hasNewCertificates: boolean;
   /** Whether a replica was added, removed or moved, or has changed its role. */
   readonly groupChanged: boolean;
   /** The child whose restart lease the entry starts or renews, or null. */
@@ -59,6 +61,7 @@ export class Changes {
   readonly removedServices: string[] = [];
   readonly changedResources = new Set<string>();
   hasNewNodeContents = false;
+  hasNewCertificates = false;
   capacityFreed = false;
   groupChanged = false;
   restartingChild: string | null = null;

@@ -8,6 +8,7 @@ import type { Scope } from '../../access/principal.ts';
 import type { ObjectView } from '../../model/object.ts';
 import type { QuotaUse } from '../../model/quota.ts';
 import type { BlobReference } from '../../model/spec/artifact.ts';
+import type { HttpChallenge } from '../../model/spec/publish.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { ActiveAlert } from '../../model/views/active-alert.ts';
 import type { OrchestratorState } from './state.ts';
@@ -54,6 +55,24 @@ export interface StateQueries {
   ownAlerts?(state: OrchestratorState): readonly OwnAlert[];
   /** All alerts that are firing, including those that sites have reported. */
   activeAlerts?(state: OrchestratorState): readonly ActiveAlert[];
+  /**
+   * What the feature has for a host in `PublishedPorts.automaticHosts`. An entry that changes the
+   * response must set `Changes.hasNewCertificates`.
+   */
+  automaticCertificate?(
+    state: OrchestratorState,
+    host: string,
+    namespace: string,
+  ): AutomaticCertificate | undefined;
+}
+
+export interface AutomaticCertificate {
+  /** `text` is sealed like a Secret's: the JSON of `[{ certificate, key }]`. */
+  readonly certificate?: { readonly digest: string; readonly text: string } | undefined;
+  /** At most `limits.hostChallenges`. */
+  readonly challenges?: readonly HttpChallenge[] | undefined;
+  /** Why the certificate is missing or was not renewed. It becomes the reason of the service. */
+  readonly problem?: string | undefined;
 }
 
 interface OwnAlert {
@@ -131,6 +150,16 @@ export function featureProgramsOn(
 
 export function storedObjects(state: OrchestratorState): readonly ObjectView[] {
   return state.queries.flatMap((feature) => [...(feature.objects?.(state) ?? [])]);
+}
+
+export function automaticCertificateOf(
+  state: OrchestratorState,
+  host: string,
+  namespace: string,
+): AutomaticCertificate | undefined {
+  return state.queries.flatMap(
+    (one) => one.automaticCertificate?.(state, host, namespace) ?? [],
+  )[0];
 }
 
 export function claimOn(state: OrchestratorState, node: string): NodeClaim | null {

@@ -12,13 +12,27 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { ABOVE } from '../../../core/model/messages/connections.ts';
-import type { OpenPort, PortFailure, PublishedPort } from '../../../core/model/spec/publish.ts';
-import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
-import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import {
+  identityOf,
+  type OpenPort,
+  PER_SITE,
+  type PortFailure,
+  type PublishedPort,
+  portOf,
+} from '../../../core/model/spec/publish.ts';
 import { withoutChanges } from '../../../core/orchestrator/children/desired.ts';
 import type { ObservedChild } from '../../../core/orchestrator/children/observed-child.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
+import type { AppliedChanges } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import {
+  type AutomaticHost,
+  type DeclaredPorts,
+  declarePorts,
+  dependsOnSites,
+  type PublishingService,
+  sitesOf,
+} from './declared-ports.ts';
 import { PublishedAddresses } from './published-addresses.ts';
 import { findServingPorts, withServingPorts } from './serving-ports.ts';
 import { instancesOfOwnSite } from './site-scope.ts';
@@ -26,8 +40,11 @@ import { instancesOfOwnSite } from './site-scope.ts';
 export class PublishedPorts {
   readonly addresses: PublishedAddresses;
   readonly #context: OrchestratorContext;
-  /** The specs of this orchestrator's own services that publish ports, by key. */
-  readonly #declared = new Map<string, ServiceSpec>();
+  /** This orchestrator's own services that publish ports, by key. */
+  readonly #declared = new Map<string, PublishingService>();
+  #own: DeclaredPorts = { ports: [], automaticHosts: [], problems: new Map(), secrets: new Map() };
+  /** The services with ports beyond `limits.publishedPorts`. */
+  #cutOff: ReadonlySet<string> = new Set();
   /** By the key of the service (connections/ports-follow-serving). */
   readonly #serving = new Map<string, readonly PublishedPort[]>();
   /**
@@ -58,6 +75,7 @@ export class PublishedPorts {
         const { services } = context.state;
         const known = [...this.#declared.keys(), ...this.#serving.keys()];
         for (const key of new Set([...known, ...services.keys()])) this.#noteService(key);
+        this.#isOutdated = true; // the certificates may be others
       },
     });
   }
@@ -68,6 +86,27 @@ export class PublishedPorts {
   get here(): readonly PublishedPort[] {
     this.#refresh();
     return this.#here;
+  }
+
+  /**
+   * The hosts of the services declared here that need a certificate by ACME. Returns the same
+   * object until something changes.
+   */
+  get automaticHosts(): readonly AutomaticHost[] {
+    this.#refresh();
+    return this.#own.automaticHosts;
+  }
+
+  /** Follows the certificates of routes, and the Sites that `${site.name}` stands for. */
+  entryApplied({ changedResources, hasNewCertificates }: AppliedChanges): void {
+    if (this.#declared.size === 0) return;
+    const isSource = (resource: string) => /^(Secret|Site)\//.test(resource);
+    if (!hasNewCertificates && ![...changedResources].some(isSource)) return;
+    this.#isOutdated = true;
+    for (const name of [...this.#declared.keys()]) {
+      this.#noteService(name);
+      this.#context.emit({ type: 'changed', kind: 'service', name });
+    }
   }
 
   /** The ports that the cluster opens, or passes on to the clusters below it. */
@@ -122,7 +161,7 @@ export class PublishedPorts {
       .filter(
         ({ generation, key, specs }) =>
           this.#serving.get(key)?.some((one) => one.service === service) ||
-          specs.get(generation)?.publish.some(({ port }) => ports.includes(port)),
+          specs.get(generation)?.publish.some((entry) => ports.includes(portOf(entry))),
       )
       .map(({ key }) => key);
   }
@@ -146,9 +185,12 @@ export class PublishedPorts {
   #whereOpen(ports: readonly PublishedPort[]): readonly OpenPort[] {
     const closed = [...this.#closed.values()].flat();
     return ports
-      .filter((one) => !closed.some(({ reason: _, ...port }) => isEqual(port, one)))
-      .flatMap(({ at, host, port }) =>
-        this.addresses.at(at).map((address) => ({ at, address, port, ...(host && { host }) })),
+      .filter((one) => !one.redirectTo && (!one.path || one.certificate))
+      .filter((one) => !closed.some(({ reason: _, ...port }) => isEqual(port, identityOf(one))))
+      .flatMap(({ at, host, path, port }) =>
+        this.addresses
+          .at(at)
+          .map((address) => ({ at, address, port, ...(host && { host }), ...(path && { path }) })),
       );
   }
 
@@ -161,7 +203,7 @@ export class PublishedPorts {
   closedAt(child: string, ports: readonly PortFailure[]): void {
     const published = this.portsOf(child);
     const known = ports.filter(({ reason, ...port }) =>
-      published.some((one) => isEqual(one, port)),
+      published.some((one) => isEqual(identityOf(one), port)),
     );
     const seenFromHere = known.map(({ at, service, ...port }) => ({
       ...port,
@@ -185,13 +227,18 @@ export class PublishedPorts {
    */
   problemOf(service: string): string {
     const { children, name } = this.#context.state;
-    for (const place of this.#declared.get(service)?.publish.flatMap(({ at }) => at) ?? []) {
+    const entries = this.#declared.get(service)?.spec.publish ?? [];
+    for (const place of entries.flatMap(({ at }) => (at === PER_SITE ? [] : at))) {
       const [first = ''] = place.split('/');
       if (place !== name && children.get(first)?.record.kind !== 'cluster')
         return `its port cannot be opened at ${place}: there is no site ${first}`;
     }
     const closed = [...this.#closed.values()].flat().find((port) => port.service === service);
-    return closed ? this.#describe(closed) : this.#findPortWithoutInstance(service);
+    if (closed) return this.#describe(closed);
+    this.#refresh();
+    if (this.#cutOff.has(service))
+      return `some of its ports are closed: an orchestrator can publish at most ${limits.publishedPorts}`;
+    return this.#own.problems.get(service) ?? this.#findPortWithoutInstance(service);
   }
 
   /** Sends the current port list to each child that may need an update. Called after each input. */
@@ -234,7 +281,9 @@ export class PublishedPorts {
       at === ''
         ? instancesOfOwnSite(state, instances).length > 0
         : children.has(at.split('/')[0] ?? '');
-    const port = this.#portsNamed(service).find((one) => one.staysInSite && !hasInstance(one.at));
+    const port = this.#portsNamed(service).find(
+      (one) => one.staysInSite && one.site === undefined && !hasInstance(one.at),
+    );
     if (!port || instances.length === 0) return '';
     return `port ${port.port} at ${port.at || state.name} has no instance at its site; to reach other sites, set scope: anywhere in publish`;
   }
@@ -296,44 +345,51 @@ export class PublishedPorts {
     this.#isOutdated ||= !isEqual(serving, this.#serving.get(key) ?? []);
     if (serving.length > 0) this.#serving.set(key, serving);
     else this.#serving.delete(key);
-    const spec = publishingSpec(this.#context.state, key);
-    if (spec === this.#declared.get(key)) return;
-    if (spec) this.#declared.set(key, spec);
+    const service = findPublishing(this.#context.state, key);
+    const known = this.#declared.get(key);
+    if (service?.spec === known?.spec && isEqual(service?.sites, known?.sites)) return;
+    if (service) this.#declared.set(key, service);
     else this.#declared.delete(key);
     this.#isOutdated = true;
   }
 
   #refresh(): void {
-    const { name, parentPublished } = this.#context.state;
+    const { state } = this.#context;
+    const { parentPublished } = state;
     if (!this.#isOutdated && this.#ofParent === parentPublished) return;
     this.#isOutdated = false;
     this.#ofParent = parentPublished;
-    const own = [...this.#declared].flatMap(([service, spec]) =>
-      spec.publish.flatMap(({ at, certificate: _, scope, ...port }) =>
-        (at.length === 0 ? [''] : at).map((place) => ({
-          ...port,
-          at: place === name ? '' : place,
-          service,
-          ...(isForEachPlace(spec) && scope !== 'anywhere' && { staysInSite: true as const }),
-        })),
-      ),
+    // Sorted, so that every replica gives a contested host to the same, older service.
+    const createdAtMs = (key: string) => state.services.get(key)?.createdAtMs ?? 0;
+    const services = [...this.#declared].sort(([a], [b]) => createdAtMs(a) - createdAtMs(b));
+    const own = declarePorts(state, new Map(services));
+    const { automaticHosts } = isEqual(own.automaticHosts, this.#own.automaticHosts)
+      ? this.#own
+      : own;
+    this.#own = { ...own, automaticHosts };
+    const all = withServingPorts(
+      [...own.ports, ...parentPublished],
+      [...this.#serving.values()].flat(),
     );
-    const all = withServingPorts([...own, ...parentPublished], [...this.#serving.values()].flat());
     this.#all = all.slice(0, limits.publishedPorts);
+    this.#cutOff = new Set(all.slice(limits.publishedPorts).map(({ service }) => service));
     this.#here = this.#all.filter(({ at }) => at === '');
     for (const child of this.#context.observations.children.keys()) this.#due.add(child);
   }
 }
 
 /**
- * Returns the service's spec if it publishes ports, and otherwise undefined. Services assigned by
- * the parent are excluded, because the parent handles their ports.
+ * Returns undefined unless the service publishes ports. Services assigned by the parent are
+ * excluded, because the parent handles their ports.
  */
-function publishingSpec({ services }: OrchestratorState, key: string): ServiceSpec | undefined {
-  const service = services.get(key);
+function findPublishing(state: OrchestratorState, key: string): PublishingService | undefined {
+  const service = state.services.get(key);
   if (!service || service.owner === 'parent' || service.deleting) return undefined;
-  const spec = service.specs.get(service.generation);
-  return spec?.publish.length ? spec : undefined;
+  const spec = service.declared ?? service.specs.get(service.generation);
+  if (!spec?.publish.length) return undefined;
+  if (!spec.publish.some(dependsOnSites)) return { spec, sites: [] };
+  const children = state.instancesOf(key).flatMap(({ child }) => child ?? []);
+  return { spec, sites: sitesOf(state, children) };
 }
 
 /**
@@ -341,8 +397,21 @@ function publishingSpec({ services }: OrchestratorState, key: string): ServiceSp
  * view.
  */
 function portsBelow(ports: readonly PublishedPort[], child: string): readonly PublishedPort[] {
-  return ports.flatMap(({ at, service, ...port }) => {
-    const [first, ...rest] = at.split('/');
-    return first === child ? { ...port, at: rest.join('/'), service: ABOVE + service } : [];
+  let certificateBytes = 0;
+  return ports.flatMap((one) => {
+    if (one.at !== child && !one.at.startsWith(`${child}/`)) return [];
+    certificateBytes += one.certificate?.texts.join('').length ?? 0;
+    const port =
+      one.path && certificateBytes > limits.routeCertificateBytes ? identityOf(one) : one;
+    return { ...port, at: one.at.slice(child.length + 1), service: ABOVE + one.service };
   });
+}
+
+/** Whether the lists are the same, apart from the ciphertexts, which differ with each sealing. */
+export function areSamePorts(a: readonly PublishedPort[], b: readonly PublishedPort[]): boolean {
+  const comparable = ({ certificate, ...port }: PublishedPort) => ({
+    ...port,
+    digest: certificate?.texts.length ? certificate.digest : '',
+  });
+  return isEqual(a.map(comparable), b.map(comparable));
 }

@@ -8,18 +8,29 @@
  */
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import { ABOVE } from '../../../core/model/messages/connections.ts';
-import type { PublishedPort } from '../../../core/model/spec/publish.ts';
+import {
+  hasSiteName,
+  hostAtSite,
+  isRoute,
+  PER_SITE,
+  type PublishedPort,
+  portOf,
+} from '../../../core/model/spec/publish.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { ownInstancesOf } from '../../maintenance/core/switches.ts';
+import { haveOneOwner, isRepeated, overlaps } from './share-port.ts';
 
 /** Keeps only the places at or below `child`, because a site does not know its own path. */
 export function withPortsOfChild(spec: ServiceSpec, key: string, child: string): ServiceSpec {
   if (spec.publish.length === 0 || !isForEachPlace(spec)) return spec;
   const { level } = splitServiceKey(key);
   const isBelow = (place: string) => place.split('/')[level] === child;
-  return { ...spec, publish: spec.publish.map((one) => ({ ...one, at: one.at.filter(isBelow) })) };
+  const publish = spec.publish.map((one) =>
+    one.at === PER_SITE ? one : { ...one, at: one.at.filter(isBelow) },
+  );
+  return { ...spec, publish };
 }
 
 /** The ports that the service's serving version publishes at this site. */
@@ -38,35 +49,49 @@ export function findServingPorts(state: OrchestratorState, key: string): Publish
       ? places.length === 0 || places.includes(state.name)
       : places.some((place) => place.split('/').length === level);
   return spec.publish
-    .filter(({ at }) => isHere(at))
-    .map(({ certificate: _, scope: __, ...port }) => ({
-      ...port,
+    .filter(({ at }) => at === PER_SITE || isHere(at))
+    .map((entry) => ({
       at: '',
+      port: portOf(entry),
+      ...(entry.host && { host: hostAtSite(entry.host, state.name) }),
+      proxyProtocol: entry.proxyProtocol,
       service: ABOVE.repeat(level) + name,
       staysInSite: true,
+      ...(isRoute(entry) && { path: entry.path ?? '/' }),
+      ...(hasSiteName(entry.host) && { site: '' }),
     }));
 }
 
-/** Adds the serving ports that `listed` lacks, and drops the ports that would take their place. */
+/**
+ * Adds the serving ports that `listed` lacks, and drops the ports that would take their place. A
+ * route stays only while its host is listed, because the site has no other certificate for it.
+ */
 export function withServingPorts(
   listed: readonly PublishedPort[],
   serving: readonly PublishedPort[],
 ): PublishedPort[] {
   const isSame = (a: PublishedPort, b: PublishedPort) =>
-    overlaps(a, b) &&
-    a.service === b.service &&
-    a.host === b.host &&
-    a.proxyProtocol === b.proxyProtocol;
-  const kept = serving.filter((one) => !listed.some((other) => isSame(one, other)));
+    compete(a, b) && isRepeated(a, b) && a.proxyProtocol === b.proxyProtocol;
+  const kept = serving
+    .filter((one) => !listed.some((other) => isSame(one, other)))
+    .flatMap((one) => {
+      if (!one.path) return one;
+      const { certificate } =
+        listed.find(
+          (other) =>
+            other.at === '' && other.host === one.host && other.path && haveOneOwner(one, other),
+        ) ?? {};
+      return certificate ? { ...one, certificate } : [];
+    });
   // A port of the parent never displaces one that the site has declared itself.
   const isDisplaced = (one: PublishedPort) =>
     kept.some(
       (other) =>
-        overlaps(one, other) && one.service.startsWith(ABOVE) === other.service.startsWith(ABOVE),
+        compete(one, other) && one.service.startsWith(ABOVE) === other.service.startsWith(ABOVE),
     );
   return [...listed.filter((one) => !isDisplaced(one)), ...kept];
 }
 
-function overlaps(a: PublishedPort, b: PublishedPort): boolean {
-  return a.at === b.at && a.port === b.port && (!a.host || !b.host || a.host === b.host);
+function compete(a: PublishedPort, b: PublishedPort): boolean {
+  return a.at === b.at && a.port === b.port && overlaps(a, b);
 }

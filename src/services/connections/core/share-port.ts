@@ -1,8 +1,13 @@
-import type { PortFailure, PublishedPort } from '../../../core/model/spec/publish.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
+import {
+  identityOf,
+  type PortFailure,
+  type PublishedPort,
+} from '../../../core/model/spec/publish.ts';
 
 /**
  * Decides which services get a port that they all publish. Services with different hosts can share
- * it, because the TLS server name identifies the host.
+ * it, because the TLS server name identifies the host. So can the routes of one host.
  */
 export function sharePort(published: readonly PublishedPort[]): {
   readonly open: readonly PublishedPort[];
@@ -11,14 +16,41 @@ export function sharePort(published: readonly PublishedPort[]): {
   const open: PublishedPort[] = [];
   const closed: PortFailure[] = [];
   for (const port of published) {
-    const { host, service } = port;
-    const rival = open.find((one) => !one.host || !host || one.host === host);
+    const rival = open.find((one) => overlaps(one, port));
     if (!rival) open.push(port);
-    else if (rival.service !== service || rival.host !== host)
+    else if (!isRepeated(rival, port))
       closed.push({
-        ...port,
-        reason: `service ${rival.service} already uses it${host ? '' : ', and only services with a host can share a port'}`,
+        ...identityOf(port),
+        reason: `service ${rival.service} already uses it${explainRivalry(rival, port)}`,
       });
   }
   return { open, closed };
+}
+
+/** Whether only one of two entries for the same port can be open. */
+export function overlaps(a: PublishedPort, b: PublishedPort): boolean {
+  if (!a.host || !b.host || !a.redirectTo !== !b.redirectTo) return true;
+  if (a.host !== b.host) return false;
+  if (!haveOneOwner(a, b)) return true;
+  // Each redirect may carry challenges.
+  return !a.redirectTo && (!a.path || !b.path || a.path === b.path);
+}
+
+/** Whether the services belong to the same namespace of the same orchestrator. */
+export function haveOneOwner(a: PublishedPort, b: PublishedPort): boolean {
+  const ownerOf = ({ service }: PublishedPort) => {
+    const start = service.lastIndexOf('/') + 1;
+    return service.slice(0, start) + namespaceOf(service.slice(start));
+  };
+  return ownerOf(a) === ownerOf(b);
+}
+
+export function isRepeated(a: PublishedPort, b: PublishedPort): boolean {
+  const fields = ['service', 'host', 'path', 'site', 'redirectTo'] as const;
+  return fields.every((field) => a[field] === b[field]);
+}
+
+function explainRivalry(rival: PublishedPort, { host, path }: PublishedPort): string {
+  if (!host) return ', and only services with a host can share a port';
+  return path && rival.host === host ? ` for ${host}${rival.path ?? ''}` : '';
 }

@@ -3,7 +3,11 @@ import type { Duplex } from 'node:stream';
 import { shareConnections } from '../../../async/share-connections.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import type { PortFailure, PublishedPort } from '../../../core/model/spec/publish.ts';
+import {
+  identityOf,
+  type PortFailure,
+  type PublishedPort,
+} from '../../../core/model/spec/publish.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { readClientHello } from '../core/client-hello.ts';
@@ -125,7 +129,7 @@ class PortListener {
 
   get closed(): readonly PortFailure[] {
     if (this.#problem === '') return sharePort(this.published).closed;
-    return this.published.map((port) => ({ ...port, reason: this.#problem }));
+    return this.published.map((port) => ({ ...identityOf(port), reason: this.#problem }));
   }
 
   close(): void {

@@ -12,6 +12,7 @@ import {
   type InstanceBlob,
 } from '../../../core/model/spec/artifact.ts';
 import { fileAccessOf } from '../../../core/model/spec/fields.ts';
+import { isRoute } from '../../../core/model/spec/publish.ts';
 import {
   imageLoginOf,
   type SecretUse,
@@ -245,6 +246,8 @@ function siteTableOf(
 }
 
 function secretUsesOf(spec: ServiceSpec): SecretUse[] {
+  // Nodes do not get the certificates of routes (routes/key-only-where-opened).
+  const publish = spec.publish.filter((entry) => !isRoute(entry));
   return [
     ...spec.secrets.map((use) => ({ ...use, isImageLogin: false })),
     ...plainSpecsOf(spec).flatMap((plain) => {
@@ -253,8 +256,8 @@ function secretUsesOf(spec: ServiceSpec): SecretUse[] {
       if (name === undefined || ('imageDigest' in plain && plain.imageDigest)) return [];
       return { name, onChange: 'none', isImageLogin: true, ...variantOf(plain) } as const;
     }),
-    ...certificatesOf(spec).map((name) => {
-      const ports = spec.publish.filter(({ certificate }) => certificate === name);
+    ...certificatesOf({ publish }).map((name) => {
+      const ports = publish.filter(({ certificate }) => certificate === name);
       const hosts = ports.flatMap(({ host }) => host ?? []);
       return { name, hosts, onChange: 'none', isImageLogin: false } as const;
     }),

@@ -1,0 +1,208 @@
+/**
+ * Turns the `publish` entries of the services that were declared here into the ports that each
+ * orchestrator opens, with the certificates of their routes (ADR 0115).
+ *
+ *  - routes/one-namespace-per-host: All ports with a host belong to one namespace.
+ *  - routes/key-only-where-opened: A certificate is attached to the routes of its host and to
+ *    nothing else, so only the orchestrators that open them, and those on the way, get its key.
+ */
+import { namespaceOf } from '../../../core/base/namespaces.ts';
+import {
+  hasSiteName,
+  hostAtSite,
+  httpPortOf,
+  isRoute,
+  isValidHost,
+  PER_SITE,
+  type PublishEntry,
+  type PublishedPort,
+  portOf,
+} from '../../../core/model/spec/publish.ts';
+import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { automaticCertificateOf } from '../../../core/orchestrator/state/queries.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { declaredSites } from '../../sites/core/declared-sites.ts';
+import { SiteResolver } from '../../values/core/resolver.ts';
+import { isNode } from './site-scope.ts';
+
+/** A service that was declared here and publishes ports. */
+export interface PublishingService {
+  /** As the user declared it, with the names of its certificates. */
+  readonly spec: ServiceSpec;
+  /** The paths of the sites that run it. Empty unless an entry depends on them. */
+  readonly sites: readonly string[];
+}
+
+/** A host with `tls: auto`. */
+export interface AutomaticHost {
+  readonly host: string;
+  readonly namespace: string;
+  /** The services with a route for the host. */
+  readonly services: readonly string[];
+  /**
+   * Where the host is opened. `at` is empty for this orchestrator, and `httpPort` is null where
+   * HTTP-01 responses are not served.
+   */
+  readonly places: readonly { readonly at: string; readonly httpPort: number | null }[];
+}
+
+export interface DeclaredPorts {
+  readonly ports: readonly PublishedPort[];
+  readonly automaticHosts: readonly AutomaticHost[];
+  /** The first problem of each service that has one. */
+  readonly problems: ReadonlyMap<string, string>;
+  /** The name of the Secret of each route that has one. */
+  readonly secrets: ReadonlyMap<PublishedPort, string>;
+}
+
+/** One place at which an entry is opened, for one host. */
+interface Opening {
+  readonly service: string;
+  readonly entry: PublishEntry;
+  readonly at: string;
+  readonly host: string | undefined;
+  /** The path of the only site that it reaches. */
+  readonly site?: string;
+  readonly staysInSite: boolean;
+}
+
+export function dependsOnSites({ at, host }: PublishEntry): boolean {
+  return at === PER_SITE || hasSiteName(host);
+}
+
+/**
+ * The paths of the sites that these children stand for. The own nodes have the empty path. A region
+ * does not tell its parent where it runs a service, so it stands for the Sites declared below it.
+ */
+export function sitesOf(state: OrchestratorState, children: Iterable<string>): string[] {
+  const below = new Map<string, string[]>();
+  for (const { name } of declaredSites(state)) {
+    const [child = '', ...rest] = name.split('/');
+    if (rest.length > 0 && !below.get(child)?.push(name)) below.set(child, [name]);
+  }
+  const paths = [...children].flatMap((child) => {
+    if (isNode(state, child)) return '';
+    const declared = below.get(child) ?? [child];
+    return declared.filter((path) => !declared.some((other) => other.startsWith(`${path}/`)));
+  });
+  return [...new Set(paths)].sort();
+}
+
+export function nameOfSite(state: OrchestratorState, path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1) || state.name;
+}
+
+export function declarePorts(
+  state: OrchestratorState,
+  services: ReadonlyMap<string, PublishingService>,
+): DeclaredPorts {
+  const problems = new Map<string, string>();
+  const noteProblem = (service: string, problem: string): void => {
+    if (problem !== '' && !problems.has(service)) problems.set(service, problem);
+  };
+  const all = [...services].flatMap(([key, service]) => openingsOf(state, key, service));
+  const openings = withoutTakenHosts(all, noteProblem);
+  const ports: PublishedPort[] = [];
+  const secrets = new Map<PublishedPort, string>();
+  let resolver: SiteResolver | undefined;
+  for (const opening of openings) {
+    const { at, entry, host = '', service, site } = opening;
+    const port = portAt(opening);
+    ports.push(port);
+    if (!isRoute(entry)) continue;
+    const automatic = entry.tls && automaticCertificateOf(state, host, namespaceOf(service));
+    if (entry.certificate === undefined) {
+      const { certificate, problem = '' } = automatic ?? {};
+      if (certificate) port.certificate = { digest: certificate.digest, texts: [certificate.text] };
+      const reason = problem || (certificate ? '' : 'waiting for a certificate');
+      noteProblem(service, reason && `${host}: ${reason}`);
+    } else {
+      resolver ??= new SiteResolver(state);
+      const { item, resource = '' } =
+        resolver.sourceOf(site ?? at, `secrets.${entry.certificate}`) ?? {};
+      if (typeof item === 'object') {
+        port.certificate = { digest: item.digest, texts: item.texts };
+        secrets.set(port, resource.slice(resource.indexOf('/') + 1));
+      } else noteProblem(service, `${host}: its site lacks the secret ${entry.certificate}`);
+    }
+    const httpPort = httpPortOf(entry);
+    if (httpPort === null) continue;
+    const challenges = [...(automatic?.challenges ?? [])];
+    const redirect = { at, port: httpPort, host, proxyProtocol: false, redirectTo: port.port };
+    ports.push({ ...redirect, service, ...(challenges.length > 0 && { challenges }) });
+  }
+  return { ports, automaticHosts: automaticHostsOf(openings), problems, secrets };
+}
+
+function openingsOf(
+  state: OrchestratorState,
+  service: string,
+  { sites, spec }: PublishingService,
+): Opening[] {
+  return spec.publish.flatMap((entry) => {
+    const { at: places, host, scope } = entry;
+    const staysInSite = isForEachPlace(spec) && scope !== 'anywhere';
+    const named = places === PER_SITE ? sites : places.map((at) => (at === state.name ? '' : at));
+    return (places.length === 0 ? [''] : named).flatMap((at): Opening[] => {
+      if (!hasSiteName(host)) return [{ service, entry, at, host, staysInSite }];
+      const isServed = (site: string) =>
+        site === at || (places !== PER_SITE && (at === '' || site.startsWith(`${at}/`)));
+      return sites.filter(isServed).map((site) => {
+        const own = hostAtSite(host, nameOfSite(state, site));
+        return { service, entry, at, host: own, site, staysInSite };
+      });
+    });
+  });
+}
+
+/**
+ * `apply` refuses a taken host, but a site that joins later can give `${site.name}` one. A host
+ * that is written out then stays with its namespace.
+ */
+function withoutTakenHosts(
+  openings: readonly Opening[],
+  noteProblem: (service: string, problem: string) => void,
+): Opening[] {
+  const owners = new Map<string, string>();
+  const literal = openings.filter(({ site }) => site === undefined);
+  for (const { host, service } of [...literal, ...openings])
+    if (host !== undefined && !owners.has(host)) owners.set(host, namespaceOf(service));
+  return openings.filter(({ host, service }) => {
+    if (host === undefined) return true;
+    if (!isValidHost(host)) noteProblem(service, `the name of its site makes ${host} too long`);
+    else if (owners.get(host) === namespaceOf(service)) return true;
+    else noteProblem(service, `another namespace publishes ${host}`);
+    return false;
+  });
+}
+
+function portAt({ at, entry, host, service, site, staysInSite }: Opening): PublishedPort {
+  return {
+    at,
+    port: portOf(entry),
+    ...(host !== undefined && { host }),
+    proxyProtocol: entry.proxyProtocol,
+    service,
+    ...(staysInSite && { staysInSite: true as const }),
+    ...(isRoute(entry) && { path: entry.path ?? '/' }),
+    ...(site !== undefined && { site: at === '' ? site : site.slice(at.length + 1) }),
+  };
+}
+
+function automaticHostsOf(openings: readonly Opening[]): AutomaticHost[] {
+  const hosts = new Map<string, AutomaticHost>();
+  for (const { at, entry, host, service } of openings) {
+    if (entry.tls === undefined || host === undefined) continue;
+    const { places = [], services = [] } = hosts.get(host) ?? {};
+    const httpPort = httpPortOf(entry);
+    const isKnown = places.some((one) => one.at === at && one.httpPort === httpPort);
+    hosts.set(host, {
+      host,
+      namespace: namespaceOf(service),
+      services: services.includes(service) ? services : [...services, service],
+      places: isKnown ? places : [...places, { at, httpPort }],
+    });
+  }
+  return [...hosts.values()];
+}
