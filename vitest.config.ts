@@ -12,6 +12,8 @@ process.env.NO_PROXY = [
 
 // Orchestrators contact only the registries of the tests. Other images come from the engines.
 process.env.TENDRIL_REGISTRIES = '127.0.0.1';
+// No test may order a certificate from a real CA.
+process.env.TENDRIL_ACME_HOSTS = '127.0.0.1';
 
 const childProfiles = process.env.TENDRIL_TEST_CHILD_PROFILES;
 

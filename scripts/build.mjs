@@ -88,6 +88,18 @@ const withoutLocales = {
   },
 };
 
+/** acme-client gets Tendril's HTTP client, and its API for node-forge is deprecated. */
+const withoutAcmeExtras = {
+  name: 'without-acme-extras',
+  setup({ onResolve }) {
+    onResolve({ filter: /^\.\/(axios|crypto\/forge)$/ }, ({ importer }) =>
+      importer.includes('node_modules/acme-client/')
+        ? { path: join(root, 'scripts/stand-ins/nothing.cjs') }
+        : undefined,
+    );
+  },
+};
+
 /** Leaves out the files for whose `import()` the function `isUnused(importer, path)` is true. */
 function withoutLazyImports(isUnused) {
   return {
@@ -141,7 +153,7 @@ async function compile({ plugins = [], ...options }) {
     charset: 'ascii',
     external,
     alias: standIns,
-    plugins: [withoutLocales, ...plugins],
+    plugins: [withoutLocales, withoutAcmeExtras, ...plugins],
     logLevel: 'warning',
     ...options,
   });

@@ -38,6 +38,8 @@ qemu-system-x86_64:qemu-system-x86
 [ "${TENDRIL_TEST_SERIES:-}" != long ] || tools="$tools
 podman:podman
 caddy:caddy
+pebble:pebble
+/usr/sbin/unbound:unbound
 git:git
 /usr/sbin/sshd:openssh-server
 crun:crun

@@ -15,6 +15,7 @@ import { siteCli } from '../services/sites/cli/feature.ts';
 import { alertCli } from './alerts/cli/feature.ts';
 import { artifactCli } from './artifacts/cli/feature.ts';
 import { backupCli } from './backups/cli/feature.ts';
+import { certificateCli } from './certificates/cli/feature.ts';
 import { debugCli } from './debug/cli/feature.ts';
 import { gitCli } from './git/cli/feature.ts';
 import { imageCli } from './images/cli/feature.ts';
@@ -42,6 +43,7 @@ export const CLI_FEATURES: readonly CliFeature[] = [
   telemetryCli,
   recoveryCli,
   authorityCli,
+  certificateCli,
   enrolmentCli,
 ];
 

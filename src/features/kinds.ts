@@ -4,6 +4,7 @@ import type { ResourceKind } from '../core/kinds/kind.ts';
 import { alertKind } from './alerts/core/kind.ts';
 import { artifactKind } from './artifacts/core/kind/kind.ts';
 import { backupStoreKind } from './backups/core/copies/kind.ts';
+import { issuerKind } from './certificates/core/kind.ts';
 import { gitSourceKind } from './git/core/kind.ts';
 import { scalingPolicyKind } from './micro-clouds/core/kinds/scaling-policy/kind.ts';
 import { topologyKind } from './micro-clouds/core/kinds/topology/kind.ts';
@@ -20,5 +21,6 @@ export const FEATURE_KINDS: readonly ResourceKind[] = [
   taskKind,
   exporterKind,
   backupStoreKind,
+  issuerKind,
   gitSourceKind,
 ];

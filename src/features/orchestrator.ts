@@ -10,6 +10,7 @@ import { waves } from '../services/waves/core/controller.ts';
 import { type AlertTypes, alerts } from './alerts/core/feature.ts';
 import { artifacts } from './artifacts/core/feature.ts';
 import { backupStores } from './backups/core/copies/feature.ts';
+import { certificates, type UpdateHosts } from './certificates/core/feature.ts';
 import { gitSources } from './git/core/feature.ts';
 import { type MicroCloudTypes, microClouds } from './micro-clouds/core/orchestrator/feature.ts';
 import { type InheritRevocations, recovery } from './recovery/core/feature.ts';
@@ -30,6 +31,7 @@ export const ORCHESTRATOR_FEATURES = [
   authority,
   recovery,
   backupStores,
+  certificates,
 ] as const;
 
 interface FeatureTypes {
@@ -45,7 +47,8 @@ export type FeatureCommand =
   | AdvanceRollout
   | MaintenanceCommand
   | InheritRevocations
-  | InheritExport;
+  | InheritExport
+  | UpdateHosts;
 export type FeatureInput = FeatureTypes[keyof FeatureTypes]['input'];
 export type FeatureEffect = FeatureTypes[keyof FeatureTypes]['effect'];
 /** The settings that features add to `OrchestratorInit`. All are optional. */

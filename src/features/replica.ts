@@ -12,6 +12,7 @@ import { alertsOnReplica } from './alerts/node/replica.ts';
 import { artifactsOnReplica } from './artifacts/node/replica.ts';
 import { copiesOnReplica } from './backups/node/copies/replica.ts';
 import { backupsOnReplica } from './backups/node/replica.ts';
+import { certificatesOnReplica } from './certificates/node/replica.ts';
 import { composeOnReplica } from './compose/node/replica.ts';
 import { debugOnReplica } from './debug/node/replica.ts';
 import { gitOnReplica } from './git/node/replica.ts';
@@ -29,6 +30,7 @@ export const REPLICA_FEATURES: readonly ReplicaFeature[] = [
   alertsOnReplica,
   artifactsOnReplica,
   authorityOnReplica,
+  certificatesOnReplica,
   copiesOnReplica,
   composeOnReplica,
   debugOnReplica,

@@ -11,6 +11,7 @@ import { ROLLOUT_REQUESTS } from '../services/waves/core/requests.ts';
 import type { ObjectRequest } from './artifacts/core/requests.ts';
 import { OBJECT_REQUESTS } from './artifacts/core/requests.ts';
 import { type AccessVolumes, BACKUP_REQUESTS } from './backups/core/requests.ts';
+import { CERTIFICATE_REQUESTS, type CertificateRequest } from './certificates/core/requests.ts';
 import { GIT_REQUESTS, type RecordGitSync } from './git/core/requests.ts';
 import { IMAGE_REQUESTS, type ImageTableRequest } from './images/core/requests.ts';
 import { INSTALL_REQUESTS, type PutInstallPackage } from './install/core/packages.ts';
@@ -23,6 +24,7 @@ import { TASK_REQUESTS } from './tasks/core/orchestrator/requests.ts';
 export type FeatureRequest =
   | AccessVolumes
   | AuthorityRequest
+  | CertificateRequest
   | EnrolmentRequest
   | ImageTableRequest
   | MicroCloudRequest
@@ -37,6 +39,7 @@ export type FeatureRequest =
 export const FEATURE_REQUESTS = {
   ...AUTHORITY_REQUESTS,
   ...BACKUP_REQUESTS,
+  ...CERTIFICATE_REQUESTS,
   ...ENROLMENT_REQUESTS,
   ...GIT_REQUESTS,
   ...IMAGE_REQUESTS,

@@ -13,6 +13,8 @@ import { AlertTable } from './alerts/core/alerts.ts';
 import { alertQueries } from './alerts/core/queries.ts';
 import { ObjectTable } from './artifacts/core/object-table.ts';
 import { artifactQueries } from './artifacts/core/queries.ts';
+import { CertificateTable } from './certificates/core/state.ts';
+import { certificateQueries } from './certificates/core/views.ts';
 import { GitStatusTable, gitQueries } from './git/core/state.ts';
 import { DownloadedImages } from './images/core/downloaded-images.ts';
 import { ImageTable, imageQueries } from './images/core/image-table.ts';
@@ -29,6 +31,7 @@ import { InheritedExport } from './telemetry/core/exports.ts';
 export const FEATURE_STATE: Readonly<Record<string, StatePartClass>> = {
   alerts: AlertTable,
   authority: AuthorityState,
+  certificates: CertificateTable,
   downloadedImages: DownloadedImages,
   enrolment: EnrolmentTable,
   exports: InheritedExport,
@@ -49,6 +52,7 @@ export const FEATURE_QUERIES: readonly StateQueries[] = [
   alertQueries,
   applicationQueries,
   artifactQueries,
+  certificateQueries,
   enrolmentQueries,
   formationQueries,
   gitQueries,

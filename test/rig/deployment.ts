@@ -130,6 +130,7 @@ export class Deployment {
       ...env,
       NO_COLOR: '1',
       TENDRIL_REGISTRIES: '127.0.0.1',
+      TENDRIL_ACME_HOSTS: '127.0.0.1',
       TENDRIL_CONFIG: join(directory, 'config.yaml'),
       ...options.env,
     };

@@ -55,6 +55,7 @@ const zoneWith = (directories: typeof DIRECTORIES, hasParent = false) =>
       positions: null,
       nameServers: () => SERVERS,
       hasParent: () => hasParent,
+      challenges: () => (hasParent ? null : ['proof']),
     },
     ZONE,
   );
@@ -78,6 +79,9 @@ describe('the answer to', () => {
     ['A', `shop-web-2.web.shop.${ZONE}`, [['A', '198.51.100.2']]],
     ['A', `web.default.${ZONE}`, [['A', '198.51.100.1']]],
     ['A', `shop.${ZONE}`, []],
+    ['TXT', `_acme-challenge.${ZONE}`, [['TXT', 'proof']]],
+    ['TXT', `_acme-challenge.web.${ZONE}`, [['TXT', 'proof']]],
+    ['A', `_acme-challenge.${ZONE}`, []],
     [
       'SRV',
       `_http._tcp.web.shop.${ZONE}`,

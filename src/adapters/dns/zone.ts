@@ -4,6 +4,7 @@
  *   SERVICE.ZONE               A, AAAA   the instance for this user
  *   _PORT._tcp.SERVICE.ZONE    SRV       the same, with its port
  *   INSTANCE.SERVICE.ZONE      A, AAAA   one instance, the target of an SRV record
+ *   _acme-challenge.ZONE       TXT       pending DNS-01 challenges, also at `_acme-challenge.*.ZONE`
  *   ZONE                       SOA, NS
  *   REPLICA.ns.ZONE            A, AAAA   a replica of the orchestrator
  *
@@ -47,6 +48,8 @@ export interface DnsZoneComponents {
   readonly nameServers: () => readonly NameServer[];
   /** Whether this orchestrator has a parent, which may have services that are unknown here. */
   readonly hasParent: () => boolean;
+  /** The responses to pending DNS-01 challenges. Null if another server may know better. */
+  readonly challenges: () => readonly string[] | null;
 }
 
 export class DnsZone {
@@ -70,6 +73,7 @@ export class DnsZone {
     if (!isOurs || type === 'AXFR' || type === 'IXFR') return emptyResponse('REFUSED');
     const labels = name.slice(0, -this.#name.length).split('.').filter(Boolean);
     if (labels.length === 0) return this.#aboutZone(type);
+    if (labels[0] === '_acme-challenge') return this.#aboutChallenges(question);
     const { below, service } = this.#findService(labels);
     if (service === 'ns') {
       const server = this.#components.nameServers().find((one) => one.name === below);
@@ -101,6 +105,13 @@ export class DnsZone {
       this.#components.services.isKnown(full);
     if (isFull) return { service: full, below: labels.slice(0, -2).join('.') };
     return { service: labels.at(-1) ?? '', below: labels.slice(0, -1).join('.') };
+  }
+
+  /** All hosts share the record, because a CA accepts any value that matches (RFC 8555, 8.4). */
+  #aboutChallenges({ name, type }: Question): DnsResponse {
+    const values = type === 'TXT' ? this.#components.challenges() : [];
+    if (values === null) return emptyResponse('SERVFAIL');
+    return this.#found(values.map((data) => ({ type: 'TXT', name, ttl: 1, data })));
   }
 
   #aboutZone(type: RecordType): DnsResponse {

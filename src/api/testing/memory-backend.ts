@@ -371,6 +371,10 @@ export class MemoryBackend implements Backend {
       case 'downloadBackup':
       case 'recordBackupRun':
       case 'recordGitSync':
+      case 'storeAcmeAccount':
+      case 'advanceCertificateOrder':
+      case 'recordCertificateRevocation':
+      case 'renewCertificate':
       case 'admitUnknownMember':
       case 'acceptRestore':
         return changed('root');

@@ -12,6 +12,7 @@ import { BlobCache } from '../../features/artifacts/node/blob-cache.ts';
 import { MemoryBlobStore } from '../../features/artifacts/node/blob-store/memory-blob-store.ts';
 import { createCopyApi } from '../../features/backups/api/copies/routes.ts';
 import { createBackupApi } from '../../features/backups/api/index.ts';
+import { createCertificateApi } from '../../features/certificates/api/index.ts';
 import { createDebugApi } from '../../features/debug/api/index.ts';
 import { createGitApi } from '../../features/git/api/index.ts';
 import { createImageApi, type ImageBackend } from '../../features/images/api/routes.ts';
@@ -64,6 +65,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
       view: () => ({ generation: 1, fingerprint: '', rotatedAtMs: null, pending: [] }),
       confirm: fail,
     }),
+    createCertificateApi(() => []),
     createCopyApi({ checkMember: fail, serve: fail, keyOf: () => '', forget: fail }),
     createDebugApi(fail, { name: '', read: fail }),
     createEnrolmentApi({

@@ -106,6 +106,7 @@ const KIND_CASES: Readonly<Record<string, KindCase>> = {
   Alert: { read: PROVIDERS, write: PROVIDERS, spec: () => ({ metric: 'silent' }) },
   CleanupPolicy: { ...ofAdmin({}), read: PROVIDERS },
   BackupStore: { ...ofAdmin({}), read: PROVIDERS },
+  CertificateIssuer: { ...ofAdmin({ directory: 'https://127.0.0.1:9/' }), read: PROVIDERS },
   Exporter: { ...ofAdmin({ endpoint: 'http://127.0.0.1:9' }), read: PROVIDERS },
   Site: { ...ofAdmin({ timeZone: 'Europe/Berlin' }), read: BOUND },
   ValueSet: ofAdmin({ values: { VAT: '19' } }),
@@ -117,7 +118,9 @@ const KIND_CASES: Readonly<Record<string, KindCase>> = {
 /** The manifest of this kind for a subject. Kinds without namespaces have one fixed name. */
 export function manifestOf(kind: string, subject: Subject) {
   const isNamespaced = KINDS.some((known) => known.kind === kind && known.isNamespaced);
-  const fixed = ['BackupStore', 'CleanupPolicy', 'Exporter'].includes(kind) ? 'default' : 'spare';
+  const fixed = ['BackupStore', 'CertificateIssuer', 'CleanupPolicy', 'Exporter'].includes(kind)
+    ? 'default'
+    : 'spare';
   const name = isNamespaced ? fullNameOf(subject) : fixed;
   const spec = KIND_CASES[kind]?.spec(subject);
   return { apiVersion: 'tendril/v1', kind, metadata: { name }, spec };
@@ -196,6 +199,8 @@ const WORK_ROWS = [
   row('POST /v1/rebalance', ADMIN, { query: 'dryRun=true', body: {} }),
   row('POST /v1/gitsources/:name/sync', WRITERS, { ...service, body: {} }),
   row('GET /v1/encryption-key', READERS),
+  row('GET /v1/certificates', READERS),
+  row('POST /v1/certificates/:host/renew', ADMIN, { name: 'shop.example.org', body: {} }),
   row('GET /v1/instances', READERS),
   row('GET /v1/instances/:id', READERS, instance),
   row('GET /v1/instances/:id/logs', READERS, instance),

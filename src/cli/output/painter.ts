@@ -53,6 +53,8 @@ const STATE_TONES: Readonly<Record<string, Tone>> = {
   complete: 'good',
   halted: 'bad',
   synced: 'good',
+  valid: 'good',
+  expired: 'bad',
   failed: 'bad',
   offline: 'bad',
   'never-connected': 'dim',

@@ -83,7 +83,7 @@ export function scopeOfEvent({ subject }: { readonly subject: string }): Scope |
 }
 
 const SYSTEM_SUBJECT =
-  /^(?:alert|backupstore|child|cleanuppolicy|cluster|exporter|node|orchestrator|policy-module|replica|site|valueset)(?:\/|$)/;
+  /^(?:alert|backupstore|certificateissuer|child|cleanuppolicy|cluster|exporter|node|orchestrator|policy-module|replica|site|valueset)(?:\/|$)/;
 
 /** Whether the event belongs to the system log, which providers read (constellations 4.9). */
 export function isSystemEvent({ subject }: { readonly subject: string }): boolean {

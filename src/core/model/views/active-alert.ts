@@ -15,6 +15,7 @@ export const ALERT_TYPES = [
   'BackupVerifyFailed',
   'OrchestratorBackupFailed',
   'GitSyncFailed',
+  'CertificateFailed', // not issued, or not renewed in time
   'SiteContested',
   'SiteCloned',
   'NodeCloned',

@@ -49,6 +49,10 @@ export interface StateQueries {
   backupProblem?(state: OrchestratorState): string | null;
   /** The applications that cannot be updated from their source. */
   failedSources?(state: OrchestratorState): readonly FailedSource[];
+  /** The values of the TXT record with which pending DNS-01 challenges are answered. */
+  dnsChallenges?(state: OrchestratorState): readonly string[];
+  /** The hosts with `tls: auto` that need an operator. */
+  failedCertificates?(state: OrchestratorState, nowMs: number): readonly FailedCertificate[];
   /** The sites whose serial number a second machine has presented. */
   contestedSites?(state: OrchestratorState): readonly { name: string; reason: string }[];
   /** The alerts that fire for what this orchestrator observes itself, oldest first. */
@@ -88,6 +92,14 @@ interface FailedSource {
   readonly reason: string;
   /** The source could not be polled, which often ends by itself. */
   readonly mayBeOutage: boolean;
+}
+
+interface FailedCertificate {
+  readonly service: string;
+  readonly host: string;
+  readonly reason: string;
+  /** The host has no certificate yet, and its next order may well succeed. */
+  readonly isNew: boolean;
 }
 
 interface FailedTask {

@@ -66,6 +66,7 @@ export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
     severity: 'warning',
     predicate: 'cannot be updated from Git',
   },
+  CertificateFailed: { ...service, severity: 'warning', predicate: 'needs a new certificate' },
   SiteContested: {
     ...machine,
     kind: 'site',

@@ -55,6 +55,8 @@ const GROUP_MS = 10_000;
 /** The service works again after a rollback, so its alert ends even without another update. */
 const ROLLBACK_SHOWN_MS = 24 * 60 * MINUTE_MS;
 const SOURCE_OUTAGE_MS = 2 * MINUTE_MS;
+/** Long enough for a new host to try both types of challenge. */
+const FIRST_CERTIFICATE_MS = 5 * MINUTE_MS;
 
 export interface Symptom extends ProblemSubject {
   readonly source: string;
@@ -102,6 +104,7 @@ export class SymptomFinder {
       ...findFailedTasks(views),
       ...findFailedBackup(views),
       ...findFailedSources(views),
+      ...findFailedCertificates(views),
       ...findContestedSites(views),
       ...findBackupSymptoms(views.state, this.#context.referenceClock.nowMs),
       ...findDeclared(views),
@@ -297,6 +300,21 @@ function findFailedSources({ state }: ViewContext): Symptom[] {
       const delayMs = mayBeOutage ? SOURCE_OUTAGE_MS : 0;
       return { type: 'GitSyncFailed', name, level: 0, source: OWN_SOURCE, reason, delayMs };
     });
+}
+
+/** One symptom for each service, however many of its hosts are affected. */
+function findFailedCertificates({ nowMs, state }: ViewContext): Symptom[] {
+  const failed = state.queries
+    .flatMap((feature) => feature.failedCertificates?.(state, nowMs) ?? [])
+    .sort((a, b) => Number(a.isNew) - Number(b.isNew));
+  const symptoms = new Map<string, Symptom>();
+  for (const { host, isNew, reason, service: name } of failed) {
+    if (symptoms.has(name)) continue;
+    const subject = { type: 'CertificateFailed', name, level: 0, source: OWN_SOURCE } as const;
+    const delayMs = isNew ? FIRST_CERTIFICATE_MS : 0;
+    symptoms.set(name, { ...subject, reason: `${host}: ${reason}`, delayMs });
+  }
+  return [...symptoms.values()];
 }
 
 function findContestedSites({ state }: ViewContext): Symptom[] {

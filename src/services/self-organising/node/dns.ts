@@ -24,7 +24,16 @@ export function createDns(
   { listen, zone }: DnsSettings,
   { leadership = 'standing', parent }: Profile,
 ): Subsystem {
-  const { clock, core, logger, positions } = components;
+  const { clock, core, group, logger, positions } = components;
+  // Replicas that have joined a cluster learn about its parent from the log.
+  const hasParent = () => parent !== null || core.state.upstream !== null;
+  const challenges = () => {
+    const { state } = core;
+    const values = state.queries.flatMap((feature) => feature.dnsChallenges?.(state) ?? []);
+    // A replica without a leader may have missed the entry, and a site lacks those of its parent.
+    const isCutOff = leadership === 'standing' && !core.leads && group.leader === null;
+    return values.length === 0 && (isCutOff || hasParent()) ? null : values;
+  };
   // A separate log, so that a flood of queries from unauthenticated clients cannot hide other
   // refusals.
   const rejections = new RejectionLog(clock, logger);
@@ -36,8 +45,8 @@ export function createDns(
           services: new ServiceDirectories(components, leadership),
           positions,
           nameServers: () => nameServersIn(core.state),
-          // Replicas that have joined a cluster learn about its parent from the log.
-          hasParent: () => parent !== null || core.state.upstream !== null,
+          hasParent,
+          challenges,
         },
         zone,
       ),

@@ -1,0 +1,46 @@
+import { formatLabels, type ResourceKind } from '../../../core/kinds/kind.ts';
+import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
+import {
+  ISSUER,
+  type IssuerSpec,
+  type IssuerView,
+  issuerSchema,
+  issuerViewSchema,
+} from './schema.ts';
+
+export const issuerKind: ResourceKind<IssuerSpec, IssuerView> = {
+  kind: ISSUER,
+  since: 1,
+  singular: 'certificateissuer',
+  plural: 'certificateissuers',
+  short: ['issuer'],
+  permissions: { read: 'system.read', write: 'system.write' },
+  summary: 'the certificate authority for hosts with tls: auto',
+  schema: issuerSchema,
+  viewSchema: issuerViewSchema,
+  columns: [
+    { head: 'DIRECTORY', value: ({ spec }) => spec.directory },
+    { head: 'CHALLENGE', value: ({ spec }) => spec.challenge },
+    { head: 'EMAIL', wide: true, value: ({ spec }) => spec.email ?? '' },
+    { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
+    { head: 'AGE', value: ({ createdAtMs }) => ({ sinceMs: createdAtMs }) },
+  ],
+  applyRequest: ({ labels, name, spec }) => ({
+    type: 'applyResource',
+    kind: ISSUER,
+    name,
+    labels,
+    spec,
+  }),
+  deleteRequest: (name) => ({ type: 'deleteResource', kind: ISSUER, name }),
+  views: ({ state }) => state.resourcesOf(ISSUER).map(issuerView),
+  view(name, { state }) {
+    const record = state.resource(ISSUER, name);
+    return record ? issuerView(record) : null;
+  },
+  impact: () => [],
+};
+
+function issuerView({ createdAtMs, labels, name, spec, updatedAtMs }: ResourceRecord): IssuerView {
+  return { name, labels, createdAtMs, updatedAtMs, spec: spec as IssuerSpec }; // parsed when applied
+}

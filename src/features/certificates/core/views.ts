@@ -1,0 +1,98 @@
+/** What users and the kernel learn about automatic certificates. */
+import type { StateQueries } from '../../../core/orchestrator/state/queries.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { certificateLimits } from './limits.ts';
+import { DAY_MS, isExposed, lifetimeOf, orderTimeOf, renewalTimeOf } from './renewal.ts';
+import type { CertificateView } from './schema.ts';
+import { type CertificateRecord, CertificateTable, isManaged, issuerOf } from './state.ts';
+
+export const certificateQueries: StateQueries = {
+  automaticCertificate(state, host) {
+    const record = state.part(CertificateTable).records.get(host);
+    if (!record) return undefined;
+    const { issued, pending } = record;
+    return {
+      certificate: issued?.sealed,
+      challenges:
+        pending?.type === 'http-01' ? [{ token: pending.token, response: pending.response }] : [],
+      problem: explainProblem(state, record),
+    };
+  },
+
+  dnsChallenges: (state) =>
+    [...state.part(CertificateTable).records.values()].flatMap(({ pending }) =>
+      pending?.type === 'dns-01' ? pending.response : [],
+    ),
+
+  failedCertificates(state, nowMs) {
+    return [...state.part(CertificateTable).records.values()].flatMap((record) => {
+      const reason = record.unusedSinceMs === undefined ? findAlarm(state, record, nowMs) : '';
+      if (reason === '') return [];
+      const { host, issued, usage } = record;
+      return usage.services.map((service) => ({ service, host, reason, isNew: !issued }));
+    });
+  },
+};
+
+/** Why the host has no certificate, or no new one. May be empty. */
+export function explainProblem(state: OrchestratorState, record: CertificateRecord): string {
+  const { isAdmitted, issued, otherReason, problem } = record;
+  const reasons = isAdmitted ? [problem?.reason, otherReason] : [explainLimit(state, record)];
+  const reason = reasons.filter(Boolean).join('. ');
+  return reason && `certificate not ${issued ? 'renewed' : 'issued'}: ${reason}`;
+}
+
+function explainLimit(state: OrchestratorState, { namespace }: CertificateRecord): string {
+  const max = issuerOf(state).hostsPerNamespace;
+  const own = [...state.part(CertificateTable).records.values()].filter(
+    (one) => one.isAdmitted && one.namespace === namespace,
+  );
+  return own.length >= max
+    ? `namespace ${namespace} has reached its limit of hosts (${max}); raise hostsPerNamespace in the CertificateIssuer`
+    : `an orchestrator orders certificates for at most ${certificateLimits.certificateHosts} hosts`;
+}
+
+/** A renewal may fail for a day before anybody has to act. Empty if nobody has to. */
+function findAlarm(state: OrchestratorState, record: CertificateRecord, nowMs: number): string {
+  const { issued } = record;
+  const problem = explainProblem(state, record);
+  if (!issued) return problem;
+  if (problem !== '' && isExposed(state, issued)) return `its key may be stolen; ${problem}`;
+  const patienceMs = Math.min(DAY_MS, lifetimeOf(issued) / 10);
+  if (nowMs < renewalTimeOf(issued) + patienceMs) return '';
+  const verb = nowMs < issued.notAfterMs ? 'expires' : 'expired';
+  const day = new Date(issued.notAfterMs).toISOString().slice(0, 10);
+  return `${verb} on ${day}; ${problem || 'its renewal is overdue'}`;
+}
+
+export function certificateViews(state: OrchestratorState, nowMs: number): CertificateView[] {
+  return [...state.part(CertificateTable).records.values()]
+    .map((record) => certificateView(state, record, nowMs))
+    .sort((a, b) => (a.host < b.host ? -1 : 1));
+}
+
+function certificateView(
+  state: OrchestratorState,
+  record: CertificateRecord,
+  nowMs: number,
+): CertificateView {
+  const { host, issued, unusedSinceMs, usage } = record;
+  const reason = unusedSinceMs === undefined ? explainProblem(state, record) : '';
+  const withoutCertificate = reason === '' ? 'pending' : 'failed';
+  const inUse = issued ? (nowMs < issued.notAfterMs ? 'valid' : 'expired') : withoutCertificate;
+  return {
+    host,
+    service: usage.services[0] ?? '',
+    state: unusedSinceMs === undefined ? inUse : 'unused',
+    reason,
+    nextOrderAtMs: isManaged(record) ? Math.max(nowMs, orderTimeOf(state, record, nowMs)) : null,
+    issued: issued && {
+      serial: issued.serial,
+      directory: issued.directory,
+      challenge: issued.challenge,
+      notBeforeMs: issued.notBeforeMs,
+      notAfterMs: issued.notAfterMs,
+      sites: [...new Set(issued.holders.map(({ name }) => name))],
+    },
+  };
+}

@@ -1,0 +1,103 @@
+/** `tls: auto` against Pebble, which really validates both challenges. The tests build on each other. */
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { CertificateView } from '../../src/features/certificates/core/schema.ts';
+import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { freePort } from '../rig/free-port.ts';
+import { DNS_ZONE, type Pebble, startPebble } from '../rig/pebble.ts';
+import { WEB_SPEC } from '../rig/web.ts';
+
+const [WWW, ULM, JENA] = ['www.example.test', 'ulm.example.test', 'jena.example.test'];
+// biome-ignore lint/suspicious/noTemplateCurlyInString: it is a template of manifests
+const SHOP_HOST = '${site.name}.example.test';
+const [httpPort, dnsPort] = [await freePort(), await freePort()];
+const [rootPort, ulmPort, jenaPort] = [await freePort(), await freePort(), await freePort()];
+let tree: Deployment;
+let pebble: Pebble;
+
+beforeAll(async () => {
+  pebble = await startPebble({ httpPort, dnsPorts: [dnsPort], delegated: ['ulm', 'jena'] });
+  const dns = ['--dns', `127.0.0.1:${dnsPort}`, '--dns-zone', DNS_ZONE];
+  tree = await startDeployment({ flags: (name) => (name === 'root' ? dns : []) });
+  await Promise.all(['ulm', 'jena'].map((name) => tree.addOrchestrator(name, 'root', true)));
+  const applied = await tree.cliWithInput(JSON.stringify(pebble.issuer), 'apply', '-f', '-');
+  expect(applied).toMatchObject({ exitCode: 0 });
+  await tree.apply('root', 'shop', {
+    ...WEB_SPEC,
+    replicas: 'per-site',
+    publish: [
+      { host: WWW, tls: 'auto', port: rootPort, httpPort },
+      { host: 'elsewhere.example.test', tls: 'auto', port: rootPort, httpPort },
+      { host: SHOP_HOST, tls: 'auto', at: ['ulm'], port: ulmPort, httpPort: 'none' },
+      { host: SHOP_HOST, tls: 'auto', at: ['jena'], port: jenaPort, httpPort: 'none' },
+    ],
+  });
+});
+
+afterAll(async () => {
+  await pebble?.close();
+  await tree?.abandon();
+});
+
+async function waitFor(host: string, holds: (view: CertificateView) => unknown) {
+  return tree.until(
+    `the certificate of ${host}`,
+    async () => {
+      const response = await tree.api('root').transport.json('GET', '/v1/certificates');
+      const view = (response as { items: CertificateView[] }).items.find((v) => v.host === host);
+      if (view && holds(view)) return view;
+      throw new Error(JSON.stringify(view));
+    },
+    45_000,
+  );
+}
+
+const serialOf = async (host: string, not = '') =>
+  (await waitFor(host, ({ issued }) => issued && issued.serial !== not)).issued?.serial ?? '';
+const get = (host: string, port: number) =>
+  tree.until(`curl accepts ${host}`, () => pebble.get(host, port), 30_000);
+const revoked = (serial: string) =>
+  tree.until('the CA revokes', async () => (await pebble.statusOf(serial)) === 'Revoked', 30_000);
+
+test('two shops get their own certificates by DNS-01, and the root by HTTP-01', async () => {
+  const issuedOf = async (host: string) => (await waitFor(host, (view) => view.issued)).issued;
+  expect(await issuedOf(ULM)).toMatchObject({ challenge: 'dns-01', sites: ['ulm'] });
+  expect(await issuedOf(JENA)).toMatchObject({ challenge: 'dns-01', sites: ['jena'] });
+  expect(await issuedOf(WWW)).toMatchObject({ challenge: 'http-01', sites: [] });
+  expect(await get(WWW, rootPort)).toContain('shop-');
+  expect(await get(ULM, ulmPort)).not.toEqual(await get(JENA, jenaPort));
+});
+
+test('describe says that a host does not point here', async () => {
+  await waitFor('elsewhere.example.test', ({ state }) => state === 'failed');
+  const { stdout } = await tree.cli('describe', 'service', 'shop');
+  expect(stdout.replace(/\s+/g, ' ')).toContain('certificate not issued: http-01 failed');
+  expect((await tree.cli('get', 'certificates')).stdout).toMatch(/www\.example\.test +shop +valid/);
+});
+
+test('certificates/lost-key-replaced: a revoked site loses its certificate, and no other', async () => {
+  const [ulm, jena] = [await serialOf(ULM), await serialOf(JENA)];
+  expect(await tree.cli('site', 'revoke', 'jena')).toMatchObject({ exitCode: 0 });
+  await revoked(jena);
+  expect(await pebble.statusOf(ulm)).toBe('Valid');
+  expect(await serialOf(ULM)).toBe(ulm);
+});
+
+test('a crash and a rotation keep a certificate, and renew replaces it', async () => {
+  const before = await serialOf(WWW);
+  expect(await tree.cli('authority', 'rotate')).toMatchObject({ exitCode: 0 });
+  await tree.root.kill();
+  await tree.root.start();
+  await get(WWW, rootPort);
+  expect(await serialOf(WWW)).toBe(before);
+  expect(await tree.cli('certificate', 'renew', WWW, '--revoke')).toMatchObject({ exitCode: 0 });
+  await serialOf(WWW, before);
+  await revoked(before);
+});
+
+test('certificates/failure-keeps-certificate: the CA is down', async () => {
+  pebble.killCa();
+  expect(await tree.cli('certificate', 'renew', ULM)).toMatchObject({ exitCode: 0 });
+  const view = await waitFor(ULM, ({ reason }) => reason);
+  expect(view).toMatchObject({ state: 'valid', reason: expect.stringContaining('is unavailable') });
+  await get(ULM, ulmPort);
+});
