@@ -1,0 +1,108 @@
+import { expect, test } from 'vitest';
+import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
+import { JobQueue, listJobs } from './job-queue.ts';
+import { DAY_MS, renewalTimeOf } from './renewal.ts';
+import type { OrderStep } from './requests.ts';
+import { DEFAULT_ISSUER, ISSUER } from './schema.ts';
+import { CertificateTable } from './state.ts';
+import { certificateQueries, certificateViews } from './views.ts';
+
+const HOST = 'shop.example.org';
+
+class Root extends TestOrchestrator {
+  publish(hosts: readonly string[], at: readonly string[] = []): void {
+    this.request(web({ replicas: 0, publish: hosts.map((host) => ({ host, tls: 'auto', at })) }));
+  }
+
+  advance(step: OrderStep): void {
+    this.request({ type: 'advanceCertificateOrder', host: HOST, step });
+  }
+
+  issue(serial: string): void {
+    const certificate = {
+      host: HOST,
+      serial,
+      directory: DEFAULT_ISSUER.directory,
+      challenge: 'http-01',
+      notBeforeMs: this.nowMs,
+      notAfterMs: this.nowMs + 90 * DAY_MS,
+      proof: { text: '', generation: 1 },
+      sealed: { digest: serial, text: serial },
+    } as const;
+    this.advance({ do: 'store', certificate });
+  }
+
+  due(afterMs = 0): string[] {
+    const nowMs = this.nowMs + afterMs;
+    return new JobQueue().findDue(listJobs(this.core.state, nowMs), nowMs, 0).map(({ id }) => id);
+  }
+}
+
+test.each([42, 45, 64, 90])('certificates/month-in-reserve: a lifetime of %i days', (days) => {
+  const notAfterMs = days * DAY_MS;
+  const renewalMs = renewalTimeOf({ notBeforeMs: 0, notAfterMs });
+  expect(notAfterMs - renewalMs).toBeGreaterThanOrEqual(35 * DAY_MS);
+  expect(renewalMs).toBeGreaterThanOrEqual(7 * DAY_MS);
+});
+
+test('a rate-limited renewal honours Retry-After, keeps the certificate and raises an alert', () => {
+  const root = new Root();
+  root.publish([HOST]);
+  root.issue('1');
+  expect([root.due(29 * DAY_MS), root.due(30 * DAY_MS)]).toEqual([[], [HOST]]);
+  root.nowMs += 32 * DAY_MS;
+  root.advance({ do: 'begin' });
+  expect(root.due()).toEqual([]); // certificates/committed-before-ordered
+  const problem = { kind: 'rate-limit', reason: 'slow\u001bdown' } as const;
+  root.advance({ do: 'fail', problem, retryAfterMs: DAY_MS });
+  expect([root.due(DAY_MS - 1), root.due(DAY_MS)]).toEqual([[], [HOST]]);
+  const { state } = root.core;
+  expect(certificateQueries.automaticCertificate?.(state, HOST, 'default')).toMatchObject({
+    certificate: { digest: '1' },
+    problem: 'certificate not renewed: slow down',
+  });
+  root.pass(30_000);
+  const alerts = state.queries.flatMap((one) => one.activeAlerts?.(state) ?? []);
+  expect(alerts.map(({ id }) => id)).toEqual(['CertificateFailed:web']);
+});
+
+test('certificates/hosts-per-namespace: an unused host counts until it is forgotten', () => {
+  const root = new Root();
+  const spec = { ...DEFAULT_ISSUER, hostsPerNamespace: 1 };
+  root.request({ type: 'applyResource', kind: ISSUER, name: 'default', labels: {}, spec });
+  root.publish([HOST]);
+  root.issue('1');
+  root.publish(['new.example.org']);
+  expect(root.due()).toEqual([]);
+  expect(certificateViews(root.core.state, root.nowMs)).toMatchObject([
+    { state: 'failed', reason: expect.stringContaining('limit of hosts (1)') },
+    { state: 'unused' },
+  ]);
+  root.nowMs += 7 * DAY_MS;
+  root.pass(1_000);
+  expect(root.due()).toEqual(['new.example.org']);
+  expect(root.core.state.part(CertificateTable).records.has(HOST)).toBe(false);
+});
+
+test('certificates/lost-key-replaced: a shared certificate is revoked after it is replaced', () => {
+  const root = new Root();
+  for (const name of ['ulm', 'graz']) root.cluster(name, [`${name}-1`]);
+  root.publish([HOST], ['ulm', 'graz']);
+  root.issue('1');
+  root.issue('2');
+  expect(root.due()).toEqual([]);
+  root.request({ type: 'revokeSite', child: 'ulm' });
+  expect(root.due()).toEqual([`${HOST}/1`, HOST]);
+  root.issue('3');
+  expect(root.due()).toEqual([`${HOST}/1`, `${HOST}/2`]);
+});
+
+test('certificates/teams-take-turns: one namespace leaves capacity for another', () => {
+  const jobs = ['a', 'a', 'a', 'a', 'b'].map((namespace, index) => ({
+    id: String(index),
+    host: HOST,
+    namespace,
+    dueAtMs: 0,
+  }));
+  expect(new JobQueue().start(jobs).map(({ namespace }) => namespace)).toEqual(['a', 'a', 'b']);
+});
