@@ -16,16 +16,23 @@ import type { Duplex } from 'node:stream';
 const SUBPROTOCOL = 'tendril';
 const CREDENTIAL_SUBPROTOCOL = /(?:^|,) *bearer\.([\w-]+) *(?:,|$)/;
 
+type UpgradeListener = (request: IncomingMessage, socket: Duplex, head: Buffer) => void;
+
+/** Like `respondToUpgrade`, for the API, where a browser's credential is in a subprotocol. */
+export function asRequest(listener: RequestListener): UpgradeListener {
+  return respondToUpgrade((request, response) => {
+    moveCredential(request);
+    listener(request, response);
+  });
+}
+
 /**
  * Creates a listener for a server's `upgrade` event that handles the upgrade like any other
  * request.
  */
-export function asRequest(
-  listener: RequestListener,
-): (request: IncomingMessage, socket: Duplex, head: Buffer) => void {
+export function respondToUpgrade(listener: RequestListener): UpgradeListener {
   return (request, socket, head) => {
     if (head.length > 0) socket.unshift(head);
-    moveCredential(request);
     const response = new ServerResponse(request);
     response.shouldKeepAlive = false;
     try {
@@ -34,6 +41,7 @@ export function asRequest(
       socket.destroy(); // the client has not waited for the answer to its previous request
       return;
     }
+    socket.on('drain', () => response.emit('drain')); // the server no longer does that
     response.once('finish', () => socket.end(() => socket.destroy()));
     listener(request, response);
   };

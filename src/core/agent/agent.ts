@@ -181,6 +181,11 @@ export class Agent {
     return this.#lifecycle.findActiveUnder(hold);
   }
 
+  /** False once the parent has removed the instance, even if it still runs. */
+  isWanted(id: string): boolean {
+    return this.#instances.get(id)?.isWanted === true;
+  }
+
   /** The assignments of all instances; see `assignmentsOf`. */
   get assignments(): readonly Assignment[] {
     return [...this.#instances.keys()].flatMap((id) => this.assignmentsOf(id));

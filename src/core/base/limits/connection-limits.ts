@@ -72,6 +72,32 @@ export const connectionLimits = {
    * Further routes are sent without a certificate.
    */
   routeCertificateBytes: 2 * 1024 * 1024,
+  /** The headers of a request or a response at a route. Protects memory. */
+  routeHeaderBytes: 32 * 1024,
+  /** Concurrent requests on one connection to a route. Protects memory. */
+  routeClientRequests: 100,
+  /**
+   * Concurrent requests and WebSockets from routes to one service, or to one site of it. Protects
+   * the service and the other routes. They are shared fairly between client addresses.
+   */
+  routeRequests: 1_000,
+  /**
+   * Time for a client of a route to send the headers of its next request. Protects the connections
+   * of other clients.
+   */
+  routeIdleMs: 30_000,
+  /**
+   * Time for a client of a route to send or accept the next part of a body. Protects the
+   * connections to the service.
+   */
+  routeStallMs: 60_000,
+  /** How long a request waits for a ready instance. Protects clients from updates. */
+  routeWaitMs: 15_000,
+  /**
+   * How long a route reuses a connection to an instance. Protects requests from an instance that
+   * stops, which happens 5 s after it is withdrawn.
+   */
+  routeReuseMs: 2_000,
   /** Pending HTTP-01 challenges of one host. Protects the size of messages to clusters. */
   hostChallenges: 4,
   /** Length of the token or the response of a challenge. Protects the same messages. */

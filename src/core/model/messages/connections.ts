@@ -19,6 +19,11 @@ export const TARGET = 'tendril-target';
  * therefore unknown to its parent.
  */
 export const SCOPE = 'tendril-scope';
+/**
+ * From an orchestrator to a cluster: a slash and the path, from that cluster, of the only site that
+ * may be reached (routes/own-site-only).
+ */
+export const SITE = 'tendril-site';
 /** The fingerprint of the key of the node at the other end. */
 export const KEY = 'tendril-key';
 /** The route to the node at the other end (connections/revoke-on-removal). */
@@ -48,6 +53,8 @@ export const PORT = 'tendril-port';
 export const PORT_NUMBER = 'tendril-port-number';
 /** The host name requested by a user whose stream carries TLS. */
 export const HOST = 'tendril-host';
+/** Marks a connection that a route reuses for several requests. */
+export const POOLED = 'tendril-pooled';
 /** The origin of the connection: an address, and the round-trip time from there to the session. */
 export const ORIGIN = 'tendril-origin';
 export const ORIGIN_MS = 'tendril-origin-ms';
@@ -68,6 +75,8 @@ export interface TargetPort {
   readonly number?: number | undefined;
   /** The host name that the user requested, if the user connects with TLS. */
   readonly host?: string | undefined;
+  /** A withdrawn instance accepts no such connection (routes/drain-before-stop). */
+  readonly isPooled?: boolean | undefined;
   /** If absent, the connection does not count as a user's connection. */
   readonly origin?: Origin | undefined;
 }

@@ -125,7 +125,7 @@ export function httpPortOf(entry: PublishEntry): number | null {
   return isRoute(entry) && httpPort !== 'none' ? httpPort : null;
 }
 
-export function hasSiteName(host: string | undefined): host is string {
+export function hasSiteName(host: string | undefined): boolean {
   return host?.includes(SITE_NAME) === true;
 }
 

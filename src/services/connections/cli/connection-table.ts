@@ -5,7 +5,7 @@ import { formatTable } from '../../../cli/output/table.ts';
 import { printable } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ConnectionView } from '../../../core/model/messages/connections.ts';
-import type { OpenPort } from '../../../core/model/spec/publish.ts';
+import { HTTPS_PORT, type OpenPort } from '../../../core/model/spec/publish.ts';
 import type { InstanceView } from '../../../core/model/views/views.ts';
 
 const WAYS = { node: 'same node', direct: 'direct', relayed: 'orchestrators' } as const;
@@ -50,10 +50,10 @@ export async function connectionTable(
 
 export function openPortTable(ports: readonly OpenPort[]): string {
   if (ports.length === 0) return 'no port is open\n';
-  const rows = ports.map(({ address, at, host = '-', port }) => [
+  const rows = ports.map(({ address, at, host = '-', path, port }) => [
     at || 'here',
     `${address.includes(':') ? `[${address}]` : address}:${port}`,
-    host,
+    path ? `https://${host}${port === HTTPS_PORT ? '' : `:${port}`}${path}` : host,
   ]);
   return formatTable({ head: ['AT', 'ADDRESS', 'HOST'], rows });
 }

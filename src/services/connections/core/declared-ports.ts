@@ -129,8 +129,9 @@ export function declarePorts(
     const httpPort = httpPortOf(entry);
     if (httpPort === null) continue;
     const challenges = [...(automatic?.challenges ?? [])];
-    const redirect = { at, port: httpPort, host, proxyProtocol: false, redirectTo: port.port };
-    ports.push({ ...redirect, service, ...(challenges.length > 0 && { challenges }) });
+    const { certificate: _, path: __, ...common } = port;
+    const redirect = { ...common, port: httpPort, redirectTo: port.port };
+    ports.push({ ...redirect, ...(challenges.length > 0 && { challenges }) });
   }
   return { ports, automaticHosts: automaticHostsOf(openings), problems, secrets };
 }
@@ -145,7 +146,7 @@ function openingsOf(
     const staysInSite = isForEachPlace(spec) && scope !== 'anywhere';
     const named = places === PER_SITE ? sites : places.map((at) => (at === state.name ? '' : at));
     return (places.length === 0 ? [''] : named).flatMap((at): Opening[] => {
-      if (!hasSiteName(host)) return [{ service, entry, at, host, staysInSite }];
+      if (!host || !hasSiteName(host)) return [{ service, entry, at, host, staysInSite }];
       const isServed = (site: string) =>
         site === at || (places !== PER_SITE && (at === '' || site.startsWith(`${at}/`)));
       return sites.filter(isServed).map((site) => {

@@ -35,7 +35,7 @@ import {
 } from './declared-ports.ts';
 import { PublishedAddresses } from './published-addresses.ts';
 import { findServingPorts, withServingPorts } from './serving-ports.ts';
-import { instancesOfOwnSite } from './site-scope.ts';
+import { instancesOfOwnSite, targetOfPort } from './site-scope.ts';
 
 export class PublishedPorts {
   readonly addresses: PublishedAddresses;
@@ -125,9 +125,9 @@ export class PublishedPorts {
     throw new CodedError('not_found', `${child} does not publish service ${service}`);
   }
 
-  /** Like `findFor`, but for a replica of this orchestrator. */
+  /** Like `findFor`, but for a replica of this orchestrator, which uses `targetOfPort`. */
   findHere(service: string): string {
-    if (this.here.some((port) => port.service === service)) return service;
+    if (this.here.some((port) => targetOfPort(port) === service)) return service;
     throw new CodedError('not_found', `this orchestrator does not publish service ${service}`);
   }
 
@@ -137,7 +137,7 @@ export class PublishedPorts {
    * port, or null for this orchestrator.
    */
   staysInSite(service: string, child: string | null): boolean {
-    if (child === null) return this.here.some((one) => one.service === service && one.staysInSite);
+    if (child === null) return this.here.some((one) => targetOfPort(one) === service && one.staysInSite);
     // Only restrict the cluster if all of its ports for the service must stay in their site. If
     // just some must, the cluster enforces that itself.
     return this.portsOf(child).every((one) => one.service !== ABOVE + service || one.staysInSite);

@@ -5,9 +5,11 @@
  *  - connections/stay-in-site: A connection to such a service reaches only an instance at the site
  *    where it starts, unless it has `scope: anywhere`. This depends on the spec, never on which
  *    instances exist.
+ *  - routes/own-site-only: A host with `${site.name}` reaches only the nodes of that site.
  */
 
 import type { ConnectionScope } from '../../../core/model/messages/connections.ts';
+import type { PublishedPort } from '../../../core/model/spec/publish.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
@@ -51,6 +53,30 @@ export function isSite({ children }: OrchestratorState): boolean {
   for (const { record } of children.values())
     if (record.kind === 'node' && !record.isFree) return true;
   return false;
+}
+
+/**
+ * The name under which a replica asks for the instances of a port, such as `shop`, or `shop@ulm` if
+ * the port reaches only that site.
+ */
+export function targetOfPort({ service, site }: PublishedPort): string {
+  return site === undefined ? service : `${service}@${site}`;
+}
+
+/** The inverse of `targetOfPort`. */
+export function splitTarget(target: string): { service: string; site: string | undefined } {
+  const [service = '', site] = target.split('@');
+  return { service, site };
+}
+
+/** Whether the instance is at, or leads to, the site with this path (routes/own-site-only). */
+export function leadsToSite(state: OrchestratorState, { child }: InstanceRecord, site: string): boolean {
+  return site === '' ? isNode(state, child) : child === site.split('/')[0];
+}
+
+/** The value of the `SITE` header for the child that leads to the site. */
+export function siteBelowChild(site: string): string {
+  return `/${site.split('/').slice(1).join('/')}`;
 }
 
 export function isNode({ children }: OrchestratorState, child: string | null): boolean {

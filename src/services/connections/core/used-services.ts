@@ -29,7 +29,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { activeAssignments } from '../../reconcile/core/assignments.ts';
 import { clientAtParent, levelOfClient, taskOfClient } from './client-ids.ts';
-import { instancesOfOwnSite, isAtSiteOf, isNode, staysInSite } from './site-scope.ts';
+import { instancesOfOwnSite, isAtSiteOf, isNode, leadsToSite, splitTarget, staysInSite } from './site-scope.ts';
 
 /** A request by an instance or a cluster to use a service. */
 export interface ServiceUse {
@@ -204,19 +204,32 @@ export function targetsOf(
 }
 
 /**
- * Lists the ready instances that can serve users of a published port. `service` has the format used
- * in `PublishedPort`. `child` is the cluster that opens the port, or null for this orchestrator.
+ * Lists the ready instances that can serve users of a published port. `target` comes from
+ * `targetOfPort`. `child` is the cluster that opens the port, or null for this orchestrator.
  */
 export function readyForUsers(
   context: ViewContext,
-  service: string,
+  target: string,
   child: string | null,
 ): readonly InstanceRecord[] {
   const { published, state } = context;
+  const { service, site } = splitTarget(target);
+  if (site !== undefined)
+    return instancesAtSite(context, published.runningHere(service).flatMap((key) => state.instancesOf(key)), site);
   const ready = published.runningHere(service).flatMap((key) => readyInstances(context, key));
   if (!published.staysInSite(service, child)) return ready;
   // A cluster needs no help to reach its own instances.
   return child === null ? instancesOfOwnSite(state, ready) : [];
+}
+
+/** The instances that lead to the site with this path. A cluster knows itself what is ready. */
+export function instancesAtSite(
+  context: ViewContext,
+  instances: readonly InstanceRecord[],
+  site: string,
+): readonly InstanceRecord[] {
+  const found = instances.filter((one) => leadsToSite(context.state, one, site));
+  return site === '' ? readyAmong(context, found) : found.filter(({ leaving }) => leaving === null);
 }
 
 /** Whether the target is this instance, or one of its copies. */

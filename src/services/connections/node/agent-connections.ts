@@ -135,7 +135,8 @@ function connectedInstances({
       .assignmentsOf(id)
       .map(({ spec }) => spec);
   return {
-    endpointOf: (id, { name: wanted, number, protocol }) => {
+    endpointOf: (id, { isPooled, name: wanted, number, protocol }) => {
+      if (isPooled && !agent().isWanted(id)) return undefined; // routes/drain-before-stop
       const ports = specsOf(id).flatMap((spec) => spec.ports);
       const isWanted = ({ containerPort, hostPort, name }: PortSpec) =>
         number === undefined ? (wanted ?? name) === name : (containerPort ?? hostPort) === number;

@@ -3,6 +3,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
 import type { ErrorDetail } from '../../../core/model/errors.ts';
+import { hasSiteName, hostAtSite } from '../../../core/model/spec/publish.ts';
 import type { SecretCipher, SecretValues } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { providersOf } from '../../reconcile/core/contents.ts';
@@ -15,8 +16,10 @@ export function certificateProblems(
 ): readonly ErrorDetail[] {
   return publish.flatMap(({ certificate = '', host = '' }, index) => {
     let message: string | null = null;
-    for (const { name, spec } of providersOf(state, certificate))
-      message ??= problemOf(name, spec, host, cipher);
+    for (const { name, spec } of providersOf(state, certificate)) {
+      const site = spec.site?.split('/').at(-1);
+      message ??= problemOf(name, spec, site ? hostAtSite(host, site) : host, cipher);
+    }
     return message ? { field: `spec.publish[${index}].certificate`, message } : [];
   });
 }
@@ -31,7 +34,8 @@ function problemOf(
   try {
     const [{ certificate = '', key = '' } = {}] = JSON.parse(cipher.open(text)) as SecretValues[];
     const parsed = new X509Certificate(certificate);
-    if (parsed.checkHost(host) === undefined) {
+    // The sites of a template change, so each orchestrator checks the hosts that it opens.
+    if (!hasSiteName(host) && parsed.checkHost(host) === undefined) {
       const names = parsed.subjectAltName?.match(/(?<=DNS:)[^,]+/g)?.join(', ') ?? 'no host';
       return `secret ${name} is for ${names}, not for ${host}`;
     }

@@ -29,6 +29,7 @@ import {
   ORIGIN_MS,
   type Origin,
   PEER,
+  POOLED,
   PORT,
   PORT_NUMBER,
   PROTOCOL,
@@ -122,8 +123,8 @@ export class NodeConnections {
   /**
    * Connects a user of a published port. `host` is the server name of the user's TLS connection.
    */
-  connectUser(service: string, host: string | undefined, origin: Origin): Promise<Duplex> {
-    const port = { protocol: 'tcp', host, origin } as const;
+  connectUser(service: string, host: string | undefined, origin: Origin, isPooled = false): Promise<Duplex> {
+    const port = { protocol: 'tcp', host, origin, isPooled } as const;
     // There is no connecting instance here, so the service's name stands in for the instance id.
     return this.#connectionsOf(service, service).connect('nearest', port);
   }
@@ -241,7 +242,8 @@ export class NodeConnections {
     }
     const { [PROTOCOL]: protocol, [PORT]: name, [PORT_NUMBER]: digits } = request.headers;
     const number = digits === undefined ? undefined : Number(digits);
-    const port = { protocol, name, number } as TargetPort; // others than these find no endpoint
+    const isPooled = POOLED in request.headers;
+    const port = { protocol, name, number, isPooled } as TargetPort; // others than these find no endpoint
     this.#connectLocally(instance, port)
       .then((program) => this.#joinProgram(instance, request, program))
       .catch((error: unknown) =>

@@ -30,6 +30,15 @@ export interface UserConnection extends Duplex {
   readonly localAddress?: string | undefined;
 }
 
+/** Serves the published ports that have a `path` or a `redirectTo`. */
+export interface HttpRoutes {
+  /** Takes all open ports. Returns the routes whose certificates are unusable. */
+  update(open: readonly PublishedPort[]): readonly PortFailure[];
+  /** Returns false, and leaves the connection alone, if the host has no certificate. */
+  serveTls(port: number, host: string, user: UserConnection): boolean;
+  servePlain(port: number, user: UserConnection): void;
+}
+
 export interface PortPublisherComponents {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -59,13 +68,14 @@ export interface PortUse {
 export class PortPublisher {
   readonly #components: PortPublisherComponents;
   readonly #ports = new Map<number, PortListener>();
+  #closedRoutes: readonly PortFailure[] = [];
 
   constructor(components: PortPublisherComponents) {
     this.#components = components;
   }
 
-  /** Opens and closes ports until exactly these are open. */
-  publish(wanted: readonly PublishedPort[]): void {
+  /** Opens and closes ports until exactly these are open. Routes need `routes`. */
+  publish(wanted: readonly PublishedPort[], routes: HttpRoutes | null = null): void {
     const numbers = new Set(wanted.map(({ port }) => port));
     for (const [number, listener] of this.#ports) {
       if (numbers.has(number)) continue;
@@ -74,14 +84,14 @@ export class PortPublisher {
     }
     for (const number of numbers) {
       const published = wanted.filter(({ port }) => port === number);
-      const listener = this.#ports.get(number);
-      if (listener) listener.published = published;
-      else
-        this.#ports.set(
-          number,
-          new PortListener(this.#components, published, () => this.#reportClosed()),
-        );
+      const listener =
+        this.#ports.get(number) ??
+        new PortListener(this.#components, number, () => this.#reportClosed());
+      this.#ports.set(number, listener);
+      listener.update(published, routes);
     }
+    const open = [...this.#ports.values()].flatMap(({ shared }) => shared.open);
+    this.#closedRoutes = routes?.update(open) ?? [];
     this.#reportClosed();
   }
 
@@ -94,13 +104,17 @@ export class PortPublisher {
   }
 
   #reportClosed(): void {
-    this.#components.onClosed([...this.#ports.values()].flatMap(({ closed }) => closed));
+    const closed = [...this.#ports.values()].flatMap((listener) => listener.closed);
+    this.#components.onClosed([...closed, ...this.#closedRoutes]);
   }
 }
 
 class PortListener {
-  published: readonly PublishedPort[];
+  shared = sharePort([]);
   refused = 0;
+  #published: readonly PublishedPort[] = [];
+  #routes: HttpRoutes | null = null;
+  readonly #port: number;
   readonly #components: PortPublisherComponents;
   readonly #changed: () => void;
   readonly #users = new Set<Duplex>();
@@ -111,16 +125,22 @@ class PortListener {
   /** Closes the port, or cancels the next attempt to open it. */
   #end = (): void => undefined;
 
-  /** `published` lists the services that share this port. */
   constructor(
     components: PortPublisherComponents,
-    published: readonly PublishedPort[],
+    port: number,
     changed: () => void,
   ) {
     this.#components = components;
     this.#changed = changed;
-    this.published = published;
+    this.#port = port;
     void this.#open();
+  }
+
+  /** `published` lists the services that share this port. */
+  update(published: readonly PublishedPort[], routes: HttpRoutes | null): void {
+    this.#published = published;
+    this.#routes = routes;
+    this.shared = sharePort(published);
   }
 
   get open(): number {
@@ -128,8 +148,8 @@ class PortListener {
   }
 
   get closed(): readonly PortFailure[] {
-    if (this.#problem === '') return sharePort(this.published).closed;
-    return this.published.map((port) => ({ ...identityOf(port), reason: this.#problem }));
+    if (this.#problem === '') return this.shared.closed;
+    return this.#published.map((port) => ({ ...identityOf(port), reason: this.#problem }));
   }
 
   close(): void {
@@ -142,7 +162,7 @@ class PortListener {
     const { clock, listen } = this.#components;
     const before = this.#problem;
     try {
-      const listener = await listen(this.published[0]?.port ?? 0, (user) => this.#accept(user));
+      const listener = await listen(this.#port, (user) => this.#accept(user));
       this.#problem = '';
       this.#end = () => listener.close();
     } catch (error) {
@@ -164,9 +184,8 @@ class PortListener {
     user.once('close', () => this.#users.delete(user));
     this.#connect(user).catch((error: unknown) => {
       this.refused += 1;
-      const [{ port } = {}] = this.published;
       this.#components.logger.debug(
-        { port, problem: String(error) },
+        { port: this.#port, problem: String(error) },
         'cannot connect a client to the service',
       );
       user.destroy();
@@ -175,8 +194,13 @@ class PortListener {
 
   async #connect(user: UserConnection): Promise<void> {
     const { connect, join } = this.#components;
+    if (this.#routes && this.shared.open[0]?.redirectTo) {
+      this.#routes.servePlain(this.#port, user);
+      return;
+    }
     const published = await this.#choose(user);
-    if (published === null) {
+    if (published?.path && this.#routes?.serveTls(this.#port, published.host ?? '', user)) return;
+    if (published === null || published.path || published.redirectTo) {
       this.refused += 1;
       user.end(UNKNOWN_NAME, () => user.destroy());
       return;
@@ -193,11 +217,10 @@ class PortListener {
 
   /** Selects the service by the host that the user requests. Returns null if no service matches. */
   async #choose(user: Duplex): Promise<PublishedPort | null> {
-    const { open } = sharePort(this.published);
-    const [first] = open;
+    const [first] = this.shared.open;
     if (first && first.host === undefined) return first;
     const name = await readServerName(this.#components.clock, user);
-    return open.find(({ host }) => host === name) ?? null;
+    return this.shared.open.find(({ host }) => host === name) ?? null;
   }
 }
 

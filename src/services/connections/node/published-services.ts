@@ -2,6 +2,7 @@
  * Opens the published ports of services on this replica (ADR 0031). Users are connected the same
  * way a node connects its instances to services: through the replica that tracks the instances.
  */
+import type { Duplex } from 'node:stream';
 import { join } from '../../../adapters/streams/join.ts';
 import type { PublishedPort } from '../../../core/model/spec/publish.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
@@ -15,8 +16,9 @@ import type { ReplicatedGroup } from '../../../server/replica/replicated-group.t
 import type { Subsystem } from '../../../server/subsystem.ts';
 import { isAnyAddress, parseListen } from '../../../server/up/listen.ts';
 import type { Profile } from '../../../server/up/profile.ts';
+import { targetOfPort } from '../core/site-scope.ts';
 import type { NodeConnections } from './node-connections.ts';
-import type { PortPublisher, PortUse } from './port-publisher.ts';
+import type { HttpRoutes, PortPublisher, PortUse, UserConnection } from './port-publisher.ts';
 
 export interface PublishedServicesComponents {
   readonly clock: Clock;
@@ -38,6 +40,9 @@ export class PublishedServices implements Subsystem {
   /** Null until a port is published. */
   #publisher: Promise<PortPublisher> | null = null;
   #open: PortPublisher | null = null;
+  /** Null until a route is published. */
+  #routes: Promise<HttpRoutes> | null = null;
+  #readRoundTripMs: (user: UserConnection) => number | null = () => null;
   /** Keyed by the URL of the replica that tracks the instances. */
   readonly #connections = new Map<string, NodeConnections>();
 
@@ -71,14 +76,16 @@ export class PublishedServices implements Subsystem {
     this.#known = published.here;
     if (this.#publisher === null && this.#known.length === 0) return;
     this.#publisher ??= this.#createPublisher();
+    if (this.#known.some(({ path }) => path)) this.#routes ??= this.#createRoutes();
     this.#open = await this.#publisher;
-    this.#open.publish(this.#known);
+    const routes = await this.#routes;
+    if (!this.#isStopped) this.#open.publish(this.#known, routes);
   }
 
   /** Closes the sessions with services that are no longer published. */
   #forgetAllBut(published: readonly PublishedPort[]): void {
-    const kept = new Set(published.map(({ service }) => service));
-    for (const { service } of this.#known)
+    const kept = new Set(published.map(targetOfPort));
+    for (const service of this.#known.map(targetOfPort))
       if (!kept.has(service))
         for (const connections of this.#connections.values()) connections.forget(service);
   }
@@ -93,19 +100,37 @@ export class PublishedServices implements Subsystem {
         readRoundTripMs: () => null,
       }),
     );
+    this.#readRoundTripMs = readRoundTripMs;
     return new PortPublisher({
       ...this.#components,
       join,
       listen: (port, accept) => listenForUsers({ host: this.#host, port }, accept),
-      connect: async (service, host, user) => {
-        const origin = {
-          address: user.remoteAddress ?? '',
-          roundTripMs: readRoundTripMs(user) ?? 0,
-        };
-        return (await this.#connectionsOfLeader()).connectUser(service, host, origin);
-      },
+      connect: (service, host, user) => this.#connect(service, host, user, false),
       onClosed: (ports) => this.#components.driver.portsClosed(ports),
     });
+  }
+
+  async #createRoutes(): Promise<HttpRoutes> {
+    const { RouteServer } = await import('./route-server.ts');
+    const { clock, identity } = this.#components;
+    return new RouteServer({
+      clock,
+      cipher: () => identity.cipher,
+      connect: (target, user) => this.#connect(target, undefined, user, true),
+    });
+  }
+
+  async #connect(
+    service: string,
+    host: string | undefined,
+    user: UserConnection,
+    isPooled: boolean,
+  ): Promise<Duplex> {
+    const origin = {
+      address: user.remoteAddress ?? '',
+      roundTripMs: this.#readRoundTripMs(user) ?? 0,
+    };
+    return (await this.#connectionsOfLeader()).connectUser(service, host, origin, isPooled);
   }
 
   async #connectionsOfLeader(): Promise<NodeConnections> {

@@ -30,6 +30,7 @@ import {
   SERVICE,
   type ServiceTarget,
   SHARED_WITH,
+  SITE,
   TARGET,
 } from '../../../core/model/messages/connections.ts';
 import { MIGRATION } from '../../../core/model/messages/live-migration.ts';
@@ -52,10 +53,12 @@ import {
   stepToChild,
   stepToReplica,
 } from '../core/member-route.ts';
+import { siteBelowChild, splitTarget } from '../core/site-scope.ts';
 import {
   checkLocalInstance,
   findInstance,
   findUsedService,
+  instancesAtSite,
   readyCopies,
   readyForUsers,
   runsOnDemand,
@@ -280,6 +283,8 @@ export class Relay implements Subsystem {
   /** The targets at or below this orchestrator, or else those that the parent lists. */
   async #targetsForUsers(service: string, child: string | null): Promise<readonly ServiceTarget[]> {
     const ready = () => readyForUsers(this.#context(), service, child);
+    // The copies that a region lists are at any of its sites, so the choice is left to it.
+    if (splitTarget(service).site) return ready().map(({ id }) => ({ id, isHere: false }));
     if (ready().length === 0) await this.#wake(service, () => ready().length > 0);
     if (ready().length > 0 || !this.#mayAskParent(service, child))
       return ready().flatMap((instance) => targetsOf(this.#context(), instance, null));
@@ -288,6 +293,7 @@ export class Relay implements Subsystem {
   }
 
   #mayAskParent(service: string, child: string | null): boolean {
+    if (splitTarget(service).site !== undefined) return false;
     return service.startsWith(ABOVE) && !this.#context().published.staysInSite(service, child);
   }
 
@@ -304,7 +310,8 @@ export class Relay implements Subsystem {
     const instance = readyForUsers(this.#context(), service, child).find(({ id }) =>
       standsFor(id, target),
     );
-    if (instance) return this.#connectTo(instance, peer, target);
+    if (instance)
+      return this.#connectTo(instance, { ...peer, ...siteHeader(splitTarget(service).site) }, target);
     throw new CodedError('not_found', `service ${service} has no instance ${target}`);
   }
 
@@ -397,7 +404,13 @@ export class Relay implements Subsystem {
       return this.#openAt(successor, { [KEY]: textOf(headers[KEY]), [MIGRATION]: '1' });
     }
     const target = textOf(headers[TARGET]) ?? assignment;
-    const copies = readyCopies(this.#context(), assignment).filter(
+    const site = textOf(headers[SITE])?.slice(1);
+    const context = this.#context();
+    const all =
+      site === undefined
+        ? readyCopies(context, assignment)
+        : instancesAtSite(context, context.state.instancesOfAssignment(assignment), site);
+    const copies = all.filter(
       ({ id }) => standsFor(id, target) || standsFor(target, id),
     );
     let failure: unknown = new CodedError('unavailable', `${target} has no ready instance`);
@@ -405,7 +418,7 @@ export class Relay implements Subsystem {
       try {
         return await this.#connectTo(
           instance,
-          { [KEY]: textOf(headers[KEY]), [ROUTE]: prependStep(PARENT_STEP, headers[ROUTE]) },
+          { [KEY]: textOf(headers[KEY]), [ROUTE]: prependStep(PARENT_STEP, headers[ROUTE]), ...siteHeader(site) },
           target,
           textOf(headers[SHARED_WITH]),
         );
@@ -471,6 +484,10 @@ export class Relay implements Subsystem {
     const { clock, core } = this.#components;
     return core.viewContext(clock.nowMs());
   }
+}
+
+function siteHeader(site: string | undefined): OutgoingHttpHeaders {
+  return site ? { [SITE]: siteBelowChild(site) } : {};
 }
 
 function textOf(header: string | string[] | undefined): string | undefined {

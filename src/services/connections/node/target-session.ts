@@ -18,6 +18,7 @@ import {
   ORIGIN,
   ORIGIN_MS,
   PEER,
+  POOLED,
   PORT,
   PORT_NUMBER,
   PROTOCOL,
@@ -154,12 +155,13 @@ export class TargetSession {
   }
 }
 
-function headersOf({ host, name, number, origin, protocol }: TargetPort): Record<string, string> {
+function headersOf({ host, isPooled, name, number, origin, protocol }: TargetPort): Record<string, string> {
   return {
     [PROTOCOL]: protocol,
     ...(name !== undefined && { [PORT]: name }),
     ...(number !== undefined && { [PORT_NUMBER]: String(number) }),
     ...(host !== undefined && { [HOST]: host }),
+    ...(isPooled && { [POOLED]: '1' }),
     ...(origin && { [ORIGIN]: origin.address, [ORIGIN_MS]: origin.roundTripMs.toFixed(1) }),
   };
 }

@@ -1,0 +1,252 @@
+/**
+ * Forwards one request of a route to an instance as HTTP/1.1, and its response back (ADR 0115).
+ *
+ *  - routes/own-framing: Each request is parsed and written anew, with one header that gives its
+ *    length. A message that breaks off is never passed on as complete.
+ */
+import { EventEmitter } from 'node:events';
+import {
+  type ClientRequest,
+  type IncomingMessage,
+  type ServerResponse,
+  request as sendRequest,
+} from 'node:http';
+import { Http2ServerRequest, type Http2ServerResponse } from 'node:http2';
+import type { Socket } from 'node:net';
+import type { Duplex, Writable } from 'node:stream';
+import { join } from '../../../adapters/streams/join.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { isUpgrade } from '../../../io/web-socket-proxy.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import {
+  type ForwardedClient,
+  type HeaderFields,
+  requestHeaders,
+  responseHeaders,
+} from '../core/forwarded-headers.ts';
+import type { BackendPool } from './backend-pool.ts';
+
+export type UserRequest = IncomingMessage | Http2ServerRequest;
+export type UserResponse = ServerResponse | Http2ServerResponse;
+
+export interface ProxiedRequestComponents {
+  readonly clock: Clock;
+  readonly pool: BackendPool;
+  readonly connect: () => Promise<Duplex>;
+  readonly request: UserRequest;
+  readonly response: UserResponse;
+}
+
+/** A request with one of these methods and no body may be sent twice (RFC 9110, section 9.2.2). */
+const REPEATABLE = ['GET', 'HEAD', 'OPTIONS'];
+
+export function respondWith(
+  response: UserResponse,
+  status: number,
+  text: string,
+  headers: Record<string, string> = {},
+): void {
+  const length = Buffer.byteLength(text);
+  response.writeHead(status, { 'content-type': 'text/plain', 'content-length': length, ...headers });
+  response.end(text);
+}
+
+/** Emits `close` once, when it has ended in any way. */
+export class ProxiedRequest extends EventEmitter {
+  readonly remoteAddress: string;
+  readonly #components: ProxiedRequestComponents;
+  readonly #client: ForwardedClient;
+  /** The header that frames the body. Null if there is no body. */
+  readonly #framing: HeaderFields | null;
+  readonly #isUpgrade: boolean;
+  #outgoing: ClientRequest | null = null;
+  #isClosed = false;
+  #cancelUploadTimer = (): void => undefined;
+  #cancelDownloadTimer = (): void => undefined;
+
+  constructor(components: ProxiedRequestComponents, client: ForwardedClient) {
+    super();
+    const { request, response } = components;
+    this.remoteAddress = client.address;
+    this.#components = components;
+    this.#client = client;
+    this.#framing = framingOf(request);
+    this.#isUpgrade = !(request instanceof Http2ServerRequest) && isUpgrade(request);
+    response.once('close', () => this.#close());
+  }
+
+  start(): void {
+    const { pool, request } = this.#components;
+    const { 'transfer-encoding': coding = 'chunked', upgrade = '' } = request.headers;
+    const method = request.method ?? '';
+    if (!/^[A-Z-]+$/.test(method) || coding.toLowerCase() !== 'chunked')
+      this.#fail(501, 'The method or the transfer coding is not supported.');
+    else if (this.#isUpgrade && (upgrade.toLowerCase() !== 'websocket' || this.#framing))
+      this.#fail(400, 'Only an upgrade to WebSocket without a body is supported.');
+    else if (!pool.admit(this)) this.#fail(503, 'The service has too many requests.');
+    else {
+      const idle = this.#isUpgrade ? undefined : pool.takeIdle();
+      if (idle) this.#send(idle, this.#framing === null && REPEATABLE.includes(method));
+      else this.#connectAndSend();
+    }
+  }
+
+  /** Aborts the request, in a way that the client cannot mistake for its end. */
+  destroy(): void {
+    if (!this.#isClosed) this.#components.response.destroy(new Error('aborted'));
+    this.#close();
+  }
+
+  #close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#cancelUploadTimer();
+    this.#cancelDownloadTimer();
+    // This has no effect once the connection has been freed for the next request.
+    this.#outgoing?.destroy();
+    this.#components.request.resume();
+    this.emit('close');
+  }
+
+  #fail(status: number, reason: string): void {
+    const { response } = this.#components;
+    if (this.#isClosed || response.writableEnded) return;
+    if (response.headersSent) this.destroy();
+    else respondWith(response, status, `${reason}\n`);
+  }
+
+  #connectAndSend(): void {
+    const { connect, pool } = this.#components;
+    pool
+      .open(connect, () => !this.#isClosed)
+      .then(
+        (connection) => (this.#isClosed ? connection.destroy() : this.#send(connection, false)),
+        () => this.#fail(503, 'The service has no ready instance.'),
+      );
+  }
+
+  /** `mayRepeat`: the program may have closed this idle connection just now. */
+  #send(connection: Duplex, mayRepeat: boolean): void {
+    const { pool, request } = this.#components;
+    const headers = Object.assign(requestHeaders(request.headers, this.#client), this.#framing);
+    headers.connection = this.#isUpgrade ? 'upgrade' : 'keep-alive';
+    if (this.#isUpgrade) headers.upgrade = 'websocket';
+    let outgoing: ClientRequest;
+    try {
+      outgoing = sendRequest({
+        createConnection: () => connection as Socket, // any duplex stream will do
+        method: request.method,
+        path: request.url,
+        headers,
+        maxHeaderSize: limits.routeHeaderBytes,
+      });
+    } catch {
+      connection.destroy();
+      this.#fail(400, 'The request has characters that HTTP/1.1 does not allow.');
+      return;
+    }
+    this.#outgoing = outgoing;
+    let hasResponse = false;
+    connection.once('free', () => {
+      this.#outgoing = null;
+      // A program that has refused an upgrade may no longer read the connection as HTTP.
+      if (this.#isUpgrade) connection.destroy();
+      else pool.release(connection);
+    });
+    outgoing.on('error', () => undefined); // `close` follows
+    outgoing.once('close', () => {
+      if (hasResponse || this.#isClosed) return;
+      if (mayRepeat) this.#connectAndSend();
+      else this.#fail(502, 'The service sent no valid response.');
+    });
+    outgoing.once('response', (incoming) => {
+      hasResponse = true;
+      this.#respond(incoming, connection);
+    });
+    if (this.#isUpgrade)
+      outgoing.once('upgrade', (incoming, _, head) => {
+        hasResponse = true;
+        this.#switchProtocols(incoming, connection, head);
+      });
+    if (this.#framing) this.#upload(outgoing);
+    else outgoing.end();
+  }
+
+  #upload(outgoing: ClientRequest): void {
+    const { clock, request } = this.#components;
+    const awaitClient = (): void => {
+      this.#cancelUploadTimer();
+      if (this.#isClosed || request.readableEnded) return;
+      this.#cancelUploadTimer = clock.startTimer(limits.routeStallMs, () => this.destroy());
+      request.resume();
+    };
+    request.on('data', (bytes: Buffer) => {
+      if (this.#isClosed || outgoing.write(bytes)) awaitClient();
+      else {
+        this.#cancelUploadTimer();
+        request.pause();
+      }
+    });
+    outgoing.on('drain', awaitClient);
+    request.once('end', () => {
+      this.#cancelUploadTimer();
+      // An HTTP/2 request also emits `end` after a reset.
+      if (request instanceof Http2ServerRequest && request.aborted) this.destroy();
+      else outgoing.end();
+    });
+    outgoing.flushHeaders();
+    awaitClient();
+  }
+
+  #respond(incoming: IncomingMessage, connection: Duplex): void {
+    const { clock, response } = this.#components;
+    incoming.on('error', () => this.destroy());
+    try {
+      const { headers, statusCode = 0 } = incoming;
+      if (statusCode < 200) throw new Error('not a final status');
+      response.writeHead(statusCode, responseHeaders(headers));
+      // The first bytes of an event stream may take a while.
+      if (!headers['content-length'] && 'flushHeaders' in response) response.flushHeaders();
+    } catch {
+      this.destroy();
+      return;
+    }
+    const body: Writable = response;
+    incoming.on('data', (bytes: Buffer) => {
+      if (this.#isClosed || body.write(bytes)) return;
+      incoming.pause();
+      this.#cancelDownloadTimer();
+      this.#cancelDownloadTimer = clock.startTimer(limits.routeStallMs, () => this.destroy());
+    });
+    body.on('drain', () => {
+      this.#cancelDownloadTimer();
+      incoming.resume();
+    });
+    incoming.once('end', () => {
+      // A tunnel that breaks looks like the end of a response that has no length.
+      const { 'content-length': length, 'transfer-encoding': coding } = incoming.headers;
+      if (!length && !coding && 'rstCode' in connection && connection.rstCode) this.destroy();
+      else body.end();
+    });
+  }
+
+  #switchProtocols({ headers }: IncomingMessage, connection: Duplex, head: Buffer): void {
+    const user: Duplex = this.#components.request.socket;
+    const fields = { ...responseHeaders(headers), connection: 'upgrade', upgrade: 'websocket' };
+    const lines = Object.entries(fields).flatMap(([name, values]) =>
+      [values].flat().map((value) => `${name}: ${value}\r\n`),
+    );
+    user.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`, 'latin1');
+    user.write(head);
+    this.#outgoing = null;
+    join(user, connection);
+  }
+}
+
+function framingOf(request: UserRequest): HeaderFields | null {
+  const { 'content-length': length, 'transfer-encoding': coding } = request.headers;
+  if (length !== undefined) return Number(length) === 0 ? null : { 'content-length': length };
+  const hasBody =
+    request instanceof Http2ServerRequest ? !request.stream.endAfterHeaders : coding !== undefined;
+  return hasBody ? { 'transfer-encoding': 'chunked' } : null;
+}

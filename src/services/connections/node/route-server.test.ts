@@ -1,0 +1,266 @@
+/** Routes over real sockets on loopback, with a virtual clock for their timeouts. */
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { type ClientHttp2Session, connect as connectHttp2, constants } from 'node:http2';
+import { type AddressInfo, connect, createServer as listen, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { connect as connectTls } from 'node:tls';
+import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { WebSocket, WebSocketServer } from 'ws';
+import { VirtualClock } from '../../../adapters/memory/clock.ts';
+import { dialTcp } from '../../../adapters/streams/dial-tcp.ts';
+import { Authority, makeAuthority, type ServerIdentity } from '../../../adapters/tls/authority.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { CodedError } from '../../../core/model/errors.ts';
+import { RouteServer } from './route-server.ts';
+
+const HOST = 'shop.example.org';
+const WAIT = { timeout: 20_000 };
+let identity: ServerIdentity;
+beforeAll(async () => {
+  const authority = new Authority(await makeAuthority(Date.now()));
+  identity = await authority.makeServerIdentity([HOST, 'blog.example.org'], Date.now());
+});
+
+type Handler = (request: IncomingMessage, response: ServerResponse) => void;
+const echo: Handler = (request, response) =>
+  void text(request).then(
+    (body) => response.end(JSON.stringify({ url: request.url, headers: request.headers, body })),
+    () => undefined,
+  );
+
+/** The routes `/` to shop and `/api` to api, which both lead to `handler`. */
+async function start(handler: Handler = echo) {
+  const clock = new VirtualClock();
+  const sockets: Socket[] = [];
+  const seen = { requests: [] as IncomingMessage[], targets: [] as string[], isDown: false };
+  const program = createServer((request, response) => {
+    seen.requests.push(request);
+    handler(request, response);
+  });
+  const routes = new RouteServer({
+    clock,
+    cipher: () => ({ open: (sealed) => sealed }),
+    connect: async (target) => {
+      seen.targets.push(target);
+      if (seen.isDown) throw new CodedError('unavailable', target);
+      return dialTcp('127.0.0.1', programPort);
+    },
+  });
+  const secure = listen({ allowHalfOpen: true }, (user) => routes.serveTls(443, HOST, user));
+  const plain = listen({ allowHalfOpen: true }, (user) => routes.servePlain(80, user));
+  const [programPort = 0, port = 0, plainPort = 0] = await Promise.all(
+    [program, secure, plain].map(async (server) => {
+      server.on('connection', (socket: Socket) => sockets.push(socket));
+      await once(server.listen(0, '127.0.0.1'), 'listening');
+      return (server.address() as AddressInfo).port;
+    }),
+  );
+  onTestFinished(() => {
+    for (const socket of sockets) socket.destroy();
+    for (const server of [program, secure, plain]) server.close();
+  });
+  const values = [{ certificate: identity.certificatePem, key: identity.keyPem }];
+  const certificate = { digest: '1', texts: [JSON.stringify(values)] };
+  const route = { at: '', port: 443, host: HOST, proxyProtocol: false, service: 'shop' };
+  routes.update([
+    { ...route, certificate, path: '/' },
+    { ...route, certificate, path: '/api', service: 'api' },
+    { ...route, certificate, path: '/', host: 'blog.example.org', service: 'blog' },
+    { ...route, port: 80, redirectTo: 443, challenges: [{ token: 't', response: 't.key' }] },
+  ]);
+  const options = { ca: identity.caPem, servername: HOST };
+  const open = () => connectTls({ ...options, host: '127.0.0.1', port }).on('error', () => {});
+  const http2 = () => connectHttp2(`https://127.0.0.1:${port}`, options).on('error', () => {});
+  return { clock, http2, open, options, plainPort, port, program, seen };
+}
+
+const head = (line: string, ...headers: string[]) =>
+  [`${line} HTTP/1.1`, `Host: ${HOST}`, ...headers, '', ''].join('\r\n');
+const get = (path: string) => head(`GET ${path}`, 'Connection: close');
+
+/** Resolves to all that the server sends before it closes the connection. */
+function exchange(socket: Duplex, request: string): Promise<string> {
+  let received = '';
+  socket.on('data', (bytes) => {
+    received += bytes;
+  });
+  socket.write(request);
+  return new Promise((resolve) => socket.once('close', () => resolve(received)));
+}
+
+function send(session: ClientHttp2Session, headers: object, endStream = true) {
+  return session.request({ ':authority': HOST, ...headers }, { endStream }).on('error', () => {});
+}
+
+test('routes/own-forwarded-headers: a client cannot set or remove them', async () => {
+  const { open, seen } = await start();
+  const forged = ['X-Forwarded-For', 'X_Forwarded_For', 'X-Forwarded-Prefix', 'X-Real-IP'];
+  const headers = [...forged, 'Forwarded', 'Proxy', 'Hop', 'Kept'].map((name) => `${name}: a`);
+  await exchange(open(), head('GET /', ...headers, 'Connection: close, hop, x-forwarded-proto'));
+  expect(seen.requests[0]?.headers).toEqual({
+    host: HOST,
+    kept: 'a',
+    connection: 'keep-alive',
+    'x-forwarded-for': '127.0.0.1',
+    'x-forwarded-host': HOST,
+    'x-forwarded-port': '443',
+    'x-forwarded-proto': 'https',
+  });
+});
+
+test('routes/host-is-server-name: another host is misdirected', async () => {
+  const { http2, open, seen } = await start();
+  expect(await exchange(open(), get('/').replace('shop', 'blog'))).toContain(' 421 ');
+  const [response] = await once(send(http2(), { ':authority': 'blog.example.org' }), 'response');
+  expect(response[':status']).toBe(421);
+  expect(seen.targets).toEqual([]);
+});
+
+test.each([
+  ['both lengths', 400, ['Content-Length: 4', 'Transfer-Encoding: chunked']],
+  ['two lengths', 400, ['Content-Length: 4', 'Content-Length: 5']],
+  ['a space before the colon', 400, ['Transfer-Encoding : chunked']],
+  ['another coding', 501, ['Transfer-Encoding: gzip, chunked']],
+  ['an upgrade to h2c', 400, ['Connection: upgrade', 'Upgrade: h2c']],
+  ['huge headers', 431, [`Cookie: ${'a'.repeat(limits.routeHeaderBytes)}`]],
+])('a request with %s is refused', async (_, status, headers) => {
+  const { open, seen } = await start();
+  const request = `${head('POST /', ...headers, 'Connection: close')}0\r\n\r\n`;
+  expect(await exchange(open(), request)).toContain(`HTTP/1.1 ${status} `);
+  expect(seen.requests).toEqual([]);
+});
+
+test('routes/own-framing: a body is never read as a request', async () => {
+  const { http2, open, seen } = await start();
+  const body = get('/smuggled');
+  const headers = [`Content-Length: ${body.length}`, 'Connection: close, content-length'];
+  expect(await exchange(open(), head('GET /', ...headers) + body)).toContain('"body":"GET /smug');
+  expect(JSON.parse(await text(send(http2(), {}, false).end(body)))).toMatchObject({ body });
+  const upgrade = head('GET /', 'Connection: upgrade', 'Upgrade: websocket');
+  expect(await exchange(open(), upgrade + body)).toContain(' 200 ');
+  expect(seen.requests.map(({ url }) => url)).toEqual(['/', '/', '/']);
+});
+
+test('routes/own-framing: an upload that breaks off does not look complete', async () => {
+  const { http2, seen } = await start();
+  const stream = send(http2(), { ':method': 'POST' }, false);
+  stream.write('half');
+  const request = await vi.waitUntil(() => seen.requests[0], WAIT);
+  stream.destroy(new Error('gone'));
+  await vi.waitUntil(() => request.destroyed, WAIT);
+  expect(request.complete).toBe(false);
+});
+
+test('routes/own-framing: a response streams, and does not look complete if it breaks off', async () => {
+  const { http2, seen } = await start((_, response) => response.write('half'));
+  const stream = send(http2(), {});
+  expect(String(await once(stream, 'data'))).toBe('half');
+  seen.requests[0]?.socket.destroy();
+  await vi.waitUntil(() => stream.closed, WAIT);
+  expect(stream.rstCode).toBe(constants.NGHTTP2_INTERNAL_ERROR);
+});
+
+test('HTTP/2 refuses huge headers', async () => {
+  const { http2, seen } = await start();
+  const stream = send(http2(), { cookie: 'a'.repeat(limits.routeHeaderBytes) }).resume();
+  await vi.waitUntil(() => stream.closed, WAIT);
+  expect(seen.requests).toEqual([]);
+});
+
+test('routes/drain-before-stop: a connection is reused, but not for long', async () => {
+  const { clock, open, seen } = await start();
+  for (const path of ['/', '/a', '/api', '/b']) await exchange(open(), get(path));
+  expect(seen.targets).toEqual(['shop', 'api']);
+  clock.advance(limits.routeReuseMs);
+  await vi.waitUntil(() => seen.requests.every(({ socket }) => socket.destroyed), WAIT);
+  await exchange(open(), get('/'));
+  expect(seen.targets).toEqual(['shop', 'api', 'shop']);
+});
+
+test('only a harmless request is repeated when a reused connection breaks', async () => {
+  const used = new WeakSet<Socket>();
+  const { open } = await start(({ socket }, response) => {
+    if (used.has(socket)) socket.destroy();
+    else response.end();
+    used.add(socket);
+  });
+  for (const path of ['/', '/again']) expect(await exchange(open(), get(path))).toContain(' 200 ');
+  expect(await exchange(open(), head('POST /', 'Connection: close'))).toContain(' 502 ');
+});
+
+test('a request waits for an instance, but not for ever', async () => {
+  const { clock, open, seen } = await start();
+  seen.isDown = true;
+  const patient = exchange(open(), get('/'));
+  await vi.waitUntil(() => seen.targets.length === 1, WAIT);
+  seen.isDown = false;
+  clock.advance(1_000);
+  expect(await patient).toContain(' 200 ');
+  seen.isDown = true;
+  const late = exchange(open(), get('/api'));
+  await vi.waitUntil(() => seen.targets.includes('api'), WAIT);
+  clock.advance(limits.routeWaitMs);
+  expect(await late).toContain(' 503 ');
+});
+
+test('slow clients are disconnected, but a slow program is waited for', async () => {
+  const responses: ServerResponse[] = [];
+  const { clock, http2, open, seen } = await start(({ url }, response) => {
+    if (url === '/poll') responses.push(response);
+    if (url === '/large') response.write(Buffer.alloc(32 * 2 ** 20));
+  });
+  const slowHeaders = exchange(open(), 'GET / HTTP/1.1\r\n');
+  const slowBody = exchange(open(), `${head('POST /', 'Content-Length: 9')}a`);
+  const slowReader = send(http2(), { ':path': '/large' });
+  const polling = exchange(open(), get('/poll'));
+  await once(slowReader, 'response');
+  await vi.waitUntil(() => seen.requests.length === 3, WAIT);
+  const closed = () => seen.requests.filter(({ socket }) => socket.destroyed).map(({ url }) => url);
+  await vi.waitUntil(() => {
+    clock.advance(limits.routeStallMs);
+    return closed().length === 2;
+  }, WAIT);
+  expect(await Promise.all([slowHeaders, slowBody])).toEqual(['', '']);
+  responses[0]?.end('news');
+  expect(await polling).toContain('news');
+});
+
+test('a flood of requests to one service leaves the other routes alone', async () => {
+  const { http2, open, seen } = await start();
+  seen.isDown = true;
+  const { routeClientRequests, routeRequests } = limits;
+  for (let sent = 0; sent < routeRequests; sent += routeClientRequests) {
+    const session = http2();
+    for (let count = 0; count < routeClientRequests; count += 1) send(session, {});
+  }
+  await vi.waitUntil(() => seen.targets.length === routeRequests, WAIT);
+  seen.isDown = false;
+  expect(await exchange(open(), get('/'))).toContain('too many requests');
+  expect(await exchange(open(), get('/api'))).toContain(' 200 ');
+}, 30_000);
+
+test('a WebSocket passes both ways, and outlasts the timeouts', async () => {
+  const { clock, options, port, program } = await start();
+  new WebSocketServer({ server: program }).on('connection', (socket) =>
+    socket.on('message', (message) => socket.send(message)).on('error', () => {}),
+  );
+  const headers = { host: HOST };
+  const socket = new WebSocket(`wss://127.0.0.1:${port}/`, 'chat', { ...options, headers });
+  await once(socket, 'open');
+  clock.advance(10 * limits.routeStallMs);
+  socket.send('hello');
+  expect([socket.protocol, String((await once(socket, 'message'))[0])]).toEqual(['chat', 'hello']);
+  socket.close();
+  await once(socket, 'close');
+});
+
+test('plain HTTP redirects, and serves pending challenges', async () => {
+  const { plainPort } = await start();
+  const ask = (request: string) => exchange(connect(plainPort, '127.0.0.1'), request);
+  expect(await ask(get('/a?b'))).toMatch(/ 308 .*location: https:\/\/shop.example.org\/a\?b\r/s);
+  expect(await ask(get('/.well-known/acme-challenge/t'))).toMatch(/ 200 .*\r\nt\.key$/s);
+  expect(await ask(get('/.well-known/acme-challenge/u'))).toContain(' 404 ');
+  expect(await ask(get('/').replace('shop', 'evil'))).toContain(' 404 ');
+});

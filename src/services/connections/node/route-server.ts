@@ -1,0 +1,272 @@
+/**
+ * Serves the routes of this replica: terminates TLS, reads HTTP/1.1 and HTTP/2, and on plain HTTP
+ * ports redirects and responds to HTTP-01 challenges (ADR 0115).
+ *
+ *  - routes/host-is-server-name: A request reaches only the routes of the host for which its TLS
+ *    connection was opened.
+ */
+import { X509Certificate } from 'node:crypto';
+import { createServer as createHttpServer, type Server as HttpServer } from 'node:http';
+import { createServer as createHttp2Server, Http2ServerRequest } from 'node:http2';
+import type { Duplex } from 'node:stream';
+import { createServer as createTlsServer, type Server, type TLSSocket } from 'node:tls';
+import { limits } from '../../../core/base/limits/limits.ts';
+import {
+  HTTPS_PORT,
+  identityOf,
+  type PortFailure,
+  type PublishedPort,
+} from '../../../core/model/spec/publish.ts';
+import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
+import { openTexts } from '../../../drivers/secrets/sealed-texts.ts';
+import { respondToUpgrade } from '../../../io/web-socket-proxy.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { hostOfAuthority, matchRoute } from '../core/match-route.ts';
+import { targetOfPort } from '../core/site-scope.ts';
+import { BackendPool } from './backend-pool.ts';
+import type { HttpRoutes, UserConnection } from './port-publisher.ts';
+import {
+  ProxiedRequest,
+  respondWith,
+  type UserRequest,
+  type UserResponse,
+} from './proxied-request.ts';
+
+const CHALLENGE_PATH = '/.well-known/acme-challenge/';
+
+export interface RouteServerComponents {
+  readonly clock: Clock;
+  /** Null while this replica does not hold the voters' key. */
+  readonly cipher: () => Pick<SecretCipher, 'open'> | null;
+  /** Connects to a ready instance. `target` comes from `targetOfPort`. */
+  readonly connect: (target: string, user: UserConnection) => Promise<Duplex>;
+}
+
+/** The connection of a client. It is closed if it has no request for `limits.routeIdleMs`. */
+interface RouteClient {
+  readonly socket: UserConnection;
+  readonly address: string;
+  readonly port: number;
+  /** The server name. Null on a plain HTTP port. */
+  readonly host: string | null;
+  readonly requests: Set<ProxiedRequest>;
+  readonly close: () => void;
+  cancelIdleTimer: () => void;
+}
+
+export class RouteServer implements HttpRoutes {
+  readonly #components: RouteServerComponents;
+  /** By `keyOf`. */
+  #routes = new Map<string, PublishedPort[]>();
+  /** By `keyOf` and the digest of the certificate. A string says why that is unusable. */
+  #tlsServers = new Map<string, Server | string>();
+  /** By `targetOfPort`. */
+  #pools = new Map<string, BackendPool>();
+  /** By the socket, or the HTTP/2 session. */
+  readonly #clients = new WeakMap<object, RouteClient>();
+  readonly #plain = this.#createHttpServer();
+  readonly #http1 = this.#createHttpServer();
+  readonly #http2 = createHttp2Server({
+    settings: {
+      maxConcurrentStreams: limits.routeClientRequests,
+      maxHeaderListSize: limits.routeHeaderBytes,
+    },
+  });
+
+  constructor(components: RouteServerComponents) {
+    this.#components = components;
+    this.#http2.on('request', (request, response) => this.#serve(request, response));
+    this.#http1.on(
+      'upgrade',
+      respondToUpgrade((request, response) => this.#serve(request, response)),
+    );
+  }
+
+  update(open: readonly PublishedPort[]): readonly PortFailure[] {
+    const [pools, servers] = [this.#pools, this.#tlsServers];
+    [this.#routes, this.#pools, this.#tlsServers] = [new Map(), new Map(), new Map()];
+    const failures: PortFailure[] = [];
+    for (const route of open) {
+      if (!route.path && !route.redirectTo) continue;
+      const key = keyOf(route.port, route.host);
+      if (!this.#routes.get(key)?.push(route)) this.#routes.set(key, [route]);
+      if (!route.path) continue;
+      const target = targetOfPort(route);
+      this.#pools.set(target, pools.get(target) ?? new BackendPool(this.#components.clock));
+      const reason = this.#tlsServerOf(route, servers);
+      if (typeof reason === 'string') failures.push({ ...identityOf(route), reason });
+    }
+    return failures;
+  }
+
+  serveTls(port: number, host: string, user: UserConnection): boolean {
+    for (const route of this.#routes.get(keyOf(port, host)) ?? []) {
+      const server = this.#tlsServerOf(route);
+      if (typeof server === 'object') return server.emit('connection', user);
+    }
+    return false;
+  }
+
+  servePlain(port: number, user: UserConnection): void {
+    this.#addClient(user, user, port, null);
+    this.#plain.emit('connection', user);
+  }
+
+  /** Undefined if the route has no certificate yet, or this replica cannot open it yet. */
+  #tlsServerOf(route: PublishedPort, earlier = this.#tlsServers): Server | string | undefined {
+    const { certificate, host = '', port } = route;
+    const cipher = this.#components.cipher();
+    if (!certificate || !cipher) return undefined;
+    const key = `${keyOf(port, host)} ${certificate.digest} ${certificate.texts.length}`;
+    const server =
+      this.#tlsServers.get(key) ??
+      earlier.get(key) ??
+      this.#createTlsServer(port, host, () =>
+        openTexts(certificate.texts, (text) => cipher.open(text)),
+      );
+    this.#tlsServers.set(key, server);
+    return server;
+  }
+
+  #createTlsServer(port: number, host: string, open: () => ReturnType<typeof openTexts>): Server | string {
+    try {
+      const [{ certificate: cert = '', key = '' } = {}] = open();
+      if (new X509Certificate(cert).checkHost(host) === undefined)
+        return `its certificate is not for ${host}`;
+      const ALPNProtocols = ['h2', 'http/1.1'];
+      const handshakeTimeout = limits.clientHelloMs;
+      const server = createTlsServer({ ALPNProtocols, cert, handshakeTimeout, key });
+      server.on('tlsClientError', (_, socket) => socket.destroy());
+      return server.on('secureConnection', (socket) => this.#accept(socket, port, host));
+    } catch {
+      return `${host} needs a certificate and its key, both as PEM`;
+    }
+  }
+
+  #accept(socket: TLSSocket, port: number, host: string): void {
+    socket.on('error', () => socket.destroy());
+    socket.disableRenegotiation();
+    if (socket.alpnProtocol !== 'h2') {
+      this.#addClient(socket, socket, port, host);
+      this.#http1.emit('connection', socket);
+      return;
+    }
+    socket.allowHalfOpen = false;
+    this.#http2.once('session', (session) => this.#addClient(session, socket, port, host));
+    this.#http2.emit('connection', socket);
+  }
+
+  #createHttpServer(): HttpServer {
+    const options = { keepAliveTimeout: limits.routeIdleMs, maxHeaderSize: limits.routeHeaderBytes };
+    return createHttpServer(options, (request, response) => this.#serve(request, response));
+  }
+
+  #addClient(
+    carrier: { destroy(): unknown },
+    socket: UserConnection,
+    port: number,
+    host: string | null,
+  ): void {
+    const close = (): void => {
+      carrier.destroy();
+      socket.destroy();
+    };
+    const client: RouteClient = {
+      socket,
+      address: socket.remoteAddress ?? '',
+      port,
+      host,
+      requests: new Set(),
+      close,
+      cancelIdleTimer: () => undefined,
+    };
+    this.#clients.set(carrier, client);
+    this.#restartIdleTimer(client);
+    socket.once('close', () => {
+      // A pipelined request gets no `close` of its own.
+      for (const request of client.requests) request.destroy();
+      client.cancelIdleTimer();
+    });
+  }
+
+  /** Incomplete headers are no request yet, so this also ends clients that send them slowly. */
+  #restartIdleTimer(client: RouteClient): void {
+    client.cancelIdleTimer();
+    if (client.requests.size === 0 && !client.socket.destroyed)
+      client.cancelIdleTimer = this.#components.clock.startTimer(limits.routeIdleMs, client.close);
+  }
+
+  #serve(request: UserRequest, response: UserResponse): void {
+    const isHttp2 = request instanceof Http2ServerRequest;
+    const client = this.#clients.get((isHttp2 ? request.stream.session : request.socket) ?? {});
+    // HTTP/2 enforces this limit itself.
+    if (!client || (!isHttp2 && client.requests.size >= limits.routeClientRequests)) {
+      client?.close();
+      return;
+    }
+    const authority = (isHttp2 ? request.authority : request.headers.host) ?? '';
+    const host = hostOfAuthority(authority);
+    const routes = this.#routes.get(keyOf(client.port, host ?? '')) ?? [];
+    if (host === null) respondWith(response, 400, 'The request names no host.\n');
+    else if (client.host === null) servePlainRequest(routes, request.url ?? '', response);
+    // A browser then repeats the request on a connection of its own (RFC 9110, section 15.5.20).
+    else if (host !== client.host)
+      respondWith(response, 421, 'The connection was opened for another host.\n');
+    else this.#forward(client, matchRoute(routes, request.url ?? ''), authority, request, response);
+    this.#restartIdleTimer(client);
+  }
+
+  #forward(
+    client: RouteClient,
+    route: PublishedPort | 'ambiguous' | undefined,
+    authority: string,
+    request: UserRequest,
+    response: UserResponse,
+  ): void {
+    if (route === 'ambiguous') {
+      respondWith(response, 400, 'The path is ambiguous.\n');
+      return;
+    }
+    const target = route ? targetOfPort(route) : '';
+    const pool = this.#pools.get(target);
+    if (!pool) {
+      respondWith(response, 404, 'No route has this path.\n');
+      return;
+    }
+    const { clock } = this.#components;
+    const connect = () => this.#components.connect(target, client.socket);
+    const proxied = new ProxiedRequest(
+      { clock, connect, pool, request, response },
+      { address: client.address, authority, port: client.port },
+    );
+    client.requests.add(proxied);
+    proxied.once('close', () => {
+      client.requests.delete(proxied);
+      this.#restartIdleTimer(client);
+    });
+    proxied.start();
+  }
+}
+
+function keyOf(port: number, host = ''): string {
+  return `${host}:${port}`;
+}
+
+function servePlainRequest(
+  redirects: readonly PublishedPort[],
+  target: string,
+  response: UserResponse,
+): void {
+  const { host, redirectTo } = redirects.find((one) => one.redirectTo) ?? {};
+  if (!redirectTo || !target.startsWith('/')) respondWith(response, 404, 'No route has this host.\n');
+  else if (target.startsWith(CHALLENGE_PATH)) {
+    const challenge = redirects
+      .flatMap(({ challenges = [] }) => challenges)
+      .find(({ token }) => CHALLENGE_PATH + token === target);
+    if (challenge) respondWith(response, 200, challenge.response);
+    else respondWith(response, 404, 'No such challenge is pending.\n');
+  } else {
+    const location = `https://${host}${redirectTo === HTTPS_PORT ? '' : `:${redirectTo}`}${target}`;
+    respondWith(response, 308, '', { location });
+  }
+}
