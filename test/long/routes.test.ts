@@ -87,7 +87,7 @@ const untilText = (url: string, text: string) =>
 const describe = async (name: string) =>
   (await site.cli('--context', 'root', 'describe', 'service', name)).stdout;
 
-test('routes/own-site-only: each shop has its own host, and each path its service', async () => {
+test('https/own-site-only: each shop has its own host, and each path its service', async () => {
   await apply(
     manifest('Site', 'south/ulm', {}),
     manifest('Site', 'south/linz', {}),
@@ -139,7 +139,7 @@ test('Chromium opens each shop, and its WebSocket', async () => {
   }
 }, TEST_MS);
 
-test('routes/drain-before-stop: no request fails during an update', async () => {
+test('https/drain-before-stop: no request fails during an update', async () => {
   const urls = [urlOf('ulm', '/slow'), urlOf('graz', '/slow', ports.lan)];
   const failures: string[] = [];
   const keepRequesting = async (url: string): Promise<void> => {

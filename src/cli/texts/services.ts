@@ -1,5 +1,6 @@
 /** Describes services in words. Shared by the command line and the dashboard. */
 
+import type { OpenPort } from '../../core/model/spec/publish.ts';
 import { levelOf } from '../../core/base/ids.ts';
 import { idPrefixOf } from '../../core/base/namespaces.ts';
 import { parentKey, splitServiceKey } from '../../core/base/parent-key.ts';
@@ -72,4 +73,9 @@ export function versionState({ isPresent, outcome }: Pick<VersionView, 'isPresen
 
 export function formatEndpoint({ address, port }: { address: string; port: number }): string {
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
+}
+
+/** The URL of a route, or undefined for a TCP port. */
+export function formatRoute({ host, path, port }: OpenPort): string | undefined {
+  return path && `https://${host}${port === 443 ? '' : `:${port}`}${path}`;
 }

@@ -66,6 +66,8 @@ test.for([
   ],
   ['the device gpu', { ...PROCESS, resources: { devices: { gpu: 1 } } }, { devices: ['gpu'] }],
   ['directPull', { ...CONTAINER, directPull: true }, { directPull: true }],
+  ['the port 80', withRoute({ path: '/', certificate: 'a', port: 8443 }), { ports: [80] }],
+  ['the port 443', withRoute({ tls: 'auto', port: 8443, httpPort: 'none' }), { ports: [443] }],
   ['the user pi', { ...PROCESS, user: 'pi' }, { users: ['pi'] }],
   ['isolation: none', { ...PROCESS, isolation: 'none' }, { unisolated: true }],
   ['the port 22', { ...PROCESS, ports: [{ hostPort: 22 }] }, { ports: [22] }],
@@ -189,3 +191,7 @@ test.for([
     error: [{ message: expect.stringContaining(text) }],
   });
 });
+
+function withRoute(route: object) {
+  return { ...PROCESS, ports: [{}], publish: [{ host: 'shop.example.org', ...route }] };
+}

@@ -21,7 +21,7 @@ export const TARGET = 'tendril-target';
 export const SCOPE = 'tendril-scope';
 /**
  * From an orchestrator to a cluster: a slash and the path, from that cluster, of the only site that
- * may be reached (routes/own-site-only).
+ * may be reached (https/own-site-only).
  */
 export const SITE = 'tendril-site';
 /** The fingerprint of the key of the node at the other end. */
@@ -75,7 +75,7 @@ export interface TargetPort {
   readonly number?: number | undefined;
   /** The host name that the user requested, if the user connects with TLS. */
   readonly host?: string | undefined;
-  /** A withdrawn instance accepts no such connection (routes/drain-before-stop). */
+  /** A withdrawn instance accepts no such connection (https/drain-before-stop). */
   readonly isPooled?: boolean | undefined;
   /** If absent, the connection does not count as a user's connection. */
   readonly origin?: Origin | undefined;

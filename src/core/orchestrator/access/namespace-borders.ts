@@ -55,7 +55,7 @@ export function findUnshared(
 /**
  * Finds the first host, or port at the same place, that a service of another namespace already
  * publishes. Without this check, one team could capture the users of another, or get a certificate
- * for its host (routes/one-namespace-per-host).
+ * for its host (https/one-namespace-per-host).
  */
 export function findTakenPort(
   state: OrchestratorState,

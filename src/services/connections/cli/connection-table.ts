@@ -3,9 +3,10 @@
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable } from '../../../cli/shell.ts';
+import { formatEndpoint, formatRoute } from '../../../cli/texts/services.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ConnectionView } from '../../../core/model/messages/connections.ts';
-import { HTTPS_PORT, type OpenPort } from '../../../core/model/spec/publish.ts';
+import type { OpenPort } from '../../../core/model/spec/publish.ts';
 import type { InstanceView } from '../../../core/model/views/views.ts';
 
 const WAYS = { node: 'same node', direct: 'direct', relayed: 'orchestrators' } as const;
@@ -50,10 +51,10 @@ export async function connectionTable(
 
 export function openPortTable(ports: readonly OpenPort[]): string {
   if (ports.length === 0) return 'no port is open\n';
-  const rows = ports.map(({ address, at, host = '-', path, port }) => [
-    at || 'here',
-    `${address.includes(':') ? `[${address}]` : address}:${port}`,
-    path ? `https://${host}${port === HTTPS_PORT ? '' : `:${port}`}${path}` : host,
+  const rows = ports.map((one) => [
+    one.at || 'here',
+    formatEndpoint(one),
+    formatRoute(one) ?? one.host ?? '-',
   ]);
   return formatTable({ head: ['AT', 'ADDRESS', 'HOST'], rows });
 }

@@ -2,8 +2,8 @@
  * Turns the `publish` entries of the services that were declared here into the ports that each
  * orchestrator opens, with the certificates of their routes (ADR 0115).
  *
- *  - routes/one-namespace-per-host: All ports with a host belong to one namespace.
- *  - routes/key-only-where-opened: A certificate is attached to the routes of its host and to
+ *  - https/one-namespace-per-host: All ports with a host belong to one namespace.
+ *  - https/key-only-where-opened: A certificate is attached to the routes of its host and to
  *    nothing else, so only the orchestrators that open them, and those on the way, get its key.
  */
 import { namespaceOf } from '../../../core/base/namespaces.ts';

@@ -1,7 +1,7 @@
 /**
  * The headers that a route passes on (RFC 9110, section 7.6.1).
  *
- *  - routes/own-forwarded-headers: What a program reads about the client comes from the
+ *  - https/own-forwarded-headers: What a program reads about the client comes from the
  *    orchestrator, never from the client.
  */
 

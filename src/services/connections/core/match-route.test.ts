@@ -31,7 +31,7 @@ test.each([
   '/api/admin#',
   'https://other.example.org/',
   '*',
-])('routes/one-reading-of-a-path: %s is refused', (target) => {
+])('https/one-reading-of-a-path: %s is refused', (target) => {
   expect(matchRoute(routes, target)).toBe('ambiguous');
 });
 

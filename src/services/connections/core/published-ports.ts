@@ -109,6 +109,15 @@ export class PublishedPorts {
     }
   }
 
+  /** The Secrets declared here that the cluster gets as the certificates of routes. */
+  secretsOf(child: string): readonly string[] {
+    this.#refresh();
+    const names = [...this.#own.secrets].flatMap(([{ at }, name]) =>
+      at.split('/')[0] === child ? name : [],
+    );
+    return [...new Set(names)];
+  }
+
   /** The ports that the cluster opens, or passes on to the clusters below it. */
   portsOf(child: string): readonly PublishedPort[] {
     this.#refresh();

@@ -5,7 +5,7 @@
  *  - connections/stay-in-site: A connection to such a service reaches only an instance at the site
  *    where it starts, unless it has `scope: anywhere`. This depends on the spec, never on which
  *    instances exist.
- *  - routes/own-site-only: A host with `${site.name}` reaches only the nodes of that site.
+ *  - https/own-site-only: A host with `${site.name}` reaches only the nodes of that site.
  */
 
 import type { ConnectionScope } from '../../../core/model/messages/connections.ts';
@@ -69,7 +69,7 @@ export function splitTarget(target: string): { service: string; site: string | u
   return { service, site };
 }
 
-/** Whether the instance is at, or leads to, the site with this path (routes/own-site-only). */
+/** Whether the instance is at, or leads to, the site with this path (https/own-site-only). */
 export function leadsToSite(state: OrchestratorState, { child }: InstanceRecord, site: string): boolean {
   return site === '' ? isNode(state, child) : child === site.split('/')[0];
 }

@@ -136,7 +136,7 @@ function connectedInstances({
       .map(({ spec }) => spec);
   return {
     endpointOf: (id, { isPooled, name: wanted, number, protocol }) => {
-      if (isPooled && !agent().isWanted(id)) return undefined; // routes/drain-before-stop
+      if (isPooled && !agent().isWanted(id)) return undefined; // https/drain-before-stop
       const ports = specsOf(id).flatMap((spec) => spec.ports);
       const isWanted = ({ containerPort, hostPort, name }: PortSpec) =>
         number === undefined ? (wanted ?? name) === name : (containerPort ?? hostPort) === number;

@@ -1,7 +1,7 @@
 /**
  * The connections over which routes send their requests to one service (ADR 0115).
  *
- *  - routes/drain-before-stop: No request starts on a connection older than
+ *  - https/drain-before-stop: No request starts on a connection older than
  *    `limits.routeReuseMs`, and a node accepts no such connection for a withdrawn instance. The
  *    instance therefore gets its last request seconds before it is stopped.
  */

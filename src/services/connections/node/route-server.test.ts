@@ -94,7 +94,7 @@ function send(session: ClientHttp2Session, headers: object, endStream = true) {
   return session.request({ ':authority': HOST, ...headers }, { endStream }).on('error', () => {});
 }
 
-test('routes/own-forwarded-headers: a client cannot set or remove them', async () => {
+test('https/own-forwarded-headers: a client cannot set or remove them', async () => {
   const { open, seen } = await start();
   const forged = ['X-Forwarded-For', 'X_Forwarded_For', 'X-Forwarded-Prefix', 'X-Real-IP'];
   const headers = [...forged, 'Forwarded', 'Proxy', 'Hop', 'Kept'].map((name) => `${name}: a`);
@@ -110,7 +110,7 @@ test('routes/own-forwarded-headers: a client cannot set or remove them', async (
   });
 });
 
-test('routes/host-is-server-name: another host is misdirected', async () => {
+test('https/host-is-server-name: another host is misdirected', async () => {
   const { http2, open, seen } = await start();
   expect(await exchange(open(), get('/').replace('shop', 'blog'))).toContain(' 421 ');
   const [response] = await once(send(http2(), { ':authority': 'blog.example.org' }), 'response');
@@ -132,7 +132,7 @@ test.each([
   expect(seen.requests).toEqual([]);
 });
 
-test('routes/own-framing: a body is never read as a request', async () => {
+test('https/own-framing: a body is never read as a request', async () => {
   const { http2, open, seen } = await start();
   const body = get('/smuggled');
   const headers = [`Content-Length: ${body.length}`, 'Connection: close, content-length'];
@@ -143,7 +143,7 @@ test('routes/own-framing: a body is never read as a request', async () => {
   expect(seen.requests.map(({ url }) => url)).toEqual(['/', '/', '/']);
 });
 
-test('routes/own-framing: an upload that breaks off does not look complete', async () => {
+test('https/own-framing: an upload that breaks off does not look complete', async () => {
   const { http2, seen } = await start();
   const stream = send(http2(), { ':method': 'POST' }, false);
   stream.write('half');
@@ -153,7 +153,7 @@ test('routes/own-framing: an upload that breaks off does not look complete', asy
   expect(request.complete).toBe(false);
 });
 
-test('routes/own-framing: a response streams, and does not look complete if it breaks off', async () => {
+test('https/own-framing: a response streams, and does not look complete if it breaks off', async () => {
   const { http2, seen } = await start((_, response) => response.write('half'));
   const stream = send(http2(), {});
   expect(String(await once(stream, 'data'))).toBe('half');
@@ -169,7 +169,7 @@ test('HTTP/2 refuses huge headers', async () => {
   expect(seen.requests).toEqual([]);
 });
 
-test('routes/drain-before-stop: a connection is reused, but not for long', async () => {
+test('https/drain-before-stop: a connection is reused, but not for long', async () => {
   const { clock, open, seen } = await start();
   for (const path of ['/', '/a', '/api', '/b']) await exchange(open(), get(path));
   expect(seen.targets).toEqual(['shop', 'api']);

@@ -2,7 +2,7 @@
  * Serves the routes of this replica: terminates TLS, reads HTTP/1.1 and HTTP/2, and on plain HTTP
  * ports redirects and responds to HTTP-01 challenges (ADR 0115).
  *
- *  - routes/host-is-server-name: A request reaches only the routes of the host for which its TLS
+ *  - https/host-is-server-name: A request reaches only the routes of the host for which its TLS
  *    connection was opened.
  */
 import { X509Certificate } from 'node:crypto';

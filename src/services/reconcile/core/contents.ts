@@ -246,7 +246,7 @@ function siteTableOf(
 }
 
 function secretUsesOf(spec: ServiceSpec): SecretUse[] {
-  // Nodes do not get the certificates of routes (routes/key-only-where-opened).
+  // Nodes do not get the certificates of routes (https/key-only-where-opened).
   const publish = spec.publish.filter((entry) => !isRoute(entry));
   return [
     ...spec.secrets.map((use) => ({ ...use, isImageLogin: false })),

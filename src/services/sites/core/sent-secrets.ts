@@ -32,14 +32,19 @@ function remember(member: ChildState, sent: readonly SentSecret[]): void {
 }
 
 /** Includes all secrets for nodes, because a site can get those by claiming a label. */
-export function listSentSecrets(state: OrchestratorState, member: ChildState): SentSecret[] {
+export function listSentSecrets(
+  state: OrchestratorState,
+  member: ChildState,
+  certificates: readonly string[],
+): SentSecret[] {
+  const ofRoutes = certificates.map((name) => ({ name, level: 0 }));
   const own = state
     .resourcesOf('Secret')
     .flatMap(({ name, spec }) => ((spec as SealedSecretSpec).nodes ? { name, level: 0 } : []));
   const inherited = [...state.parentContents.values()].flatMap(({ id, sealed }) =>
     sealed ? { name: withoutKind(id), level: 1 } : [],
   );
-  const all = withoutRepeats([...(member.sentSecrets ?? []), ...own, ...inherited]);
+  const all = withoutRepeats([...(member.sentSecrets ?? []), ...own, ...ofRoutes, ...inherited]);
   return all.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 

@@ -57,10 +57,10 @@ export function siteView(path: string, context: ViewContext): SiteView | null {
   };
 }
 
-function exposureOf(path: string, { state }: ViewContext): Pick<SiteView, 'exposure'> {
+function exposureOf(path: string, { published, state }: ViewContext): Pick<SiteView, 'exposure'> {
   const member = state.children.get(path);
   if (!member?.revokedTokens) return {};
-  const secrets = listSentSecrets(state, member);
+  const secrets = listSentSecrets(state, member, published.secretsOf(path));
   // A restore starts a new epoch, and loses what was assigned after its backup.
   const isComplete = state.epoch === state.firstEpoch && secrets.length < siteLimits.sentSecrets;
   return { exposure: { secrets, isComplete, revokedTokens: [...member.revokedTokens] } };

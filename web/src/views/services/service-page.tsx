@@ -6,7 +6,7 @@ import { runtimesOf } from '../../../../src/core/model/spec/runtime-names.ts';
 import { ServiceScaling } from './scaling.tsx';
 import './services.css';
 import { readableBytes, readableCpu } from '../../../../src/cli/output/amounts.ts';
-import { formatEndpoint, isOfService } from '../../../../src/cli/texts/services.ts';
+import { formatEndpoint, formatRoute, isOfService } from '../../../../src/cli/texts/services.ts';
 import { formatLabels } from '../../../../src/core/kinds/kind.ts';
 import type {
   InstanceView,
@@ -138,7 +138,7 @@ function factsOf({
     Priority: spec.priority,
     'CPU per instance': readableCpu(cpu * 1000),
     'Memory per instance': memory !== undefined && readableBytes(memory),
-    'Published at': openPorts?.map((port) => formatEndpoint(port)).join(', '),
+    'Published at': openPorts?.map((port) => formatRoute(port) ?? formatEndpoint(port)).join(', '),
     Labels: formatLabels(labels),
     Age: <Age sinceMs={createdAtMs} />,
   };

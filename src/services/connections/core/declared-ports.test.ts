@@ -1,0 +1,65 @@
+import { expect, test } from 'vitest';
+import { convert } from '../../../features/compose/core/testing/convert.ts';
+import { Fleet } from '../../values/core/testing/fleet.ts';
+
+const HOST = `\${site.name}.example.org`;
+const publishedBy = ({ root }: Fleet) => root.core.viewContext(root.nowMs).published;
+const publish = (fleet: Fleet, name: string, entry: object, more = {}) =>
+  fleet.pos({ ports: [{}], publish: [entry], ...more }, name);
+
+test('https/key-only-where-opened: a site gets only the certificate of its own host', () => {
+  const fleet = new Fleet('ulm', 'graz');
+  for (const site of fleet.children) {
+    fleet.apply('Site', site, {});
+    const data = { certificate: 'PEM', key: `key of ${site}` };
+    fleet.apply('Secret', `tls-${site}`, { provides: 'tls', site, data });
+  }
+  publish(fleet, 'pos', { host: HOST, path: '/', certificate: 'tls', at: 'per-site' });
+  const ports = publishedBy(fleet).portsOf('ulm');
+  expect(ports).toMatchObject([
+    { at: '', host: 'ulm.example.org', port: 443, site: '' },
+    { at: '', host: 'ulm.example.org', port: 80, redirectTo: 443 },
+  ]);
+  expect(JSON.stringify(ports).match(/key of \w+/g)).toEqual(['key of ulm']);
+  expect(JSON.stringify([...(fleet.root.told.get('ulm') ?? [])])).not.toContain('key of');
+  expect(publishedBy(fleet).secretsOf('ulm')).toEqual(['tls-ulm']);
+});
+
+test('https/one-namespace-per-host: the first claim holds, also against a later site', () => {
+  const fleet = new Fleet('ulm');
+  for (const name of ['shop', 'blog']) fleet.apply('Namespace', name, {});
+  publish(fleet, 'pos.shop', { host: HOST, tls: 'auto' });
+  const claim = (entry: object) => publish(fleet, 'web.blog', entry);
+  expect(claim({ host: 'ulm.example.org', port: 9 })).toContain('publishes ulm.example.org');
+  expect(claim({ port: 80 })).toContain('publishes port 80');
+  expect(claim({ host: 'blog.example.org', tls: 'auto' })).toBe('created');
+  fleet.join('blog');
+  fleet.run(2_000);
+  expect(publishedBy(fleet).automaticHosts).toMatchObject([
+    { host: 'ulm.example.org', namespace: 'shop' },
+    { host: 'blog.example.org', namespace: 'blog' },
+  ]);
+  expect(publishedBy(fleet).problemOf('pos.shop')).toContain('another namespace publishes blog');
+});
+
+test.each([
+  [{ host: 'a.example.org', path: '/' }, 'needs tls: auto, or a certificate'],
+  [{ host: 'a.example.org', tls: 'auto', path: '/a/..' }, 'expected a path'],
+  [{ host: HOST, port: 443 }, 'needs a route'],
+  [{ host: HOST, tls: 'auto' }, 'needs replicas: per-site'],
+  [{}, 'is required'],
+])('%j is refused', (entry, problem) => {
+  expect(() => publish(new Fleet(), 'pos', entry, { replicas: 1 })).toThrow(problem);
+});
+
+test('a Compose file declares a route under x-tendril', () => {
+  const { problems, specs } = convert(`x-tendril: { perSite: true }
+services:
+  web:
+    image: web
+    ports: ["8080:80"]
+    x-tendril:
+      publish: [{ host: "$${HOST}", tls: auto, at: per-site }]`);
+  expect(problems).toEqual([]);
+  expect(specs['shop-web']).toMatchObject({ publish: [{ host: HOST, at: 'per-site' }] });
+});
