@@ -58,7 +58,12 @@ export async function startPebble(options: PebbleOptions) {
   };
   return {
     rootFile,
-    issuer: { apiVersion: 'tendril/v1', kind: 'CertificateIssuer', metadata: { name: 'default' }, spec },
+    issuer: {
+      apiVersion: 'tendril/v1',
+      kind: 'CertificateIssuer',
+      metadata: { name: 'default' },
+      spec,
+    },
     /** `Valid` or `Revoked`. */
     statusOf: async (serial: string): Promise<string> =>
       JSON.parse(await ask(`cert-status-by-serial/${serial}`)).Status,
