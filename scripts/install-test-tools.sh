@@ -39,6 +39,7 @@ qemu-system-x86_64:qemu-system-x86
 podman:podman
 caddy:caddy
 pebble:pebble
+certutil:libnss3-tools
 /usr/sbin/unbound:unbound
 git:git
 /usr/sbin/sshd:openssh-server

@@ -67,6 +67,11 @@ test('two shops get their own certificates by DNS-01, and the root by HTTP-01', 
   expect(await get(ULM, ulmPort)).not.toEqual(await get(JENA, jenaPort));
 });
 
+test('Chromium opens each shop under its own name', async () => {
+  expect(await pebble.browse(ULM, ulmPort)).toContain(await get(ULM, ulmPort));
+  expect(await pebble.browse(JENA, jenaPort)).toContain(await get(JENA, jenaPort));
+});
+
 test('describe says that a host does not point here', async () => {
   await waitFor('elsewhere.example.test', ({ state }) => state === 'failed');
   const { stdout } = await tree.cli('describe', 'service', 'shop');

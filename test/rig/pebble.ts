@@ -3,7 +3,7 @@
  * points to 127.0.0.1 except `elsewhere`, and `edge.example.test` is delegated to Tendril.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -72,6 +72,17 @@ export async function startPebble(options: PebbleOptions) {
       const to = ['--resolve', `${host}:${httpsPort}:127.0.0.1`, `https://${host}:${httpsPort}/`];
       const words = ['-fsS', '--noproxy', '*', '-m', '20', '--cacert', rootFile, ...to];
       return (await run('curl', words)).stdout;
+    },
+    /** Loads `/` in Chromium, which has Pebble's root in its own certificate store. */
+    async browse(host: string, httpsPort: number): Promise<string> {
+      const home = await mkdtemp(join(cwd, 'home-'));
+      const store = join(home, '.pki/nssdb');
+      await mkdir(store, { recursive: true });
+      await run('certutil', ['-d', `sql:${store}`, '-A', '-t', 'C,,', '-n', 'ca', '-i', rootFile]);
+      const words = ['--no-sandbox', '--no-proxy-server', '--host-resolver-rules=MAP * 127.0.0.1'];
+      const page = ['--dump-dom', `https://${host}:${httpsPort}/`];
+      const program = join(import.meta.dirname, 'chromium.py');
+      return (await run(program, [...words, ...page], { env: { ...env, HOME: home } })).stdout;
     },
     killCa: () => ca.kill('SIGKILL'),
     async close(): Promise<void> {
