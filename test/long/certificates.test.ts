@@ -1,4 +1,4 @@
-/** `tls: auto` against Pebble, which really validates both challenges. The tests build on each other. */
+/** `tls: auto` against Pebble, which validates both challenges. Each test builds on the last. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { CertificateView } from '../../src/features/certificates/core/schema.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';

@@ -4,7 +4,7 @@
  *   SERVICE.ZONE               A, AAAA   the instance for this user
  *   _PORT._tcp.SERVICE.ZONE    SRV       the same, with its port
  *   INSTANCE.SERVICE.ZONE      A, AAAA   one instance, the target of an SRV record
- *   _acme-challenge.ZONE       TXT       pending DNS-01 challenges, also at `_acme-challenge.*.ZONE`
+ *   _acme-challenge.ZONE       TXT       pending DNS-01 challenges, also below other labels
  *   ZONE                       SOA, NS
  *   REPLICA.ns.ZONE            A, AAAA   a replica of the orchestrator
  *

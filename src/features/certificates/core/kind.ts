@@ -42,5 +42,6 @@ export const issuerKind: ResourceKind<IssuerSpec, IssuerView> = {
 };
 
 function issuerView({ createdAtMs, labels, name, spec, updatedAtMs }: ResourceRecord): IssuerView {
-  return { name, labels, createdAtMs, updatedAtMs, spec: spec as IssuerSpec }; // parsed when applied
+  // The cast is safe: the spec was parsed when it was applied.
+  return { name, labels, createdAtMs, updatedAtMs, spec: spec as IssuerSpec };
 }
