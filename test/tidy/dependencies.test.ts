@@ -116,7 +116,15 @@ const rules: Readonly<Record<string, Rule>> = {
       'cli',
       'server',
     ],
-    packages: ['zod/mini', 'age-encryption', 'aws4', 'commander', 'ws'],
+    packages: [
+      'zod/mini',
+      'acme-client',
+      'age-encryption',
+      'aws4',
+      'commander',
+      'reflect-metadata',
+      'ws',
+    ],
     node: true,
   },
   server: {

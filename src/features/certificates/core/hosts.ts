@@ -29,7 +29,7 @@ export type HostStep =
       readonly namespace: string;
       readonly usage: HostUsage;
     }
-  /** `withdraw` takes an exposed certificate that nobody serves any more out of use. */
+  /** `withdraw` takes an exposed certificate that is no longer served out of use. */
   | { readonly do: 'release' | 'withdraw' | 'forget'; readonly host: string }
   | { readonly do: 'prune'; readonly beforeMs: number };
 

@@ -21,7 +21,7 @@ export interface AcmeJob {
   readonly dueAtMs: number;
 }
 
-/** All jobs, due or not. A restore that nobody has accepted may be only a test, and has none. */
+/** All jobs, due or not. An unaccepted restore may be only a test, and has none. */
 export function listJobs(state: OrchestratorState, nowMs: number): AcmeJob[] {
   if (areAllHeld(state)) return [];
   const { records, retired } = state.part(CertificateTable);

@@ -42,7 +42,7 @@ export type OrderStep =
   | { readonly do: 'store'; readonly certificate: Omit<IssuedCertificate, 'holders'> }
   | ({ readonly do: 'fail' } & FailedAttempt);
 
-export type CertificateRequest =
+export type AcmeRequest =
   | { readonly type: 'storeAcmeAccount'; readonly key: SealedKey }
   | { readonly type: 'advanceCertificateOrder'; readonly host: string; readonly step: OrderStep }
   | {
@@ -63,7 +63,7 @@ const ofLeader = {
 
 const changed = (name: string): RequestResult => ok({ effect: 'changed', name });
 
-export const CERTIFICATE_REQUESTS: RequestDefinitions<CertificateRequest> = {
+export const CERTIFICATE_REQUESTS: RequestDefinitions<AcmeRequest> = {
   storeAcmeAccount: {
     ...ofLeader,
     apply(state, { key }) {

@@ -52,7 +52,7 @@ function explainLimit(state: OrchestratorState, { namespace }: CertificateRecord
     : `an orchestrator orders certificates for at most ${certificateLimits.certificateHosts} hosts`;
 }
 
-/** A renewal may fail for a day before anybody has to act. Empty if nobody has to. */
+/** A renewal may fail for a day before an operator has to act. Empty until then. */
 function findAlarm(state: OrchestratorState, record: CertificateRecord, nowMs: number): string {
   const { issued } = record;
   const problem = explainProblem(state, record);

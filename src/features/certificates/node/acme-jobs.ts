@@ -11,7 +11,7 @@ import { authorityOf, generationOf } from '../../../services/authority/core/stat
 import type { AcmeJob } from '../core/job-queue.ts';
 import { certificateLimits } from '../core/limits.ts';
 import { chooseChallenge, isDistrusted } from '../core/renewal.ts';
-import type { CertificateRequest, FailedAttempt, OrderStep } from '../core/requests.ts';
+import type { AcmeRequest, FailedAttempt, OrderStep } from '../core/requests.ts';
 import type { ChallengeType } from '../core/schema.ts';
 import { CertificateTable, issuerOf, type SealedKey } from '../core/state.ts';
 import { AcmeSession, type AcmeSessionInit, type NewCertificate } from './acme-session.ts';
@@ -29,7 +29,7 @@ export interface AcmeJobsComponents {
   readonly clock: Clock;
   readonly state: OrchestratorState;
   readonly cipher: () => SecretCipher | null;
-  readonly submit: (request: CertificateRequest) => Promise<{ readonly ok: boolean }>;
+  readonly submit: (request: AcmeRequest) => Promise<{ readonly ok: boolean }>;
 }
 
 export interface AcmeJobsInit {
