@@ -87,97 +87,123 @@ const untilText = (url: string, text: string) =>
 const describe = async (name: string) =>
   (await site.cli('--context', 'root', 'describe', 'service', name)).stdout;
 
-test('https/own-site-only: each shop has its own host, and each path its service', async () => {
-  await apply(
-    manifest('Site', 'south/ulm', {}),
-    manifest('Site', 'south/linz', {}),
-    await certificate(SHOPS.map((shop) => `${shop}.example.org`)),
-    service('shop', '/'),
-    service('api', '/api'),
-  );
-  for (const shop of SHOPS) {
-    await untilText(urlOf(shop, '/apis'), `"name":"shop","site":"${shop}"`);
-    await untilText(urlOf(shop, '/api/x'), `"name":"api","site":"${shop}"`);
-  }
-  const body = randomBytes(3_000_000);
-  await writeFile(join(site.directory, 'body'), body);
-  for (const version of ['1.1', '2']) {
-    const flags = [`--http${version}`, '-w', '\n%{http_version}', '-H', 'X-Forwarded-For: 1.2.3.4'];
-    const output = await curl(urlOf('ulm', '/a'), ...flags, '-T', join(site.directory, 'body'));
-    const [seen = '', used] = output.split('\n');
-    expect(used, output).toBe(version);
-    expect(JSON.parse(seen)).toMatchObject({
-      site: 'ulm',
-      sha256: createHash('sha256').update(body).digest('hex'),
-      headers: { 'x-forwarded-for': '127.0.0.1', 'x-forwarded-proto': 'https' },
-    });
-  }
-  const redirected = await curl(`http://linz.example.org:${ports.http}/api?a=1`, '-L');
-  expect(JSON.parse(redirected)).toMatchObject({ name: 'api', site: 'linz', url: '/api?a=1' });
-  expect(await describe('api')).toContain(urlOf('linz', '/api'));
-}, TEST_MS);
-
-test('Chromium opens each shop, and its WebSocket', async () => {
-  const browser = await chromium.launch({
-    executablePath: join(import.meta.dirname, '../rig/chromium.py'),
-    args: ['--host-resolver-rules=MAP *.example.org 127.0.0.1', '--no-proxy-server'],
-  });
-  try {
-    const page = await browser.newPage({ ignoreHTTPSErrors: true });
+test(
+  'https/own-site-only: each shop has its own host, and each path its service',
+  async () => {
+    await apply(
+      manifest('Site', 'south/ulm', {}),
+      manifest('Site', 'south/linz', {}),
+      await certificate(SHOPS.map((shop) => `${shop}.example.org`)),
+      service('shop', '/'),
+      service('api', '/api'),
+    );
     for (const shop of SHOPS) {
-      await page.goto(`http://${shop}.example.org:${ports.http}/`, { timeout: BOUND_MS });
-      expect(await page.content()).toContain(`"site":"${shop}"`);
-      const greeting = await page.evaluate(`new Promise((resolve, reject) => {
+      await untilText(urlOf(shop, '/apis'), `"name":"shop","site":"${shop}"`);
+      await untilText(urlOf(shop, '/api/x'), `"name":"api","site":"${shop}"`);
+    }
+    const body = randomBytes(3_000_000);
+    await writeFile(join(site.directory, 'body'), body);
+    for (const version of ['1.1', '2']) {
+      const flags = [
+        `--http${version}`,
+        '-w',
+        '\n%{http_version}',
+        '-H',
+        'X-Forwarded-For: 1.2.3.4',
+      ];
+      const output = await curl(urlOf('ulm', '/a'), ...flags, '-T', join(site.directory, 'body'));
+      const [seen = '', used] = output.split('\n');
+      expect(used, output).toBe(version);
+      expect(JSON.parse(seen)).toMatchObject({
+        site: 'ulm',
+        sha256: createHash('sha256').update(body).digest('hex'),
+        headers: { 'x-forwarded-for': '127.0.0.1', 'x-forwarded-proto': 'https' },
+      });
+    }
+    const redirected = await curl(`http://linz.example.org:${ports.http}/api?a=1`, '-L');
+    expect(JSON.parse(redirected)).toMatchObject({ name: 'api', site: 'linz', url: '/api?a=1' });
+    expect(await describe('api')).toContain(urlOf('linz', '/api'));
+  },
+  TEST_MS,
+);
+
+test(
+  'Chromium opens each shop, and its WebSocket',
+  async () => {
+    const browser = await chromium.launch({
+      executablePath: join(import.meta.dirname, '../rig/chromium.py'),
+      args: ['--host-resolver-rules=MAP *.example.org 127.0.0.1', '--no-proxy-server'],
+    });
+    try {
+      const page = await browser.newPage({ ignoreHTTPSErrors: true });
+      for (const shop of SHOPS) {
+        await page.goto(`http://${shop}.example.org:${ports.http}/`, { timeout: BOUND_MS });
+        expect(await page.content()).toContain(`"site":"${shop}"`);
+        const greeting = await page.evaluate(`new Promise((resolve, reject) => {
         const socket = new WebSocket('wss://' + location.host + '/api');
         socket.onmessage = ({ data }) => resolve(data);
         socket.onerror = reject;
       })`);
-      expect(greeting).toBe(shop);
+        expect(greeting).toBe(shop);
+      }
+    } finally {
+      await browser.close();
     }
-  } finally {
-    await browser.close();
-  }
-}, TEST_MS);
+  },
+  TEST_MS,
+);
 
-test('https/drain-before-stop: no request fails during an update', async () => {
-  const urls = [urlOf('ulm', '/slow'), urlOf('graz', '/slow', ports.lan)];
-  const failures: string[] = [];
-  const keepRequesting = async (url: string): Promise<void> => {
-    // Continue until the old instances are gone, because their end is what could break a request.
-    while (!(await isUpdated())) {
-      const output = await curl(`${url}?[1-10]`, '-w', '\n%{http_code}\n', '-X', 'POST');
-      if (output.match(/^200$/gm)?.length !== 10) failures.push(output);
-    }
-  };
-  const pidsBefore = site.instanceProcesses().map(({ pid }) => pid);
-  const isUpdated = async () =>
-    site.instanceProcesses().filter(({ pid }) => pidsBefore.includes(pid)).length <=
-    pidsBefore.length / 2;
-  await Promise.all([...urls.map(keepRequesting), apply(service('shop', '/', '2'))]);
-  expect(failures).toEqual([]);
-  for (const url of urls) expect(await curl(url)).toContain('"version":"2"');
-}, TEST_MS);
+test(
+  'https/drain-before-stop: no request fails during an update',
+  async () => {
+    const urls = [urlOf('ulm', '/slow'), urlOf('graz', '/slow', ports.lan)];
+    const failures: string[] = [];
+    const keepRequesting = async (url: string): Promise<void> => {
+      // Continue until the old instances are gone, because their end is what could break a request.
+      while (!(await isUpdated())) {
+        const output = await curl(`${url}?[1-10]`, '-w', '\n%{http_code}\n', '-X', 'POST');
+        if (output.match(/^200$/gm)?.length !== 10) failures.push(output);
+      }
+    };
+    const pidsBefore = site.instanceProcesses().map(({ pid }) => pid);
+    const isUpdated = async () =>
+      site.instanceProcesses().filter(({ pid }) => pidsBefore.includes(pid)).length <=
+      pidsBefore.length / 2;
+    await Promise.all([...urls.map(keepRequesting), apply(service('shop', '/', '2'))]);
+    expect(failures).toEqual([]);
+    for (const url of urls) expect(await curl(url)).toContain('"version":"2"');
+  },
+  TEST_MS,
+);
 
-test('a certificate that lacks a host closes only that route, and describe says why', async () => {
-  await apply(await certificate(['graz.example.org', 'ulm.example.org']));
-  await site.until(
-    'describe gives the reason',
-    async () => (await describe('shop')).includes('its certificate is not for linz.example.org'),
-    BOUND_MS,
-  );
-  expect(await curl(urlOf('linz'))).toContain('unrecognized name');
-  expect(await curl(urlOf('ulm'))).toContain('"site":"ulm"');
-}, TEST_MS);
+test(
+  'a certificate that lacks a host closes only that route, and describe says why',
+  async () => {
+    await apply(await certificate(['graz.example.org', 'ulm.example.org']));
+    await site.until(
+      'describe gives the reason',
+      async () => (await describe('shop')).includes('its certificate is not for linz.example.org'),
+      BOUND_MS,
+    );
+    expect(await curl(urlOf('linz'))).toContain('unrecognized name');
+    expect(await curl(urlOf('ulm'))).toContain('"site":"ulm"');
+  },
+  TEST_MS,
+);
 
-test('a shop serves its LAN after a restart without its parent', async () => {
-  const url = urlOf('graz', '/api', ports.lan);
-  await untilText(url, '"site":"graz"');
-  expect(await curl(urlOf('ulm', '/', ports.lan))).toContain('unrecognized name');
-  site.wire('graz').refuse();
-  await site.node('graz').kill();
-  await site.node('graz').start();
-  await untilText(url, '"name":"api","site":"graz"');
-  expect(await curl(urlOf('graz'))).toContain('no ready instance');
-  site.wire('graz').heal();
-  await untilText(urlOf('graz'), '"site":"graz"');
-}, TEST_MS);
+test(
+  'a shop serves its LAN after a restart without its parent',
+  async () => {
+    const url = urlOf('graz', '/api', ports.lan);
+    await untilText(url, '"site":"graz"');
+    expect(await curl(urlOf('ulm', '/', ports.lan))).toContain('unrecognized name');
+    site.wire('graz').refuse();
+    await site.node('graz').kill();
+    await site.node('graz').start();
+    await untilText(url, '"name":"api","site":"graz"');
+    expect(await curl(urlOf('graz'))).toContain('no ready instance');
+    site.wire('graz').heal();
+    await untilText(urlOf('graz'), '"site":"graz"');
+  },
+  TEST_MS,
+);

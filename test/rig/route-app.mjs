@@ -10,7 +10,14 @@ const server = createServer(async (request, response) => {
   const hash = createHash('sha256');
   for await (const bytes of request) hash.update(bytes);
   const { headers, url } = request;
-  const seen = { name: NAME, site: SITE, version: VERSION, url, headers, sha256: hash.digest('hex') };
+  const seen = {
+    name: NAME,
+    site: SITE,
+    version: VERSION,
+    url,
+    headers,
+    sha256: hash.digest('hex'),
+  };
   // A request that takes a while is in progress at any moment of an update.
   setTimeout(() => response.end(JSON.stringify(seen)), url.startsWith('/slow') ? 200 : 0);
 });

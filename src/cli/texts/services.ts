@@ -1,11 +1,11 @@
 /** Describes services in words. Shared by the command line and the dashboard. */
 
-import type { OpenPort } from '../../core/model/spec/publish.ts';
 import { levelOf } from '../../core/base/ids.ts';
 import { idPrefixOf } from '../../core/base/namespaces.ts';
 import { parentKey, splitServiceKey } from '../../core/base/parent-key.ts';
 import { wordForUsers } from '../../core/base/site-word.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
+import type { OpenPort } from '../../core/model/spec/publish.ts';
 import type { InstanceView, ServiceView, VersionView } from '../../core/model/views/views.ts';
 
 /**

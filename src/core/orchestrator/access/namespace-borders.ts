@@ -76,7 +76,9 @@ export function findTakenPort(
   ];
   const sites = paths.map((path) => nameOfSite(state, path));
   const hostsOf = ({ host }: PublishEntry) =>
-    host && hasSiteName(host) ? [host, ...sites.map((site) => hostAtSite(host, site))] : (host ?? []);
+    host && hasSiteName(host)
+      ? [host, ...sites.map((site) => hostAtSite(host, site))]
+      : (host ?? []);
   const takenHosts = new Set(others.flatMap(hostsOf));
   for (const entry of publish) {
     const host = [hostsOf(entry)].flat().find((one) => takenHosts.has(one));

@@ -146,7 +146,8 @@ export class PublishedPorts {
    * port, or null for this orchestrator.
    */
   staysInSite(service: string, child: string | null): boolean {
-    if (child === null) return this.here.some((one) => targetOfPort(one) === service && one.staysInSite);
+    if (child === null)
+      return this.here.some((one) => targetOfPort(one) === service && one.staysInSite);
     // Only restrict the cluster if all of its ports for the service must stay in their site. If
     // just some must, the cluster enforces that itself.
     return this.portsOf(child).every((one) => one.service !== ABOVE + service || one.staysInSite);

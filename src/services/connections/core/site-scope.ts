@@ -70,7 +70,11 @@ export function splitTarget(target: string): { service: string; site: string | u
 }
 
 /** Whether the instance is at, or leads to, the site with this path (https/own-site-only). */
-export function leadsToSite(state: OrchestratorState, { child }: InstanceRecord, site: string): boolean {
+export function leadsToSite(
+  state: OrchestratorState,
+  { child }: InstanceRecord,
+  site: string,
+): boolean {
   return site === '' ? isNode(state, child) : child === site.split('/')[0];
 }
 

@@ -29,7 +29,14 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { activeAssignments } from '../../reconcile/core/assignments.ts';
 import { clientAtParent, levelOfClient, taskOfClient } from './client-ids.ts';
-import { instancesOfOwnSite, isAtSiteOf, isNode, leadsToSite, splitTarget, staysInSite } from './site-scope.ts';
+import {
+  instancesOfOwnSite,
+  isAtSiteOf,
+  isNode,
+  leadsToSite,
+  splitTarget,
+  staysInSite,
+} from './site-scope.ts';
 
 /** A request by an instance or a cluster to use a service. */
 export interface ServiceUse {
@@ -215,7 +222,11 @@ export function readyForUsers(
   const { published, state } = context;
   const { service, site } = splitTarget(target);
   if (site !== undefined)
-    return instancesAtSite(context, published.runningHere(service).flatMap((key) => state.instancesOf(key)), site);
+    return instancesAtSite(
+      context,
+      published.runningHere(service).flatMap((key) => state.instancesOf(key)),
+      site,
+    );
   const ready = published.runningHere(service).flatMap((key) => readyInstances(context, key));
   if (!published.staysInSite(service, child)) return ready;
   // A cluster needs no help to reach its own instances.

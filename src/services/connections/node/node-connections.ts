@@ -123,7 +123,12 @@ export class NodeConnections {
   /**
    * Connects a user of a published port. `host` is the server name of the user's TLS connection.
    */
-  connectUser(service: string, host: string | undefined, origin: Origin, isPooled = false): Promise<Duplex> {
+  connectUser(
+    service: string,
+    host: string | undefined,
+    origin: Origin,
+    isPooled = false,
+  ): Promise<Duplex> {
     const port = { protocol: 'tcp', host, origin, isPooled } as const;
     // There is no connecting instance here, so the service's name stands in for the instance id.
     return this.#connectionsOf(service, service).connect('nearest', port);

@@ -125,11 +125,7 @@ class PortListener {
   /** Closes the port, or cancels the next attempt to open it. */
   #end = (): void => undefined;
 
-  constructor(
-    components: PortPublisherComponents,
-    port: number,
-    changed: () => void,
-  ) {
+  constructor(components: PortPublisherComponents, port: number, changed: () => void) {
     this.#components = components;
     this.#changed = changed;
     this.#port = port;

@@ -47,7 +47,11 @@ export function respondWith(
   headers: Record<string, string> = {},
 ): void {
   const length = Buffer.byteLength(text);
-  response.writeHead(status, { 'content-type': 'text/plain', 'content-length': length, ...headers });
+  response.writeHead(status, {
+    'content-type': 'text/plain',
+    'content-length': length,
+    ...headers,
+  });
   response.end(text);
 }
 

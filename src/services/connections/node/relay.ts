@@ -311,7 +311,11 @@ export class Relay implements Subsystem {
       standsFor(id, target),
     );
     if (instance)
-      return this.#connectTo(instance, { ...peer, ...siteHeader(splitTarget(service).site) }, target);
+      return this.#connectTo(
+        instance,
+        { ...peer, ...siteHeader(splitTarget(service).site) },
+        target,
+      );
     throw new CodedError('not_found', `service ${service} has no instance ${target}`);
   }
 
@@ -410,15 +414,17 @@ export class Relay implements Subsystem {
       site === undefined
         ? readyCopies(context, assignment)
         : instancesAtSite(context, context.state.instancesOfAssignment(assignment), site);
-    const copies = all.filter(
-      ({ id }) => standsFor(id, target) || standsFor(target, id),
-    );
+    const copies = all.filter(({ id }) => standsFor(id, target) || standsFor(target, id));
     let failure: unknown = new CodedError('unavailable', `${target} has no ready instance`);
     for (const instance of copies)
       try {
         return await this.#connectTo(
           instance,
-          { [KEY]: textOf(headers[KEY]), [ROUTE]: prependStep(PARENT_STEP, headers[ROUTE]), ...siteHeader(site) },
+          {
+            [KEY]: textOf(headers[KEY]),
+            [ROUTE]: prependStep(PARENT_STEP, headers[ROUTE]),
+            ...siteHeader(site),
+          },
           target,
           textOf(headers[SHARED_WITH]),
         );

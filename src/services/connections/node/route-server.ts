@@ -128,7 +128,11 @@ export class RouteServer implements HttpRoutes {
     return server;
   }
 
-  #createTlsServer(port: number, host: string, open: () => ReturnType<typeof openTexts>): Server | string {
+  #createTlsServer(
+    port: number,
+    host: string,
+    open: () => ReturnType<typeof openTexts>,
+  ): Server | string {
     try {
       const [{ certificate: cert = '', key = '' } = {}] = open();
       if (new X509Certificate(cert).checkHost(host) === undefined)
@@ -157,7 +161,10 @@ export class RouteServer implements HttpRoutes {
   }
 
   #createHttpServer(): HttpServer {
-    const options = { keepAliveTimeout: limits.routeIdleMs, maxHeaderSize: limits.routeHeaderBytes };
+    const options = {
+      keepAliveTimeout: limits.routeIdleMs,
+      maxHeaderSize: limits.routeHeaderBytes,
+    };
     return createHttpServer(options, (request, response) => this.#serve(request, response));
   }
 
@@ -258,7 +265,8 @@ function servePlainRequest(
   response: UserResponse,
 ): void {
   const { host, redirectTo } = redirects.find((one) => one.redirectTo) ?? {};
-  if (!redirectTo || !target.startsWith('/')) respondWith(response, 404, 'No route has this host.\n');
+  if (!redirectTo || !target.startsWith('/'))
+    respondWith(response, 404, 'No route has this host.\n');
   else if (target.startsWith(CHALLENGE_PATH)) {
     const challenge = redirects
       .flatMap(({ challenges = [] }) => challenges)

@@ -155,7 +155,14 @@ export class TargetSession {
   }
 }
 
-function headersOf({ host, isPooled, name, number, origin, protocol }: TargetPort): Record<string, string> {
+function headersOf({
+  host,
+  isPooled,
+  name,
+  number,
+  origin,
+  protocol,
+}: TargetPort): Record<string, string> {
   return {
     [PROTOCOL]: protocol,
     ...(name !== undefined && { [PORT]: name }),
