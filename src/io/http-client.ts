@@ -216,3 +216,14 @@ function withFraming({ body, headers = {} }: HttpRequest): OutgoingHttpHeaders {
     ? { ...headers, 'transfer-encoding': 'chunked' }
     : { ...headers, 'content-length': Buffer.byteLength(body) };
 }
+
+export type StreamedRequest = ClientRequest;
+
+/**
+ * Starts a request for a proxy, which streams both bodies and reuses the connection itself. The
+ * connection emits `free` once it can carry the next request.
+ */
+export function streamRequest(connection: Duplex, options: RequestOptions): StreamedRequest {
+  // The cast is safe, because Node accepts any duplex stream.
+  return httpRequest({ ...options, createConnection: () => connection as Socket });
+}

@@ -31,7 +31,7 @@ test.each([
   '/api/admin#',
   'https://other.example.org/',
   '*',
-])('https/one-reading-of-a-path: %s is refused', (target) => {
+])('https/unambiguous-paths: %s is refused', (target) => {
   expect(matchRoute(routes, target)).toBe('ambiguous');
 });
 

@@ -5,17 +5,12 @@
  *    length. A message that breaks off is never passed on as complete.
  */
 import { EventEmitter } from 'node:events';
-import {
-  type ClientRequest,
-  type IncomingMessage,
-  type ServerResponse,
-  request as sendRequest,
-} from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import { Http2ServerRequest, type Http2ServerResponse } from 'node:http2';
-import type { Socket } from 'node:net';
 import type { Duplex, Writable } from 'node:stream';
 import { join } from '../../../adapters/streams/join.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { type StreamedRequest, streamRequest } from '../../../io/http-client.ts';
 import { isUpgrade } from '../../../io/web-socket-proxy.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import {
@@ -63,7 +58,7 @@ export class ProxiedRequest extends EventEmitter {
   /** The header that frames the body. Null if there is no body. */
   readonly #framing: HeaderFields | null;
   readonly #isUpgrade: boolean;
-  #outgoing: ClientRequest | null = null;
+  #outgoing: StreamedRequest | null = null;
   #isClosed = false;
   #cancelUploadTimer = (): void => undefined;
   #cancelDownloadTimer = (): void => undefined;
@@ -135,10 +130,9 @@ export class ProxiedRequest extends EventEmitter {
     const headers = Object.assign(requestHeaders(request.headers, this.#client), this.#framing);
     headers.connection = this.#isUpgrade ? 'upgrade' : 'keep-alive';
     if (this.#isUpgrade) headers.upgrade = 'websocket';
-    let outgoing: ClientRequest;
+    let outgoing: StreamedRequest;
     try {
-      outgoing = sendRequest({
-        createConnection: () => connection as Socket, // any duplex stream will do
+      outgoing = streamRequest(connection, {
         method: request.method,
         path: request.url,
         headers,
@@ -176,7 +170,7 @@ export class ProxiedRequest extends EventEmitter {
     else outgoing.end();
   }
 
-  #upload(outgoing: ClientRequest): void {
+  #upload(outgoing: StreamedRequest): void {
     const { clock, request } = this.#components;
     const awaitClient = (): void => {
       this.#cancelUploadTimer();
