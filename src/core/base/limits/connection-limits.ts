@@ -65,6 +65,43 @@ export const connectionLimits = {
    * Concurrent user connections to one published port. Protects memory and the other connections.
    */
   publishedConnections: 2_000,
+  /** Length of the path prefix of a route. Protects the size of messages to clusters. */
+  routePathLength: 200,
+  /**
+   * Sealed certificates of routes in one message to a cluster. Protects `uplinkMessageBytes`.
+   * Further routes are sent without a certificate.
+   */
+  routeCertificateBytes: 2 * 1024 * 1024,
+  /** The headers of a request or a response at a route. Protects memory. */
+  routeHeaderBytes: 32 * 1024,
+  /** Concurrent requests on one connection to a route. Protects memory. */
+  routeClientRequests: 100,
+  /**
+   * Concurrent requests and WebSockets from routes to one service, or to one site of it. Protects
+   * the service and the other routes. They are shared fairly between client addresses.
+   */
+  routeRequests: 1_000,
+  /**
+   * Time for a client of a route to send the headers of its next request. Protects the connections
+   * of other clients.
+   */
+  routeIdleMs: 30_000,
+  /**
+   * Time for a client of a route to send or accept the next part of a body. Protects the
+   * connections to the service.
+   */
+  routeStallMs: 60_000,
+  /** How long a request waits for a ready instance. Protects clients from updates. */
+  routeWaitMs: 15_000,
+  /**
+   * How long a route reuses a connection to an instance. Protects requests from an instance that
+   * stops, which happens 5 s after it is withdrawn.
+   */
+  routeReuseMs: 2_000,
+  /** Pending HTTP-01 challenges of one host. Protects the size of messages to clusters. */
+  hostChallenges: 4,
+  /** Length of the token or the response of a challenge. Protects the same messages. */
+  challengeLength: 256,
   /**
    * Time without a response after which a tunnel and its connections are closed. Protects programs
    * from a link that is cut.

@@ -8,6 +8,7 @@ import type { Scope } from '../../access/principal.ts';
 import type { ObjectView } from '../../model/object.ts';
 import type { QuotaUse } from '../../model/quota.ts';
 import type { BlobReference } from '../../model/spec/artifact.ts';
+import type { HttpChallenge } from '../../model/spec/publish.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { ActiveAlert } from '../../model/views/active-alert.ts';
 import type { OrchestratorState } from './state.ts';
@@ -48,12 +49,34 @@ export interface StateQueries {
   backupProblem?(state: OrchestratorState): string | null;
   /** The applications that cannot be updated from their source. */
   failedSources?(state: OrchestratorState): readonly FailedSource[];
+  /** The values of the TXT record with which pending DNS-01 challenges are answered. */
+  dnsChallenges?(state: OrchestratorState): readonly string[];
+  /** The hosts with `tls: auto` that need an operator. */
+  failedCertificates?(state: OrchestratorState, nowMs: number): readonly FailedCertificate[];
   /** The sites whose serial number a second machine has presented. */
   contestedSites?(state: OrchestratorState): readonly { name: string; reason: string }[];
   /** The alerts that fire for what this orchestrator observes itself, oldest first. */
   ownAlerts?(state: OrchestratorState): readonly OwnAlert[];
   /** All alerts that are firing, including those that sites have reported. */
   activeAlerts?(state: OrchestratorState): readonly ActiveAlert[];
+  /**
+   * What the feature has for a host in `PublishedPorts.automaticHosts`. An entry that changes the
+   * response must set `Changes.hasNewCertificates`.
+   */
+  automaticCertificate?(
+    state: OrchestratorState,
+    host: string,
+    namespace: string,
+  ): AutomaticCertificate | undefined;
+}
+
+export interface AutomaticCertificate {
+  /** `text` is sealed like a Secret's: the JSON of `[{ certificate, key }]`. */
+  readonly certificate?: { readonly digest: string; readonly text: string } | undefined;
+  /** At most `limits.hostChallenges`. */
+  readonly challenges?: readonly HttpChallenge[] | undefined;
+  /** Why the certificate is missing or was not renewed. It becomes the reason of the service. */
+  readonly problem?: string | undefined;
 }
 
 interface OwnAlert {
@@ -69,6 +92,14 @@ interface FailedSource {
   readonly reason: string;
   /** The source could not be polled, which often ends by itself. */
   readonly mayBeOutage: boolean;
+}
+
+interface FailedCertificate {
+  readonly service: string;
+  readonly host: string;
+  readonly reason: string;
+  /** The host has no certificate yet, and its next order may well succeed. */
+  readonly isNew: boolean;
 }
 
 interface FailedTask {
@@ -131,6 +162,16 @@ export function featureProgramsOn(
 
 export function storedObjects(state: OrchestratorState): readonly ObjectView[] {
   return state.queries.flatMap((feature) => [...(feature.objects?.(state) ?? [])]);
+}
+
+export function automaticCertificateOf(
+  state: OrchestratorState,
+  host: string,
+  namespace: string,
+): AutomaticCertificate | undefined {
+  return state.queries.flatMap(
+    (one) => one.automaticCertificate?.(state, host, namespace) ?? [],
+  )[0];
 }
 
 export function claimOn(state: OrchestratorState, node: string): NodeClaim | null {

@@ -3,6 +3,7 @@
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable } from '../../../cli/shell.ts';
+import { formatEndpoint, formatRoute } from '../../../cli/texts/services.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ConnectionView } from '../../../core/model/messages/connections.ts';
 import type { OpenPort } from '../../../core/model/spec/publish.ts';
@@ -50,10 +51,10 @@ export async function connectionTable(
 
 export function openPortTable(ports: readonly OpenPort[]): string {
   if (ports.length === 0) return 'no port is open\n';
-  const rows = ports.map(({ address, at, host = '-', port }) => [
-    at || 'here',
-    `${address.includes(':') ? `[${address}]` : address}:${port}`,
-    host,
+  const rows = ports.map((one) => [
+    one.at || 'here',
+    formatEndpoint(one),
+    formatRoute(one) ?? one.host ?? '-',
   ]);
   return formatTable({ head: ['AT', 'ADDRESS', 'HOST'], rows });
 }

@@ -140,7 +140,8 @@ function connectedInstances({
       .assignmentsOf(id)
       .map(({ spec }) => spec);
   return {
-    endpointOf: (id, { name: wanted, number, protocol }) => {
+    endpointOf: (id, { isPooled, name: wanted, number, protocol }) => {
+      if (isPooled && !agent().isWanted(id)) return undefined; // https/drain-before-stop
       const ports = specsOf(id).flatMap((spec) => spec.ports);
       const isWanted = ({ containerPort, hostPort, name }: PortSpec) =>
         number === undefined ? (wanted ?? name) === name : (containerPort ?? hostPort) === number;
