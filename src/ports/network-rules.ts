@@ -1,6 +1,6 @@
 /**
- * This machine's firewall rules for the instances of a node (ADR 0031, 0055). The rules persist
- * after this program exits.
+ * This machine's firewall rules for the instances of a node (ADR 0031, 0055, 0117). The rules
+ * persist after this program exits.
  */
 import type { PortSpec } from '../core/model/spec/service.ts';
 
@@ -35,6 +35,10 @@ export interface ContainerClient {
   readonly namespace?: string | undefined;
   /** Set if the container has joined networks instead of the default bridge. */
   readonly subnets?: readonly SharedSubnet[] | undefined;
+  /** Set while the engine starts the container, whose address will be known afterwards. */
+  readonly isStarting?: boolean | undefined;
+  /** The container's ports on this machine's bridges. Without them, it gets no `LocalRoute`. */
+  readonly devices?: readonly string[] | undefined;
 }
 
 /**
@@ -84,7 +88,7 @@ export interface DockerRules {
 }
 
 export interface ServiceAddress {
-  /** Traffic to any TCP or UDP port of this address is redirected to `listener`. */
+  /** Traffic to any TCP or UDP port of this address goes to `listener`, unless it has a route. */
   readonly address: string;
   readonly listener: { readonly host: string; readonly port: number };
   /**
@@ -92,6 +96,48 @@ export interface ServiceAddress {
    * from an address that matches `KEPT_PORT_SOURCE`. Node.js cannot read `SO_ORIGINAL_DST`.
    */
   readonly keepsPort?: boolean | undefined;
+  /** Undefined if this machine does not support routes. */
+  readonly routes?: readonly LocalRoute[] | undefined;
+  /** New TCP connections wait for the routes, which need the address of the starting container. */
+  readonly isHeld?: boolean | undefined;
+  /** Another program has the port of the listener, so only the routes work. */
+  readonly isListenerTaken?: boolean | undefined;
+}
+
+/** Where an instance listens, and what tells it from a later program at the same address. */
+export type TargetLocation =
+  | { readonly address: '127.0.0.1'; readonly uid: number }
+  | { readonly address: string; readonly gateway: string; readonly device: string };
+
+/** Spreads connections over instances on this machine, without the listener. */
+export interface LocalRoute extends Pick<PortSpec, 'protocol'> {
+  /** The port number that the client dials. Undefined matches all numbers. */
+  readonly dialled?: number | undefined;
+  readonly targets: readonly (TargetLocation & { readonly id: string; readonly port: number })[];
+}
+
+/** What a `LocalRoute` needs from the machine. */
+export interface LocalRouting {
+  isSupported(): Promise<boolean>;
+  /** Whether the kernel still has rules that an earlier run of this program has written. */
+  hasEarlierRules(): Promise<boolean>;
+  /** See `devices` in `ContainerClient`. */
+  findDevices(container: ContainerClient): Promise<readonly string[]>;
+  /** Prepares the way to a running container. Resolves to null if routes cannot lead to it. */
+  locate(container: ContainerClient): Promise<TargetLocation | null>;
+}
+
+/** An IPv4 entry in the kernel's connection tracking, which keeps the destination that it has. */
+export interface Flow extends Pick<PortSpec, 'protocol'> {
+  readonly dialled: { readonly address: string; readonly port: number };
+  readonly destination: { readonly address: string; readonly port: number };
+  readonly state: 'opening' | 'open' | 'closing';
+}
+
+export interface Flows {
+  list(): readonly Flow[];
+  /** Deletes entries, so that the rules decide again where the next packet of each one goes. */
+  forget(isStale: (flow: Flow) => boolean): void;
 }
 
 export const KEPT_PORT_SOURCE = /^127\.\d+\.\d+\.254$/;
@@ -106,7 +152,7 @@ export interface ClosedPort extends Pick<PortSpec, 'protocol'> {
   readonly containerPort?: number | undefined;
   /**
    * Who may connect: `node` allows all programs on this machine, and `services` allows only
-   * tendril, which proxies connections between services.
+   * tendril and the instances that use the service.
    */
   readonly reach: Exclude<PortSpec['reach'], 'network'>;
 }
@@ -126,6 +172,7 @@ export interface InstanceRules {
 }
 
 export interface NetworkRules {
+  readonly routing?: LocalRouting;
   /** Why firewall rules cannot be set on this machine, or null if they can. */
   findObstacle(): Promise<string | null>;
   /** Like `findObstacle`, for the rules of a `ServiceAddress` with `keepsPort`. */

@@ -388,6 +388,11 @@ export interface Runtime {
    * running.
    */
   networkClient?(id: string): Promise<ContainerClient | null>;
+  /**
+   * Returns the user id that owns all sockets of a running instance in this machine's network, or
+   * null if the instance can change its user.
+   */
+  socketOwner?(id: string): number | null;
   /** Releases this process's resources. The instances keep running. */
   close(): Promise<void>;
 }

@@ -35,7 +35,7 @@ export async function startBehindFirewall<Result>(
   const hasClosedPorts = spec.ports.some(({ reach }) => reach !== 'network');
   const startsIn = hasClosedPorts && !subnets ? (await runtime.bridge())?.subnet : undefined;
   try {
-    await network.admit({ address: null, startsIn, subnets });
+    await network.admit({ address: null, isStarting: true, startsIn, subnets });
     const result = await start();
     const warning = await network.admit((await runtime.networkClient(id)) ?? { address: null });
     if (warning) onWarning?.(warning);

@@ -122,6 +122,11 @@ export class NativeRuntime extends Supervisor implements Runtime {
     return listeningProcessOf(this.instances.get(id), ports);
   }
 
+  socketOwner(id: string): number | null {
+    const instance = this.instances.get(id);
+    return instance ? this.#isolation.userOf(instance.folders) : null;
+  }
+
   changeFiles({ id, spec }: Assignment, secrets: StartRequest['secrets']): Promise<void> {
     return this.queue.run(id, async () => {
       const instance = this.instances.get(id);

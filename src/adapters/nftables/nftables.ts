@@ -2,16 +2,20 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { SerialQueue } from '../../async/serial-queue.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type {
   ClosedPort,
   ContainerClient,
   FirewallListener,
   InstanceRules,
+  LocalRouting,
   NetworkRules,
   SourceFilter,
+  TargetLocation,
 } from '../../ports/network-rules.ts';
 import { ENV, run } from '../shared/networks/network-programs.ts';
+import { addDockerException, findBridgePorts, namespaceOf } from './bridge-ports.ts';
 import { containerRulesetOf, type Family, type Table, tableOf } from './ruleset.ts';
 
 /** One rule of each kind, to test whether the kernel accepts them. */
@@ -24,9 +28,30 @@ const SAMPLE: readonly InstanceRules[] = [
   closed: [{ port: 1, containerPort: 1, protocol: 'tcp', reach: 'services' }],
 }));
 
+const SAMPLE_TARGETS = [
+  { id: '', address: '127.0.0.1', port: 1, uid: 1 },
+  { id: '', address: '198.18.0.4', port: 1, gateway: '198.18.0.3', device: 'veth' },
+] as const;
+const ROUTED_SAMPLE: readonly InstanceRules[] = SAMPLE.map(({ client, services }) => ({
+  client: 'uid' in client ? client : { ...client, devices: ['veth'] },
+  services: services.map((one) => {
+    return { ...one, routes: [{ protocol: 'tcp', targets: SAMPLE_TARGETS }] };
+  }),
+  closed: [],
+}));
+
 export class Nftables implements NetworkRules {
+  readonly routing: LocalRouting = {
+    isSupported: () => this.#canRoute(),
+    hasEarlierRules: () => succeeds(run('nft', ['list', 'table', 'inet', this.#table])),
+    findDevices: async (container) => [...new Set((await findBridgePorts(container)).values())],
+    locate: (container) => this.#locate(container),
+  };
   readonly #table: string;
+  readonly #exceptions = new SerialQueue();
   #isPossible = false;
+  #isRoutingPossible = false;
+  #needsDockerException = false;
   /** Whether the kernel has tables for bridges. Undefined until the first write. */
   #hasBridges: boolean | undefined;
   /**
@@ -65,10 +90,7 @@ export class Nftables implements NetworkRules {
     const devices = readFileSync('/proc/net/dev', 'utf8');
     if (!sourceFilter.bridges.every((bridge) => devices.includes(`${bridge}:`))) return false;
     const sample = { client: { address: null }, services: [], closed: [], sourceFilter };
-    return await this.#check('inet', [sample]).then(
-      () => true,
-      () => false,
-    );
+    return await succeeds(this.#check('inet', [sample]));
   }
 
   async replace(rules: readonly InstanceRules[]): Promise<void> {
@@ -88,6 +110,8 @@ export class Nftables implements NetworkRules {
   }
 
   async isIntact(): Promise<boolean> {
+    // The exception is not in the node's own tables, so `replace` would not restore it.
+    if (this.#needsDockerException) await this.#exceptions.run(addDockerException).catch(() => undefined);
     const written = this.#written;
     const expected = (await written?.listing) ?? null;
     return written !== null && expected !== null && expected === (await this.#list(written.tables));
@@ -112,8 +136,8 @@ export class Nftables implements NetworkRules {
     client: ContainerClient,
     closed: readonly ClosedPort[],
   ): Promise<string | null> {
-    const { address, gateway, pid, subnets } = client;
-    const namespace = pid ? `/proc/${pid}/ns/net` : client.namespace;
+    const { address, gateway, subnets } = client;
+    const namespace = namespaceOf(client);
     if (!address || !gateway || !namespace || !(await isOwnAddress(gateway)))
       return 'the container is not on a bridge of this machine';
     try {
@@ -125,11 +149,29 @@ export class Nftables implements NetworkRules {
     return (await this.#findBridges()) ? null : 'the kernel lacks nftables for bridges';
   }
 
-  async #findBridges(): Promise<boolean> {
-    this.#hasBridges ??= await this.#check('bridge').then(
-      () => true,
-      () => false,
+  /** A failure is not remembered, because it may be a timeout on a busy machine. */
+  async #canRoute(): Promise<boolean> {
+    if (this.#isRoutingPossible || process.getuid?.() !== 0) return this.#isRoutingPossible;
+    const tables = (['inet', 'bridge'] as const).map(
+      (family) => tableOf(family, this.#table, ROUTED_SAMPLE).text,
     );
+    if (await succeeds(run('nft', ['--check', '-f', '-'], tables.join(''))))
+      this.#isRoutingPossible = this.#hasBridges = true;
+    return this.#isRoutingPossible;
+  }
+
+  async #locate(container: ContainerClient): Promise<TargetLocation | null> {
+    const { address, gateway } = container;
+    if (!address || !gateway || !(await isOwnAddress(gateway))) return null;
+    const device = (await findBridgePorts(container)).get(address);
+    if (device === undefined) return null;
+    this.#needsDockerException = true;
+    await this.#exceptions.run(addDockerException);
+    return { address, gateway, device };
+  }
+
+  async #findBridges(): Promise<boolean> {
+    this.#hasBridges ??= await succeeds(this.#check('bridge'));
     return this.#hasBridges;
   }
 
@@ -168,7 +210,14 @@ async function withOwnGateway(rules: InstanceRules): Promise<InstanceRules> {
   const { client, closed } = rules;
   if ('uid' in client || !client.gateway || closed.length === 0) return rules;
   if (await isOwnAddress(client.gateway)) return rules;
-  return { ...rules, client: { address: client.address, subnets: client.subnets } };
+  return { ...rules, client: { ...client, gateway: undefined, startsIn: undefined } };
+}
+
+function succeeds(action: Promise<unknown>): Promise<boolean> {
+  return action.then(
+    () => true,
+    () => false,
+  );
 }
 
 /**

@@ -14,6 +14,16 @@
  *   guard_bridged    keeps containers from impersonating this machine. It is in a bridge table
  *   guard_delivered  keeps other machines from impersonating the members of a container's network
  *
+ * `route-rules.ts` adds to these chains, and has more:
+ *
+ *   leave_loopback    gives a packet from loopback a source with which it can be routed to a bridge
+ *   enter_loopback    the same for the destination of a packet from a bridge
+ *   restore_loopback  restores that destination after routing
+ *   require_owner     drops the responses of a program that has taken the port of a target
+ *   guard_leaving     keeps redirected packets on the bridges
+ *   guard_targets     keeps them from a container that has taken the address of a target
+ *   guard_clients     drops the packets of a container that has taken the address of a client
+ *
  * Packets between containers pass through these chains only if the module br_netfilter is loaded,
  * so a container with closed ports also has rules in its own network namespace (ADR 0055).
  */
@@ -26,6 +36,7 @@ import type {
   SharedSubnet,
   SourceFilter,
 } from '../../ports/network-rules.ts';
+import { ROUTED_MARK, routeRules } from './route-rules.ts';
 
 const CHAINS = {
   inet: {
@@ -34,14 +45,21 @@ const CHAINS = {
     keep_program: 'type nat hook postrouting priority 100',
     keep_container: 'type nat hook input priority 100',
     require_user: '',
+    require_owner: '',
     guard_sources: 'type filter hook prerouting priority -300',
     guard_sent: 'type filter hook output priority -150',
     guard_received: 'type filter hook input priority 0',
     guard_routed: 'type filter hook forward priority 0',
+    guard_leaving: 'type filter hook postrouting priority 0',
+    leave_loopback: 'type filter hook output priority -120',
+    enter_loopback: 'type filter hook prerouting priority -90',
+    restore_loopback: 'type filter hook input priority 200',
   },
   bridge: {
     guard_bridged: 'type filter hook forward priority -200',
     guard_delivered: 'type filter hook output priority -200',
+    guard_targets: 'type filter hook postrouting priority 0',
+    guard_clients: 'type filter hook prerouting priority -300',
   },
 };
 export type Family = keyof typeof CHAINS;
@@ -51,7 +69,7 @@ export type Family = keyof typeof CHAINS;
  */
 const TO_LISTENER = 'ct direction original';
 const PROTOCOLS = 'meta l4proto { tcp, udp }';
-type Rule = readonly [chain: keyof (typeof CHAINS.inet & typeof CHAINS.bridge), text: string];
+export type Rule = readonly [chain: keyof (typeof CHAINS.inet & typeof CHAINS.bridge), text: string];
 
 export interface Table {
   readonly family: Family;
@@ -62,7 +80,7 @@ export interface Table {
 }
 
 export function tableOf(family: Family, name: string, instances: readonly InstanceRules[]): Table {
-  const rules = instances.flatMap(({ client, closed, services, sourceFilter }) => [
+  const ofInstances = instances.flatMap(({ client, closed, services, sourceFilter }) => [
     ...(sourceFilter ? sourceRules(sourceFilter) : []),
     ...services.flatMap((service) => serviceRules(client, service)),
     ...services.flatMap((service) => keptPortRules(client, service)),
@@ -73,6 +91,7 @@ export function tableOf(family: Family, name: string, instances: readonly Instan
       ...subnetsOf(client).flatMap((subnet) => subnetRules(subnet, port)),
     ]),
   ]);
+  const rules = [...routeRules(instances, sourcesOf), ...ofInstances];
   const chains = Object.entries(CHAINS[family]).map(([chain, type]) => {
     const own = rules.flatMap(([of, text]) => (of === chain ? text : []));
     return { name: chain, type, rules: [...new Set(own)] };
@@ -148,11 +167,7 @@ function serviceRules(client: Client, { address, listener }: ServiceAddress): Ru
       ['lead_program', `meta skuid ${client.uid} ${toListener}`],
       ...allowOnly(`${client.uid}`, `ip daddr ${address}`),
     ];
-  // The engine chooses which of a container's networks has its default route.
-  const addresses = subnetsOf(client).flatMap(({ address: one, subnet }) =>
-    one !== undefined && familyOf(subnet) === 'ip' ? one : [],
-  );
-  const own = addresses.length > 1 ? `{ ${addresses.join(', ')} }` : client.address;
+  const own = sourcesOf(client);
   const otherSource = own === null ? 'iifname "lo"' : `ip saddr != ${own}`;
   return [
     ['lead_container', own === null ? toListener : `ip saddr ${own} ${toListener}`],
@@ -161,6 +176,14 @@ function serviceRules(client: Client, { address, listener }: ServiceAddress): Ru
       `${otherSource} ip daddr ${host} ${PROTOCOLS} th dport ${port} ${TO_LISTENER} reject`,
     ],
   ];
+}
+
+/** The engine chooses which of a container's networks has its default route. */
+function sourcesOf(client: ContainerClient): string | null {
+  const addresses = subnetsOf(client).flatMap(({ address, subnet }) =>
+    address !== undefined && familyOf(subnet) === 'ip' ? address : [],
+  );
+  return addresses.length > 1 ? `{ ${addresses.join(', ')} }` : client.address;
 }
 
 /**
@@ -197,7 +220,7 @@ function startRules(client: Client, { containerPort, protocol, reach }: ClosedPo
   const toPort = `${protocol} dport ${containerPort}${opening}`;
   const packets = `ip daddr ${client.startsIn} ${toPort}`;
   const others: Rule[] = [
-    ['guard_bridged', `${packets} drop`],
+    ['guard_bridged', `${packets} meta mark & ${ROUTED_MARK} == 0 drop`],
     ['guard_bridged', `ether type ip6 ${toPort} drop`],
     ['guard_routed', `${packets} ct status & dnat == 0 drop`],
   ];

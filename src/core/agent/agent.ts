@@ -60,7 +60,7 @@ import type { ConditionFindings } from '../model/conditions.ts';
 import type { Assignment, DesiredMessage, InstanceReport } from '../model/messages/messages.ts';
 import type { ResourceVector } from '../model/messages/summary.ts';
 import type { RuntimeName } from '../model/spec/service.ts';
-import type { AgentEffect, AgentInput, RebootPhase } from './contract.ts';
+import type { AgentEffect, AgentInput, RebootPhase, RunningInstance } from './contract.ts';
 import { DesiredState } from './desired-state.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 import { InstanceLifecycle } from './lifecycle.ts';
@@ -164,6 +164,15 @@ export class Agent {
   /** The state of each instance, by id. */
   get reports(): ReadonlyMap<string, InstanceReport> {
     return this.#parent.latest;
+  }
+
+  get running(): readonly RunningInstance[] {
+    return [...this.#instances.values()].flatMap((one) => {
+      const { assignment, health, isBusy, isOutdated, isReady, isWanted } = one;
+      if (health === null) return [];
+      const isServing = isReady && isWanted && !isOutdated && !isBusy;
+      return { assignment, endpoints: health.endpoints, isServing };
+    });
   }
 
   runtimeOf(id: string): RuntimeName | undefined {

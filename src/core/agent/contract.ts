@@ -276,3 +276,11 @@ export type EmitEffect = (effect: AgentEffect) => void;
 
 /** `announced`: the node reports the condition `Rebooting`. `stopping`: its instances stop too. */
 export type RebootPhase = 'idle' | 'announced' | 'stopping';
+
+/** An instance whose process is running. */
+export interface RunningInstance {
+  readonly assignment: Assignment;
+  readonly endpoints: readonly Endpoint[];
+  /** Whether it takes new connections: it is ready, and is neither withdrawn nor being stopped. */
+  readonly isServing: boolean;
+}

@@ -6,7 +6,7 @@ import type { HttpProbe } from '../../ports/http-probe.ts';
 import type { LatencyProbe } from '../../ports/latency-probe.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Meter } from '../../ports/meter.ts';
-import type { DockerRules, NetworkRules } from '../../ports/network-rules.ts';
+import type { DockerRules, Flows, NetworkRules } from '../../ports/network-rules.ts';
 import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 import type { Runtime } from '../../ports/runtime.ts';
 import type { StartNotes } from '../../ports/start-notes.ts';
@@ -55,6 +55,7 @@ export interface AgentDriverComponents {
   readonly contents: NodeContentsSupport;
   readonly services: ServiceProxySupport;
   readonly networkRules: NetworkRules;
+  readonly loadFlows?: () => Promise<Flows>;
   /** What is wrong with the address that the node announces, or null. */
   readonly findAddressProblem?: (address: string) => string | null;
   readonly loadDockerRules?: () => Promise<DockerRules>;

@@ -83,7 +83,7 @@ export class AgentDriver {
   readonly #parentLink: ParentLink;
   readonly workloads: WorkloadDriver | undefined;
   readonly #contents: NodeContentsDriver;
-  readonly #networks: InstanceNetworks;
+  readonly networks: InstanceNetworks;
   readonly #hooks: InstanceHooks;
   readonly #devices: NodeDevices;
   readonly volumes: NodeVolumes;
@@ -144,12 +144,12 @@ export class AgentDriver {
       },
     );
     this.#labels = new NodeLabels(documents, init);
-    this.#networks = this.#createNetworks();
+    this.networks = this.#createNetworks();
     this.#devices = this.#createDevices();
     this.volumes = this.#createVolumes();
     this.holds = this.#createHolds();
     const complete = assignmentCompleter(this.#labels, this.#secrets, (assignment) => ({
-      ...this.#networks.variablesOf(assignment.id),
+      ...this.networks.variablesOf(assignment.id),
       ...this.#devices.variablesOf(assignment),
     }));
     this.complete = complete;
@@ -161,7 +161,7 @@ export class AgentDriver {
     this.workloads = components.createWorkloadDriver?.({
       node: this.#labels,
       devices: this.#devices,
-      networks: this.#networks,
+      networks: this.networks,
       volumes: this.volumes,
       holds: () => this.holds.active,
       isRebooting: () => this.core.rebootPhase === 'stopping',
@@ -193,7 +193,7 @@ export class AgentDriver {
    */
   async start(): Promise<void> {
     await this.#labels.restore();
-    await this.#networks.restore();
+    await this.networks.restore();
     const saved = await this.#file.read(() =>
       fetchAssignments(this.#components, this.#parentLink, this.#init),
     );
@@ -209,9 +209,10 @@ export class AgentDriver {
     const diskStops = await this.#disk.start(assigned);
     const restored = { saved, found, diskStops, leases: this.#components.leases?.read() };
     this.#handle({ type: 'restored', ...restored, ...this.#starts.restore(stopped, running) });
+    this.networks.adopt();
     this.#runtimes.detectMissing();
     this.#conditions.start();
-    this.#networks.dockerRules.checkNow();
+    this.networks.dockerRules.checkNow();
     this.#devices.refresh();
     await this.workloads?.start();
     await this.#devices.release((id) => !this.core.runtimeOf(id) && !this.workloads?.isRunning(id));
@@ -236,7 +237,7 @@ export class AgentDriver {
     this.#health.close();
     this.#disk.close();
     this.#conditions.close();
-    this.#networks.close();
+    this.networks.close();
     this.#hooks.close();
     this.#starts.close(this.#hasFailed);
     await closeAll([
@@ -313,17 +314,14 @@ export class AgentDriver {
   }
 
   #createNetworks(): InstanceNetworks {
-    const { clock, hostPorts, logger, networkRules: rules, services, store } = this.#components;
     return new InstanceNetworks({
-      ...services,
-      clock,
-      hostPorts,
-      logger,
-      rules,
-      store,
+      ...this.#components,
+      ...this.#components.services,
+      rules: this.#components.networkRules,
+      running: () => this.core.running,
+      socketOwner: ({ id, spec }) => this.runtime(spec.runtime).socketOwner?.(id) ?? null,
       hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
       containerClient: async (id) => (await this.runtime('container').networkClient?.(id)) ?? null,
-      loadDockerRules: this.#components.loadDockerRules,
       engine: () => this.#runtimes.find('container'),
       hasContainers: () => this.#uses('container'),
       onDockerRules: (areMissing) => {
@@ -348,7 +346,7 @@ export class AgentDriver {
   #createHooks(): InstanceHooks {
     return new InstanceHooks(
       {
-        network: createNetworkHook(this.#networks, this.#retries),
+        network: createNetworkHook(this.networks, this.#retries),
         volumes: createVolumeHook(this.volumes),
         devices: {
           ...createDeviceHook(this.#devices),
@@ -365,7 +363,7 @@ export class AgentDriver {
   #createRunner(output: OutputReader, address: () => string): InstanceRunner {
     const { clock, hostPorts, logger, removedOutputs } = this.#components;
     return new InstanceRunner({
-      networks: this.#networks,
+      networks: this.networks,
       hooks: this.#hooks,
       isParentConnected: () => this.parentConnected,
       clock,
@@ -423,8 +421,9 @@ export class AgentDriver {
       if (runtime) this.#runtimeChecks.noteFailure(runtime);
       this.#conditions.investigate();
     }
-    if (ENGINE_INPUTS.has(input.type)) this.#networks.dockerRules.checkNow();
+    if (ENGINE_INPUTS.has(input.type)) this.networks.dockerRules.checkNow();
     if (!this.#inputs.take(input)) return;
+    this.networks.followInstances();
     this.#sleep();
     if (input.type === 'instanceRemoved') this.workloads?.capacityChanged();
     if (input.type === 'holdsChanged' || input.type === 'rebootChanged')
@@ -568,7 +567,7 @@ export class AgentDriver {
       this.#earlyExits.set(id, exit);
       return;
     }
-    this.#networks.exited(id);
+    this.networks.exited(id);
     this.#handle({ type: 'instanceExited', id, ...exit });
   }
 

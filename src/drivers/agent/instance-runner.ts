@@ -37,7 +37,7 @@ export interface InstanceRunnerComponents {
   readonly address: () => string;
   readonly complete: CompleteAssignment;
   readonly hooks: InstanceHooks;
-  readonly networks: Pick<InstanceNetworks, 'exited'>;
+  readonly networks: Pick<InstanceNetworks, 'exited' | 'withdraw'>;
   readonly isParentConnected: () => boolean;
 }
 
@@ -231,7 +231,9 @@ export class InstanceRunner {
   }
 
   async #stop({ id, runtime, graceMs }: Effect<'stopInstance' | 'removeInstance'>): Promise<void> {
-    const { retries, runtimes } = this.#components;
+    const { networks, retries, runtimes } = this.#components;
+    const withdrawal = networks.withdraw(id);
+    if (withdrawal) await withdrawal;
     await retries.untilDone(`stopping ${id}`, () => runtimes.get(runtime).stop(id, graceMs));
     await runtimes.exitsReported(id);
   }

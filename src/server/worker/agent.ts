@@ -250,6 +250,7 @@ async function createDriver(
       migrate: async (...order) => (await migrations.load()).perform(...order),
       networkRules: new Nftables(machine.uid),
       loadDockerRules: () => loadDockerRules(machine.uid),
+      loadFlows: async () => (await import('../../adapters/oci/networks/netfilter.ts')).kernelFlows,
       findAddressProblem,
       startNotes: new FileStartNotes(join(directory, 'starts.json'), software),
       leases: createLeaseFile(quietLogger(logger, clock), machine.uid),

@@ -19,7 +19,7 @@ export function createCallHandlers(components: CallHandlerComponents): readonly 
     handle(READ_LOGS, ({ follow = false, id, previous, sinceMs, tail, timestamps }, signal) =>
       logs.read(id, { follow, tailLines: tail, sinceMs, timestamps, previous, signal }),
     ),
-    handle(LIST_CONNECTIONS, () => connections.views()),
+    handle(LIST_CONNECTIONS, async () => driver.networks.views(await connections.views())),
     handle(DELETE_VOLUME, async ({ name }) => {
       const [owner = '', volume = ''] = name.split('/');
       await driver.volumes.remove(owner, volume);

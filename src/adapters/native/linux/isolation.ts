@@ -191,6 +191,12 @@ export class Isolation {
     return isInstanceId(uid) ? uid : null;
   }
 
+  /** The generated or named user of a started instance. Null if it runs as root. */
+  userOf({ work }: InstanceFolders): number | null {
+    const uid = ownerOfFile(work);
+    return uid > 0 ? uid : null;
+  }
+
   /**
    * The generated user ids of instances that are not in `living`. Processes that still run under
    * these ids must be killed.

@@ -84,6 +84,11 @@ export const connectionLimits = {
   /** Connections of one instance with one used service. Protects the memory of the node. */
   serviceConnections: 10_000,
   /**
+   * Instances of a used service on one node to which the kernel leads connections. With more, the
+   * proxy carries them. Protects the size of the firewall rules.
+   */
+  kernelTargets: 32,
+  /**
    * Service connections that may be in the process of opening at once; further ones are queued.
    * Protects them from timing out in a burst.
    */

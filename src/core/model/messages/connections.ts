@@ -116,11 +116,11 @@ export const connectionViewSchema = z.strictObject({
   service: z.string(),
   target: z.string(),
   /**
-   * The route of the connection: within the same node, directly to another node, or relayed through
-   * the orchestrators.
+   * The route of the connection: within the same node through the kernel or the proxy (`node`),
+   * directly to another node, or relayed through the orchestrators.
    */
-  way: z.enum(['node', 'direct', 'relayed']),
-  /** How long the last connection took to open. */
+  way: z.enum(['kernel', 'node', 'direct', 'relayed']),
+  /** How long the last connection took to open. 0 if the kernel carries it. */
   openedInMs: z.number(),
   /** Connections that are open now. */
   open: z.int(),

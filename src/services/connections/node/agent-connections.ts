@@ -14,12 +14,12 @@ import { namespaceOf, namespaceOfId } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ConnectionView } from '../../../core/model/messages/connections.ts';
 import { isSwitchingOver } from '../../../core/model/messages/live-migration.ts';
-import type { PortSpec } from '../../../core/model/spec/service.ts';
 import { mayUse } from '../../../core/model/spec/sharing.ts';
 import type { RunningWorkload } from '../../../drivers/agent/workload-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { allowOptimiser } from '../../../server/up/optimiser.ts';
 import { levelOfClient, taskOfClient } from '../core/client-ids.ts';
+import { findPort } from '../core/local-targets.ts';
 import type { HostCertificates } from './host-certificates.ts';
 import type {
   ConnectedInstances,
@@ -135,11 +135,9 @@ function connectedInstances({
       .assignmentsOf(id)
       .map(({ spec }) => spec);
   return {
-    endpointOf: (id, { name: wanted, number, protocol }) => {
+    endpointOf: (id, wanted) => {
       const ports = specsOf(id).flatMap((spec) => spec.ports);
-      const isWanted = ({ containerPort, hostPort, name }: PortSpec) =>
-        number === undefined ? (wanted ?? name) === name : (containerPort ?? hostPort) === number;
-      const port = ports.find((one) => one.protocol === protocol && isWanted(one));
+      const port = findPort(ports, wanted);
       const report = agent().reports.get(id);
       if (isSwitchingOver(report?.migration))
         throw new CodedError('unavailable', `${id} is switching over to another node`);

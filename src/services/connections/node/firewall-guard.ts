@@ -42,6 +42,11 @@ export class FirewallGuard {
     this.#timer = null;
   }
 
+  /** Call this after a write has failed. */
+  checkSoon(): void {
+    this.#checkWithin(POLL_MS);
+  }
+
   #watch(): void {
     if (this.#stopWatch !== null) return;
     this.#checkWithin(POLL_MS); // for changes before the watch has begun

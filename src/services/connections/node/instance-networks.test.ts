@@ -3,6 +3,7 @@ import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { MemoryDisk } from '../../../adapters/memory/disk.ts';
 import { MemoryStore } from '../../../adapters/memory/store.ts';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
+import type { RunningInstance } from '../../../core/agent/contract.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { silentLogger } from '../../../ports/logger.ts';
@@ -23,6 +24,7 @@ async function startNode(
   obstacle: string | null = null,
   taken = new Set<number>(),
   running: ContainerClient | null = null,
+  local?: { instances: readonly RunningInstance[]; readonly hasEarlierRules: boolean },
 ) {
   const clock = new VirtualClock(0);
   const listening: string[] = [];
@@ -52,6 +54,14 @@ async function startNode(
     hostPorts: { pick: async () => port++ },
     logger: silentLogger,
     rules: {
+      ...(local && {
+        routing: {
+          isSupported: async () => true,
+          hasEarlierRules: async () => local.hasEarlierRules,
+          findDevices: async () => [],
+          locate: async () => null,
+        },
+      }),
       findObstacle: async () => obstacle,
       replace: async (all) => {
         rules = all;
@@ -70,6 +80,8 @@ async function startNode(
       },
     },
     containerClient: async () => running,
+    running: () => local?.instances ?? [],
+    socketOwner: () => 8,
     loadDockerRules: async () => ({
       inspect: async () => {
         if (firewall.lacksDockerRules instanceof Error) throw firewall.lacksDockerRules;
@@ -276,4 +288,26 @@ it("reports each change of Docker's rules within a minute, also without rules of
   clock.advance(60_000);
   await new Promise(setImmediate);
   expect(clock.nextAtMs()).toBeNull();
+});
+
+it('connections/routes-survive-restart, connections/withdraw-before-stop', async () => {
+  const machine = disk();
+  const { spec } = assignment('', { runtime: 'process', command: ['x'], ports });
+  const endpoints = [{ name: 'http', address: '127.0.0.1', port: 81 }];
+  const db = { assignment: { id: 'order-db-1', service: 'order-db', spec }, endpoints };
+  const local = { instances: [{ ...db, isServing: true }], hasEarlierRules: true };
+  const first = await startNode(machine, null, new Set(), null, local);
+  await (await first.networks.open(ofProcess, { http: 80 })).network?.admit({ uid: 7 });
+  expect(first.rules()[0]?.services[0]?.routes).toMatchObject([{ targets: [{ port: 81 }] }]);
+
+  const { networks, rules } = await startNode(machine, null, new Set(), null, local);
+  await new Promise(setImmediate);
+  expect(rules()).toEqual([]); // nothing has been written
+  networks.adopt();
+  await vi.waitFor(() => expect(rules()).toEqual(first.rules()));
+
+  local.instances = [];
+  expect(networks.withdraw('unused-1')).toBeUndefined();
+  await networks.withdraw('order-db-1');
+  expect(rules()[0]?.services[0]?.routes).toEqual([]);
 });

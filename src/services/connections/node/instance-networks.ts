@@ -2,16 +2,23 @@
  * Lets instances connect to the services that they use, and closes their ports to others (ADR
  * 0031). An instance gets one address per used service, which `ServiceProxy` serves on one port.
  * With firewall rules, every port of the address leads to that listener, for this instance only,
- * and the service's name resolves to the address.
+ * and the service's name resolves to the address. While the service has ready instances on this
+ * node, the rules lead straight to them instead (ADR 0117).
  *
  * The address encodes the port, so it belongs to one instance on the machine.
+ *
+ *  - connections/routes-survive-restart: After a restart, the rules in the kernel stay as they are
+ *    until the running instances have been adopted.
+ *  - connections/withdraw-before-stop: An instance leaves the rules before it is told to stop.
  */
 
 import * as z from 'zod/mini';
 import { SerialQueue } from '../../../async/serial-queue.ts';
+import { sleep } from '../../../async/sleep.ts';
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf, namespaceOfId, relativeName } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { ConnectionView } from '../../../core/model/messages/connections.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { hasOwnNetwork } from '../../../core/model/spec/container.ts';
 import type { PlainSpec, RuntimeName } from '../../../core/model/spec/service.ts';
@@ -31,12 +38,16 @@ import type { InstanceNetwork } from '../../../ports/runtime.ts';
 import { writeWithSpare } from '../../../ports/spare-copies.ts';
 import type { Store } from '../../../ports/store.ts';
 import { taskOfClient } from '../core/client-ids.ts';
+import type { LocalUse } from '../core/local-targets.ts';
 import { DockerRulesCheck, type DockerRulesCheckComponents } from './docker-rules-check.ts';
 import { FirewallGuard } from './firewall-guard.ts';
+import { KernelRoutes, type KernelRoutesComponents, type RoutedUse } from './kernel-routes.ts';
 import { readNetworkDocument } from './network-documents.ts';
 import { type ServicePlace, ServiceProxy, type ServiceProxySupport } from './service-proxy.ts';
 
 const DOCUMENT = 'network-rules.json';
+/** A node with damaged assignments waits for its parent, and must maintain its rules meanwhile. */
+const ADOPTION_WAIT_MS = 60_000;
 const subnetsSchema = z.array(
   z.object({ subnet: z.string(), gateway: z.string(), address: z.optional(z.string()) }),
 );
@@ -49,6 +60,7 @@ const rulesSchema = z.object({
       gateway: z.optional(z.string()),
       startsIn: z.optional(z.string()),
       subnets: z.optional(subnetsSchema),
+      devices: z.optional(z.array(z.string())),
     }),
   ]),
   closed: z.array(
@@ -65,7 +77,8 @@ const storedSchema = z.record(z.string(), rulesSchema);
 
 export interface InstanceNetworksComponents
   extends ServiceProxySupport,
-    DockerRulesCheckComponents {
+    DockerRulesCheckComponents,
+    KernelRoutesComponents {
   readonly clock: Clock;
   readonly hostPorts: HostPorts;
   readonly logger: Logger;
@@ -73,8 +86,6 @@ export interface InstanceNetworksComponents
   readonly store: Store;
   /** See `Runtime`. Null if the runtime's instances use the host network. */
   readonly hostAddress: (runtime: RuntimeName) => Promise<string | null>;
-  /** See `Runtime`. */
-  readonly containerClient: (id: string) => Promise<ContainerClient | null>;
   /** Called after rules that another program had removed or changed have been restored. */
   readonly onRestored: () => void;
 }
@@ -94,12 +105,22 @@ export class InstanceNetworks {
   #next: Promise<void> | null = null;
   readonly #guard: FirewallGuard;
   readonly dockerRules: DockerRulesCheck;
+  readonly #routes: KernelRoutes;
+  /** Aborts when the routes of the adopted instances are known. */
+  readonly #adoption = new AbortController();
+  #isFollowing = false;
+  #canRoute = false;
+  /** Whether the kernel may have routes that this process has not written, or has lost some. */
+  #hasUnknownRoutes = false;
+  /** The routes of the latest write, as JSON. */
+  #writtenRoutes = '[]';
   #hasWarned = false;
   #isClosed = false;
 
   constructor(components: InstanceNetworksComponents) {
     this.#components = components;
     this.#services = new ServiceProxy({ ...components, onReopened: () => void this.#renewRules() });
+    this.#routes = new KernelRoutes(components, () => this.#updateRoutes());
     this.#guard = new FirewallGuard({ ...components, repair: () => this.#repair() });
     this.dockerRules = new DockerRulesCheck(components, () => this.#updateGuard());
   }
@@ -108,11 +129,65 @@ export class InstanceNetworks {
     await this.#services.restore();
     const stored = await readNetworkDocument(this.#components, DOCUMENT, storedSchema);
     for (const [id, rules] of Object.entries(stored ?? {})) this.#instances.set(id, rules);
-    await this.#renewRules(); // after a reboot there are none
+    const { clock } = this.#components;
+    const { routing } = this.#components.rules;
+    if (this.#services.clients.length > 0 && routing && (await routing.hasEarlierRules())) {
+      // connections/routes-survive-restart
+      this.#hasUnknownRoutes = true;
+      this.#canRoute = await routing.isSupported();
+      void this.#queue.run(() => sleep(clock, ADOPTION_WAIT_MS, this.#adoption.signal));
+      void this.#renewRules();
+    } else await this.#renewRules(); // after a reboot there are none
     // Look up the containers in the background, because the engine may be slow or unavailable.
     for (const id of this.#instances.keys())
       if (taskOfClient(id) === undefined)
         this.#findContainer(id, this.#components.containerClient).catch(() => undefined);
+  }
+
+  /** Call this once the agent knows which instances have survived the restart. */
+  adopt(): void {
+    this.#isFollowing = true;
+    const uses = this.#services.clients.flatMap((id) => this.#usesOf(id));
+    void this.#locateTargets(uses).then(() => {
+      this.#adoption.abort();
+      this.#updateRoutes();
+    });
+  }
+
+  /** Call this after each input of the agent. It writes the rules only if a route has changed. */
+  followInstances(): void {
+    const isNeeded = this.#services.clients.length > 0 || this.#routes.hasTargets;
+    if (this.#isFollowing && isNeeded && this.#routes.observe()) this.#updateRoutes();
+  }
+
+  /**
+   * Call this when the agent has decided to stop the instance (connections/withdraw-before-stop).
+   * Returns undefined if there is nothing to wait for.
+   */
+  withdraw(id: string): Promise<void> | undefined {
+    this.followInstances();
+    return this.#hasUnknownRoutes || this.#routes.isTarget(id) ? this.#queue.settled() : undefined;
+  }
+
+  /** See `KernelRoutes`. */
+  views(ofProxy: readonly ConnectionView[]): Promise<readonly ConnectionView[]> {
+    return this.#routes.views(ofProxy);
+  }
+
+  #updateRoutes(): void {
+    if (this.#isClosed || !this.#canRoute) return;
+    this.#routes.locate(this.#services.clients.flatMap((id) => this.#usesOf(id)));
+    if (routesText(this.#planUses()) !== this.#writtenRoutes) void this.#renewRules();
+  }
+
+  /** Waits until the next write can include the routes of these uses. */
+  async #locateTargets(uses: readonly LocalUse[]): Promise<void> {
+    const { routing } = this.#components.rules;
+    if (uses.length === 0 || !routing || !(await routing.isSupported())) return;
+    this.#canRoute = true;
+    this.#routes.observe();
+    this.#updateRoutes();
+    await this.#routes.waitForLocations(uses);
   }
 
   /** Completes `restore` for tasks, which have their own runtimes. Returns the tasks' ids. */
@@ -168,18 +243,29 @@ export class InstanceNetworks {
     const inside = closed.flatMap(({ containerPort }) => containerPort ?? []);
     const isRunningContainer =
       'address' in client && client.address !== null && client.address !== NO_ADDRESS;
+    const { routing } = this.#components.rules;
+    const needsDevices = isRunningContainer && routing && this.#services.listenersOf(id).size > 0;
+    let admitted = client;
     let problem: string | null = null;
-    if (isRunningContainer && inside.length > 0) {
+    if (isRunningContainer && (inside.length > 0 || needsDevices)) {
       // Keep the start-up rules in place until the container has rules in its own network
       // namespace.
       const before = this.#instances.get(id)?.client;
-      const startsIn = before && 'address' in before ? before.startsIn : undefined;
-      const meanwhile = { client: { ...client, startsIn }, closed, sourceFilter };
+      const earlier = before && 'address' in before ? before : undefined;
+      // A container that has survived a restart keeps its routes meanwhile.
+      const kept = earlier?.address === client.address ? earlier.devices : undefined;
+      const starting = earlier?.isStarting
+        ? earlier
+        : { ...client, startsIn: earlier?.startsIn, devices: kept };
+      const meanwhile = { client: starting, closed, sourceFilter };
       this.#instances.set(id, meanwhile);
-      problem = await this.#components.rules.closeInside(client, closed);
+      const finding = needsDevices ? routing.findDevices(client).catch(() => kept) : undefined;
+      if (inside.length > 0) problem = await this.#components.rules.closeInside(client, closed);
+      const devices = await finding;
       if (this.#instances.get(id) !== meanwhile) return undefined; // it has exited
+      if (devices) admitted = { ...client, devices };
     }
-    this.#instances.set(id, { client, closed, sourceFilter });
+    this.#instances.set(id, { client: admitted, closed, sourceFilter });
     await Promise.all([this.#save(), this.#writeRules()]);
     if (problem === null) return undefined;
     return `other containers can reach port ${inside.join(', ')} of this container: ${problem}`;
@@ -210,6 +296,7 @@ export class InstanceNetworks {
     const { logger, onRestored, rules } = this.#components;
     try {
       if ((await this.#queue.run(() => rules.isIntact())) || this.#isClosed) return true;
+      this.#hasUnknownRoutes = true;
       await this.#writeRules();
     } catch (error) {
       logger.warn({ problem: String(error) }, 'cannot check or restore the firewall rules');
@@ -223,12 +310,13 @@ export class InstanceNetworks {
   async #renewRules(): Promise<void> {
     const { logger } = this.#components;
     if (this.#instances.size > 0)
-      await this.#writeRules().catch((error: unknown) =>
+      await this.#writeRules().catch((error: unknown) => {
         logger.warn(
           { problem: String(error) },
           'instances may be unable to reach the services they use',
-        ),
-      );
+        );
+        this.#guard.checkSoon();
+      });
   }
 
   /** Sets up the network of an instance that is starting. */
@@ -245,6 +333,8 @@ export class InstanceNetworks {
       await this.#requireKeptPorts();
     await this.#services.open(assignment, () => this.#choosePlace(spec, problem === null));
     if (problem !== null) return { warning: this.#warn(problem, assignment) };
+    // A program often keeps its first connections, so they must not end up in the proxy.
+    await this.#locateTargets(this.#usesOf(id));
     const places = this.#services.placesOf(id);
     const hosts = spec.uses.flatMap(({ names, service }) =>
       [...hostNamesOf(service, namespaceOfId(id)), ...names].map(
@@ -290,11 +380,14 @@ export class InstanceNetworks {
       }
     }
     await this.#services.forget(id);
+    this.#routes.forget(id);
   }
 
   close(): void {
     this.#isClosed = true;
     this.#guard.setNeeded(false);
+    this.#adoption.abort();
+    this.#routes.close();
     this.dockerRules.close();
     this.#services.close();
   }
@@ -334,30 +427,54 @@ export class InstanceNetworks {
 
   /** Writes the rules of all instances. Requests that arrive in the meantime share one write. */
   #writeRules(): Promise<void> {
-    this.#next ??= this.#queue.run(() => {
+    this.#next ??= this.#queue.run(async () => {
       this.#next = null;
+      // A node that stops during the adoption leaves the earlier routes in place.
+      if (this.#isClosed && this.#hasUnknownRoutes) return;
       this.#updateGuard();
-      return this.#components.rules.replace(
-        [...this.#instances].map(([id, rules]) => this.#withServices(id, rules)),
+      const uses = this.#planUses();
+      const isBlind = this.#hasUnknownRoutes && this.#canRoute;
+      this.#writtenRoutes = routesText(uses);
+      this.#routes.noteTargets(uses);
+      await this.#components.rules.replace(
+        [...this.#instances].map(([id, rules]) => {
+          return { ...rules, services: uses.flatMap((use) => (use.client === id ? use.rules : [])) };
+        }),
       );
+      this.#hasUnknownRoutes = false;
+      await this.#routes.moveFlows(uses, isBlind);
     });
     return this.#next;
   }
 
-  #withServices(id: string, rules: Omit<InstanceRules, 'services'>): InstanceRules {
-    const places = [...this.#services.placesOf(id).values()];
-    const services = places.map(({ address, host, keepsPort, port }) => ({
-      address,
-      keepsPort,
-      listener: { host, port },
-    }));
-    return { ...rules, services };
+  #usesOf(client: string) {
+    return [...this.#services.listenersOf(client)].map(([service, { isOpen, place }]) => {
+      const { choose, keepsPort, port, portName } = place;
+      const defaultNumber = keepsPort ? port : undefined;
+      return { client, service, choose, portName, defaultNumber, isOpen, place };
+    });
+  }
+
+  #planUses(): RoutedUse[] {
+    return [...this.#instances].flatMap(([id, { client }]) =>
+      this.#usesOf(id).flatMap(({ isOpen, place: { address, host, keepsPort, port }, ...use }) => {
+        const rules = { address, keepsPort, listener: { host, port } };
+        // No rule may send the instance to another program that has taken the listener's port.
+        if (!this.#canRoute) return isOpen ? { ...use, rules } : [];
+        const routed = { ...rules, ...this.#routes.plan(use, client), isListenerTaken: !isOpen };
+        return { ...use, rules: routed };
+      }),
+    );
   }
 
   async #save(): Promise<void> {
     const text = JSON.stringify(Object.fromEntries(this.#instances));
     await writeWithSpare(this.#components.store, DOCUMENT, new TextEncoder().encode(text));
   }
+}
+
+function routesText(uses: readonly RoutedUse[]): string {
+  return JSON.stringify(uses.filter(({ rules }) => rules.routes));
 }
 
 function closedPortsOf(spec: PlainSpec, hostPorts: Readonly<Record<string, number>>): ClosedPort[] {

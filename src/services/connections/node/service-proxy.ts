@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream';
 import * as z from 'zod/mini';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { TARGET_CHOICES } from '../../../core/model/messages/connections.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type { UserConnections } from '../../../core/model/spec/self-organising.ts';
 import type { PortProtocol } from '../../../core/model/spec/service.ts';
@@ -27,6 +28,9 @@ const placeSchema = z.object({
   port: z.int(),
   /** See `ServiceAddress`. */
   keepsPort: z.optional(z.boolean()),
+  /** The `choose` and the `port` of the entry in `uses`. */
+  choose: z.optional(z.enum(TARGET_CHOICES)),
+  portName: z.optional(z.string()),
 });
 /** Keyed by instance, then by service. */
 const storedSchema = z.record(z.string(), z.record(z.string(), placeSchema));
@@ -111,18 +115,23 @@ export class ServiceProxy {
     choosePlace: () => Promise<ServicePlace>,
   ): Promise<void> {
     const missing = uses.filter(({ service }) => !this.#listeners.get(id)?.get(service)?.isOpen);
-    for (const { allPorts: keepsPort, service } of missing)
-      await this.#listen(id, service, { ...(await choosePlace()), keepsPort });
+    for (const { allPorts: keepsPort, choose, port: portName, service } of missing)
+      await this.#listen(id, service, { ...(await choosePlace()), keepsPort, choose, portName });
     if (missing.length > 0) await this.#save();
   }
 
   /**
    * Returns the instance's local address for each service. Ports that another program has taken are
-   * omitted, so that no firewall rule sends the instance to that program.
+   * omitted.
    */
   placesOf(instance: string): ReadonlyMap<string, ServicePlace> {
     const open = [...(this.#listeners.get(instance) ?? [])].filter(([, { isOpen }]) => isOpen);
     return new Map(open.map(([service, { place }]) => [service, place]));
+  }
+
+  /** Like `placesOf`, but includes the ports that another program has taken. */
+  listenersOf(instance: string): ReadonlyMap<string, Pick<ServiceListener, 'isOpen' | 'place'>> {
+    return this.#listeners.get(instance) ?? new Map();
   }
 
   /**
