@@ -136,7 +136,12 @@ describe.each(['engine', 'builtin'])('with --containers %s', { timeout: 600_000 
       initdb -D data -U postgres -A trust --no-sync --no-locale
       exec postgres -D data -k '' -c shared_buffers=16MB`;
     const sql = { hostPort: 5432, reach: 'services' };
-    await apply('stock', { runtime: 'process', user: 'nobody', command: ['sh', '-ec', script], ports: [sql] });
+    await apply('stock', {
+      runtime: 'process',
+      user: 'nobody',
+      command: ['sh', '-ec', script],
+      ports: [sql],
+    });
     const ports = [{ name: 'a' }, { name: 'b' }, { name: 'u', protocol: 'udp' }];
     await apply('echo', { runtime: 'python', script: SERVER, replicas: 2, ports });
     const fixed = ports.map((port, at) => ({ ...port, hostPort: 7000 + at, reach: 'services' }));

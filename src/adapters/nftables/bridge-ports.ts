@@ -37,7 +37,8 @@ export async function findBridgePorts(container: ContainerClient): Promise<Map<s
   ]);
   for (const { addr_info: addresses = [], link_index: peer } of inside) {
     const name = outside.find(({ ifindex, master }) => master && ifindex === peer)?.ifname ?? '';
-    if (/^[\w.-]+$/.test(name)) for (const { local } of addresses) if (local) ports.set(local, name);
+    if (/^[\w.-]+$/.test(name))
+      for (const { local } of addresses) if (local) ports.set(local, name);
   }
   return ports;
 }

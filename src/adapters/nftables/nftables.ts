@@ -111,7 +111,8 @@ export class Nftables implements NetworkRules {
 
   async isIntact(): Promise<boolean> {
     // The exception is not in the node's own tables, so `replace` would not restore it.
-    if (this.#needsDockerException) await this.#exceptions.run(addDockerException).catch(() => undefined);
+    if (this.#needsDockerException)
+      await this.#exceptions.run(addDockerException).catch(() => undefined);
     const written = this.#written;
     const expected = (await written?.listing) ?? null;
     return written !== null && expected !== null && expected === (await this.#list(written.tables));

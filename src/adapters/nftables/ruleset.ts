@@ -69,7 +69,10 @@ export type Family = keyof typeof CHAINS;
  */
 const TO_LISTENER = 'ct direction original';
 const PROTOCOLS = 'meta l4proto { tcp, udp }';
-export type Rule = readonly [chain: keyof (typeof CHAINS.inet & typeof CHAINS.bridge), text: string];
+export type Rule = readonly [
+  chain: keyof (typeof CHAINS.inet & typeof CHAINS.bridge),
+  text: string,
+];
 
 export interface Table {
   readonly family: Family;

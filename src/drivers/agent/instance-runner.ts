@@ -233,7 +233,7 @@ export class InstanceRunner {
   async #stop({ id, runtime, graceMs }: Effect<'stopInstance' | 'removeInstance'>): Promise<void> {
     const { networks, retries, runtimes } = this.#components;
     const withdrawal = networks.withdraw(id);
-    if (withdrawal) await withdrawal;
+    if (withdrawal !== undefined) await withdrawal;
     await retries.untilDone(`stopping ${id}`, () => runtimes.get(runtime).stop(id, graceMs));
     await runtimes.exitsReported(id);
   }

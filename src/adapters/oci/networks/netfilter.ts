@@ -54,7 +54,9 @@ function encodeField(text: string, type: string | undefined): Buffer {
  */
 export function forgetUdpFlows(ports: readonly number[]): void {
   if (ports.length > 0)
-    kernelFlows.forget(({ dialled, protocol }) => protocol === 'udp' && ports.includes(dialled.port));
+    kernelFlows.forget(
+      ({ dialled, protocol }) => protocol === 'udp' && ports.includes(dialled.port),
+    );
 }
 
 export const kernelFlows: Flows = {

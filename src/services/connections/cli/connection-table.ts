@@ -8,7 +8,12 @@ import type { ConnectionView } from '../../../core/model/messages/connections.ts
 import type { OpenPort } from '../../../core/model/spec/publish.ts';
 import type { InstanceView } from '../../../core/model/views/views.ts';
 
-const WAYS = { kernel: 'kernel', node: 'same node', direct: 'direct', relayed: 'orchestrators' } as const;
+const WAYS = {
+  kernel: 'kernel',
+  node: 'same node',
+  direct: 'direct',
+  relayed: 'orchestrators',
+} as const;
 /**
  * Limits how many of a site's nodes are queried, because each one costs a request over the site's
  * uplink.

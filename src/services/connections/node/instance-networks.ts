@@ -176,7 +176,7 @@ export class InstanceNetworks {
 
   #updateRoutes(): void {
     if (this.#isClosed || !this.#canRoute) return;
-    this.#routes.locate(this.#services.clients.flatMap((id) => this.#usesOf(id)));
+    void this.#routes.locate(this.#services.clients.flatMap((id) => this.#usesOf(id)));
     if (routesText(this.#planUses()) !== this.#writtenRoutes) void this.#renewRules();
   }
 
@@ -438,7 +438,10 @@ export class InstanceNetworks {
       this.#routes.noteTargets(uses);
       await this.#components.rules.replace(
         [...this.#instances].map(([id, rules]) => {
-          return { ...rules, services: uses.flatMap((use) => (use.client === id ? use.rules : [])) };
+          return {
+            ...rules,
+            services: uses.flatMap((use) => (use.client === id ? use.rules : [])),
+          };
         }),
       );
       this.#hasUnknownRoutes = false;

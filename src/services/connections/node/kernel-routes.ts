@@ -120,13 +120,16 @@ export class KernelRoutes {
     // The proxy uses all local instances, so the kernel takes either all of them or none. A bridge
     // does not return a container's frames to that container.
     const needsProxy = found.some(
-      ({ assignment: { id } }) => locationOf(id) === null || (id === use.client && !('uid' in client)),
+      ({ assignment: { id } }) =>
+        locationOf(id) === null || (id === use.client && !('uid' in client)),
     );
     if (needsProxy) return { routes: [] };
     const routes = planRoutes(use, found).flatMap(({ dialled, protocol, targets: planned }) => {
       const targets = planned.flatMap(({ containerPort, hostPort, id }) => {
         const location = locationOf(id);
-        return location ? { ...location, id, port: 'uid' in location ? hostPort : containerPort } : [];
+        return location
+          ? { ...location, id, port: 'uid' in location ? hostPort : containerPort }
+          : [];
       });
       return targets.length === 0 ? [] : { dialled, protocol, targets };
     });
@@ -217,7 +220,8 @@ export class KernelRoutes {
 
   async #locateContainer({ id, spec }: Assignment): Promise<TargetLocation | null> {
     // Nothing is routed into an internal network.
-    if (spec.runtime !== 'container' || spec.networks?.some(({ internal }) => internal)) return null;
+    if (spec.runtime !== 'container' || spec.networks?.some(({ internal }) => internal))
+      return null;
     const container = await this.#components.containerClient(id);
     return container && ((await this.#components.rules.routing?.locate(container)) ?? null);
   }
