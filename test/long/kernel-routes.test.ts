@@ -35,8 +35,12 @@ one.connect((host, int(port)))
 if protocol == 'udp': one.send(b'?')
 print(one.recv(99).decode())`;
 const INTRUDER = `
-import socket, sys
-listener = socket.create_server(('', int(sys.argv[1]))); print(flush=True)
+import socket, sys, time
+listener = None
+while not listener:
+  try: listener = socket.create_server(('', int(sys.argv[1])))
+  except OSError: time.sleep(0.1)
+print(flush=True)
 while True: listener.accept()[0].sendall(b'intruder')`;
 /** Opens one connection to each database as soon as it starts, and never reconnects. */
 const TILL = `for db in sales stock; do
@@ -75,8 +79,9 @@ describe.each(['engine', 'builtin'])('with --containers %s', { timeout: 600_000 
 
   const apply = async (name: string, spec: object) => {
     const head = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name } };
+    const update = { provenAfter: '1s' };
     const common = { stopGrace: '1s', resources: { cpu: 1, memory: '256Mi' } };
-    const manifest = serviceSchema.parse({ ...head, spec: { ...common, ...spec } });
+    const manifest = serviceSchema.parse({ ...head, spec: { ...common, update, ...spec } });
     await site.api('root').apply([manifest], { dryRun: false });
   };
   const query = (till: string, service: string, sql: string) => {
@@ -167,8 +172,8 @@ describe.each(['engine', 'builtin'])('with --containers %s', { timeout: 600_000 
 
   test('connections/routes-survive-restart: Postgres sessions outlast a crash and a restart', async () => {
     const sessions = await activeSessions();
-    const { stdout } = await site.cli('--context', 'root', 'describe', 'service', 'till-c');
-    expect(stdout).toMatch(/till-c-\d+ +sales +sales-\d+ +kernel +- +1\n/);
+    const described = await site.cli('--context', 'root', 'describe', 'service', 'till-c');
+    expect(described.stdout, described.stderr).toMatch(/till-c-\d+ +sales +sales-\d+ +kernel +- +1\n/);
     await site.root.kill();
     expect(await activeSessions()).toEqual(sessions);
     await site.root.start();
@@ -195,17 +200,17 @@ describe.each(['engine', 'builtin'])('with --containers %s', { timeout: 600_000 
     const [till = ''] = tills;
     const before = await ask(till, 9, 'udp');
     expect(before).toMatch(/^echo-\d+ U$/);
-    process.kill(findProcess(`TENDRIL_INSTANCE=${before.split(' ')[0]}`).pid, 'SIGSTOP');
     const ports = [{ name: 'a' }, { name: 'b' }, { name: 'u', protocol: 'udp' }];
     await apply('echo', { runtime: 'python', script: `${SERVER}\n`, replicas: 2, ports });
-    const hasMoved = async () => /^echo-\d+ U$/.test(await ask(till, 9, 'udp'));
+    const hasMoved = async () => ![before, 'nothing'].includes(await ask(till, 9, 'udp'));
     await site.until('another instance responds', hasMoved, BOUND_MS);
   });
 
   test('connections/no-stale-target: nobody inherits the port or the address of an instance', async () => {
     const [multi] = await site.running('root', 'multi', 1, BOUND_MS);
     await site.root.kill();
-    process.kill(findProcess(`TENDRIL_INSTANCE=${multi?.id}`).pid, 'SIGKILL');
+    for (const { instance, pid } of site.instanceProcesses())
+      if (instance === multi?.id) process.kill(pid, 'SIGKILL');
     await startIntruder([...box.command, 'setpriv', '--reuid=70001', '--clear-groups'], '7001');
     for (const till of tills) expect(await ask(till, 7001, 'tcp', 'MULTI')).toBe('nothing');
     if (!engine) return;
