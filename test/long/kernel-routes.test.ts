@@ -196,7 +196,7 @@ describe.each(['engine', 'builtin'])('with --containers %s', { timeout: 600_000 
   });
 
   test('connections/flows-follow-rules: a UDP flow moves to the next instance', async () => {
-    await site.root.start();
+    if (!site.root.isRunning) await site.root.start();
     const [till = ''] = tills;
     const before = await ask(till, 9, 'udp');
     expect(before).toMatch(/^echo-\d+ U$/);
@@ -207,6 +207,7 @@ describe.each(['engine', 'builtin'])('with --containers %s', { timeout: 600_000 
   });
 
   test('connections/no-stale-target: nobody inherits the port or the address of an instance', async () => {
+    if (!site.root.isRunning) await site.root.start();
     const [multi] = await site.running('root', 'multi', 1, BOUND_MS);
     await site.root.kill();
     for (const { instance, pid } of site.instanceProcesses())

@@ -1,4 +1,4 @@
-/** Finds where containers are plugged into this machine's bridges, and lets them reach each other. */
+/** Finds the bridge ports of containers, and lets them reach each other across networks. */
 import { readFileSync } from 'node:fs';
 import * as z from 'zod/mini';
 import { parseJson } from '../../core/base/parse-json.ts';

@@ -55,7 +55,7 @@ interface Lookup {
 export class KernelRoutes {
   readonly #components: KernelRoutesComponents;
   readonly #onLocated: () => void;
-  /** Keyed by instance. An entry ends with the process, because a restart may change the address. */
+  /** Keyed by instance. An entry ends with the process, whose successor may be elsewhere. */
   readonly #lookups = new Map<string, Lookup>();
   /** The instances that have been in the rules, keyed by `address:port`. */
   readonly #destinations = new Map<string, string>();
