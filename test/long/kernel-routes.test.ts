@@ -173,7 +173,9 @@ describe.each(['engine', 'builtin'])('with --containers %s', { timeout: 600_000 
   test('connections/routes-survive-restart: Postgres sessions outlast a crash and a restart', async () => {
     const sessions = await activeSessions();
     const described = await site.cli('--context', 'root', 'describe', 'service', 'till-c');
-    expect(described.stdout, described.stderr).toMatch(/till-c-\d+ +sales +sales-\d+ +kernel +- +1\n/);
+    expect(described.stdout, described.stderr).toMatch(
+      /till-c-\d+ +sales +sales-\d+ +kernel +- +1\n/,
+    );
     await site.root.kill();
     expect(await activeSessions()).toEqual(sessions);
     await site.root.start();
