@@ -11,7 +11,7 @@ import { ROLLOUT_REQUESTS } from '../services/waves/core/requests.ts';
 import type { ObjectRequest } from './artifacts/core/requests.ts';
 import { OBJECT_REQUESTS } from './artifacts/core/requests.ts';
 import { type AccessVolumes, BACKUP_REQUESTS } from './backups/core/requests.ts';
-import { CERTIFICATE_REQUESTS, type AcmeRequest } from './certificates/core/requests.ts';
+import { type AcmeRequest, CERTIFICATE_REQUESTS } from './certificates/core/requests.ts';
 import { GIT_REQUESTS, type RecordGitSync } from './git/core/requests.ts';
 import { IMAGE_REQUESTS, type ImageTableRequest } from './images/core/requests.ts';
 import { INSTALL_REQUESTS, type PutInstallPackage } from './install/core/packages.ts';
