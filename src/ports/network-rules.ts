@@ -123,7 +123,14 @@ export interface LocalRouting {
   hasEarlierRules(): Promise<boolean>;
   /** See `devices` in `ContainerClient`. */
   findDevices(container: ContainerClient): Promise<readonly string[]>;
-  /** Prepares the way to a running container. Resolves to null if routes cannot lead to it. */
+  /** False once the bridge port is gone, as after `podman network reload`. */
+  hasDevice(device: string): boolean;
+  /**
+   * Lets routed connections pass Docker's rules. Resolves to false if the machine does not forward
+   * packets, or if another firewall may drop them.
+   */
+  allowForwarding(): Promise<boolean>;
+  /** Finds a running container. Resolves to null if routes cannot lead to it. */
   locate(container: ContainerClient): Promise<TargetLocation | null>;
 }
 

@@ -208,6 +208,39 @@ describe.each(['engine', 'builtin'])('with --containers %s', { timeout: 600_000 
     await site.until('another instance responds', hasMoved, BOUND_MS);
   });
 
+  const reachSales = (what: string) =>
+    site.until(
+      what,
+      async () => {
+        const responses = tills.map((till) => query(till, 'SALES', 'select 1').catch(() => ''));
+        return (await Promise.all(responses)).every((one) => one === '1');
+      },
+      BOUND_MS,
+    );
+
+  test('a firewall that drops forwarded packets sends containers to the proxy', async () => {
+    if (!site.root.isRunning) await site.root.start();
+    const nft = (text: string) => run([...box.command, 'nft', text]);
+    await nft(
+      'table inet own { chain out { type filter hook forward priority 0; policy drop; }; }',
+    );
+    await reachSales('the tills reach their database behind the firewall');
+    await nft('delete table inet own');
+    const hasRoute = async () => (await nft('list ruleset')).match(/dnat ip to (?!127)\S+:5432/);
+    await site.until('the route has returned', hasRoute, BOUND_MS);
+  });
+
+  test('the rules follow containers to new bridge ports, and return after a flush', async () => {
+    if (!site.root.isRunning) await site.root.start();
+    const script = `for name in $(ip -o link show type veth | sed -nE 's/^[0-9]+: ([^@]+)@.* master .*/\\1/p'); do
+        ip link set $name down; ip link set $name name x\${name#?}; ip link set x\${name#?} up
+      done; nft add table inet own`;
+    await run([...box.command, 'sh', '-ec', script]);
+    await reachSales('the tills reach their database at its new port');
+    await run([...box.command, 'nft', 'flush ruleset']);
+    await reachSales('the tills reach their database after the flush');
+  });
+
   test('connections/no-stale-target: nobody inherits the port or the address of an instance', async () => {
     if (!site.root.isRunning) await site.root.start();
     const [multi] = await site.running('root', 'multi', 1, BOUND_MS);

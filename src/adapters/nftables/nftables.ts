@@ -15,7 +15,7 @@ import type {
   TargetLocation,
 } from '../../ports/network-rules.ts';
 import { ENV, run } from '../shared/networks/network-programs.ts';
-import { addDockerException, findBridgePorts, namespaceOf } from './bridge-ports.ts';
+import { allowForwarding, findBridgePorts, hasDevice, namespaceOf } from './bridge-ports.ts';
 import { containerRulesetOf, type Family, type Table, tableOf } from './ruleset.ts';
 
 /** One rule of each kind, to test whether the kernel accepts them. */
@@ -45,13 +45,14 @@ export class Nftables implements NetworkRules {
     isSupported: () => this.#canRoute(),
     hasEarlierRules: () => succeeds(run('nft', ['list', 'table', 'inet', this.#table])),
     findDevices: async (container) => [...new Set((await findBridgePorts(container)).values())],
+    hasDevice,
+    allowForwarding: () => this.#exceptions.run(allowForwarding),
     locate: (container) => this.#locate(container),
   };
   readonly #table: string;
   readonly #exceptions = new SerialQueue();
   #isPossible = false;
   #isRoutingPossible = false;
-  #needsDockerException = false;
   /** Whether the kernel has tables for bridges. Undefined until the first write. */
   #hasBridges: boolean | undefined;
   /**
@@ -110,9 +111,6 @@ export class Nftables implements NetworkRules {
   }
 
   async isIntact(): Promise<boolean> {
-    // The exception is not in the node's own tables, so `replace` would not restore it.
-    if (this.#needsDockerException)
-      await this.#exceptions.run(addDockerException).catch(() => undefined);
     const written = this.#written;
     const expected = (await written?.listing) ?? null;
     return written !== null && expected !== null && expected === (await this.#list(written.tables));
@@ -153,6 +151,9 @@ export class Nftables implements NetworkRules {
   /** A failure is not remembered, because it may be a timeout on a busy machine. */
   async #canRoute(): Promise<boolean> {
     if (this.#isRoutingPossible || process.getuid?.() !== 0) return this.#isRoutingPossible;
+    // A SYN cookie has no socket, so the rules could not tell who has responded.
+    const cookies = '/proc/sys/net/ipv4/tcp_syncookies';
+    if (existsSync(cookies) && readFileSync(cookies, 'utf8').trim() === '2') return false;
     const tables = (['inet', 'bridge'] as const).map(
       (family) => tableOf(family, this.#table, ROUTED_SAMPLE).text,
     );
@@ -165,10 +166,7 @@ export class Nftables implements NetworkRules {
     const { address, gateway } = container;
     if (!address || !gateway || !(await isOwnAddress(gateway))) return null;
     const device = (await findBridgePorts(container)).get(address);
-    if (device === undefined) return null;
-    this.#needsDockerException = true;
-    await this.#exceptions.run(addDockerException);
-    return { address, gateway, device };
+    return device === undefined ? null : { address, gateway, device };
   }
 
   async #findBridges(): Promise<boolean> {

@@ -120,7 +120,8 @@ function processFlowRules(services: readonly ServiceAddress[]): Rule[] {
 
 /** For containers that connect to processes. */
 function containerFlowRules(services: readonly ServiceAddress[]): Rule[] {
-  const [first] = services;
+  // A listener that cannot be opened may have the address of a bridge that is gone.
+  const first = services.find(({ isListenerTaken }) => !isListenerTaken) ?? services[0];
   if (!first) return [];
   const flows = flowsOf(services);
   const toProcess = `${flows} ct reply ip saddr 127.0.0.1`;

@@ -59,6 +59,8 @@ async function startNode(
           isSupported: async () => true,
           hasEarlierRules: async () => local.hasEarlierRules,
           findDevices: async () => [],
+          hasDevice: () => true,
+          allowForwarding: async () => true,
           locate: async () => null,
         },
       }),

@@ -289,7 +289,19 @@ export class InstanceNetworks {
   async #repair(): Promise<boolean> {
     const isDone = this.#instances.size === 0 || (await this.#repairOwnRules());
     this.dockerRules.checkNow();
+    this.#followDevices();
+    await this.#routes.checkPaths();
     return isDone;
+  }
+
+  /** The rules drop a container's packets once they come from another bridge port. */
+  #followDevices(): void {
+    const { containerClient, rules } = this.#components;
+    for (const [id, { client }] of this.#instances) {
+      if ('uid' in client || taskOfClient(id) !== undefined) continue;
+      if (client.devices?.some((device) => !rules.routing?.hasDevice(device)))
+        this.#findContainer(id, containerClient).catch(() => undefined);
+    }
   }
 
   async #repairOwnRules(): Promise<boolean> {
@@ -311,6 +323,7 @@ export class InstanceNetworks {
     const { logger } = this.#components;
     if (this.#instances.size > 0)
       await this.#writeRules().catch((error: unknown) => {
+        if (this.#isClosed) return;
         logger.warn(
           { problem: String(error) },
           'instances may be unable to reach the services they use',
@@ -430,7 +443,8 @@ export class InstanceNetworks {
     this.#next ??= this.#queue.run(async () => {
       this.#next = null;
       // A node that stops during the adoption leaves the earlier routes in place.
-      if (this.#isClosed && this.#hasUnknownRoutes) return;
+      if (this.#isClosed && this.#hasUnknownRoutes)
+        throw new CodedError('unavailable', 'the node is shutting down');
       this.#updateGuard();
       const uses = this.#planUses();
       const isBlind = this.#hasUnknownRoutes && this.#canRoute;
@@ -452,7 +466,8 @@ export class InstanceNetworks {
 
   #usesOf(client: string) {
     return [...this.#services.listenersOf(client)].map(([service, { isOpen, place }]) => {
-      const { choose, keepsPort, port, portName } = place;
+      // A place that was stored without its use stays on the proxy, which reads the spec.
+      const { choose = 'round-robin', keepsPort, port, portName } = place;
       const defaultNumber = keepsPort ? port : undefined;
       return { client, service, choose, portName, defaultNumber, isOpen, place };
     });

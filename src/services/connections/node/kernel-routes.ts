@@ -62,6 +62,8 @@ export class KernelRoutes {
   readonly #closed = new AbortController();
   #running: readonly RunningInstance[] = [];
   #written: readonly RoutedUse[] = [];
+  /** Whether routed packets can reach containers. */
+  #isForwarded = true;
 
   constructor(components: KernelRoutesComponents, onLocated: () => void) {
     this.#components = components;
@@ -116,7 +118,10 @@ export class KernelRoutes {
 
   plan(use: LocalUse, client: Client): Pick<ServiceAddress, 'isHeld' | 'routes'> {
     const found = findLocalTargets(use, this.#running);
-    const locationOf = (id: string) => this.#lookups.get(id)?.location;
+    const locationOf = (id: string) => {
+      const { location } = this.#lookups.get(id) ?? {};
+      return location && 'device' in location && !this.#isForwarded ? null : location;
+    };
     // The proxy uses all local instances, so the kernel takes either all of them or none. A bridge
     // does not return a container's frames to that container.
     const needsProxy = found.some(
@@ -135,6 +140,19 @@ export class KernelRoutes {
     });
     if ('uid' in client || client.devices?.length) return { routes };
     return { routes: [], isHeld: client.isStarting && routes.length > 0 };
+  }
+
+  /** Call this regularly, because bridge ports and other firewalls change under a running node. */
+  async checkPaths(): Promise<void> {
+    let hasContainers = false;
+    for (const [id, { location }] of this.#lookups) {
+      if (!location || !('device' in location)) continue;
+      hasContainers = true;
+      if (!this.#components.rules.routing?.hasDevice(location.device)) this.#lookups.delete(id);
+    }
+    if (!hasContainers) return;
+    await this.#checkForwarding();
+    this.#onLocated();
   }
 
   /** Call this before the rules are written. */
@@ -223,7 +241,17 @@ export class KernelRoutes {
     if (spec.runtime !== 'container' || spec.networks?.some(({ internal }) => internal))
       return null;
     const container = await this.#components.containerClient(id);
-    return container && ((await this.#components.rules.routing?.locate(container)) ?? null);
+    const location = container && (await this.#components.rules.routing?.locate(container));
+    if (location) await this.#checkForwarding();
+    return location ?? null;
+  }
+
+  async #checkForwarding(): Promise<void> {
+    const { logger, rules } = this.#components;
+    const isForwarded = (await rules.routing?.allowForwarding().catch(() => false)) ?? false;
+    if (this.#isForwarded && !isForwarded)
+      logger.warn({}, 'the firewall may drop forwarded packets, so containers use the proxy');
+    this.#isForwarded = isForwarded;
   }
 
   async #withFlows<Result>(use: (flows: Flows) => Result): Promise<Result | undefined> {
