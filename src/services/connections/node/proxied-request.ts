@@ -42,12 +42,30 @@ export function respondWith(
   headers: Record<string, string> = {},
 ): void {
   const length = Buffer.byteLength(text);
-  response.writeHead(status, {
-    'content-type': 'text/plain',
-    'content-length': length,
-    ...headers,
-  });
-  response.end(text);
+  // No limit counts a refused request, so the client must not be able to keep it in memory.
+  if (windowOf(response) < length) {
+    response.destroy(new Error('the client accepts no response'));
+    return;
+  }
+  response.req.resume();
+  try {
+    response.writeHead(status, {
+      'content-type': 'text/plain',
+      'content-length': length,
+      ...headers,
+    });
+    response.end(text);
+  } catch {
+    // The stream has been reset, or a header repeats a character that only the parser allows.
+    response.destroy(new Error('no response is possible'));
+  }
+}
+
+/** How many bytes of a new response the flow control of HTTP/2 lets through. */
+function windowOf(response: UserResponse): number {
+  if (!('stream' in response)) return Number.POSITIVE_INFINITY;
+  const { remoteSettings, state } = response.stream.session ?? {};
+  return Math.min(remoteSettings?.initialWindowSize ?? 0, state?.remoteWindowSize ?? 0);
 }
 
 /** Emits `close` once, when it has ended in any way. */
@@ -112,6 +130,15 @@ export class ProxiedRequest extends EventEmitter {
     if (this.#isClosed || response.writableEnded) return;
     if (response.headersSent) this.destroy();
     else respondWith(response, status, `${reason}\n`);
+    this.#limitDownload();
+  }
+
+  /** Aborts the request unless the client reads what has been written to it. */
+  #limitDownload(): void {
+    this.#cancelDownloadTimer();
+    if (this.#isClosed) return;
+    const { clock } = this.#components;
+    this.#cancelDownloadTimer = clock.startTimer(limits.routeStallMs, () => this.destroy());
   }
 
   #connectAndSend(): void {
@@ -197,7 +224,7 @@ export class ProxiedRequest extends EventEmitter {
   }
 
   #respond(incoming: IncomingMessage, connection: Duplex): void {
-    const { clock, response } = this.#components;
+    const { response } = this.#components;
     incoming.on('error', () => this.destroy());
     try {
       const { headers, statusCode = 0 } = incoming;
@@ -213,11 +240,10 @@ export class ProxiedRequest extends EventEmitter {
     incoming.on('data', (bytes: Buffer) => {
       if (this.#isClosed || body.write(bytes)) return;
       incoming.pause();
-      this.#cancelDownloadTimer();
-      this.#cancelDownloadTimer = clock.startTimer(limits.routeStallMs, () => this.destroy());
+      this.#limitDownload();
     });
     body.on('drain', () => {
-      this.#cancelDownloadTimer();
+      if (!incoming.readableEnded) this.#cancelDownloadTimer();
       incoming.resume();
     });
     incoming.once('end', () => {
@@ -225,6 +251,7 @@ export class ProxiedRequest extends EventEmitter {
       const { 'content-length': length, 'transfer-encoding': coding } = incoming.headers;
       if (!length && !coding && 'rstCode' in connection && connection.rstCode) this.destroy();
       else body.end();
+      this.#limitDownload();
     });
   }
 

@@ -227,6 +227,21 @@ test('slow clients are disconnected, but a slow program is waited for', async ()
   expect(await polling).toContain('news');
 });
 
+test('an HTTP/2 client that accepts no data cannot keep its requests open', async () => {
+  const { clock, http2, seen } = await start();
+  const session = http2();
+  await new Promise((resolve) => session.settings({ initialWindowSize: 0 }, resolve));
+  const refused = send(session, { ':method': 'x', ':path': '/' }, false).resume();
+  await vi.waitUntil(() => refused.closed, WAIT);
+  const served = send(session, { ':path': '/' }).resume();
+  await once(served, 'response');
+  await vi.waitUntil(() => {
+    clock.advance(limits.routeStallMs);
+    return served.closed;
+  }, WAIT);
+  expect(seen.requests).toHaveLength(1);
+});
+
 test('a flood of requests to one service leaves the other routes alone', async () => {
   const { http2, open, seen } = await start();
   seen.isDown = true;
