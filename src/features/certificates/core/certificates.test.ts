@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
+import { Changes } from '../../../core/orchestrator/state/changes.ts';
+import { applyHostStep } from './hosts.ts';
 import { JobQueue, listJobs } from './job-queue.ts';
 import { DAY_MS, renewalTimeOf } from './renewal.ts';
 import type { OrderStep } from './requests.ts';
@@ -64,6 +66,19 @@ test('a rate-limited renewal honours Retry-After, keeps the certificate and rais
   root.pass(30_000);
   const alerts = state.queries.flatMap((one) => one.activeAlerts?.(state) ?? []);
   expect(alerts.map(({ id }) => id)).toEqual(['CertificateFailed:web']);
+});
+
+test('a host that passes to another namespace leaves its certificate behind', () => {
+  const root = new Root();
+  root.publish([HOST]);
+  root.issue('1');
+  const { state } = root.core;
+  expect(certificateQueries.automaticCertificate?.(state, HOST, 'blog')).toBeUndefined();
+  const usage = { services: ['web.blog'], isOpenHere: true, children: [], http: 'here' } as const;
+  applyHostStep(state, { do: 'use', host: HOST, namespace: 'blog', usage }, 0, new Changes());
+  const certificate = certificateQueries.automaticCertificate?.(state, HOST, 'blog');
+  expect(certificate).toMatchObject({ certificate: undefined });
+  expect(state.part(CertificateTable).retired).toMatchObject([{ serial: '1' }]);
 });
 
 test('certificates/hosts-per-namespace: an unused host counts until it is forgotten', () => {

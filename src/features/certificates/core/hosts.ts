@@ -119,14 +119,18 @@ function useHost(
   { host, namespace, usage }: Extract<HostStep, { do: 'use' }>,
 ): void {
   const { records } = state.part(CertificateTable);
-  const record = records.get(host) ?? { host, namespace, usage, isAdmitted: false, attempts: 0 };
+  const known = records.get(host);
+  // Another team has to prove that it controls the host, and gets its own key.
+  if (known && known.namespace !== namespace) retire(state, known);
+  const record: CertificateRecord =
+    known?.namespace === namespace
+      ? known
+      : { host, namespace, usage, isAdmitted: false, attempts: 0 };
   records.set(host, record);
-  if (record.namespace !== namespace) record.isAdmitted = false;
   record.isAdmitted ||= capacityOf(state)(namespace);
   // The new way to reach the host may work.
   if (record.problem?.kind === 'validation' && record.usage.http !== usage.http)
     record.wait = undefined;
-  record.namespace = namespace;
   record.usage = usage;
   record.unusedSinceMs = undefined;
   if (record.issued)

@@ -7,9 +7,9 @@ import type { CertificateView } from './schema.ts';
 import { type CertificateRecord, CertificateTable, isManaged, issuerOf } from './state.ts';
 
 export const certificateQueries: StateQueries = {
-  automaticCertificate(state, host) {
+  automaticCertificate(state, host, namespace) {
     const record = state.part(CertificateTable).records.get(host);
-    if (!record) return undefined;
+    if (record?.namespace !== namespace) return undefined;
     const { issued, pending } = record;
     return {
       certificate: issued?.sealed,
