@@ -63,12 +63,15 @@ export function findTakenPort(
   namespace: string,
 ): string | undefined {
   if (publish.length === 0) return undefined;
-  const others = [...state.services.values()]
-    .filter(
-      ({ deleting, key, owner }) => owner === 'user' && !deleting && namespaceOf(key) !== namespace,
-    )
-    // Check all stored versions, because a rollback restores the ports of an earlier one.
-    .flatMap(({ specs }) => [...specs.values()].flatMap((spec) => spec.publish));
+  const entriesOf = (isOwn: boolean) =>
+    [...state.services.values()]
+      .filter(({ deleting, owner }) => owner === 'user' && !deleting)
+      .filter(({ key }) => (namespaceOf(key) === namespace) === isOwn)
+      // Check all stored versions, because a rollback restores the ports of an earlier one.
+      .flatMap(({ specs }) => [...specs.values()].flatMap((spec) => spec.publish));
+  const others = entriesOf(false);
+  // A site that joins later can make two admitted hosts collide, which must not block releases.
+  const admitted = new Set(entriesOf(true).map(({ host }) => host));
   const paths = [
     '',
     ...sitesOf(state, state.children.keys()),
@@ -82,7 +85,7 @@ export function findTakenPort(
   const takenHosts = new Set(others.flatMap(hostsOf));
   for (const entry of publish) {
     const host = [hostsOf(entry)].flat().find((one) => takenHosts.has(one));
-    if (host !== undefined) return `${host}:${portOf(entry)}`;
+    if (host !== undefined && !admitted.has(entry.host)) return `${host}:${portOf(entry)}`;
     const rivals = others.filter((other) => sharePlace(state, entry, other)).flatMap(listenersOf);
     const taken = listenersOf(entry).find(({ port, protocol }) =>
       rivals.some((one) => one.port === port && (protocol === 'tcp' || one.protocol !== protocol)),

@@ -36,10 +36,22 @@ test('https/one-namespace-per-host: the first claim holds, also against a later 
   fleet.join('blog');
   fleet.run(2_000);
   expect(publishedBy(fleet).automaticHosts).toMatchObject([
-    { host: 'ulm.example.org', namespace: 'shop' },
     { host: 'blog.example.org', namespace: 'blog' },
+    { host: 'ulm.example.org', namespace: 'shop' },
   ]);
   expect(publishedBy(fleet).problemOf('pos.shop')).toContain('another namespace publishes blog');
+  const again = publish(fleet, 'pos.shop', { host: HOST, tls: 'auto' }, { env: { VERSION: '2' } });
+  expect(again).toBe('changed');
+});
+
+test('https/key-only-where-opened: a site gets no host by choosing its name', () => {
+  const fleet = new Fleet('ulm', 'www');
+  publish(fleet, 'pos', { host: HOST, tls: 'auto', at: 'per-site' });
+  publish(fleet, 'web', { host: 'www.example.org', tls: 'auto' });
+  fleet.run(2_000);
+  expect(publishedBy(fleet).portsOf('www')).toEqual([]);
+  expect(publishedBy(fleet).portsOf('ulm')).toHaveLength(2);
+  expect(publishedBy(fleet).problemOf('pos')).toContain('www cannot have www.example.org');
 });
 
 test.each([

@@ -22,7 +22,7 @@ import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { automaticCertificateOf } from '../../../core/orchestrator/state/queries.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { declaredSites } from '../../sites/core/declared-sites.ts';
+import { declaredSite, declaredSites } from '../../sites/core/declared-sites.ts';
 import { SiteResolver } from '../../values/core/resolver.ts';
 import { isNode } from './site-scope.ts';
 
@@ -102,7 +102,10 @@ export function declarePorts(
     if (problem !== '' && !problems.has(service)) problems.set(service, problem);
   };
   const all = [...services].flatMap(([key, service]) => openingsOf(state, key, service));
-  const openings = withoutTakenHosts(all, noteProblem);
+  // The limit on ports cuts off the end of the list, which a growing fleet must not move.
+  const openings = withoutTakenHosts(state, all, noteProblem).sort(
+    (a, b) => Number(dependsOnSites(a.entry)) - Number(dependsOnSites(b.entry)),
+  );
   const ports: PublishedPort[] = [];
   const secrets = new Map<PublishedPort, string>();
   let resolver: SiteResolver | undefined;
@@ -158,22 +161,28 @@ function openingsOf(
 }
 
 /**
- * `apply` refuses a taken host, but a site that joins later can give `${site.name}` one. A host
- * that is written out then stays with its namespace.
+ * `apply` refuses a taken host, but a site that joins later can give `${site.name}` one, and may
+ * have chosen its name for that. A host that is written out then stays with its places, and any
+ * other host with one site, preferably a declared one (https/key-only-where-opened).
  */
 function withoutTakenHosts(
+  state: OrchestratorState,
   openings: readonly Opening[],
   noteProblem: (service: string, problem: string) => void,
 ): Opening[] {
-  const owners = new Map<string, string>();
-  const literal = openings.filter(({ site }) => site === undefined);
-  for (const { host, service } of [...literal, ...openings])
-    if (host !== undefined && !owners.has(host)) owners.set(host, namespaceOf(service));
-  return openings.filter(({ host, service }) => {
-    if (host === undefined) return true;
+  const rankOf = ({ site }: Opening) =>
+    site === undefined ? 0 : declaredSite(state, site) ? 1 : 2;
+  const owners = new Map<string, Opening>();
+  for (const one of openings.toSorted((a, b) => rankOf(a) - rankOf(b)))
+    if (one.host !== undefined && !owners.has(one.host)) owners.set(one.host, one);
+  return openings.filter(({ host = '', service, site }) => {
+    const owner = owners.get(host);
+    if (!owner) return true;
     if (!isValidHost(host)) noteProblem(service, `the name of its site makes ${host} too long`);
-    else if (owners.get(host) === namespaceOf(service)) return true;
-    else noteProblem(service, `another namespace publishes ${host}`);
+    else if (namespaceOf(owner.service) !== namespaceOf(service))
+      noteProblem(service, `another namespace publishes ${host}`);
+    else if (site === undefined || site === (owner.site ?? owner.at)) return true;
+    else noteProblem(service, `${site} cannot have ${host}, which is published for another place`);
     return false;
   });
 }

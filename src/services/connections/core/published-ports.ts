@@ -9,6 +9,7 @@
 
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { ABOVE } from '../../../core/model/messages/connections.ts';
@@ -371,7 +372,9 @@ export class PublishedPorts {
     this.#ofParent = parentPublished;
     // Sorted, so that every replica gives a contested host to the same, older service.
     const createdAtMs = (key: string) => state.services.get(key)?.createdAtMs ?? 0;
-    const services = [...this.#declared].sort(([a], [b]) => createdAtMs(a) - createdAtMs(b));
+    const services = [...this.#declared].sort(
+      ([a], [b]) => createdAtMs(a) - createdAtMs(b) || (a < b ? -1 : 1),
+    );
     const own = declarePorts(state, new Map(services));
     const { automaticHosts } = isEqual(own.automaticHosts, this.#own.automaticHosts)
       ? this.#own
@@ -407,14 +410,36 @@ function findPublishing(state: OrchestratorState, key: string): PublishingServic
  * view.
  */
 function portsBelow(ports: readonly PublishedPort[], child: string): readonly PublishedPort[] {
-  let certificateBytes = 0;
-  return ports.flatMap((one) => {
-    if (one.at !== child && !one.at.startsWith(`${child}/`)) return [];
-    certificateBytes += one.certificate?.texts.join('').length ?? 0;
-    const port =
-      one.path && certificateBytes > limits.routeCertificateBytes ? identityOf(one) : one;
-    return { ...port, at: one.at.slice(child.length + 1), service: ABOVE + one.service };
+  const below = ports.filter(({ at }) => at === child || at.startsWith(`${child}/`));
+  const excess = findExcessCertificates(below);
+  return below.map((one) => ({
+    ...(excess.has(one) ? identityOf(one) : one),
+    at: one.at.slice(child.length + 1),
+    service: ABOVE + one.service,
+  }));
+}
+
+/**
+ * The routes whose certificates do not fit into one message. They are taken from the namespaces
+ * with the most bytes, so that one team cannot close the routes of another.
+ */
+function findExcessCertificates(ports: readonly PublishedPort[]): ReadonlySet<PublishedPort> {
+  const used = new Map<string, number>();
+  const routes = ports.flatMap((port) => {
+    if (!port.certificate) return [];
+    const bytes = port.certificate.texts.join('').length;
+    const namespace = namespaceOf(port.service.slice(port.service.lastIndexOf('/') + 1));
+    const usedBytes = (used.get(namespace) ?? 0) + bytes;
+    used.set(namespace, usedBytes);
+    return { port, bytes, usedBytes };
   });
+  const excess = new Set<PublishedPort>();
+  let totalBytes = 0;
+  for (const { bytes, port } of routes.sort((a, b) => a.usedBytes - b.usedBytes)) {
+    totalBytes += bytes;
+    if (totalBytes > limits.routeCertificateBytes) excess.add(port);
+  }
+  return excess;
 }
 
 /** Whether the lists are the same, apart from the ciphertexts, which differ with each sealing. */
