@@ -320,6 +320,7 @@ export class Relay implements Subsystem {
         { ...peer, ...siteHeader(splitTarget(service).site) },
         target,
       );
+    this.#requireKnownInstances();
     throw new CodedError('not_found', `service ${service} has no instance ${target}`);
   }
 
@@ -346,8 +347,8 @@ export class Relay implements Subsystem {
   }
 
   /**
-   * Call this before responding with an empty list, which fails the connection and closes the
-   * sessions with all instances. After `unavailable`, the connection is retried instead.
+   * Call this before responding that an instance does not exist, or with an empty list. Both fail
+   * the connection, whereas it is retried after `unavailable` (connections/follow-the-leader).
    */
   #requireKnownInstances(): void {
     const { areChildrenKnown, isServing } = this.#components.core;
@@ -392,9 +393,9 @@ export class Relay implements Subsystem {
     }
     const targets = await this.#targetsOf(use);
     const instance = targets.some(({ id }) => id === target) && findInstance(state, target);
-    if (!instance)
-      throw new CodedError('not_found', `service ${use.service} has no instance ${target}`);
-    return this.#connectTo(instance, peer, target, sharingNeeded(use, instance));
+    if (instance) return this.#connectTo(instance, peer, target, sharingNeeded(use, instance));
+    this.#requireKnownInstances();
+    throw new CodedError('not_found', `service ${use.service} has no instance ${target}`);
   }
 
   /** Forwards the stream of a live migration from its source towards its target (ADR 0038). */
