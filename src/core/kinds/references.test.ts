@@ -46,7 +46,8 @@ const OTHER_TEXTS = `
   configs.*.folder secrets.*.folder files.*.path files.*.text artifacts.*.path inputs.*.path
   outputs.*.path volumes.*.name volumes.*.path mounts.*.source mounts.*.target tmpfs.*.path
   devices.*.source devices.*.target capabilities.add.* capabilities.drop.* ports.*.name
-  uses.*.names.* uses.*.port publish.*.at.* publish.*.host sharedWith.* variants.*.runtime
+  uses.*.names.* uses.*.port publish.*.at.* publish.*.host publish.*.path sharedWith.*
+  variants.*.runtime
   variants.*.architecture placement.architecture.* placement.labels.* placement.location
   placement.site placement.cluster placement.node select schedule.cron schedule.timeZone nodes.select data.* sha256
   prefer regions.*.*.nodes.*.name regions.*.*.nodes.*.labels.* regions.*.*.select
