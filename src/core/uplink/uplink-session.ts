@@ -38,11 +38,12 @@ import type {
 } from '../model/messages/messages.ts';
 import type { ContentsReport } from '../model/messages/node-contents.ts';
 import type { NodeUse } from '../model/messages/node-use.ts';
+import type { PortFailure } from '../model/messages/publication.ts';
 import type { ChildReadings } from '../model/messages/readings.ts';
 import { isSameExceptLoad, type Summary } from '../model/messages/summary.ts';
 import type { VolumeReport } from '../model/messages/volume-ids.ts';
 import { PROTOCOL_VERSION } from '../model/protocol-version.ts';
-import type { PortFailure, PublishedAddress } from '../model/spec/publish.ts';
+import type { PublishedAddress } from '../model/spec/publish.ts';
 import { ReadingBatch } from './reading-batch.ts';
 
 /**

@@ -12,8 +12,8 @@ import type { Leadership } from '../../core/model/messages/leadership.ts';
 import type { ChildPeer } from '../../core/model/messages/membership.ts';
 import type { DownMessage } from '../../core/model/messages/messages.ts';
 import type { PeerReport } from '../../core/model/messages/peer-report.ts';
+import type { PortFailure } from '../../core/model/messages/publication.ts';
 import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
-import type { PortFailure } from '../../core/model/spec/publish.ts';
 import type { Sender } from '../../core/model/views/audit.ts';
 import type { EventView } from '../../core/model/views/views.ts';
 import type {

@@ -31,11 +31,7 @@ import { fullNameSchema } from '../names.ts';
 import { protocolVersionSchema } from '../protocol-version.ts';
 import { updateHoldSchema } from '../rollouts/maintenance.ts';
 import { rolloutOrdersSchema, siteOutcomesSchema } from '../rollouts/orders.ts';
-import {
-  closedPortSchema,
-  publishedAddressesSchema,
-  publishedPortSchema,
-} from '../spec/publish.ts';
+import { publishedAddressesSchema } from '../spec/publish.ts';
 import { capacityGridSchema, instanceUsageSchema } from '../spec/self-organising.ts';
 import type { PlainSpec, PortSpec } from '../spec/service.ts';
 import { nameSchema, positionSchema, prioritySchema } from '../spec/service.ts';
@@ -48,6 +44,7 @@ import { inventoryPartSchema } from './inventory.ts';
 import { migrationOrderSchema, migrationReportSchema } from './live-migration.ts';
 import { contentsOrdersSchema, contentsReportSchema } from './node-contents.ts';
 import { nodeUseSchema } from './node-use.ts';
+import { closedPortSchema, publishedPortSchema } from './publication.ts';
 import { childReadingsSchema } from './readings.ts';
 import { summarySchema } from './summary.ts';
 import { closeLockSchema, lockReportSchema } from './update-locks.ts';

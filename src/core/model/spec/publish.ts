@@ -1,17 +1,16 @@
 /** Ports that orchestrators open for users of a service (docs/how-to/connections.md, https.md). */
 import * as z from 'zod/mini';
-import { NAME_HINT, NAME_PATTERN } from '../../base/ids.ts';
+import { NAME_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { FULL_NAME_SOURCE } from '../../base/namespaces.ts';
 import { forManifests } from '../compatibility.ts';
 import { connectionScopeSchema } from '../messages/connections.ts';
 import { fullNameSchema } from '../names.ts';
 
 const NAME = NAME_PATTERN.source.slice(1, -1);
-const portNumber = z.int().check(z.minimum(1), z.maximum(65535));
+export const portNumber = z.int().check(z.minimum(1), z.maximum(65535));
 
-const placeSchema = boundedString(limits.nodePathLength).check(
+export const placeSchema = boundedString(limits.nodePathLength).check(
   z.regex(
     new RegExp(`^${NAME}(/${NAME})*$`),
     'expected the name of an orchestrator, or a path such as region/munich',
@@ -20,7 +19,7 @@ const placeSchema = boundedString(limits.nodePathLength).check(
 
 const HOST_PATTERN = new RegExp(`^${NAME}(\\.${NAME})+$`);
 const HOST_HINT = 'expected a host such as shop.example.org, in lower case';
-const hostSchema = boundedString(253).check(z.regex(HOST_PATTERN, HOST_HINT));
+export const hostSchema = boundedString(253).check(z.regex(HOST_PATTERN, HOST_HINT));
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: it is a template of manifests
 const SITE_NAME = '${site.name}';
@@ -30,7 +29,7 @@ export const HTTPS_PORT = 443;
 const HTTP_PORT = 80;
 
 /** Only characters that need no escaping, so that a path has one spelling. */
-const pathSchema = boundedString(limits.routePathLength).check(
+export const routePathSchema = boundedString(limits.routePathLength).check(
   z.regex(
     /^(\/|(\/(?!\.\.?(\/|$))[\w.~-]+)+)$/,
     'expected a path such as /api, without wildcards or a final slash',
@@ -60,7 +59,7 @@ const entrySchema = z.strictObject({
   /** Makes the entry a route whose certificate is obtained by ACME. */
   tls: z.optional(z.literal('auto', 'expected auto, or omit the field')),
   /** Makes the entry a route, for the requests at or below this path. */
-  path: z.optional(pathSchema),
+  path: z.optional(routePathSchema),
   /** The port that redirects to a route and serves HTTP-01 responses. See `httpPortOf`. */
   httpPort: z.optional(z.union([portNumber, z.literal('none')], 'expected a port number, or none')),
   /**
@@ -133,71 +132,13 @@ export function hostAtSite(host: string, site: string): string {
   return host.replace(SITE_NAME, site);
 }
 
-/** A pending HTTP-01 challenge (RFC 8555, section 8.3). Neither part is secret. */
-const challengeSchema = z.strictObject({
-  token: boundedString(limits.challengeLength),
-  /** The key authorisation. */
-  response: boundedString(limits.challengeLength),
-});
-export type HttpChallenge = z.output<typeof challengeSchema>;
-
-const portIdentitySchema = z.strictObject({
-  /**
-   * The path from this orchestrator to the cluster that opens the port. Empty if this orchestrator
-   * opens the port itself.
-   */
-  at: z.union([z.literal(''), placeSchema]),
-  port: portNumber,
-  host: z.optional(hostSchema),
-  proxyProtocol: z._default(z.boolean(), false),
-  /** Users reach only instances at the site that opens the port (ADR 0052). */
-  staysInSite: z.optional(z.literal(true)),
-  /** Set for a route. */
-  path: z.optional(pathSchema),
-  /**
-   * The only site that a route reaches, as a path from the orchestrator that opens the port. Empty
-   * for that orchestrator's own nodes.
-   */
-  site: z.optional(z.union([z.literal(''), placeSchema])),
-  /** Set for a plain HTTP port: the port of the route to which it redirects. */
-  redirectTo: z.optional(portNumber),
-  /**
-   * The name of the service, prefixed with `../` for each level between this orchestrator and the
-   * one where the service is declared.
-   */
-  service: boundedString(limits.nodePathLength).check(
-    z.regex(new RegExp(`^(\\.\\./)*${FULL_NAME_SOURCE}$`), `expected ${NAME_HINT}`),
-  ),
-});
-
-/** A published port, as an orchestrator keeps it and sends it to its clusters. */
-export const publishedPortSchema = z.extend(portIdentitySchema, {
-  /** The sealed `certificate` and `key` of a route, like the values of a secret. */
-  certificate: z.optional(z.strictObject({ digest: z.string(), texts: z.array(z.string()) })),
-  /** Only on a port with `redirectTo`. */
-  challenges: z.optional(z.array(challengeSchema).check(maxItems(limits.hostChallenges))),
-});
-export type PublishedPort = z.output<typeof publishedPortSchema>;
-
 export function isValidHost(host: string): boolean {
   return z.safeParse(hostSchema, host).success;
 }
 
-/** The port without its certificate and challenges, which reports must not contain. */
-export function identityOf({ certificate, challenges, ...port }: PublishedPort): PublishedPort {
-  return port;
-}
-
-/** A published port that could not be opened. */
-export const closedPortSchema = z.extend(portIdentitySchema, {
-  /** A human-readable reason why the port could not be opened. */
-  reason: boundedString(limits.reasonLength),
-});
-export type PortFailure = z.output<typeof closedPortSchema>;
-
 /** Where a replica opens published ports. */
 const publishedAddressSchema = z.strictObject({
-  at: publishedPortSchema.shape.at,
+  at: z.union([z.literal(''), placeSchema]),
   /** An IP address or a host name. */
   address: boundedString(253).check(z.regex(/^[\w.:%-]+$/)),
 });
@@ -212,6 +153,6 @@ export const openPortSchema = z.strictObject({
   port: portNumber,
   host: z.optional(hostSchema),
   /** Set for a route. */
-  path: z.optional(pathSchema),
+  path: z.optional(routePathSchema),
 });
 export type OpenPort = z.output<typeof openPortSchema>;

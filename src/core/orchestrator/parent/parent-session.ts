@@ -15,7 +15,7 @@ import { hasFeatureOrders } from '../../model/messages/feature-fields.ts';
 import type { Leadership } from '../../model/messages/leadership.ts';
 import type { DesiredMessage, Hello, Report } from '../../model/messages/messages.ts';
 import type { ContentsOrders } from '../../model/messages/node-contents.ts';
-import type { PublishedPort } from '../../model/spec/publish.ts';
+import type { PublishedPort } from '../../model/messages/publication.ts';
 import {
   type ChildStatus,
   type DesiredUpdate,

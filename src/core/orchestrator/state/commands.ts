@@ -9,10 +9,10 @@ import { must } from '../../base/assert.ts';
 import type { AccessOrders } from '../../model/access.ts';
 import type { DesiredMessage, Preemption, SentAssignment } from '../../model/messages/messages.ts';
 import type { ContentsOrders } from '../../model/messages/node-contents.ts';
+import type { PublishedPort } from '../../model/messages/publication.ts';
 import type { CloseLock } from '../../model/messages/update-locks.ts';
 import type { VolumeReport } from '../../model/messages/volume-ids.ts';
 import type { ClientRequest } from '../../model/requests.ts';
-import type { PublishedPort } from '../../model/spec/publish.ts';
 import { readSpec, writeSpec } from '../../model/spec/stored-spec.ts';
 import type {
   CandidateFacts,

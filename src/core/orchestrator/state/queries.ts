@@ -5,10 +5,10 @@
 
 import type { HostAccess } from '../../access/host-access.ts';
 import type { Scope } from '../../access/principal.ts';
+import type { HttpChallenge } from '../../model/messages/publication.ts';
 import type { ObjectView } from '../../model/object.ts';
 import type { QuotaUse } from '../../model/quota.ts';
 import type { BlobReference } from '../../model/spec/artifact.ts';
-import type { HttpChallenge } from '../../model/spec/publish.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { ActiveAlert } from '../../model/views/active-alert.ts';
 import type { OrchestratorState } from './state.ts';

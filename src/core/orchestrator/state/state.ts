@@ -31,7 +31,7 @@ import { convertLazily } from '../../base/json-texts.ts';
 import type { AccessEntry } from '../../model/access.ts';
 import type { TokenRecord } from '../../model/messages/membership.ts';
 import type { NodeContents } from '../../model/messages/node-contents.ts';
-import type { PublishedPort } from '../../model/spec/publish.ts';
+import type { PublishedPort } from '../../model/messages/publication.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { readSpec, writeSpec } from '../../model/spec/stored-spec.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';

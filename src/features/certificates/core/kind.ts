@@ -1,5 +1,6 @@
-import { formatLabels, type ResourceKind } from '../../../core/kinds/kind.ts';
+import { type ResourceKind } from '../../../core/kinds/kind.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
+import { issuerColumns } from './columns.ts';
 import {
   ISSUER,
   type IssuerSpec,
@@ -18,13 +19,7 @@ export const issuerKind: ResourceKind<IssuerSpec, IssuerView> = {
   summary: 'the certificate authority for hosts with tls: auto',
   schema: issuerSchema,
   viewSchema: issuerViewSchema,
-  columns: [
-    { head: 'DIRECTORY', value: ({ spec }) => spec.directory },
-    { head: 'CHALLENGE', value: ({ spec }) => spec.challenge },
-    { head: 'EMAIL', wide: true, value: ({ spec }) => spec.email ?? '' },
-    { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
-    { head: 'AGE', value: ({ createdAtMs }) => ({ sinceMs: createdAtMs }) },
-  ],
+  columns: issuerColumns,
   applyRequest: ({ labels, name, spec }) => ({
     type: 'applyResource',
     kind: ISSUER,

@@ -37,7 +37,7 @@ const issuerSpecSchema = z.strictObject({
   /** The contact address of the ACME account. */
   email: z.optional(
     boundedString(limits.addressLength).check(
-      z.regex(z.regexes.html5Email, 'expected an address such as ops@example.org'),
+      z.regex(/^[^\s@,]+@[^\s@,]+$/, 'expected an address such as ops@example.org'),
     ),
   ),
   /** For a private CA: the certificate that verifies its HTTPS server, as PEM. */

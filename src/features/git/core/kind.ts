@@ -1,6 +1,6 @@
 import { formatDuration } from '../../../core/base/duration.ts';
-import { formatLabels, type ResourceKind, viewsFromRules } from '../../../core/kinds/kind.ts';
-import { shortCommitId } from '../../../services/applications/core/commit.ts';
+import { type ResourceKind, viewsFromRules } from '../../../core/kinds/kind.ts';
+import { gitSourceColumns } from './columns.ts';
 import {
   GIT_SOURCE_KIND,
   type GitSourceSpec,
@@ -20,16 +20,7 @@ export const gitSourceKind: ResourceKind<GitSourceSpec, GitSourceView> = {
   summary: 'the Git repository from which an application is applied',
   schema: gitSourceSchema,
   viewSchema: gitSourceViewSchema,
-  columns: [
-    { head: 'STATE', value: ({ state }) => ({ state }) },
-    { head: 'REF', value: ({ spec }) => spec.ref },
-    { head: 'COMMIT', value: ({ commit }) => shortCommitId(commit?.id ?? '') },
-    { head: 'REPOSITORY', wide: true, value: ({ spec }) => spec.repository },
-    { head: 'USER', wide: true, value: ({ spec }) => spec.user },
-    { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
-    { head: 'AGE', value: ({ createdAtMs }) => ({ sinceMs: createdAtMs }) },
-    { head: 'REASON', value: ({ reason }) => ({ reason }) },
-  ],
+  columns: gitSourceColumns,
   applyRequest: ({ labels, name, spec }) => ({
     type: 'applyResource',
     kind: GIT_SOURCE_KIND,

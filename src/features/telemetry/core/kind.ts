@@ -1,8 +1,9 @@
 import { formatDuration } from '../../../core/base/duration.ts';
 import { formatBytes } from '../../../core/base/quantity.ts';
-import { formatLabels, type ResourceKind } from '../../../core/kinds/kind.ts';
+import { type ResourceKind } from '../../../core/kinds/kind.ts';
 import { HIDDEN_VALUE } from '../../../core/model/views/audit.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
+import { exporterColumns } from './columns.ts';
 import { SIGNALS } from './message-fields.ts';
 import {
   EXPORTER,
@@ -23,12 +24,7 @@ export const exporterKind: ResourceKind<ExporterSpec, ExporterView, StoredExport
   summary: 'an OpenTelemetry collector that receives traces and logs',
   schema: exporterSchema,
   viewSchema: exporterViewSchema,
-  columns: [
-    { head: 'ENDPOINT', value: ({ spec }) => spec.endpoint },
-    { head: 'SIGNALS', value: ({ spec }) => spec.signals.join(',') },
-    { head: 'LABELS', wide: true, value: ({ labels }) => formatLabels(labels) },
-    { head: 'AGE', value: ({ createdAtMs }) => ({ sinceMs: createdAtMs }) },
-  ],
+  columns: exporterColumns,
   seal({ labels, name, spec }, cipher) {
     const names = Object.keys(spec.headers).sort();
     const json = JSON.stringify(spec.headers, names);

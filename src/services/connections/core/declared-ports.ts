@@ -7,6 +7,7 @@
  *    nothing else, so only the orchestrators that open them, and those on the way, get its key.
  */
 import { namespaceOf } from '../../../core/base/namespaces.ts';
+import type { PublishedPort } from '../../../core/model/messages/publication.ts';
 import {
   hasSiteName,
   hostAtSite,
@@ -15,7 +16,6 @@ import {
   isValidHost,
   PER_SITE,
   type PublishEntry,
-  type PublishedPort,
   portOf,
 } from '../../../core/model/spec/publish.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';

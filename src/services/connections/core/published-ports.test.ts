@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { PublishedPort } from '../../../core/model/spec/publish.ts';
+import type { PublishedPort } from '../../../core/model/messages/publication.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';

@@ -15,12 +15,10 @@ import { CodedError } from '../../../core/model/errors.ts';
 import { ABOVE } from '../../../core/model/messages/connections.ts';
 import {
   identityOf,
-  type OpenPort,
-  PER_SITE,
   type PortFailure,
   type PublishedPort,
-  portOf,
-} from '../../../core/model/spec/publish.ts';
+} from '../../../core/model/messages/publication.ts';
+import { type OpenPort, PER_SITE, portOf } from '../../../core/model/spec/publish.ts';
 import { withoutChanges } from '../../../core/orchestrator/children/desired.ts';
 import type { ObservedChild } from '../../../core/orchestrator/children/observed-child.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';

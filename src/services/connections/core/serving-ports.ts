@@ -8,12 +8,12 @@
  */
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import { ABOVE } from '../../../core/model/messages/connections.ts';
+import type { PublishedPort } from '../../../core/model/messages/publication.ts';
 import {
   hasSiteName,
   hostAtSite,
   isRoute,
   PER_SITE,
-  type PublishedPort,
   portOf,
 } from '../../../core/model/spec/publish.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';

@@ -3,7 +3,7 @@ import {
   identityOf,
   type PortFailure,
   type PublishedPort,
-} from '../../../core/model/spec/publish.ts';
+} from '../../../core/model/messages/publication.ts';
 
 /**
  * Decides which services get a port that they all publish. Services with different hosts can share

@@ -9,7 +9,7 @@
  */
 
 import type { ConnectionScope } from '../../../core/model/messages/connections.ts';
-import type { PublishedPort } from '../../../core/model/spec/publish.ts';
+import type { PublishedPort } from '../../../core/model/messages/publication.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';

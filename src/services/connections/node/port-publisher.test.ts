@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { join } from '../../../adapters/streams/join.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import type { PortFailure, PublishedPort } from '../../../core/model/spec/publish.ts';
+import type { PortFailure, PublishedPort } from '../../../core/model/messages/publication.ts';
 import { silentLogger } from '../../../ports/logger.ts';
 import { PortPublisher } from './port-publisher.ts';
 

@@ -7,7 +7,7 @@ import {
   identityOf,
   type PortFailure,
   type PublishedPort,
-} from '../../../core/model/spec/publish.ts';
+} from '../../../core/model/messages/publication.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { readClientHello } from '../core/client-hello.ts';

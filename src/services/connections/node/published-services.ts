@@ -4,7 +4,7 @@
  */
 import type { Duplex } from 'node:stream';
 import { join } from '../../../adapters/streams/join.ts';
-import type { PublishedPort } from '../../../core/model/spec/publish.ts';
+import type { PublishedPort } from '../../../core/model/messages/publication.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import { knownLeader } from '../../../drivers/replica/request-router.ts';

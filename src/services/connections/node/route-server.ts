@@ -12,11 +12,11 @@ import type { Duplex } from 'node:stream';
 import { createServer as createTlsServer, type Server, type TLSSocket } from 'node:tls';
 import { limits } from '../../../core/base/limits/limits.ts';
 import {
-  HTTPS_PORT,
   identityOf,
   type PortFailure,
   type PublishedPort,
-} from '../../../core/model/spec/publish.ts';
+} from '../../../core/model/messages/publication.ts';
+import { HTTPS_PORT } from '../../../core/model/spec/publish.ts';
 import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
 import { openTexts } from '../../../drivers/secrets/sealed-texts.ts';
 import { respondToUpgrade } from '../../../io/web-socket-proxy.ts';
