@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { Changes } from '../../../core/orchestrator/state/changes.ts';
+import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { applyHostStep } from './hosts.ts';
 import { JobQueue, listJobs } from './job-queue.ts';
 import { DAY_MS, renewalTimeOf } from './renewal.ts';

@@ -1,4 +1,4 @@
-import { type ResourceKind } from '../../../core/kinds/kind.ts';
+import type { ResourceKind } from '../../../core/kinds/kind.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import { issuerColumns } from './columns.ts';
 import {

@@ -1,6 +1,6 @@
 import { formatDuration } from '../../../core/base/duration.ts';
 import { formatBytes } from '../../../core/base/quantity.ts';
-import { type ResourceKind } from '../../../core/kinds/kind.ts';
+import type { ResourceKind } from '../../../core/kinds/kind.ts';
 import { HIDDEN_VALUE } from '../../../core/model/views/audit.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import { exporterColumns } from './columns.ts';
