@@ -9,7 +9,7 @@
  *
  *  - connections/routes-survive-restart: After a restart, the rules in the kernel stay as they are
  *    until the running instances have been adopted.
- *  - connections/withdraw-before-stop: An instance leaves the rules before it is told to stop.
+ *  - connections/withdraw-before-stop: An instance leaves the rules before it gets its stop signal.
  */
 
 import * as z from 'zod/mini';

@@ -190,7 +190,7 @@ test('only a harmless request is repeated when a reused connection breaks', asyn
   expect(await exchange(open(), head('POST /', 'Connection: close'))).toContain(' 502 ');
 });
 
-test('a request waits for an instance, but not for ever', async () => {
+test('a request waits for an instance, but not forever', async () => {
   const { clock, open, seen } = await start();
   seen.isDown = true;
   const patient = exchange(open(), get('/'));
