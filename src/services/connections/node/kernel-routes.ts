@@ -163,7 +163,7 @@ export class KernelRoutes {
 
   /**
    * Call this after the rules have been written (connections/flows-follow-rules). With `isBlind`,
-   * the kernel has had other rules than those of the previous call.
+   * the kernel's rules may have differed from what the previous call recorded.
    */
   async moveFlows(uses: readonly RoutedUse[], isBlind: boolean): Promise<void> {
     const [before, now] = [byAddress(this.#written), byAddress(uses)];

@@ -30,7 +30,7 @@ export function createDns(
   const challenges = () => {
     const { state } = core;
     const values = state.queries.flatMap((feature) => feature.dnsChallenges?.(state) ?? []);
-    // A replica without a leader may have missed the entry, and a site lacks those of its parent.
+    // A leaderless replica may have missed the entry, and a site lacks its parent's challenges.
     const isCutOff = leadership === 'standing' && !core.leads && group.leader === null;
     return values.length === 0 && (isCutOff || hasParent()) ? null : values;
   };
