@@ -27,6 +27,17 @@ test('a package names its version and its platform', async () => {
   expect([...files.keys()].sort()).toEqual(['dist/tendril.js', 'package.json']);
 });
 
+test('the event loop keeps running while an uncompressed package is read', async () => {
+  let turns = 0;
+  let next = setImmediate(function count() {
+    turns += 1;
+    next = setImmediate(count);
+  });
+  const { files } = await readPackage(gunzipSync(good));
+  clearImmediate(next);
+  expect(turns).toBeGreaterThanOrEqual(files.size);
+});
+
 test.each([
   ['it is truncated', good.subarray(0, -10)],
   ['damaged or incomplete', gzipSync(gunzipSync(good).subarray(0, 1_100))],

@@ -1,6 +1,7 @@
 /** Reads the tarball that `npm run package` builds. All functions fail with `invalid_package`. */
 import { pipeline, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
+import { setImmediate } from 'node:timers/promises';
 import { createGunzip } from 'node:zlib';
 import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -35,7 +36,7 @@ const manifestSchema = z.object({
 export async function readPackage(packed: Uint8Array): Promise<PackageContents> {
   const files = new Map<string, Buffer>();
   for await (const { content, path } of readFiles([packed], limits.packageBytes))
-    files.set(path, await buffer(Readable.from(content)));
+    files.set(path, Buffer.concat(await Readable.from(content).toArray()));
   const manifest = manifestSchema.safeParse(parseJson(files.get('package.json')?.toString() ?? ''));
   if (!manifest.success || !files.has(PROGRAM_PATH))
     throw new CodedError('invalid_package', 'it is not a tendril package for a specific platform');
@@ -71,6 +72,8 @@ export async function* readFiles(packed: PackedBytes, maxBytes: number): AsyncGe
     if (entry.kind !== 'file' || top !== 'package' || segments.includes('..'))
       throw new CodedError('invalid_package', `${entry.path} is not a plain file of the package`);
     yield { ...entry, path: segments.join('/'), content: explainDamage(entry.content) };
+    // A package in memory needs no I/O, so a slow node would otherwise miss its heartbeats.
+    await setImmediate();
   }
 }
 

@@ -5,7 +5,6 @@
 
 import { createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { buffer } from 'node:stream/consumers';
 import { codedFileError } from '../../../adapters/file-store/files.ts';
 import { CONFIRMED, LAUNCH, type LaunchVariables } from '../../../adapters/versions/launch.ts';
 import { readFiles, readPackage } from '../../../adapters/versions/package-file.ts';
@@ -149,7 +148,7 @@ export class Upgrader {
     );
     await checkReplaceable();
     const program = startDownload(order.package, limits.packageBytes, fetch, progress);
-    const packed = await buffer(Readable.from(program.chunks));
+    const packed = Buffer.concat(await Readable.from(program.chunks).toArray());
     program.verify();
     const {
       files,
