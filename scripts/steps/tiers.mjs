@@ -31,6 +31,7 @@ const TIERS = [
   { prefix: 'src/features/', folder: '/e2e/', tier: 'faults', isRetried: true },
   { prefix: 'src/', tier: 'fast' },
   { prefix: 'web/', tier: 'fast' },
+  { prefix: 'test/formats/', tier: 'fast' },
   { prefix: 'test/sim/', tier: 'fast' },
   { prefix: 'test/soak/', tier: 'fast' },
   { prefix: 'test/tidy/', tier: 'fast' },

@@ -43,7 +43,7 @@ import {
 import { principalFromParent } from './access/forwarding.ts';
 import { UserBackend } from './access/user-backend.ts';
 import type { Backend } from './backend.ts';
-import { schemaController } from './compilers.ts';
+import { acceptNewFieldsOfMembers, schemaController } from './compilers.ts';
 import type { Api, ApiComponents, ApiLimits, RouteContext } from './context.ts';
 import { errorBody, knownError, statusOf } from './errors.ts';
 import { InternalRequests, type RequestAsUser } from './internal-requests.ts';
@@ -266,6 +266,7 @@ function addHooks(
 ): void {
   const { limits } = context;
   app.addHook('onRoute', assertAccessIsNamed);
+  app.addHook('onRoute', acceptNewFieldsOfMembers);
   app.decorateRequest('principal');
   app.decorateRequest('backend');
   app.decorateRequest('trace');

@@ -7,7 +7,7 @@ import type { IncomingMessage } from 'node:http';
 import type * as z from 'zod/mini';
 import { limits } from '../core/base/limits/limits.ts';
 import { describeAbsence, isConnected } from '../core/model/child-state.ts';
-import { tolerant } from '../core/model/compatibility.ts';
+import { extensible, tolerant } from '../core/model/compatibility.ts';
 import { CodedError, type ErrorDetail, withoutTitle } from '../core/model/errors.ts';
 import { validate } from '../core/model/validation.ts';
 import type { ChildView } from '../core/model/views/views.ts';
@@ -231,7 +231,7 @@ export async function forwardBelow(
 
 /** The error in a child's response. */
 function refusalOf(body: unknown): CodedError | null {
-  const parsed = validate(errorBodySchema, body);
+  const parsed = validate(extensible(errorBodySchema), body);
   if (!parsed.ok) return null;
   const { code, message, details } = parsed.value.error;
   return new CodedError(code, withoutTitle(code, message), details as readonly ErrorDetail[]);

@@ -2,8 +2,9 @@
  * Compilers that make Fastify validate requests with the zod schemas, so that it loads neither ajv
  * nor fast-json-stringify. Responses are not validated, because they come from typed views.
  */
-import type { FastifySchemaCompiler, FastifyServerOptions } from 'fastify';
+import type { FastifySchemaCompiler, FastifyServerOptions, RouteOptions } from 'fastify';
 import type * as z from 'zod/mini';
+import { extensible } from '../core/model/compatibility.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { validate } from '../core/model/validation.ts';
 
@@ -17,6 +18,13 @@ const compileValidator: FastifySchemaCompiler<unknown> =
     const details = result.error.map(({ field, message }) => ({ field: prefix + field, message }));
     return { error: new CodedError('invalid_request', '', details) };
   };
+
+/** Members may run a later release, because an upgrade reaches them before their orchestrator. */
+export function acceptNewFieldsOfMembers(route: RouteOptions): void {
+  if (route.config?.access !== 'certificate') return;
+  route.validatorCompiler = ({ schema, ...part }) =>
+    compileValidator({ ...part, schema: extensible(schema as unknown as z.core.$ZodType) });
+}
 
 export const schemaController = {
   compilersFactory: {

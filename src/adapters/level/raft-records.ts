@@ -19,13 +19,13 @@ import {
 const KINDS = ['data', 'membership', 'blank'] as const;
 const HEADER_BYTES = 7;
 
-const replica = z.strictObject({
+const replica = z.object({
   id: z.string(),
   name: z.string(),
   url: z.string(),
   role: z.enum(REPLICA_ROLES),
 });
-const snapshotSchema = z.strictObject({
+const snapshotSchema = z.object({
   index: z.int().check(z.minimum(1)),
   term: z.int().check(z.minimum(0)),
   membership: z.array(replica),
@@ -39,7 +39,7 @@ export type RaftSnapshotRecord =
   | Readonly<z.output<typeof snapshotSchema>>
   | (SnapshotMetadata & { slot: number; firstIndex: number });
 
-const hardSchema = z.strictObject({
+const hardSchema = z.object({
   term: z.int().check(z.minimum(0)),
   votedFor: z.nullable(z.string()),
   commit: z.int().check(z.minimum(0)),

@@ -62,7 +62,7 @@ const ENTRY_FIELDS_BYTES = 1 + 2 * INTEGER_BYTES_MAX;
 
 const membershipSchema = z
   .array(
-    z.strictObject({
+    z.object({
       id: z.string().check(z.refine(isReplicaId)),
       name: z.string().check(z.refine(isName)),
       url: boundedString(300).check(z.regex(SERVER_ADDRESS_FORM)),

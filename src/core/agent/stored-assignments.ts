@@ -1,6 +1,7 @@
 /** The last desired state from the parent, as a node keeps it on disk (`assignments.json`). */
 
 import * as z from 'zod/mini';
+import { extensible } from '../model/compatibility.ts';
 import { CodedError } from '../model/errors.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';
 import { type Assignment, serviceStopSchema } from '../model/messages/messages.ts';
@@ -120,7 +121,9 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
  */
 export function readStoredAssignments(text: string): StoredAssignments {
   try {
-    const { assignments, leaving, ...rest } = storedAssignmentsSchema.parse(JSON.parse(text));
+    const { assignments, leaving, ...rest } = extensible(storedAssignmentsSchema).parse(
+      JSON.parse(text),
+    );
     const read = ({ spec, ...others }: z.output<typeof storedAssignmentsList>[number]) => ({
       ...others,
       spec: readPlainSpec(spec),

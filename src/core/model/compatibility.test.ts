@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import * as z from 'zod/mini';
-import { forManifests, tolerant, withoutDefaults } from './compatibility.ts';
+import { extensible, forManifests, tolerant, withoutDefaults } from './compatibility.ts';
 
 const port = z.strictObject({
   name: z._default(z.string(), 'http'),
@@ -33,6 +33,14 @@ describe('tolerant', () => {
     });
   });
 
+  test.each([
+    ['readonly', z.readonly(z.array(port))],
+    ['tuple', z.tuple([port])],
+    ['pipe', z.pipe(z.unknown(), z.array(port))],
+  ])('ignores unknown fields inside a %s', (_, wrapped: z.ZodMiniType) => {
+    expect(tolerant(wrapped).parse([{ name: 'a', tls: true }])).toEqual([{ name: 'a' }]);
+  });
+
   test('does not copy a schema that has no unknown fields to ignore', () => {
     const names = z.optional(z.array(z.string().check(z.maxLength(3))));
     expect(tolerant(names)).toBe(names);
@@ -52,6 +60,12 @@ describe('tolerant', () => {
     expect(tolerant(command).parse({ words: ['a1', 'b'] })).toEqual({ words: ['a1', 'b'] });
     expect(tolerant(command).safeParse({ words: ['long'] }).success).toBe(false);
   });
+});
+
+test('extensible ignores unknown fields, but keeps the checks for manifests', () => {
+  const file = z.strictObject({ path: z.string().check(forManifests(z.startsWith('/'))) });
+  expect(extensible(file).parse({ path: '/a', mode: 1 })).toEqual({ path: '/a' });
+  expect(extensible(file).safeParse({ path: '../a' }).success).toBe(false);
 });
 
 describe('withoutDefaults', () => {

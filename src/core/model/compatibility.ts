@@ -2,10 +2,10 @@
  * Makes messages and stored state readable for the previous and the next version of tendril. A
  * newer version may add fields, so:
  *
- *   reading   `tolerant(schema)` ignores unknown fields, at every depth;
+ *   reading   `extensible(schema)` and `tolerant(schema)` ignore unknown fields, at every depth;
  *   writing   `withoutDefaults(schema, value)` omits fields that have their default value.
  *
- * Both know the schemas that messages and specs use, so a new field needs no change here. Manifests
+ * They know the schemas that messages and specs use, so a new field needs no change here. Manifests
  * stay strict, because an unknown field in a manifest is a typing error.
  */
 import * as z from 'zod/mini';
@@ -13,8 +13,6 @@ import { isEqual } from '../base/equal.ts';
 
 type Schema = z.core.$ZodType;
 type Fields = Readonly<Record<string, Schema>>;
-
-const tolerantSchemas = new WeakMap<Schema, Schema>();
 
 const manifestChecks = new WeakSet<z.core.$ZodCheck<never>>();
 
@@ -27,55 +25,57 @@ export function forManifests<C extends z.core.$ZodCheck<never>>(check: C): C {
   return check;
 }
 
-/** Returns a schema like this one that ignores unknown fields. */
-export function tolerant<S extends Schema>(schema: S): S {
-  const cached = tolerantSchemas.get(schema);
-  if (cached) return cached as S;
-  const rebuilt = rebuild(schema);
-  tolerantSchemas.set(schema, rebuilt);
-  return rebuilt as S;
+/** Returns a schema like this one that ignores unknown fields, and keeps all of its checks. */
+export const extensible = createRewriter(() => true);
+
+/** Like `extensible`, but without the checks that are marked with `forManifests`. */
+export const tolerant = createRewriter((check) => !manifestChecks.has(check));
+
+function createRewriter(isKept: (check: z.core.$ZodCheck<never>) => boolean) {
+  const cache = new WeakMap<Schema, Schema>();
+  return function rewrite<S extends Schema>(schema: S): S {
+    const cached = cache.get(schema);
+    if (cached) return cached as S;
+    const { def } = schema._zod;
+    const parts = rewriteParts(schema, rewrite);
+    const checks = (def.checks ?? []).filter(isKept);
+    // Copies cost start-up time and memory.
+    const isSame =
+      checks.length === (def.checks?.length ?? 0) &&
+      Object.entries(parts).every(([name, value]) => Reflect.get(def, name) === value);
+    const rewritten = isSame ? schema : z.clone(schema, { ...def, ...parts, checks });
+    cache.set(schema, rewritten);
+    return rewritten;
+  };
 }
 
-function rebuild(schema: Schema): Schema {
+/** Returns the fields of the schema's definition that hold other schemas, after `rewrite`. */
+function rewriteParts(schema: Schema, rewrite: (part: Schema) => Schema): object {
   const { def } = (schema as z.core.$ZodTypes)._zod;
   switch (def.type) {
     case 'object': {
-      const fields = Object.entries(def.shape as Fields).map(([name, field]) => [
-        name,
-        tolerant(field),
-      ]);
+      const fields = Object.entries(def.shape as Fields).map(([name, one]) => [name, rewrite(one)]);
       const catchall = isLoose(def) ? def.catchall : undefined;
-      return changed(schema, { shape: Object.fromEntries(fields), catchall });
+      return { shape: Object.fromEntries(fields), catchall };
     }
     case 'array':
-      return changed(schema, { element: tolerant(def.element) });
+      return { element: rewrite(def.element) };
+    case 'tuple':
+      return { items: def.items.map(rewrite) };
     case 'record':
-      return changed(schema, { valueType: tolerant(def.valueType) });
+      return { valueType: rewrite(def.valueType) };
     case 'union':
-      return changed(schema, { options: def.options.map(tolerant) });
-    case 'optional':
-    case 'nullable':
-    case 'default':
-    case 'prefault':
-      return changed(schema, { innerType: tolerant(def.innerType) });
+      return { options: def.options.map(rewrite) };
+    case 'pipe':
+      return { in: rewrite(def.in), out: rewrite(def.out) };
     default:
-      return changed(schema, {});
+      return 'innerType' in def ? { innerType: rewrite(def.innerType) } : {};
   }
 }
 
 /** Whether unknown fields are part of the value, as they are in a variant. */
 function isLoose({ catchall }: z.core.$ZodObjectDef): boolean {
   return catchall?._zod.def.type === 'unknown';
-}
-
-/** Returns the schema itself if nothing changes, because copies cost start-up time and memory. */
-function changed(schema: Schema, changes: object): Schema {
-  const { def } = schema._zod;
-  const checks = (def.checks ?? []).filter((check) => !manifestChecks.has(check));
-  const isSame =
-    checks.length === (def.checks?.length ?? 0) &&
-    Object.entries(changes).every(([name, value]) => Reflect.get(def, name) === value);
-  return isSame ? schema : z.clone(schema, { ...def, ...changes, checks });
 }
 
 /** Returns the parsed `value` without the fields that parsing it again would add. */

@@ -2,6 +2,7 @@
 
 import * as z from 'zod/mini';
 import { UPGRADE_KEY_PATTERN } from '../../core/base/versions.ts';
+import { extensible } from '../../core/model/compatibility.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { labelsSchema } from '../../core/model/labels.ts';
 import { MEASURED_RESOURCES } from '../../core/model/spec/self-organising.ts';
@@ -131,7 +132,7 @@ export function orchestratorName(profile: Profile): string {
 }
 
 const PROFILE = 'node.json';
-const parseProfile = (text: string): Profile => profileSchema.parse(JSON.parse(text));
+const parseProfile = (text: string): Profile => extensible(profileSchema).parse(JSON.parse(text));
 export const PROFILE_CHECKS = { [PROFILE]: parseProfile };
 
 export async function readProfile(store: Store): Promise<Profile | null> {

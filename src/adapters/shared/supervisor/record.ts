@@ -9,6 +9,7 @@
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod/mini';
+import { extensible } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { endpointSchema } from '../../../core/model/messages/messages.ts';
 import { replaceOrOverwriteSync } from '../../../io/replace-file.ts';
@@ -84,7 +85,7 @@ export function readRecord(
     return ioErrorCode(error) === 'ENOENT' ? 'none' : 'unreadable';
   }
   try {
-    return recordSchema.parse(JSON.parse(text));
+    return extensible(recordSchema).parse(JSON.parse(text));
   } catch {
     return 'torn';
   }

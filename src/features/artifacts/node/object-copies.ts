@@ -14,6 +14,7 @@ import * as z from 'zod/mini';
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { isEqual } from '../../../core/base/equal.ts';
+import { extensible } from '../../../core/model/compatibility.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
 import { type ObjectView, objectViewSchema } from '../../../core/model/object.ts';
 import { type BlobReference, blobOf } from '../../../core/model/spec/artifact.ts';
@@ -238,7 +239,7 @@ export class ObjectCopies {
     return files.flatMap((file) =>
       attempt<[string, ObjectCopy]>(() => {
         const text = readFileSync(join(this.#directory, file), 'utf8');
-        return [[file, copySchema.parse(JSON.parse(text))]];
+        return [[file, extensible(copySchema).parse(JSON.parse(text))]];
       }),
     );
   }

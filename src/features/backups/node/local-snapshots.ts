@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import * as z from 'zod/mini';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
+import { extensible } from '../../../core/model/compatibility.ts';
 import { COPY_DESTINATIONS } from '../../../core/model/spec/volume.ts';
 import { replaceFile } from '../../../io/replace-file.ts';
 import { syncFileSystem } from '../../../io/sync-files.ts';
@@ -58,7 +59,7 @@ export class LocalSnapshots {
    */
   static async open(directory: string): Promise<LocalSnapshots> {
     const text = await readUnlessLost(join(directory, INDEX));
-    const index = indexSchema.safeParse(parseJson(text)).data ?? indexSchema.parse({});
+    const index = extensible(indexSchema).safeParse(parseJson(text)).data ?? indexSchema.parse({});
     return new LocalSnapshots(directory, index);
   }
 

@@ -7,6 +7,7 @@
 import type { Writable } from 'node:stream';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
+import { extensible } from '../../../core/model/compatibility.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
 import { ChunkReader } from '../../../formats/chunk-reader.ts';
 import {
@@ -60,7 +61,7 @@ export function formatOrder(order: DebugOrder): string {
 
 export function parseOrder(header: unknown): DebugOrder {
   const json = Buffer.from(String(header), 'base64url').toString();
-  const order = debugOrderSchema.safeParse(parseJson(json));
+  const order = extensible(debugOrderSchema).safeParse(parseJson(json));
   if (order.success) return order.data;
   throw new CodedError(
     'node_unsuitable',

@@ -8,6 +8,7 @@ import { must } from '../../../core/base/assert.ts';
 import { formatDuration } from '../../../core/base/duration.ts';
 import { shortName } from '../../../core/base/namespaces.ts';
 import type { GitCommit } from '../../../core/model/application-requests.ts';
+import { extensible } from '../../../core/model/compatibility.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { ReplicaFeatureComponents } from '../../../server/orchestrator/replica-feature.ts';
 import {
@@ -195,7 +196,8 @@ export class SourceSync {
       if (response.status === RATE_LIMITED) continue;
       if (request.path === '/v1/apply' && response.status === OK) {
         // The state may already have a later version, which is drift.
-        const own = applyResponseSchema.parse(JSON.parse(response.text)).items[0]?.application;
+        const own = extensible(applyResponseSchema).parse(JSON.parse(response.text)).items[0]
+          ?.application;
         this.#result = own && { applicationCreatedAtMs: own.createdAtMs, version: own.version };
       }
       return response;

@@ -7,6 +7,7 @@ import { HintedError } from '../../../cli/hinted-error.ts';
 import { addExamples } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
+import { extensible } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { replaceFile } from '../../../io/replace-file.ts';
 import { systemCode } from '../../../io/system-code.ts';
@@ -48,7 +49,7 @@ export function register(program: Command, shell: Shell): void {
 
 export async function readSigningKey(path: string): Promise<SigningKey> {
   const text = await readFile(path, 'utf8').catch((error) => refuseFile('read', path, error));
-  const key = signingKeySchema.safeParse(parseJson(text)).data;
+  const key = extensible(signingKeySchema).safeParse(parseJson(text)).data;
   if (key) return key;
   const hint = 'Use the file from `tendril upgrade-key create`.';
   throw new HintedError('invalid_request', `${path} is not an upgrade key`, [], hint);

@@ -3,6 +3,7 @@
  * without them closed ports would open, so each of these documents has a spare copy.
  */
 import type * as z from 'zod/mini';
+import { extensible } from '../../../core/model/compatibility.ts';
 import {
   type DocumentComponents,
   readOrDiscardCopy,
@@ -15,7 +16,7 @@ export async function readNetworkDocument<Value>(
   name: string,
   schema: z.ZodMiniType<Value>,
 ): Promise<Value | null> {
-  const parse = (text: string) => schema.parse(JSON.parse(text));
+  const parse = (text: string) => extensible(schema).parse(JSON.parse(text));
   if (await restoreFromSpare(components.store, name, parse))
     warnOfRestored(components.logger, name);
   return readOrDiscardCopy(components, name, parse);

@@ -3,6 +3,7 @@
  */
 import * as z from 'zod/mini';
 import { parseJson } from '../../../../core/base/parse-json.ts';
+import { extensible } from '../../../../core/model/compatibility.ts';
 import {
   folderOfSite,
   inPhases,
@@ -72,7 +73,7 @@ export class ApplicationCopies {
     const text = (await collect(chunks, copyLimits.copyRecordBytes)).toString();
     const { data } = envelopeSchema.safeParse(parseJson(text));
     if (!data || hashOf(JSON.stringify(data.record)) !== data.sha256) return 'damaged';
-    return copyRecordSchema.safeParse(data.record).data ?? 'damaged';
+    return extensible(copyRecordSchema).safeParse(data.record).data ?? 'damaged';
   }
 
   /** Returns the intact records in the order of their arrival, and the ids of the others. */

@@ -2,6 +2,7 @@
 
 import type * as z from 'zod/mini';
 import { parseJson } from '../../../../core/base/parse-json.ts';
+import { extensible } from '../../../../core/model/compatibility.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
 import { validate } from '../../../../core/model/validation.ts';
 import { isAnchor } from '../../core/copies/layout.ts';
@@ -31,7 +32,7 @@ export function decodeFrame<Fields>(
   frame: Buffer,
 ): Fields & { data: Uint8Array } {
   const start = frame.indexOf('\n') + 1;
-  const fields = validate(schema, parseJson(frame.toString('utf8', 0, start)));
+  const fields = validate(extensible(schema), parseJson(frame.toString('utf8', 0, start)));
   if (!fields.ok) throw new CodedError('invalid_request', 'a message about backups', fields.error);
   return { ...fields.value, data: frame.subarray(start) };
 }
