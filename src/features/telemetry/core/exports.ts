@@ -15,7 +15,7 @@ export interface ActiveExport {
 export class InheritedExport implements StatePart {
   current: ActiveExport | null = null;
 
-  toJSON(): unknown {
+  toJSON(): ActiveExport | null {
     return this.current;
   }
 

@@ -69,7 +69,7 @@ export interface RolloutRecord extends RolloutTarget {
 export class RolloutTable implements StatePart {
   readonly bySubject = new Map<string, RolloutRecord>();
 
-  toJSON(): unknown {
+  toJSON(): readonly RolloutRecord[] {
     return [...this.bySubject.values()];
   }
 
