@@ -26,7 +26,7 @@ import { sequenceDiagram } from './protocol-diagram.ts';
 
 export async function cliPage(): Promise<string> {
   const stdout = Object.assign(new PassThrough({ encoding: 'utf8' }), { columns: 100 });
-  const program = await buildProgram(shellOf(stdout), [], { more: NODE_COMMANDS, whole: true });
+  const program = await buildWholeProgram(stdout);
   const sections = commandsOf(program).map(({ name, command }) => {
     command.outputHelp();
     const help = String(stdout.read()).replace(/\nGlobal options, .*/, '');
@@ -37,6 +37,10 @@ export async function cliPage(): Promise<string> {
 These are the help texts of all commands. \`tendril COMMAND --help\` prints the same. See also: [files and fields](services.md), [how commands find an orchestrator](../how-to/operations.md#contexts), [commands and several replicas](../how-to/replicas.md#clients), [errors](errors.md).
 
 ${sections.join('\n')}`;
+}
+
+export function buildWholeProgram(stdout: PassThrough = new PassThrough()): Promise<Command> {
+  return buildProgram(shellOf(stdout), [], { more: NODE_COMMANDS, whole: true });
 }
 
 interface NamedCommand {

@@ -5,6 +5,7 @@ import { Ajv } from 'ajv';
 import { expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { generateManifestSchema } from '../src/cli/manifest/json-schema.ts';
+import { ourFiles } from './tidy/source-files.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
@@ -103,9 +104,11 @@ test('the pages about other formats and tools name only fields that exist', () =
   expect(named.filter((field) => !known.has(`.${field}`))).toEqual([]);
 });
 
-test('the schema accepts every manifest in docs/coming-from/', () => {
-  const blocks = [...comparisons.matchAll(/```yaml\n(.*?)```/gs)];
+test('the schema accepts every manifest in the documentation', () => {
+  const blocks = ourFiles()
+    .filter((path) => /^docs\/(?!adr).*\.md$/.test(path))
+    .flatMap((path) => [...read(path).matchAll(/```yaml\n([^`]*tendril\/v1[^`]*)```/g)]);
   const examples = blocks.flatMap(([, text = '']) => manifestsIn(text));
-  expect(examples.length).toBeGreaterThan(1);
+  expect(examples.length).toBeGreaterThan(50);
   expect(examples.flatMap(errorsOf)).toEqual([]);
 });
