@@ -26,3 +26,9 @@ test('every npm command in the README exists', () => {
   const { scripts } = JSON.parse(read('package.json'));
   expect(named.filter((name) => !(name in scripts))).toEqual([]);
 });
+
+test('test/README.md names the evidence for each feature in the README', () => {
+  const features = read('README.md').match(/(?<=^- \*\*\[)[^\]]+/gm) ?? [];
+  expect(features.length).toBeGreaterThan(10);
+  expect(features.filter((name) => !read('test/README.md').includes(`| ${name} |`))).toEqual([]);
+});
