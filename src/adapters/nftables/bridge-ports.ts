@@ -1,6 +1,7 @@
 /** Finds the bridge ports of containers, and lets them reach each other across networks. */
 import { readFileSync } from 'node:fs';
 import * as z from 'zod/mini';
+import { isEqual } from '../../core/base/equal.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import type { ContainerClient } from '../../ports/network-rules.ts';
 import { run } from '../shared/networks/network-programs.ts';
@@ -22,10 +23,16 @@ const chainSchema = z.object({
   hook: z.optional(z.string()),
   policy: z.optional(z.string()),
 });
-const chainsSchema = z.object({ nftables: z.array(z.object({ chain: z.optional(chainSchema) })) });
-type Chain = z.output<typeof chainSchema>;
 const ruleSchema = z.object({ expr: z.array(z.record(z.string(), z.unknown())) });
-const rulesSchema = z.object({ nftables: z.array(z.object({ rule: z.optional(ruleSchema) })) });
+const listingSchema = z.object({
+  nftables: z.array(z.object({ chain: z.optional(chainSchema), rule: z.optional(ruleSchema) })),
+});
+
+/** The rule `ct status dnat accept`, which the built-in backend has before its final `drop`. */
+const ACCEPT_DNAT = [
+  { match: { op: 'in', left: { ct: { key: 'status' } }, right: 'dnat' } },
+  { accept: null },
+];
 
 const MARK = `0x${ROUTED_MARK.toString(16)}`;
 const FLOWS = '-m conntrack --ctstate DNAT --ctorigdst 198.18.0.0/16';
@@ -76,23 +83,30 @@ export async function allowForwarding(): Promise<boolean> {
     if (await addDockerException(program, listing)) hasDockerException ||= program === 'iptables';
     else if (/^(-P FORWARD|-A FORWARD -j) (DROP|REJECT)/m.test(listing)) return false;
   }
-  const { nftables } = chainsSchema.parse(parseJson(await run('nft', ['-j', 'list', 'chains'])));
+  const { nftables } = listingSchema.parse(parseJson(await run('nft', ['-j', 'list', 'chains'])));
   for (const { chain } of nftables) {
     if (chain?.hook !== 'forward' || chain.family === 'ip6') continue;
-    const isDockers = hasDockerException && `${chain.family} ${chain.table}` === 'ip filter';
-    if (!isDockers && (await dropsByDefault(chain))) return false;
+    const { family, name, table } = chain;
+    if (hasDockerException && `${family} ${table}` === 'ip filter') continue;
+    const listing = await run('nft', ['-j', 'list', 'chain', family, table, name]);
+    if (dropsByDefault(listing)) return false;
   }
   return true;
 }
 
-/** Whether the chain ends in a refusal, by its policy or by a rule without a condition. */
-async function dropsByDefault({ family, name, policy, table }: Chain): Promise<boolean> {
-  if (policy === 'drop') return true;
-  const listing = await run('nft', ['-j', 'list', 'chain', family, table, name]);
-  return rulesSchema.parse(parseJson(listing)).nftables.some(({ rule }) => {
-    const kinds = rule?.expr.flatMap(Object.keys).filter((kind) => !/^(counter|log)$/.test(kind));
-    return kinds?.length === 1 && (kinds[0] === 'drop' || kinds[0] === 'reject');
-  });
+/**
+ * Whether a chain refuses the connections to used services, by its policy or by a rule
+ * without a condition. `listing` is the output of `nft -j list chain`.
+ */
+export function dropsByDefault(listing: string): boolean {
+  const { nftables } = listingSchema.parse(parseJson(listing));
+  for (const { rule } of nftables) {
+    const statements = rule?.expr.filter((one) => !('counter' in one || 'log' in one)) ?? [];
+    if (isEqual(statements, ACCEPT_DNAT)) return false;
+    const [first = {}] = statements;
+    if ('drop' in first || 'reject' in first) return true;
+  }
+  return nftables.some(({ chain }) => chain?.policy === 'drop');
 }
 
 /**
