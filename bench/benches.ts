@@ -14,7 +14,7 @@ const OPENSSH = { '/usr/sbin/sshd': 'openssh-server', ssh: 'openssh-client' };
 export const benches: readonly BenchEntry[] = [
   {
     name: 'footprint',
-    summary: 'memory, CPU time and disk writes of idle nodes; of Docker Swarm for comparison',
+    summary: 'memory, CPU time and disk writes of idle nodes',
     load: async () => (await import('./footprint.ts')).footprint,
   },
   {
@@ -23,30 +23,9 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./idle-children.ts')).idleChildren,
   },
   {
-    name: 'deploy',
-    summary:
-      'time to start and to replace an instance, as process and as container; Swarm for comparison',
-    load: async () => (await import('./deploy.ts')).deploy,
-  },
-  {
     name: 'handover',
     summary: 'time until the client library and Chromium follow a move; preemption',
     load: async () => (await import('./handover.ts')).handover,
-  },
-  {
-    name: 'preemption',
-    summary: 'the part of handover that starts an urgent instance on a full node',
-    load: async () => (await import('./preemption.ts')).preemption,
-  },
-  {
-    name: 'enrol',
-    summary: '20 boxes from one image: time until each runs its service',
-    load: async () => (await import('./enrol.ts')).enrol,
-  },
-  {
-    name: 'fleet',
-    summary: '250 real workers: joining, idle cost, 2,000 instances, the loss of a tenth of them',
-    load: async () => (await import('./fleet/fleet.ts')).fleet,
   },
   {
     name: 'peers',
@@ -54,20 +33,9 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./peers/peers.ts')).peers,
   },
   {
-    name: 'updates',
-    summary:
-      'failed requests during updates, and the time to update containers; Swarm for comparison',
-    load: async () => (await import('./updates.ts')).updates,
-  },
-  {
     name: 'rollouts',
     summary: 'waves, windows, locks and plans in simulation; time from a Git webhook to a site',
     load: async () => (await import('./rollouts.ts')).rollouts,
-  },
-  {
-    name: 'everywhere',
-    summary: 'time until a service is ready at 200 simulated sites',
-    load: async () => (await import('./everywhere.ts')).everywhere,
   },
   {
     name: 'sites',
@@ -80,11 +48,6 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./uplink.ts')).uplink,
   },
   {
-    name: 'site-list',
-    summary: 'the part of sites that measures the root: its heap, and get sites with 1,000 sites',
-    load: async () => (await import('./sites.ts')).siteList,
-  },
-  {
     name: 'compose',
     summary: 'time to start a project of seven services; Docker Compose for comparison',
     load: async () => (await import('./compose.ts')).compose,
@@ -93,11 +56,6 @@ export const benches: readonly BenchEntry[] = [
     name: 'scale',
     summary: 'load of each level of a tree with up to 100,000 nodes, on virtual time',
     load: async () => (await import('./scale.ts')).scale,
-  },
-  {
-    name: 'dashboard',
-    summary: 'time until the dashboard shows its first view over a slow link',
-    load: async () => (await import('./dashboard.ts')).dashboard,
   },
   {
     name: 'cities',
@@ -133,34 +91,9 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./gossip.ts')).gossip,
   },
   {
-    name: 'isolation',
-    summary: 'cost of a separate user id for each process instance (needs root)',
-    load: async () => (await import('./isolation.ts')).isolation,
-  },
-  {
-    name: 'latency',
-    summary: 'measuring the round trips of users, by eBPF and by ss: accuracy, cost (needs root)',
-    load: async () => (await import('./latency.ts')).latency,
-  },
-  {
-    name: 'placement',
-    summary: 'time of one placement in the core, over 500 and over 10,000 children',
-    load: async () => (await import('./placement.ts')).placement,
-  },
-  {
     name: 'formation',
     summary: 'time to form four clusters from twelve free nodes, and the cost of an idle member',
     load: async () => (await import('./formation.ts')).formation,
-  },
-  {
-    name: 'query',
-    summary: 'time of one search in the core among 10,000 free nodes',
-    load: async () => (await import('./query.ts')).query,
-  },
-  {
-    name: 'log',
-    summary: 'commits per second of a log with one replica',
-    load: async () => (await import('./log.ts')).log,
   },
   {
     name: 'steps',
@@ -174,11 +107,6 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./commit.ts')).commit,
   },
   {
-    name: 'artifacts',
-    summary: 'artifacts: one file of 100 MB to six nodes in two clusters',
-    load: async () => (await import('./artifacts.ts')).artifacts,
-  },
-  {
     name: 'images',
     summary: 'images: bytes on the uplink for a start and for updates, beside docker pull',
     load: async () => (await import('./images.ts')).images,
@@ -188,11 +116,6 @@ export const benches: readonly BenchEntry[] = [
     programs: OPENSSH,
     summary: 'exec: time to the first prompt over three links of 20 ms; OpenSSH for comparison',
     load: async () => (await import('./exec.ts')).exec,
-  },
-  {
-    name: 'live-migration',
-    summary: 'the pause of a virtual machine of 128 MB that moves to another node',
-    load: async () => (await import('./live-migration.ts')).liveMigration,
   },
   {
     name: 'volumes',
@@ -211,26 +134,6 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./edgeio.ts')).edgeio,
   },
   {
-    name: 'tasks',
-    summary: 'tasks: order and speed of the queue, and processes on two nodes',
-    load: async () => (await import('./tasks/tasks.ts')).tasks,
-  },
-  {
-    name: 'vm',
-    summary: 'start of a virtual machine to its first line; QEMU alone for comparison',
-    load: async () => (await import('./vm.ts')).vm,
-  },
-  {
-    name: 'wasm',
-    summary: 'short WebAssembly tasks on two nodes; processes for comparison',
-    load: async () => (await import('./tasks/wasm.ts')).wasm,
-  },
-  {
-    name: 'append',
-    summary: 'appends per second of three replicas, and their latency; etcd for comparison',
-    load: async () => (await import('./append.ts')).append,
-  },
-  {
     name: 'on-demand',
     summary: "Messina's experiment: decisions of gateways with leadership on demand",
     load: async () => (await import('./on-demand.ts')).onDemand,
@@ -239,10 +142,5 @@ export const benches: readonly BenchEntry[] = [
     name: 'failover',
     summary: 'time from the loss of the leader to the next commit; etcd for comparison',
     load: async () => (await import('./failover.ts')).failover,
-  },
-  {
-    name: 'false-elections',
-    summary: 'unnecessary elections of idle replicas over links with packet loss (simulated)',
-    load: async () => (await import('./false-elections.ts')).falseElections,
   },
 ];

@@ -23,7 +23,6 @@ import type {
 import { Orchestrator } from '../src/core/orchestrator/orchestrator.ts';
 import { StepPacer } from '../src/drivers/orchestrator/step-pacer.ts';
 import { sha256 } from '../src/drivers/sha256.ts';
-import type { TaskReport } from '../src/features/tasks/core/task-messages.ts';
 import type { Log } from '../src/ports/log.ts';
 
 const TICK_MS = 500;
@@ -209,8 +208,7 @@ export class CoreDriver {
     this.#step({ type: 'requestReceived', ticket, request });
   }
 
-  /** Without tasks, a heartbeat. */
-  report(child: string, tasks?: TaskReport[]): void {
+  #sendHeartbeat(child: string): void {
     const sequence = (this.#sequences.get(child) ?? 0) + 1;
     this.#sequences.set(child, sequence);
     const message: Report = {
@@ -220,7 +218,6 @@ export class CoreDriver {
       version: 0,
       changed: [],
       gone: [],
-      tasks,
     };
     this.#step({ type: 'childMessageReceived', child, message });
   }
@@ -229,7 +226,7 @@ export class CoreDriver {
   #tick(): void {
     this.#ticks += 1;
     for (let index = this.#ticks % 2; index < this.#options.children; index += 2)
-      this.report(`n${index}`);
+      this.#sendHeartbeat(`n${index}`);
     this.#step({ type: 'timePassed' });
   }
 

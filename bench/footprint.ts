@@ -3,18 +3,15 @@
  * after their start.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Bench, type BenchContext, type Figure, figure } from './bench.ts';
 import { measureGrowth } from './footprint-growth.ts';
-import { type IdleUsage, measureIdle, readUsage, valuesOf } from './process-usage.ts';
-import { isSwarmPossible, withSwarm } from './swarm.ts';
+import { type IdleUsage, measureIdle, valuesOf } from './process-usage.ts';
 import { withDeployment } from './with-deployment.ts';
 
 const SETTLE_MS = 60_000;
 /** Number of processes of each kind. */
 const COPIES = 3;
-const MB = 1e6;
 
 export const footprint: Bench = {
   run: async (context) => [...(await measureKinds(context)), ...(await measureGrowth(context))],
@@ -57,7 +54,6 @@ async function measureAll(
   { logProgress, idleMinutes }: BenchContext,
   { workers, allInOnes, root, emptyNode }: ByKind<number>,
 ): Promise<readonly Figure[]> {
-  const swarmMb = isSwarmPossible() ? await measureSwarmMb(logProgress) : null;
   logProgress(`waiting for ${SETTLE_MS / 1_000} s`);
   await delay(SETTLE_MS);
   const pids = [...workers, ...allInOnes, ...root, ...emptyNode];
@@ -71,12 +67,11 @@ async function measureAll(
     root: usageOf(root),
     emptyNode: usageOf(emptyNode),
   };
-  return [...memoryFigures(usage, swarmMb), ...activityFigures(usage, `${idleMinutes} min`)];
+  return [...memoryFigures(usage), ...activityFigures(usage, `${idleMinutes} min`)];
 }
 
 function memoryFigures(
   { workers, allInOnes, root, emptyNode }: ByKind<IdleUsage>,
-  swarmMb: number | null,
 ): readonly Figure[] {
   return [
     figure(
@@ -111,17 +106,6 @@ function memoryFigures(
       { name: 'for comparison: empty Node.js process, resident memory', unit: 'MB' },
       valuesOf(emptyNode, 'residentMb'),
     ),
-    ...(swarmMb === null
-      ? []
-      : [
-          figure(
-            {
-              name: 'for comparison: dockerd and containerd, idle Swarm manager, resident memory',
-              unit: 'MB',
-            },
-            [swarmMb],
-          ),
-        ]),
   ];
 }
 
@@ -156,35 +140,6 @@ function activityFigures(
       [written.reduce((sum, bytes) => sum + bytes, 0)],
     ),
   ];
-}
-
-/** Resident memory, in megabytes, of an engine that is a Swarm manager and runs no container. */
-async function measureSwarmMb(logProgress: BenchContext['logProgress']): Promise<number> {
-  logProgress('for comparison: an idle Swarm manager');
-  return withSwarm(async (rig) => {
-    await delay(SETTLE_MS / 2);
-    const engineProcesses = listProcesses().filter(({ command }) =>
-      command.includes(rig.socketPath.replace(/docker\.sock$/, '')),
-    );
-    return engineProcesses.reduce((sum, { pid }) => sum + readUsage(pid).residentBytes, 0) / MB;
-  });
-}
-
-function listProcesses(): { readonly pid: number; readonly command: string }[] {
-  return readdirSync('/proc')
-    .filter((name) => /^\d+$/.test(name))
-    .flatMap((name) => {
-      try {
-        return [
-          {
-            pid: Number(name),
-            command: readFileSync(`/proc/${name}/cmdline`, 'utf8').replaceAll('\0', ' '),
-          },
-        ];
-      } catch {
-        return []; // the process has ended
-      }
-    });
 }
 
 async function withEmptyNode<T>(use: (pid: number) => Promise<T>): Promise<T> {

@@ -32,7 +32,7 @@ export const sites: Bench = {
 };
 
 /** The figures of the root alone. */
-export const siteList: Bench = {
+const siteList: Bench = {
   async run({ logProgress }) {
     logProgress(`${SITES} sites join and start ${SERVICES} services each`);
     const tree = startFleet();

@@ -2,7 +2,6 @@
  * A replica with a map of keys and values. This is a minimal application of a log, for comparison
  * with etcd.
  */
-import { must } from '../../src/core/base/assert.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';
 import type { Leadership } from '../../src/core/model/messages/leadership.ts';
 import type { RaftLog } from '../../src/drivers/replica/raft-log.ts';
@@ -11,12 +10,6 @@ import { PutServer } from '../put/put-server.ts';
 import { serveParent } from '../subprocess/serve-parent.ts';
 import type { ReplicaConfig, ReplicaStatus } from './group.ts';
 import { startReplicaLog } from './replica-log.ts';
-
-export interface LocalAppendRequest {
-  readonly openAppends: number;
-  readonly valueBytes: number;
-  readonly durationMs: number;
-}
 
 export function runStoreReplica(): void {
   let store: KeyValueStore | null = null;
@@ -27,7 +20,6 @@ export function runStoreReplica(): void {
       await store.open(config.putPort);
     },
     status: () => store?.status ?? null,
-    append: (request: LocalAppendRequest) => must(store, 'a started store').append(request),
   });
 }
 
@@ -77,24 +69,6 @@ class KeyValueStore {
     });
     const server = new PutServer((put, reply) => this.#put(put, reply));
     await server.listen(putPort);
-  }
-
-  /** Returns appends per second, without clients: the replica itself proposes the values. */
-  async append({ openAppends, valueBytes, durationMs }: LocalAppendRequest): Promise<number> {
-    const value = Buffer.alloc(valueBytes, 'x');
-    const startMs = performance.now();
-    let count = 0;
-    const appendRepeatedly = async (client: number): Promise<void> => {
-      while (performance.now() - startMs < durationMs) {
-        const isCommitted = await new Promise<boolean>((resolve) =>
-          this.#put({ key: `own/${client}`, value }, resolve),
-        );
-        if (!isCommitted) throw new Error('the leadership was lost');
-        count += 1;
-      }
-    };
-    await Promise.all(Array.from({ length: openAppends }, (_, client) => appendRepeatedly(client)));
-    return (count * 1_000) / (performance.now() - startMs);
   }
 
   #put(put: Put, reply: (isCommitted: boolean) => void): void {

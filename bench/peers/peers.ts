@@ -10,7 +10,6 @@ import { Network } from '../../test/rig/network.ts';
 import { until } from '../../test/rig/until.ts';
 import { type Bench, type BenchContext, type Figure, figure } from '../bench.ts';
 import { Sleepers } from '../sleepers.ts';
-import { isSwarmPossible } from '../swarm.ts';
 import { writeComparison } from './comparison.ts';
 import { PeerMachine } from './machine.ts';
 import { nomadAt } from './nomad-system.ts';
@@ -35,7 +34,6 @@ interface Contender extends PeerMachines, PeerSystem {
 
 export const peers: Bench = {
   async run(context) {
-    if (!isSwarmPossible()) throw new Error('peers needs root and dockerd');
     const network = await Network.open();
     const machines: PeerMachine[] = [];
     const cleanups: (() => Promise<unknown>)[] = [() => network.close()];

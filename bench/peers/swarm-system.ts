@@ -1,6 +1,6 @@
 /** Docker Swarm with its default settings. */
 import { until } from '../../test/rig/until.ts';
-import { SwarmApi } from '../swarm.ts';
+import { SwarmApi } from './swarm-api.ts';
 import { startEngines } from './engines.ts';
 import type { StartPeerSystem } from './system.ts';
 

@@ -5,12 +5,8 @@ export const programs: Readonly<Record<string, () => Promise<() => void>>> = {
   'core-replica': async () => (await import('../group/core-replica.ts')).runCoreReplica,
   'log-replica': async () => (await import('../group/core-replica.ts')).runLogReplica,
   'sync-load': async () => (await import('../load/sync-load.ts')).runSyncLoad,
-  'put-load': async () => (await import('../load/put-load.ts')).runPutLoad,
-  'connected-users': async () => (await import('../load/connected-users.ts')).runConnectedUsers,
-  'probe-reader': async () => (await import('../load/probe-reader.ts')).runProbeReader,
   'put-probe': async () => (await import('../load/put-probe.ts')).runPutProbe,
   'idle-nodes': async () => (await import('../load/idle-nodes.ts')).runIdleNodes,
-  'bare-loop': async () => (await import('../fleet/bare-loop.ts')).runBareLoop,
   'gossip-member': async () => (await import('../gossip/member.ts')).runGossipMember,
   user: async () => (await import('../users/user.ts')).runUser,
 };

@@ -319,7 +319,7 @@ export const limits = {
    */
   logEntryBytes: 4 * 1024 * 1024,
   /**
-   * Log entries per disk sync. Protects their latency; larger batches gain nothing (bench/log.ts).
+   * Log entries per disk sync. Protects their latency; larger batches gain nothing.
    */
   logBatchEntries: 512,
   /** Size of the log entries in one disk sync. Protects memory, which holds two copies of them. */
