@@ -18,9 +18,9 @@ export const benches: readonly BenchEntry[] = [
     load: async () => (await import('./footprint.ts')).footprint,
   },
   {
-    name: 'idle-children',
-    summary: 'CPU time and memory of an orchestrator with 1,000 idle children',
-    load: async () => (await import('./idle-children.ts')).idleChildren,
+    name: 'site-sessions',
+    summary: 'a root with 1,000 sites over TLS: joining, a rollout, idle cost and a restart',
+    load: async () => (await import('./site-sessions.ts')).siteSessions,
   },
   {
     name: 'handover',

@@ -24,10 +24,18 @@ export interface VirtualChild {
   received(payload: Payload): void;
 }
 
+/** Another virtual orchestrator, or the link to a real one. */
+interface VirtualParent {
+  readonly level: Level;
+  sendUp(child: string, message: UpMessage): void;
+  /** Only a real link can have a reason to restart. */
+  restartLink?(reason: string): void;
+}
+
 export interface VirtualOrchestratorInit {
   readonly name: string;
   readonly level: Level;
-  readonly parent: VirtualOrchestrator | null;
+  readonly parent: VirtualParent | null;
   /** What its clock is ahead of the virtual time. */
   readonly clockOffsetMs: number;
 }
@@ -41,7 +49,7 @@ export class VirtualOrchestrator implements VirtualChild {
   /** How often it has ended the session of a child. */
   disconnects = 0;
   #core: Orchestrator | null;
-  readonly #parent: VirtualOrchestrator | null;
+  readonly #parent: VirtualParent | null;
   readonly #clockOffsetMs: number;
   readonly #children = new Map<string, VirtualChild>();
   /** Children whose links lose all messages. */
@@ -54,6 +62,7 @@ export class VirtualOrchestrator implements VirtualChild {
   #index = 0;
   #tickets = 0;
   #sessions = 0;
+  #period = -1;
 
   constructor({ clockOffsetMs, level, name, parent }: VirtualOrchestratorInit) {
     this.name = name;
@@ -160,7 +169,9 @@ export class VirtualOrchestrator implements VirtualChild {
     const inbox = this.#inbox;
     this.#inbox = [];
     for (const input of inbox) this.#step(input());
-    if (virtualMs % TIME_PASSED_MS === 0) this.#step({ type: 'timePassed' });
+    const period = Math.floor(virtualMs / TIME_PASSED_MS);
+    if (period !== this.#period) this.#step({ type: 'timePassed' });
+    this.#period = period;
     // The list grows meanwhile: a commit can lead to the next round.
     for (const { data, proposal } of this.#proposed) {
       this.#index += 1;
@@ -168,6 +179,11 @@ export class VirtualOrchestrator implements VirtualChild {
       this.#step({ type: 'entryCommitted', index: this.#index, data, proposal });
     }
     this.#proposed = [];
+  }
+
+  #restartUplink(reason: string): void {
+    assert(this.#parent?.restartLink !== undefined, reason);
+    this.#parent.restartLink(reason);
   }
 
   #newCore(): Orchestrator {
@@ -191,7 +207,7 @@ export class VirtualOrchestrator implements VirtualChild {
       else if (effect.type === 'continueSnapshot') sequels.push({ type: 'snapshotContinued' });
       else if (effect.type === 'answer') assert(effect.answer.ok, 'the request was granted');
       else if (effect.type === 'sendToParent') this.#parent?.sendUp(this.name, effect.message);
-      else if (effect.type === 'restartUplink') assert(false, effect.reason);
+      else if (effect.type === 'restartUplink') this.#restartUplink(effect.reason);
       else if (effect.type === 'disconnectChild') this.disconnects += 1;
       else if (effect.type === 'sendToChild' && !this.#cutOff.has(effect.child))
         this.#children.get(effect.child)?.received(this.level.encode(effect.message));

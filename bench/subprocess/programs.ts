@@ -6,7 +6,7 @@ export const programs: Readonly<Record<string, () => Promise<() => void>>> = {
   'log-replica': async () => (await import('../group/core-replica.ts')).runLogReplica,
   'sync-load': async () => (await import('../load/sync-load.ts')).runSyncLoad,
   'put-probe': async () => (await import('../load/put-probe.ts')).runPutProbe,
-  'idle-nodes': async () => (await import('../load/idle-nodes.ts')).runIdleNodes,
+  'linked-sites': async () => (await import('../load/linked-sites.ts')).runLinkedSites,
   'gossip-member': async () => (await import('../gossip/member.ts')).runGossipMember,
   user: async () => (await import('../users/user.ts')).runUser,
 };

@@ -12,25 +12,8 @@ import { Prng } from '../../src/core/base/prng.ts';
 import { summaryOfNode } from '../../src/core/capacity/summaries.ts';
 import type { DesiredMessage } from '../../src/core/model/messages/messages.ts';
 import { type ChildStatus, UplinkSession } from '../../src/core/uplink/uplink-session.ts';
-import { serveParent } from '../subprocess/serve-parent.ts';
-
-export interface IdleNodesLoad {
-  readonly url: string;
-  /** Can be used by all of them. */
-  readonly token: string;
-  readonly names: readonly string[];
-}
 
 const CAPACITY = { cpuMilli: 4_000, memoryBytes: 4 * 2 ** 30, diskBytes: 32 * 2 ** 30 };
-
-export function runIdleNodes(): void {
-  serveParent({ join: joinAll });
-}
-
-/** One after the other, so that a busy machine does not let their handshakes time out. */
-async function joinAll({ names, token, url }: IdleNodesLoad): Promise<void> {
-  for (const name of names) await connectIdleNode(name, url, await joinIdleNode(name, token, url));
-}
 
 export async function joinIdleNode(
   name: string,
