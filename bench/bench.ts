@@ -34,8 +34,6 @@ export interface BenchContext {
   readonly sites: number;
   /** The most nodes in `scale`. */
   readonly nodes: number;
-  /** Number of workers in `fleet`. */
-  readonly workers: number;
   /** Number of instances that `peers` starts at once. */
   readonly instances: number;
   /** The size of the database in `volumes`. */

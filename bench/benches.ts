@@ -1,54 +1,67 @@
 /** All benchmarks. The code of each is loaded when it runs. */
 import type { Bench } from './bench.ts';
+import type { Prerequisite } from './prerequisites.ts';
 
 export interface BenchEntry {
   readonly name: string;
   readonly summary: string;
-  /** The Debian package of each program that it cannot run without. */
-  readonly programs?: Readonly<Record<string, string>>;
+  /** Omitted if it runs only cores and logs. */
+  readonly needs?: readonly Prerequisite[];
   readonly load: () => Promise<Bench>;
 }
 
-const OPENSSH = { '/usr/sbin/sshd': 'openssh-server', ssh: 'openssh-client' };
+/** Real nodes isolate their instances, and their firewall rules are removed afterwards. */
+const NODES = ['root', 'nft', 'setpriv'] as const;
+const NETWORK = [...NODES, 'ip', 'nsenter'] as const;
+const DOCKER = [...NETWORK, 'dockerd', 'docker', 'iptables', 'busybox'] as const;
+const OPENSSH = ['/usr/sbin/sshd', 'ssh'] as const;
 
 export const benches: readonly BenchEntry[] = [
   {
     name: 'footprint',
+    needs: NODES,
     summary: 'memory, CPU time and disk writes of idle nodes',
     load: async () => (await import('./footprint.ts')).footprint,
   },
   {
     name: 'site-sessions',
+    needs: NODES,
     summary: 'a root with 1,000 sites over TLS: joining, a rollout, idle cost and a restart',
     load: async () => (await import('./site-sessions.ts')).siteSessions,
   },
   {
     name: 'handover',
+    needs: [...NETWORK, 'chromium-headless-shell', '/usr/bin/python3'],
     summary: 'time until the client library and Chromium follow a move; preemption',
     load: async () => (await import('./handover.ts')).handover,
   },
   {
     name: 'peers',
+    needs: [...DOCKER, 'runc'],
     summary: 'the same work on Tendril, Docker Swarm and Nomad: starts, failures, idle memory',
     load: async () => (await import('./peers/peers.ts')).peers,
   },
   {
     name: 'rollouts',
+    needs: [...NODES, 'git'],
     summary: 'waves, windows, locks and plans in simulation; time from a Git webhook to a site',
     load: async () => (await import('./rollouts.ts')).rollouts,
   },
   {
     name: 'sites',
+    needs: [...NODES, '/usr/bin/python3'],
     summary: 'downtime of updates at an offline site, and a root with 1,000 simulated sites',
     load: async () => (await import('./sites.ts')).sites,
   },
   {
     name: 'uplink',
-    summary: 'monthly traffic of idle sites and nodes behind NAT, in 50 minutes (needs root)',
+    needs: [...NETWORK, 'sysctl'],
+    summary: 'monthly traffic of idle sites and nodes behind NAT, in 50 minutes',
     load: async () => (await import('./uplink.ts')).uplink,
   },
   {
     name: 'compose',
+    needs: [...DOCKER, 'compose'],
     summary: 'time to start a project of seven services; Docker Compose for comparison',
     load: async () => (await import('./compose.ts')).compose,
   },
@@ -59,16 +72,19 @@ export const benches: readonly BenchEntry[] = [
   },
   {
     name: 'cities',
+    needs: NETWORK,
     summary: "VineIO's experiment in three cities: slow users, an overloaded machine, silence",
     load: async () => (await import('./cities.ts')).cities,
   },
   {
     name: 'two-cities',
+    needs: NETWORK,
     summary: "VineIO's experiment in two cities: a new instance beside a slow user",
     load: async () => (await import('./two-cities.ts')).twoCities,
   },
   {
     name: 'trees',
+    needs: NETWORK,
     summary: "VineIO's experiment in trees of switches: time to move users and to add instances",
     load: async () => (await import('./trees.ts')).trees,
   },
@@ -80,18 +96,20 @@ export const benches: readonly BenchEntry[] = [
   },
   {
     name: 'relay',
-    programs: { ...OPENSSH, haproxy: 'haproxy', caddy: 'caddy' },
+    needs: [...NETWORK, ...OPENSSH, 'haproxy', 'caddy', 'openssl'],
     summary: 'connections between services; OpenSSH and HAProxy for comparison',
     load: async () => (await import('./relay.ts')).relay,
   },
   {
     name: 'gossip',
+    needs: NETWORK,
     summary:
       'members that find dead ones by gossip: time, false deaths (simulated); Serf for comparison',
     load: async () => (await import('./gossip.ts')).gossip,
   },
   {
     name: 'formation',
+    needs: NODES,
     summary: 'time to form four clusters from twelve free nodes, and the cost of an idle member',
     load: async () => (await import('./formation.ts')).formation,
   },
@@ -108,38 +126,43 @@ export const benches: readonly BenchEntry[] = [
   },
   {
     name: 'images',
+    needs: [...DOCKER, 'docker-registry', 'skopeo', 'openssl', 'zstd', 'apt-get'],
     summary: 'images: bytes on the uplink for a start and for updates, beside docker pull',
     load: async () => (await import('./images.ts')).images,
   },
   {
     name: 'exec',
-    programs: OPENSSH,
+    needs: [...NETWORK, ...OPENSSH],
     summary: 'exec: time to the first prompt over three links of 20 ms; OpenSSH for comparison',
     load: async () => (await import('./exec.ts')).exec,
   },
   {
     name: 'volumes',
-    programs: { restic: 'restic', rclone: 'rclone', rsync: 'rsync' },
+    needs: [...NETWORK, 'pg_ctlcluster', 'restic', 'rclone', 'rsync', 'curl'],
     summary: 'snapshots, a restore and a move of a 1 GB Postgres, beside restic and rsync',
     load: async () => (await import('./volumes/volumes.ts')).volumes,
   },
   {
     name: 'upgrade',
+    needs: NODES,
     summary: 'an upgrade of 20 sites with three nodes each, over links of 10 Mbit/s',
     load: async () => (await import('./upgrade.ts')).upgrade,
   },
   {
     name: 'edgeio',
+    needs: NODES,
     summary: "edgeIO's experiment: memory and cores of a cluster while nodes come and go",
     load: async () => (await import('./edgeio.ts')).edgeio,
   },
   {
     name: 'on-demand',
+    needs: NODES,
     summary: "Messina's experiment: decisions of gateways with leadership on demand",
     load: async () => (await import('./on-demand.ts')).onDemand,
   },
   {
     name: 'failover',
+    needs: ['etcd'],
     summary: 'time from the loss of the leader to the next commit; etcd for comparison',
     load: async () => (await import('./failover.ts')).failover,
   },

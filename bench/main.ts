@@ -1,9 +1,9 @@
 /** `npm run bench`: lists the benchmarks, or runs some of them and prints their results. */
-import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { must } from '../src/core/base/assert.ts';
 import { type BenchEntry, benches } from './benches.ts';
+import { explainMissing } from './prerequisites.ts';
+import { supervise } from './supervise.ts';
 import { formatTable, type SavedPlot, saveReport, startReport, writePlot } from './report.ts';
 import { programs } from './subprocess/programs.ts';
 import { SUBPROCESS } from './subprocess/subprocess.ts';
@@ -12,20 +12,25 @@ const USAGE = `npm run bench                            list the benchmarks
 npm run bench -- NAME [NAME ...]         run them; "all" runs every benchmark
   --json           print one JSON object for each benchmark
   --record         save the results in bench/results/
-  --quick          a short trial of handover, preemption, cities, two-cities,
+  --quick          a short trial of handover, site-sessions, cities, two-cities,
                    trees, uplink or rollouts
   --minutes N      duration of the idle measurement of footprint (default 10)
   --replicas N     replicas of the orchestrator with 1 to 30 workers in footprint (default 1)
   --sites N        sites in upgrade (default 20, which need about 6 GB of memory)
   --nodes N        the most nodes in scale (default 100000, which need about 3 GB of memory)
-  --workers N      workers in fleet (default 250, which need about 12 GB of memory)
   --instances N    instances that peers starts at once (default 300)
   --megabytes N    size of the database in volumes (default 1000)
   --nomad PATH     the program of Nomad; peers measures it too
 `;
 
-async function main(): Promise<number> {
+/** The first argument of a benchmark's own process. Its name and the user's arguments follow. */
+const MEASURE = 'measure';
+/** Ends a benchmark that hangs. The time for `--minutes` is added. */
+const LIMIT_MINUTES = 100;
+
+function parseOptions(args: string[]) {
   const { values, positionals } = parseArgs({
+    args,
     allowPositionals: true,
     options: {
       json: { type: 'boolean', default: false },
@@ -35,7 +40,6 @@ async function main(): Promise<number> {
       replicas: { type: 'string', default: '1' },
       nodes: { type: 'string', default: '100000' },
       sites: { type: 'string', default: '20' },
-      workers: { type: 'string', default: '250' },
       instances: { type: 'string', default: '300' },
       megabytes: { type: 'string', default: '1000' },
       nomad: { type: 'string' },
@@ -47,50 +51,84 @@ async function main(): Promise<number> {
   const replicas = Number(values.replicas);
   if (![1, 2, 3, 4, 5, 6, 7].includes(replicas))
     throw new Error('--replicas: expected a number from 1 to 7');
-  const sites = parseCount('sites', values.sites, 1);
-  const workers = parseCount('workers', values.workers, 2);
-  const instances = parseCount('instances', values.instances, 2);
-  const nodes = parseCount('nodes', values.nodes, 1_000);
-  if (positionals.length === 0) {
+  const settings = {
+    isQuick: values.quick,
+    idleMinutes,
+    replicas,
+    sites: parseCount('sites', values.sites, 1),
+    instances: parseCount('instances', values.instances, 2),
+    nodes: parseCount('nodes', values.nodes, 1_000),
+    megabytes: parseCount('megabytes', values.megabytes, 1),
+    nomad: values.nomad,
+  };
+  return { names: positionals, isJson: values.json, isRecorded: values.record, settings };
+}
+
+async function main(args: string[]): Promise<number> {
+  const { names, settings } = parseOptions(args);
+  if (names.length === 0) {
     const width = Math.max(...benches.map(({ name }) => name.length));
     for (const { name, summary } of benches)
       process.stdout.write(`${name.padEnd(width)}  ${summary}\n`);
     process.stdout.write(`\n${USAGE}`);
     return 0;
   }
-  const selected = selectBenches(positionals);
-  for (const entry of selected) requirePrograms(entry);
-  for (const { name, load } of selected) {
-    const header = startReport(name);
-    const logProgress = (line: string) => void process.stderr.write(`${name}: ${line}\n`);
-    const bench = await load();
-    const plots: SavedPlot[] = [];
-    const savePlot = (plotName: string, title: string, svg: string): void => {
-      const file = `${plotName}.svg`;
-      logProgress(`${title}: ${writePlot(file, svg, values.record)}`);
-      plots.push({ file, title });
-    };
-    const figures = await bench.run({
-      logProgress,
-      isQuick: values.quick,
-      idleMinutes,
-      replicas,
-      sites,
-      savePlot,
-      nodes,
-      workers,
-      instances,
-      megabytes: parseCount('megabytes', values.megabytes, 1),
-      nomad: values.nomad,
-    });
-    const report = { ...header, figures, plots };
-    if (values.record) {
-      saveReport(report);
-      bench.onRecorded?.();
+  const selected = names.includes('all') ? benches : names.map(findBench);
+  const failed = new Set<string>();
+  for (const { name, needs } of selected)
+    for (const message of await explainMissing(needs)) {
+      log(name, message);
+      failed.add(name);
     }
-    process.stdout.write(values.json ? `${JSON.stringify(report)}\n` : `${formatTable(report)}\n`);
+  let current = new AbortController();
+  let isInterrupted = false;
+  for (const signal of ['SIGINT', 'SIGTERM'])
+    process.on(signal, () => {
+      isInterrupted = true;
+      current.abort('interrupted');
+    });
+  const program = must(process.argv[1], 'the path of this program');
+  const minutes = LIMIT_MINUTES + 2 * settings.idleMinutes;
+  for (const { name } of selected) {
+    if (isInterrupted) failed.add(name);
+    if (failed.has(name)) continue;
+    current = new AbortController();
+    const timer = setTimeout(() => current.abort(`timed out after ${minutes} min`), minutes * 60_000);
+    const hasPassed = await supervise([program, MEASURE, name, ...args], current.signal).catch(
+      (error: unknown) => log(name, String(current.signal.reason ?? error)),
+    );
+    clearTimeout(timer);
+    if (hasPassed !== true) failed.add(name);
   }
-  return 0;
+  if (failed.size === 0) return 0;
+  process.stderr.write(`failed or skipped: ${[...failed].join(' ')}\n`);
+  return 1;
+}
+
+async function measure(name: string, args: string[]): Promise<number> {
+  const { isJson, isRecorded, settings } = parseOptions(args);
+  const header = startReport(name);
+  const logProgress = (line: string) => log(name, line);
+  const bench = await findBench(name).load();
+  const plots: SavedPlot[] = [];
+  const savePlot = (plotName: string, title: string, svg: string): void => {
+    const file = `${plotName}.svg`;
+    logProgress(`${title}: ${writePlot(file, svg, isRecorded)}`);
+    plots.push({ file, title });
+  };
+  const figures = await bench.run({ ...settings, logProgress, savePlot });
+  const report = { ...header, figures, plots };
+  const text = isJson ? JSON.stringify(report) : formatTable(report);
+  await new Promise((resolve) => process.stdout.write(`${text}\n`, resolve));
+  if (isRecorded) {
+    saveReport(report);
+    bench.onRecorded?.();
+  }
+  process.exit(0); // a forgotten connection must not delay the next benchmark
+}
+
+function log(bench: string, line: string): void {
+  process.stderr.write(`${bench}: ${line}\n`);
 }
 
 function parseCount(option: string, text: string, lowest: number): number {
@@ -100,28 +138,11 @@ function parseCount(option: string, text: string, lowest: number): number {
   return count;
 }
 
-function selectBenches(names: readonly string[]): readonly BenchEntry[] {
-  if (names.includes('all')) return benches;
-  return names.map((name) => {
-    const entry = benches.find((each) => each.name === name);
-    if (!entry)
-      throw new Error(
-        `unknown benchmark ${name}; expected ${benches.map((each) => each.name).join(', ')} or all`,
-      );
-    return entry;
-  });
-}
-
-/** Fails before any benchmark has started a process that it would leave behind. */
-function requirePrograms({ name, programs: needed = {} }: BenchEntry): void {
-  const folders = (process.env.PATH ?? '').split(':');
-  const missing = Object.entries(needed).filter(
-    ([program]) => !folders.some((folder) => existsSync(resolve(folder, program))),
-  );
-  if (missing.length === 0) return;
-  const names = missing.map(([program]) => program).join(', ');
-  const packages = missing.map(([, debian]) => debian).join(' ');
-  throw new Error(`${name} needs ${names} on the PATH; run apt-get install ${packages}`);
+function findBench(name: string): BenchEntry {
+  const entry = benches.find((each) => each.name === name);
+  if (entry) return entry;
+  const names = benches.map((each) => each.name).join(', ');
+  throw new Error(`unknown benchmark ${name}; expected ${names} or all`);
 }
 
 async function runProgram(name: string): Promise<number> {
@@ -130,9 +151,13 @@ async function runProgram(name: string): Promise<number> {
   return 0;
 }
 
-const [argument, program = ''] = process.argv.slice(2);
-const ended = argument === SUBPROCESS ? runProgram(program) : main();
-process.exitCode = await ended.catch((error: unknown) => {
+function start(args: string[]): Promise<number> {
+  const [role, name = '', ...others] = args;
+  if (role === SUBPROCESS) return runProgram(name);
+  return role === MEASURE ? measure(name, others) : main(args);
+}
+
+process.exitCode = await start(process.argv.slice(2)).catch((error: unknown) => {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
   process.exit(1); // its subprocesses would keep it running
 });

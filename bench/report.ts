@@ -132,6 +132,8 @@ function describeCommit(): string {
         '--',
         'src',
         'bench',
+        // Earlier benchmarks of the same series have written there.
+        ':!bench/results',
         'bin',
         'package-lock.json',
       ) !== '';

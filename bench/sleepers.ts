@@ -44,6 +44,18 @@ export function listProcesses(): number[] {
   return readdirSync('/proc').map(Number).filter(Number.isInteger);
 }
 
+export function withDescendants(pids: readonly number[]): number[] {
+  const found = new Set(pids);
+  const parents = listProcesses().map((pid) => [pid, parentOf(pid)] as const);
+  for (const member of found)
+    for (const [pid, parent] of parents) if (parent === member) found.add(pid);
+  return [...found];
+}
+
+function parentOf(pid: number): number {
+  return Number(/^PPid:\s+(\d+)/m.exec(readProcessFile(pid, 'status'))?.[1]);
+}
+
 /** Empty if the process has ended. */
 export function readProcessFile(pid: number, name: string): string {
   try {

@@ -8,7 +8,7 @@ import { isEnded, readStat, signalProcess } from '../../src/adapters/shared/linu
 import type { Network, NetworkHost } from '../../test/rig/network.ts';
 import { until } from '../../test/rig/until.ts';
 import { readUsage } from '../process-usage.ts';
-import { listProcesses, readProcessFile } from '../sleepers.ts';
+import { listProcesses, readProcessFile, withDescendants } from '../sleepers.ts';
 
 const CGROUPS = '/sys/fs/cgroup';
 /** The mounts of a program disappear with its last process. */
@@ -34,13 +34,9 @@ export class PeerMachine {
 
   /** Without the relay through which the benchmark reaches the machine. */
   get pids(): number[] {
-    const all = listProcesses().filter((pid) => !isEnded(readStat(pid)));
     const isRelay = (pid: number) => readProcessFile(pid, 'cmdline').includes('relay.mjs');
-    const own = new Set(all.filter((pid) => this.#isInside(pid) && !isRelay(pid)));
-    const parents = all.map((pid) => [pid, parentOf(pid)] as const);
-    for (const member of own)
-      for (const [pid, parent] of parents) if (parent === member) own.add(pid);
-    return [...own];
+    const inside = listProcesses().filter((pid) => this.#isInside(pid) && !isRelay(pid));
+    return withDescendants(inside).filter((pid) => !isEnded(readStat(pid)));
   }
 
   get residentMb(): number {
@@ -75,10 +71,6 @@ export class PeerMachine {
       return false; // it has ended
     }
   }
-}
-
-function parentOf(pid: number): number {
-  return Number(/^PPid:\s+(\d+)/m.exec(readProcessFile(pid, 'status'))?.[1]);
 }
 
 /** The usual folders, for both versions of control groups (cgroups(7)). */

@@ -134,7 +134,6 @@ function compareTimes(name: string, seconds: number, resticSeconds: number): Fig
 /** Serves a repository beside the root. The result runs restic at the site, with its defaults. */
 async function startRestic(shop: BenchShop) {
   const address = `${shop.addressOf('root')}:8000`;
-  await shop.run('root', 'rclone', 'version'); // fails early if it is not installed
   shop.serve(
     'root',
     'rclone',
