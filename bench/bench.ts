@@ -46,8 +46,6 @@ export interface BenchContext {
 
 export interface Bench {
   readonly run: (context: BenchContext) => Promise<readonly Figure[]>;
-  /** Called after `--record` has saved the figures. */
-  readonly onRecorded?: () => void;
 }
 
 export interface FigureDescription {

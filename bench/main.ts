@@ -2,6 +2,7 @@
 import { parseArgs } from 'node:util';
 import { must } from '../src/core/base/assert.ts';
 import { type BenchEntry, benches } from './benches.ts';
+import { writePages } from './pages.ts';
 import { explainMissing } from './prerequisites.ts';
 import { supervise } from './supervise.ts';
 import { formatTable, type SavedPlot, saveReport, startReport, writePlot } from './report.ts';
@@ -11,7 +12,7 @@ import { SUBPROCESS } from './subprocess/subprocess.ts';
 const USAGE = `npm run bench                            list the benchmarks
 npm run bench -- NAME [NAME ...]         run them; "all" runs every benchmark
   --json           print one JSON object for each benchmark
-  --record         save the results in bench/results/
+  --record         save the results in bench/results/, and update the docs
   --quick          a short trial of handover, site-sessions, cities, two-cities,
                    trees, uplink or rollouts
   --minutes N      duration of the idle measurement of footprint (default 10)
@@ -122,7 +123,7 @@ async function measure(name: string, args: string[]): Promise<number> {
   await new Promise((resolve) => process.stdout.write(`${text}\n`, resolve));
   if (isRecorded) {
     saveReport(report);
-    bench.onRecorded?.();
+    writePages();
   }
   process.exit(0); // a forgotten connection must not delay the next benchmark
 }

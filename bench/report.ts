@@ -1,6 +1,6 @@
 /** Formats the results of a benchmark as JSON, as a table, and as a page with all saved results. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg, release, totalmem } from 'node:os';
 import { join } from 'node:path';
 import type { Figure } from './bench.ts';
@@ -74,16 +74,9 @@ export function formatTable(report: BenchReport): string {
   return `${header}\n${lines.join('\n')}\n`;
 }
 
-/** Saves the report, and writes the page of all saved reports again. */
 export function saveReport(report: BenchReport): void {
   mkdirSync(RESULTS, { recursive: true });
   writeFileSync(join(RESULTS, `${report.bench}.json`), `${JSON.stringify(report, null, 2)}\n`);
-  const reports = readdirSync(RESULTS)
-    .filter((name) => name.endsWith('.json'))
-    .sort()
-    // The files were written by this function.
-    .map((name) => JSON.parse(readFileSync(join(RESULTS, name), 'utf8')) as BenchReport);
-  writeFileSync(join(RESULTS, 'README.md'), formatPage(reports));
 }
 
 /** Null if the benchmark has not been recorded. */
@@ -92,9 +85,13 @@ export function readReport(bench: string): BenchReport | null {
   return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as BenchReport) : null;
 }
 
-function formatPage(reports: readonly BenchReport[]): string {
-  const sections = reports.map((report) =>
-    [
+/** The report of each benchmark, or null if it has not been recorded. */
+export type BenchReports = ReadonlyMap<string, BenchReport | null>;
+
+export function formatResultsPage(reports: BenchReports): string {
+  const sections = [...reports].map(([bench, report]) => {
+    if (report === null) return `## ${bench}\n\nNot recorded yet.\n`;
+    return [
       `## ${report.bench}`,
       '',
       `Commit ${report.commit}, ${report.date} UTC, load before ${report.loadBefore}. ${report.machine}.`,
@@ -107,8 +104,8 @@ function formatPage(reports: readonly BenchReport[]): string {
       ),
       '',
       ...(report.plots ?? []).flatMap(({ file, title }) => [`![${title}](${file})`, '']),
-    ].join('\n'),
-  );
+    ].join('\n');
+  });
   return `# Results\n\nWritten by \`npm run bench -- NAME --record\`: do not edit. [Benchmarks](../../docs/explanations/benchmarks.md) describes how the figures are measured.\n\n${sections.join('\n')}`;
 }
 

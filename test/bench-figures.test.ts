@@ -1,11 +1,11 @@
-import { readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { figure, meanFigure, p95 } from '../bench/bench.ts';
 import { benches } from '../bench/benches.ts';
 import { computeDecisionTimes } from '../bench/gateways/phases.ts';
 import { PROBE_PATCHES, type RequestStep, type TraceEvent } from '../bench/gateways/trace.ts';
-import { withComparison } from '../bench/peers/comparison.ts';
+import { fillPage, renderPages } from '../bench/pages.ts';
 import { exponentOfGrowth } from '../bench/plot/growth.ts';
 import { scaleOf } from '../bench/plot/scale.ts';
 import { decodePut, encodePut } from '../bench/put/put-message.ts';
@@ -48,25 +48,52 @@ describe('the figures of a benchmark', () => {
   });
 });
 
-describe('the comparison in README.md', () => {
-  const readme = readFileSync(join(REPOSITORY, 'README.md'), 'utf8');
+describe('the figures in the docs', () => {
+  const figures = [
+    figure({ name: 'start one: A', unit: 'ms', comparison: 'A 1.0', goal: { atMost: 20 } }, [12]),
+    figure({ name: 'start one: B', unit: 'ms', comparison: 'B 2.0', goal: { atMost: 20 } }, [3456]),
+  ];
+  const header = { bench: 'peers', commit: 'abc', machine: '2 cores', loadBefore: 0 };
+  const peers = { ...header, date: '2001-02-03 04:05', figures };
+  const fill = (text: string) => fillPage('a.md', text, new Map(Object.entries({ peers, trees: null })));
+  const link = (text: string, target: string) => `[${text}](../bench/results/README.md#${target})`;
+  const table = (name: string) => fill(`[//]: # (bench ${name})\nold\n[//]: # (end)`);
 
-  it('is what bench peers has recorded', () => {
-    expect(readme).toBe(withComparison(readme, readReport('peers')));
+  it('are the recorded ones', async () => {
+    for (const [path, text] of renderPages()) await expect(text).toMatchFileSnapshot(path);
   });
 
-  it('has a column for each system, with its version, and names date and machine', () => {
-    const figures = [
-      figure({ name: 'start one: A', unit: 'ms', comparison: 'A 1.0' }, [12]),
-      figure({ name: 'start one: B', unit: 'ms', comparison: 'B 2.0' }, [34]),
-    ];
-    const header = { bench: 'peers', commit: 'abc', machine: '2 cores', loadBefore: 0 };
-    expect(withComparison(readme, { ...header, date: '2001-02-03 04:05', figures })).toContain(
+  it('come from files that a benchmark has written', () => {
+    const written = benches.flatMap(({ name }) => [
+      `${name}.json`,
+      ...(readReport(name)?.plots ?? []).map(({ file }) => file),
+    ]);
+    const files = readdirSync(join(REPOSITORY, 'bench/results'));
+    expect(files.filter((file) => !written.includes(file))).toEqual(['README.md']);
+  });
+
+  it.each([
+    ['peers "start one: B"', '3,456 ms'],
+    ['trees "time"', 'not recorded yet'],
+  ])('replace a stale value of %s', (target, value) => {
+    expect(fill(link('1 ms', target))).toBe(link(value, target));
+  });
+
+  it.each(['peers "start"', 'pears "start one: B"'])('cannot cite the unknown %s', (target) => {
+    expect(() => fill(link('1 ms', target))).toThrow(/has no figure .* a\.md/);
+  });
+
+  it('include every missed goal', () => {
+    expect(table('missed-goals')).toMatch(/miss 1 of their 2 .* start one: B \| 3,456 ms \| ≤ 20/s);
+  });
+
+  it('have a column for each peer, with its version, and name date and machine', () => {
+    expect(table('peers')).toContain(
       [
         '|  | A | B |',
         '| --- | --- | --- |',
         '| version | A 1.0 | B 2.0 |',
-        '| start one | 12 ms | 34 ms |',
+        '| start one | 12 ms | 3,456 ms |',
         '',
         'Measured on 2001-02-03 04:05 UTC, at commit abc: 2 cores.',
       ].join('\n'),

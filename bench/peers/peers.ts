@@ -10,7 +10,6 @@ import { Network } from '../../test/rig/network.ts';
 import { until } from '../../test/rig/until.ts';
 import { type Bench, type BenchContext, type Figure, figure } from '../bench.ts';
 import { Sleepers } from '../sleepers.ts';
-import { writeComparison } from './comparison.ts';
 import { PeerMachine } from './machine.ts';
 import { nomadAt } from './nomad-system.ts';
 import { startRuncLoop } from './runc-loop.ts';
@@ -59,7 +58,6 @@ export const peers: Bench = {
       for (const cleanup of cleanups) await cleanup();
     }
   },
-  onRecorded: writeComparison,
 };
 
 /** The goals of the built-in backend follow from Swarm and the bare loop in the same run. */
