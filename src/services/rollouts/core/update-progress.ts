@@ -50,7 +50,6 @@ export function judgeVersion(plan: ServicePlan): boolean {
   if (generation !== service.generation || currentVersion(service)?.outcome !== 'open')
     return false;
   const { key } = service;
-  const present = kept.filter((one) => one.generation === generation && plan.isUpdatable(one));
   if (completeTrial(plan)) return false;
   const to = returnTarget(plan);
   if (to === undefined || isRollbackManual(service)) return false;
@@ -59,7 +58,8 @@ export function judgeVersion(plan: ServicePlan): boolean {
     decisions.push({ do: 'failVersion', service: key, generation, reason: caused, to });
     return true;
   }
-  for (const instance of present) {
+  for (const instance of kept) {
+    if (instance.generation !== generation || !plan.isUpdatable(instance)) continue;
     if (isJudgedByWaves(plan, instance)) continue;
     // The replacement for an offline site may have no place, which says nothing about the version.
     if (instance.child === null && plan.lost.has(instance.replaces ?? '')) continue;
@@ -120,6 +120,11 @@ function hasProvedItself(plan: ServicePlan): boolean {
 
 function hasWorkedEverywhere(plan: ServicePlan): boolean {
   const { context, generation, group, kept } = plan;
+  const isRemoval = isAbsent(plan.spec);
+  const hasRun = (one: InstanceRecord) =>
+    one.generation === generation && plan.isProven(one) && !isDeferred(context, one);
+  // The cheap checks come first, because every round of a service that is being placed gets here.
+  if (!isRemoval && (kept.length < group.replicas || !kept.some(hasRun))) return false;
   const present = kept.filter((one) => one.generation === generation && plan.isUpdatable(one));
   // The last report of an offline site may be about an earlier version.
   const hasFailed = (one: InstanceRecord) => {
@@ -128,13 +133,8 @@ function hasWorkedEverywhere(plan: ServicePlan): boolean {
     if (one.generation !== generation || isUnaffected(context.state, one)) return false;
     return one.haltReason ?? rollbackAtSite(plan, one);
   };
-  const hasRun =
-    present.length >= group.replicas &&
-    kept.some(
-      (one) => one.generation === generation && plan.isProven(one) && !isDeferred(context, one),
-    );
   return (
-    (hasRun || isAbsent(plan.spec)) &&
+    (isRemoval || present.length >= group.replicas) &&
     present.every((one) => plan.isProven(one) && hasStayedReady(plan, one)) &&
     !kept.some(hasFailed) &&
     !kept.some((one) => one.generation !== generation && plan.isUpdatable(one))

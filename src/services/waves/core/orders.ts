@@ -25,7 +25,9 @@ export function ordersOf(state: OrchestratorState, service: ServiceRecord): Roll
   const rollout = rolloutOf(state, service);
   if (!rollout) return NO_ORDERS;
   const known = ordersByRollout.get(rollout) ?? new Map<string, RolloutOrders>();
-  const orders = known.get(service.key) ?? deriveOrders(state, rollout, service.key);
+  const cached = known.get(service.key);
+  if (cached) return cached;
+  const orders = deriveOrders(state, rollout, service.key);
   ordersByRollout.set(rollout, known.set(service.key, orders));
   return orders;
 }
@@ -54,17 +56,30 @@ export function findReleasedSites(rollout: RolloutRecord): readonly string[] | u
   return released.flatMap(({ sites }) => sites);
 }
 
-const ordersByChild = new WeakMap<RolloutOrders, Map<string, RolloutOrders>>();
+interface SplitOrders {
+  readonly byChild: ReadonlyMap<string, RolloutOrders>;
+  /** Shared by all children that the orders do not name. Each placement reads it. */
+  readonly others: RolloutOrders;
+}
+
+const splitByOrders = new WeakMap<RolloutOrders, SplitOrders>();
 
 /** The part of the orders that concerns one child, with paths relative to that child. */
 export function ordersForChild(orders: RolloutOrders, child: string): RolloutOrders {
+  let split = splitByOrders.get(orders);
+  if (!split) {
+    split = splitOrders(orders);
+    splitByOrders.set(orders, split);
+  }
+  return split.byChild.get(child) ?? split.others;
+}
+
+function splitOrders(orders: RolloutOrders): SplitOrders {
   const blank = (): RolloutOrders => ({
     ...orders,
     released: orders.released && [],
     pins: undefined,
   });
-  const known = ordersByChild.get(orders);
-  if (known) return known.get(child) ?? blank();
   const all = new Map<string, RolloutOrders>();
   const locate = (path: string) => {
     const [name, below] = splitSitePath(path);
@@ -77,8 +92,7 @@ export function ordersForChild(orders: RolloutOrders, child: string): RolloutOrd
     const { below, own } = locate(pin.site);
     own.pins = [...(own.pins ?? []), { ...pin, site: below }];
   }
-  ordersByChild.set(orders, all);
-  return all.get(child) ?? blank();
+  return { byChild: all, others: blank() };
 }
 
 /** What the orders mean for the own nodes of the cluster that has them. */
