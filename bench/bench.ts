@@ -38,8 +38,6 @@ export interface BenchContext {
   readonly instances: number;
   /** The size of the database in `volumes`. */
   readonly megabytes: number;
-  /** The program of Nomad, for `peers`. */
-  readonly nomad: string | undefined;
   /** Saves a plot as `NAME.svg`. The results page shows it below the table. */
   readonly savePlot: (name: string, title: string, svg: string) => void;
 }

@@ -38,7 +38,7 @@ export const benches: readonly BenchEntry[] = [
   {
     name: 'peers',
     needs: [...DOCKER, 'runc'],
-    summary: 'the same work on Tendril, Docker Swarm and Nomad: starts, failures, idle memory',
+    summary: 'the same work on Tendril, Swarm, Nomad and Kubernetes: starts, failures, memory',
     load: async () => (await import('./peers/peers.ts')).peers,
   },
   {

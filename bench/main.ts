@@ -4,10 +4,10 @@ import { must } from '../src/core/base/assert.ts';
 import { type BenchEntry, benches } from './benches.ts';
 import { writePages } from './pages.ts';
 import { explainMissing } from './prerequisites.ts';
-import { supervise } from './supervise.ts';
 import { formatTable, type SavedPlot, saveReport, startReport, writePlot } from './report.ts';
 import { programs } from './subprocess/programs.ts';
 import { SUBPROCESS } from './subprocess/subprocess.ts';
+import { supervise } from './supervise.ts';
 
 const USAGE = `npm run bench                            list the benchmarks
 npm run bench -- NAME [NAME ...]         run them; "all" runs every benchmark
@@ -21,7 +21,6 @@ npm run bench -- NAME [NAME ...]         run them; "all" runs every benchmark
   --nodes N        the most nodes in scale (default 100000, which need about 3 GB of memory)
   --instances N    instances that peers starts at once (default 300)
   --megabytes N    size of the database in volumes (default 1000)
-  --nomad PATH     the program of Nomad; peers measures it too
 `;
 
 /** The first argument of a benchmark's own process. Its name and the user's arguments follow. */
@@ -43,7 +42,6 @@ function parseOptions(args: string[]) {
       sites: { type: 'string', default: '20' },
       instances: { type: 'string', default: '300' },
       megabytes: { type: 'string', default: '1000' },
-      nomad: { type: 'string' },
     },
   });
   if (values.quick && values.record) throw new Error('--quick has too few runs for --record');
@@ -60,7 +58,6 @@ function parseOptions(args: string[]) {
     instances: parseCount('instances', values.instances, 2),
     nodes: parseCount('nodes', values.nodes, 1_000),
     megabytes: parseCount('megabytes', values.megabytes, 1),
-    nomad: values.nomad,
   };
   return { names: positionals, isJson: values.json, isRecorded: values.record, settings };
 }
@@ -94,7 +91,10 @@ async function main(args: string[]): Promise<number> {
     if (isInterrupted) failed.add(name);
     if (failed.has(name)) continue;
     current = new AbortController();
-    const timer = setTimeout(() => current.abort(`timed out after ${minutes} min`), minutes * 60_000);
+    const timer = setTimeout(
+      () => current.abort(`timed out after ${minutes} min`),
+      minutes * 60_000,
+    );
     const hasPassed = await supervise([program, MEASURE, name, ...args], current.signal).catch(
       (error: unknown) => log(name, String(current.signal.reason ?? error)),
     );

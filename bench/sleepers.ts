@@ -10,7 +10,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 const POLL_MS_MIN = 2;
 /** The pause between two looks, as a share of the time so far. It is the error of a measurement. */
 const POLL_SHARE = 0.01;
-const TIMEOUT_MS = 600_000;
+const TIMEOUT_MS = 1_800_000;
 
 export class Sleepers {
   readonly command = ['/bin/sleep', String(randomInt(1e8, 1e9))] as const;

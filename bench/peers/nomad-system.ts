@@ -1,6 +1,6 @@
 /**
- * Nomad with the driver `raw_exec`, and otherwise its default settings. The driver `exec` isolates
- * more than Tendril does, but it builds a chroot with the programs of the machine for each task.
+ * Nomad with the driver `docker` or `raw_exec`, and otherwise its default settings. The driver
+ * `exec` isolates more than Tendril does, but it builds a chroot for each task.
  */
 import { execFile, spawn } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -8,23 +8,32 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { until } from '../../test/rig/until.ts';
+import { IMAGE_NAME, startEngines } from './engines.ts';
 import type { PeerMachines, StartPeerSystem } from './system.ts';
 
 const HTTP_PORT = 4646;
 const OUTPUT_KEPT = 2_000;
 
-export function nomadAt(program: string): StartPeerSystem {
+type NomadDriver = 'docker' | 'raw_exec';
+
+export function nomadWith(driver: NomadDriver): StartPeerSystem {
   return async (machines, atEnd) => {
-    const { stdout } = await promisify(execFile)(program, ['version']);
+    const engines = driver === 'docker' ? await startEngines(machines, atEnd) : null;
+    const { stdout } = await promisify(execFile)('nomad', ['version']);
     const directory = await mkdtemp(join(tmpdir(), 'tendril-nomad-'));
     atEnd(() => rm(directory, { recursive: true }));
     let output = '';
     for (const role of ['manager', 'worker'] as const) {
       const file = join(directory, `${role}.json`);
-      await writeFile(file, JSON.stringify(configOf(role, machines, directory)));
-      const [first = '', ...words] = [...machines[role].host.command, program];
+      // By default, Nomad deletes an image that no task uses, and there is no registry here.
+      const config = engines
+        ? { endpoint: engines[role].dockerHost, gc: [{ image: false }] }
+        : { enabled: true };
+      const plugin = [{ [driver]: [{ config: [config] }] }];
+      await writeFile(file, JSON.stringify({ ...configOf(role, machines, directory), plugin }));
+      const [first = '', ...words] = [...machines[role].host.command, 'nomad'];
       // Nomad reads many variables, such as those for proxies and clouds.
-      const env = { PATH: process.env.PATH };
+      const env = { PATH: process.env.PATH, TMPDIR: tmpdir() };
       const agent = spawn(first, [...words, 'agent', '-config', file], { env });
       for (const stream of [agent.stdout, agent.stderr])
         stream.on('data', (text) => {
@@ -44,9 +53,9 @@ export function nomadAt(program: string): StartPeerSystem {
     const isReady = async () => (await countReady()) === 2;
     await until('both nodes of Nomad are ready', isReady, 120_000, () => output);
     return {
-      version: stdout.split('\n', 1).join(''),
+      version: [...stdout.split('\n', 1), ...(engines ? [engines.version] : [])].join(' on '),
       async create(name, command, replicas) {
-        await call('POST', '/jobs', { Job: jobOf(name, command, replicas) });
+        await call('POST', '/jobs', { Job: jobOf(driver, name, command, replicas) });
       },
       async remove(name) {
         await call('DELETE', `/job/${name}`);
@@ -70,15 +79,19 @@ function configOf(role: keyof PeerMachines, machines: PeerMachines, directory: s
       cpu_total_compute: 1_000_000,
       memory_total_mb: 1_000_000,
     },
-    plugin: { raw_exec: { config: { enabled: true } } },
   };
 }
 
-function jobOf(name: string, [command, ...args]: readonly string[], replicas: number): object {
+function jobOf(
+  driver: NomadDriver,
+  name: string,
+  [command, ...args]: readonly string[],
+  replicas: number,
+): object {
   const task = {
     Name: name,
-    Driver: 'raw_exec',
-    Config: { command, args },
+    Driver: driver,
+    Config: { command, args, image: driver === 'docker' ? IMAGE_NAME : undefined },
     Resources: { CPU: 100, MemoryMB: 64 },
     LogConfig: { MaxFiles: 2, MaxFileSizeMB: 5 },
   };

@@ -1,6 +1,6 @@
 /**
- * The same work on Tendril, Docker Swarm and Nomad. Each system has two machines. A time begins
- * with the request or the failure, and ends when the kernel shows the program running.
+ * The same work on Tendril, Docker Swarm, Nomad and Kubernetes. Each system has two machines. A
+ * time begins with the request or the failure, and ends when the kernel shows the program running.
  */
 
 import { setTimeout as delay } from 'node:timers/promises';
@@ -9,9 +9,11 @@ import { must } from '../../src/core/base/assert.ts';
 import { Network } from '../../test/rig/network.ts';
 import { until } from '../../test/rig/until.ts';
 import { type Bench, type BenchContext, type Figure, figure } from '../bench.ts';
+import { isInstalled } from '../prerequisites.ts';
 import { Sleepers } from '../sleepers.ts';
+import { KUBERNETES_PROGRAMS, startKubernetes } from './kubernetes-system.ts';
 import { PeerMachine } from './machine.ts';
-import { nomadAt } from './nomad-system.ts';
+import { nomadWith } from './nomad-system.ts';
 import { startRuncLoop } from './runc-loop.ts';
 import { startSwarm } from './swarm-system.ts';
 import type { AddCleanup, PeerMachines, PeerSystem, StartPeerSystem } from './system.ts';
@@ -78,15 +80,22 @@ function withGoals(figures: readonly Figure[], { instances }: BenchContext): Fig
   });
 }
 
-function systemsOf({ nomad }: BenchContext): ReadonlyMap<string, StartPeerSystem> {
-  const systems = new Map([
+function systemsOf({ logProgress }: BenchContext) {
+  const systems: [name: string, start: StartPeerSystem, programs?: readonly string[]][] = [
     [BUILTIN, tendrilWith('builtin')],
     ['Tendril on Docker', tendrilWith('engine')],
     [SWARM, startSwarm],
+    ['Nomad, containers', nomadWith('docker'), ['nomad']],
+    ['Kubernetes', startKubernetes, KUBERNETES_PROGRAMS],
     ['Tendril, processes', tendrilWith('process')],
-  ]);
-  if (nomad !== undefined) systems.set('Nomad, processes', nomadAt(nomad));
-  return systems.set(BARE, startRuncLoop);
+    ['Nomad, processes', nomadWith('raw_exec'), ['nomad']],
+    [BARE, startRuncLoop],
+  ];
+  return systems.filter(([name, , programs = []]) => {
+    const missing = programs.filter((program) => !isInstalled(program));
+    if (missing.length > 0) logProgress(`skips ${name}: cannot find ${missing.join(', ')}`);
+    return missing.length === 0;
+  });
 }
 
 async function measureAll(all: readonly Contender[], context: BenchContext): Promise<void> {

@@ -1,7 +1,7 @@
 /** Docker Swarm with its default settings. */
 import { until } from '../../test/rig/until.ts';
-import { SwarmApi } from './swarm-api.ts';
 import { startEngines } from './engines.ts';
+import { SwarmApi } from './swarm-api.ts';
 import type { StartPeerSystem } from './system.ts';
 
 export const startSwarm: StartPeerSystem = async (machines, atEnd) => {
