@@ -70,9 +70,12 @@ async function measureAll(
   return [...memoryFigures(usage), ...activityFigures(usage, `${idleMinutes} min`)];
 }
 
-function memoryFigures(
-  { workers, allInOnes, root, emptyNode }: ByKind<IdleUsage>,
-): readonly Figure[] {
+function memoryFigures({
+  workers,
+  allInOnes,
+  root,
+  emptyNode,
+}: ByKind<IdleUsage>): readonly Figure[] {
   return [
     figure(
       {

@@ -1,21 +1,10 @@
-/**
- * Watches the instances of an orchestrator over its API, and records when a condition becomes true.
- */
+/** Watches the instances of an orchestrator over its API, and records when each is accepted. */
 import type { ApiClient } from '../src/cli/api/api-client.ts';
 import { StreamBroken } from '../src/cli/api/failures.ts';
 import type { InstanceView } from '../src/core/model/views/views.ts';
 
-type Condition = (instances: readonly InstanceView[]) => boolean;
-
-interface Waiter {
-  readonly isMet: () => boolean;
-  readonly resolve: (atMs: number) => void;
-}
-
 export class InstanceWatch {
-  readonly #instances = new Map<string, InstanceView>();
   readonly #acceptedAtMs = new Map<string, number>();
-  readonly #waiters = new Set<Waiter>();
   #failure: Error | null = null;
 
   /**
@@ -32,60 +21,17 @@ export class InstanceWatch {
     return watch;
   }
 
-  instancesOf(service: string): InstanceView[] {
-    return [...this.#instances.values()].filter((instance) => instance.service === service);
-  }
-
-  /**
-   * Resolves with the time (`performance.now()`) at which the watch showed that the service's
-   * instances meet the condition.
-   */
-  until(what: string, service: string, condition: Condition, timeoutMs = 60_000): Promise<number> {
-    const isMet = () => condition(this.instancesOf(service));
-    if (isMet()) return Promise.resolve(performance.now());
-    return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
-        this.#waiters.delete(waiter);
-        reject(
-          new Error(
-            `${what}: not after ${timeoutMs} ms; ${JSON.stringify(this.instancesOf(service))}`,
-          ),
-        );
-      }, timeoutMs);
-      const waiter: Waiter = {
-        isMet,
-        resolve: (atMs) => {
-          clearTimeout(timer);
-          resolve(atMs);
-        },
-      };
-      this.#waiters.add(waiter);
-    });
-  }
-
   /** When the watch first showed that a node had accepted the instance, by the wall clock. */
   acceptedAtMs(id: string): number | undefined {
     if (this.#failure) throw this.#failure;
     return this.#acceptedAtMs.get(id);
   }
 
-  untilRunning(service: string, count: number, timeoutMs?: number): Promise<number> {
-    const hasEnough: Condition = (instances) =>
-      instances.filter(({ state }) => state === 'RUNNING').length >= count;
-    return this.until(`${count} of ${service} RUNNING`, service, hasEnough, timeoutMs);
-  }
-
-  untilDeleted(service: string): Promise<number> {
-    return this.until(`${service} deleted`, service, (instances) => instances.length === 0);
-  }
-
   #update(id: string, view: InstanceView | null): void {
     if (view === null) {
-      this.#instances.delete(id);
       this.#acceptedAtMs.delete(id);
       return;
     }
-    this.#instances.set(id, view);
     const isAccepted = view.state === 'STARTING' || view.state === 'RUNNING';
     if (isAccepted && !this.#acceptedAtMs.has(id)) this.#acceptedAtMs.set(id, Date.now());
   }
@@ -102,20 +48,11 @@ export class InstanceWatch {
   }
 
   async #read(messages: ReturnType<ApiClient['watch']>, onSynced: () => void): Promise<void> {
-    let isSynced = false;
-    this.#instances.clear();
     for await (const message of messages) {
-      const atMs = performance.now();
       if (message.kind === 'synced') {
-        isSynced = true;
         onSynced();
       } else if (message.kind === 'instance') {
         this.#update(message.name, message.view);
-      }
-      for (const waiter of isSynced ? this.#waiters : []) {
-        if (!waiter.isMet()) continue;
-        this.#waiters.delete(waiter);
-        waiter.resolve(atMs);
       }
     }
   }

@@ -29,7 +29,9 @@ export function writePages(): void {
 /** The text that each page with figures should have, by its path. */
 export function renderPages(): ReadonlyMap<string, string> {
   const reports = new Map(benches.map(({ name }) => [name, readReport(name)]));
-  const pages = new Map([[join(REPOSITORY, 'bench/results/README.md'), formatResultsPage(reports)]]);
+  const pages = new Map([
+    [join(REPOSITORY, 'bench/results/README.md'), formatResultsPage(reports)],
+  ]);
   for (const path of [join(REPOSITORY, 'README.md'), ...listPages(join(REPOSITORY, 'docs'))]) {
     const text = readFileSync(path, 'utf8');
     if (text.match(FIGURE) || text.match(TABLE)) pages.set(path, fillPage(path, text, reports));
@@ -68,7 +70,9 @@ function formatValue({ unit, value }: Figure): string {
 }
 
 function formatRows(header: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [header, header.map(() => '---'), ...rows].map((row) => `| ${row.join(' | ')} |`).join('\n');
+  return [header, header.map(() => '---'), ...rows]
+    .map((row) => `| ${row.join(' | ')} |`)
+    .join('\n');
 }
 
 function formatPeers(reports: BenchReports): string {

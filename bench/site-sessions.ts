@@ -5,7 +5,7 @@ import type { SiteView } from '../src/services/sites/core/schema.ts';
 import type { Deployment } from '../test/rig/deployment.ts';
 import { type Bench, type BenchContext, type Figure, figure, timeOf } from './bench.ts';
 import type { LinkedSiteStatus, SiteInvitation } from './load/linked-sites.ts';
-import { measureIdle, readCpuMs, readUsage, valuesOf } from './process-usage.ts';
+import { measureIdle, readCpuMs, valuesOf } from './process-usage.ts';
 import { Subprocess } from './subprocess/subprocess.ts';
 import { withDeployment } from './with-deployment.ts';
 
@@ -47,7 +47,6 @@ async function measure(
       figure({ name: `${name}, CPU time of the root`, unit: 's' }, [cpuMs / 1_000]),
     );
   };
-  const emptyMb = readUsage(root.pid).residentBytes / 1e6;
   await timeStep('all sites join', () => fleet.join());
   await timeStep('a new service at every site', () => fleet.release(1));
   await timeStep('an update at every site', () => fleet.release(2));
@@ -65,15 +64,21 @@ async function measure(
   const { starts } = await fleet.readTotals();
   return [
     ...figures,
+    figure({ name: 'instances started by the restart', unit: 'instances', goal: NONE }, [
+      starts - before.starts,
+    ]),
+    figure({ name: 'sessions lost before the restart', unit: 'sessions', goal: NONE }, [
+      before.sessions - size,
+    ]),
     figure(
-      { name: 'instances started by the restart', unit: 'instances', goal: NONE },
-      [starts - before.starts],
+      { name: 'idle root, CPU', unit: '% of a core', goal: { atMost: 10 } },
+      valuesOf(idle, 'cpuPercent'),
     ),
-    figure({ name: 'sessions lost before the restart', unit: 'sessions', goal: NONE }, [before.sessions - size]),
-    figure({ name: 'idle root, CPU', unit: '% of a core', goal: { atMost: 10 } }, valuesOf(idle, 'cpuPercent')),
-    figure({ name: 'idle root, written', unit: 'bytes', goal: NONE }, valuesOf(idle, 'writtenBytes')),
+    figure(
+      { name: 'idle root, written', unit: 'bytes', goal: NONE },
+      valuesOf(idle, 'writtenBytes'),
+    ),
     figure({ name: 'idle root, resident memory', unit: 'MB' }, valuesOf(idle, 'residentMb')),
-    figure({ name: 'root without sites, resident memory', unit: 'MB' }, [emptyMb]),
   ];
 }
 
@@ -117,7 +122,9 @@ class LinkedFleet {
   untilRunning(version: number): Promise<void> {
     const isRunning = ({ health, services: [till] }: SiteView) =>
       health === 'healthy' && till?.version === version && till.ready === 1;
-    return this.#untilAll(`run version ${version}`, async () => (await this.#listOnline()).filter(isRunning));
+    return this.#untilAll(`run version ${version}`, async () =>
+      (await this.#listOnline()).filter(isRunning),
+    );
   }
 
   /** Asks the sites, because a new root shows their stored reports before they are back. */
@@ -146,7 +153,8 @@ class LinkedFleet {
     for (;;) {
       const { length } = await list();
       if (length === this.size) return;
-      if (performance.now() > endMs) throw new Error(`only ${length} of ${this.size} sites ${what}`);
+      if (performance.now() > endMs)
+        throw new Error(`only ${length} of ${this.size} sites ${what}`);
       await delay(POLL_MS);
     }
   }

@@ -55,7 +55,8 @@ describe('the figures in the docs', () => {
   ];
   const header = { bench: 'peers', commit: 'abc', machine: '2 cores', loadBefore: 0 };
   const peers = { ...header, date: '2001-02-03 04:05', figures };
-  const fill = (text: string) => fillPage('a.md', text, new Map(Object.entries({ peers, trees: null })));
+  const fill = (text: string) =>
+    fillPage('a.md', text, new Map(Object.entries({ peers, trees: null })));
   const link = (text: string, target: string) => `[${text}](../bench/results/README.md#${target})`;
   const table = (name: string) => fill(`[//]: # (bench ${name})\nold\n[//]: # (end)`);
 

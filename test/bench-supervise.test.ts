@@ -26,7 +26,11 @@ test.each(['crashes', 'hangs'])('a benchmark that %s leaves no process or file',
   const { folder, pids } = await until('the benchmark has started', read, 10_000);
   if (fault === 'hangs') limit.abort();
   expect(await outcome).toBe(fault === 'hangs' ? 'AbortError' : false);
-  await until('its processes have exited', () => pids.every((pid) => isEnded(readStat(pid))), 10_000);
+  await until(
+    'its processes have exited',
+    () => pids.every((pid) => isEnded(readStat(pid))),
+    10_000,
+  );
   expect(existsSync(folder)).toBe(false);
 });
 

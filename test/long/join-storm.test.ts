@@ -1,9 +1,9 @@
 /** A thousand nodes join at once, over real TLS and from one address, as from behind one NAT. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { connectIdleNode, joinIdleNode } from '../rig/idle-nodes.ts';
 import type { MqttUplink } from '../../src/adapters/mqtt/uplink.ts';
 import { LimitedQueue } from '../../src/async/limited-queue.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { connectIdleNode, joinIdleNode } from '../rig/idle-nodes.ts';
 
 const NODES = 1_000;
 /** All nodes share this process, which cannot do all handshakes in the time of one uplink. */
