@@ -10,6 +10,7 @@ import type { RolloutView } from '../core/model/rollouts/view-schema.ts';
 import { writableFoldersOf } from '../core/model/spec/host-folders.ts';
 import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
 import { printUndoOffers } from '../services/volumes/cli/undo-offers.ts';
+import { backupSettingsOf } from '../services/volumes/core/backup-settings.ts';
 import { describeSiteProgress, sitesToUpdate } from '../services/waves/cli/rollout-progress.ts';
 import { ROLLOUT_POLL_MS, RolloutWatch } from '../services/waves/cli/rollout-watch.ts';
 import type { ApiClient } from './api/api-client.ts';
@@ -49,30 +50,43 @@ export async function runningMessage(client: ApiClient, name: string): Promise<s
     : `service/${name} is running`;
 }
 
+/** Returns the warnings to print for a single service, or for all services of one application. */
+export async function warningsAbout(client: ApiClient, names: readonly string[]): Promise<string> {
+  const services: ServiceView[] = [];
+  for (const name of names) services.push(await client.service(name));
+  const lines = describeOmittedFolders(services);
+  for (const service of services) lines.push(...(await listWarnings(client, service)));
+  return lines.map((line) => `warning: ${printable(line)}\n`).join('');
+}
+
+function describeOmittedFolders(services: readonly ServiceView[]): string[] {
+  return services.flatMap(({ name, spec }) => {
+    // A node merges the settings of only those members that it runs.
+    const together = spec.application?.isSpread ? [spec] : services.map((one) => one.spec);
+    const settings = together.flatMap(backupSettingsOf);
+    const folders = writableFoldersOf(spec).join(', ');
+    const omits = settings.some((one) => one.schedule) && !settings.some((one) => one.hostFolders);
+    return omits && folders
+      ? `the backups of ${name} omit ${folders}; set backup.hostFolders: true`
+      : [];
+  });
+}
+
 /**
- * Returns the warnings to print for a service: those that nodes report for its running instances,
- * such as a port that cannot be closed, a published port that is not open, host folders that its
- * backups omit, and any services that it uses but that do not exist.
+ * Lists what nodes report for running instances, such as a port that cannot be closed, as well as a
+ * published port that is not open, and any services that the service uses but that do not exist.
  */
-export async function warningsAbout(client: ApiClient, name: string): Promise<string> {
+async function listWarnings(client: ApiClient, service: ServiceView): Promise<string[]> {
+  const { name, phase, reason, skipped, spec } = service;
   const instances = await client.instances(name);
   const warned = instances.filter((instance) => isReady(instance) && instance.reason !== '');
-  const lines = warned.map(
-    ({ child, id, node, reason }) => `warning: ${id} on ${node || child}: ${reason}`,
-  );
-  const service = await client.service(name);
-  const { phase, reason, skipped, spec } = service;
+  const lines = warned.map(({ child, id, node, reason }) => `${id} on ${node || child}: ${reason}`);
   if (spec.publish.length > 0 && phase === 'RUNNING' && !skipped && reason !== '')
-    lines.unshift(`warning: service/${name}: ${reason}`);
-  const omitted = spec.backup?.schedule && !spec.backup.hostFolders ? writableFoldersOf(spec) : [];
-  if (omitted.length > 0)
-    lines.unshift(
-      `warning: the backups of ${name} omit ${omitted.join(', ')}; set backup.hostFolders: true`,
-    );
+    lines.unshift(`service/${name}: ${reason}`);
   const unknown = (await unknownUses(client, service)).map(
-    (used) => `warning: ${name} uses the service ${used}, which does not exist`,
+    (used) => `${name} uses the service ${used}, which does not exist`,
   );
-  return [...lines.slice(0, SHOWN_MAX), ...unknown].map((line) => `${printable(line)}\n`).join('');
+  return [...lines.slice(0, SHOWN_MAX), ...unknown];
 }
 
 /**

@@ -109,7 +109,7 @@ export async function applyAndWait(
   const names = [...new Set([...namesOf('Service'), ...updated])];
   if (names.length === 0) return;
   await waitForServices(client, shell, names, flags.timeout);
-  for (const name of names) shell.stderr.write(await warningsAbout(client, name));
+  for (const name of names) shell.stderr.write(await warningsAbout(client, [name]));
   if (flags.output === 'text')
     for (const name of names) shell.stdout.write(`${await runningMessage(client, name)}\n`);
 }

@@ -1,6 +1,7 @@
 /** The backup policy of an application, and what it means for its snapshots. */
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import type { BackupSettings, CopyDestination } from '../../../core/model/spec/volume.ts';
+import type { CopyDestination } from '../../../core/model/spec/volume.ts';
+import { backupSettingsOf } from '../../../services/volumes/core/backup-settings.ts';
 import type { VolumeSnapshot } from './snapshot.ts';
 
 const DEFAULT_KEEP = 7;
@@ -18,10 +19,6 @@ export interface BackupPolicy {
   readonly hostFolders: boolean;
   /** The strictest `restoreIfMissing.maxAge`. Undefined if only an operator may restore. */
   readonly restoreMaxAgeMs: number | undefined;
-}
-
-export function backupSettingsOf({ backup, volumes }: ServiceSpec): BackupSettings[] {
-  return [backup, ...volumes.map((volume) => volume.backup)].filter((one) => one !== undefined);
 }
 
 /**

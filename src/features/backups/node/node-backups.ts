@@ -8,6 +8,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type { ByteStream } from '../../../core/model/messages/node-call.ts';
 import { applicationOfUser, dataUserOf } from '../../../services/volumes/core/application-data.ts';
+import { backupSettingsOf } from '../../../services/volumes/core/backup-settings.ts';
 import { backupLimits } from '../core/limits.ts';
 import type {
   DataLayout,
@@ -17,7 +18,6 @@ import type {
   SnapshotList,
   VolumeJob,
 } from '../core/node-calls.ts';
-import { backupSettingsOf } from '../core/policy.ts';
 import { type BackupComponents, LocalApplication } from './application.ts';
 import { BackupRunner } from './backup-runner.ts';
 import { RunningJob } from './job.ts';

@@ -17,9 +17,9 @@ import type { RunningWorkload } from '../../../drivers/agent/workload-driver.ts'
 import { syncFileSystem } from '../../../io/sync-files.ts';
 import { draftPathOf } from '../../../ports/volume-folders.ts';
 import type { DataFolders } from '../../../services/volumes/core/application-data.ts';
+import { backupSettingsOf } from '../../../services/volumes/core/backup-settings.ts';
 import { whileSpaceLasts } from '../../../services/volumes/node/disk-space.ts';
 import { backupLimits } from '../core/limits.ts';
-import { backupSettingsOf } from '../core/policy.ts';
 import { snapshotSchema, type VolumeSnapshot } from '../core/snapshot.ts';
 import type { LocalApplication } from './application.ts';
 import type { JobProgress } from './job.ts';

@@ -36,7 +36,8 @@ export async function waitForApplication(
   }
   const view = await read();
   const members = view.services.filter(({ isRemoved }) => !isRemoved);
-  for (const member of members) shell.stderr.write(await warningsAbout(client, member.name));
+  const memberNames = members.map((member) => member.name);
+  shell.stderr.write(await warningsAbout(client, memberNames));
   const details: string[] = [];
   for (const { name, phase, skipped, wanted } of members)
     if (skipped || wanted === 0 || (phase !== 'RUNNING' && phase !== view.phase))
