@@ -10,7 +10,12 @@ import type { Result } from '../core/base/result.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
 import type { NodeUsageView } from '../core/model/messages/node-use.ts';
 import type { RateLimit } from '../core/model/quota.ts';
-import type { ClientRequest, RequestOutcome, RequestRefusal } from '../core/model/requests.ts';
+import type {
+  ClientRequest,
+  RequestOutcome,
+  RequestRefusal,
+  ResourceRequest,
+} from '../core/model/requests.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../core/model/spec/self-organising.ts';
 import type { AuditFilter, AuditRecord, AuditVerdict, Sender } from '../core/model/views/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../core/model/views/decisions.ts';
@@ -111,8 +116,14 @@ export interface Backend {
   planRebalance(request: RebalanceRequest): Promise<Result<RebalancePlan, RequestRefusal>>;
   /** Calls `listener` after each change. Returns a function that unsubscribes it. */
   subscribe(listener: (change: ViewChange) => void): () => void;
-  /** Returns the result if it needs no log entry, or null if the request must go to the log. */
-  precheck(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null;
+  /**
+   * Returns the result if it needs no log entry, or null if the request must go to the log. The
+   * check assumes that `earlier` has been applied.
+   */
+  precheck(
+    request: ClientRequest,
+    earlier?: readonly ResourceRequest[],
+  ): Result<RequestOutcome, RequestRefusal> | null;
   /**
    * Submits a request to the log. A retry with the same idempotency key is applied only once and
    * gets the same result, as long as the key is remembered. `sender` is recorded in events and the

@@ -209,6 +209,26 @@ test('logs come up through three levels, are followed while they grow, and end w
   expect([gone.exitCode, gone.stderr]).toEqual([3, expect.stringContaining('error: Not found')]);
 });
 
+test('a dry run accepts an application together with its secret, and stores neither', async () => {
+  const resource = (kind: string, name: string, spec: object) => ({
+    apiVersion: 'tendril/v1',
+    kind,
+    metadata: { name },
+    spec,
+  });
+  const dryRun = (...resources: object[]) => {
+    const input = resources.map((one) => JSON.stringify(one)).join('\n---\n');
+    return site.cliWithInput(input, '--context', 'root', 'apply', '-f', '-', '--dry-run');
+  };
+  const till = { runtime: 'process', command: ['true'], secrets: [{ name: 'keys' }] };
+  const shop = resource('Application', 'shop', { resources: [resource('Service', 'till', till)] });
+  const keys = resource('Secret', 'keys', { data: { KEY: 'k' } });
+  const together = await dryRun(shop, keys, resource('Site', 'garching', {}));
+  expect(together.exitCode, together.stderr).toBe(0);
+  expect(together.stdout).toContain('site/garching created (dry run)');
+  expect((await dryRun(shop)).stderr).toContain('does not exist: secret keys');
+});
+
 test('apply, diff, apply again, get -o yaml, delete: each says what it did', async () => {
   await writeFile(join(site.directory, 'round.yaml'), manifest('round'));
   const file = ['-f', 'round.yaml'];

@@ -19,7 +19,7 @@ import { refused } from '../../core/base/result.ts';
 import type { Declaration, Resource, ResourceKind } from '../../core/kinds/kind.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { ClientRequest } from '../../core/model/requests.ts';
+import type { ClientRequest, ResourceRequest } from '../../core/model/requests.ts';
 import type { Sender } from '../../core/model/views/audit.ts';
 import type { ReadingSubject } from '../../core/model/views/readings-view.ts';
 import type { RebalanceRequest } from '../../core/model/views/rebalance.ts';
@@ -330,9 +330,9 @@ export class UserBackend implements Omit<Backend, Internal> {
     if (refusal) throw refusalError(refusal);
   }
 
-  precheck(request: ClientRequest) {
+  precheck(request: ClientRequest, earlier?: readonly ResourceRequest[]) {
     this.checkRequest(request);
-    return this.#backend.precheck(request);
+    return this.#backend.precheck(request, earlier);
   }
 
   /** Like `checkRequest`, and then yields the reasons for which features refuse the user. */

@@ -12,7 +12,7 @@ import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { inApplyOrder } from '../../core/kinds/service/apply-order.ts';
 import { serviceKind } from '../../core/kinds/service/kind.ts';
 import { CodedError, type ErrorDetail } from '../../core/model/errors.ts';
-import type { ClientRequest } from '../../core/model/requests.ts';
+import type { ClientRequest, ResourceRequest } from '../../core/model/requests.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { formatPath, validate } from '../../core/model/validation.ts';
 import type { UserBackend } from '../access/user-backend.ts';
@@ -61,8 +61,10 @@ function applyRoute(api: Api): void {
         if (request.trace && code) request.trace.error = code;
         return { items: results };
       };
-      if (request.query.dryRun)
-        return respond(resources.map((resource) => difference(backend, resource)));
+      if (request.query.dryRun) {
+        const contents = contentsAmong(backend, resources);
+        return respond(resources.map((resource) => difference(backend, resource, contents)));
+      }
       const key = idempotencyKey(request);
       const items = new Map<Resource, ApplyResult>();
       for (const group of inOrder(resources)) {
@@ -215,17 +217,34 @@ export function resultsOf(
   });
 }
 
-function difference(backend: UserBackend, resource: Resource): ApplyResult {
+/** The requests for the resources that an application can use, and that are applied before it. */
+function contentsAmong(backend: UserBackend, resources: readonly Resource[]): ResourceRequest[] {
+  return resources
+    .filter(({ kind }) => ['Config', 'Secret', 'Artifact'].includes(kind))
+    .map((resource) => requestFor(backend, [resource]))
+    .filter((request) => request.type === 'applyResource');
+}
+
+function difference(
+  backend: UserBackend,
+  resource: Resource,
+  contents: readonly ResourceRequest[],
+): ApplyResult {
   const kind = ofResource(resource);
   const { metadata, spec } = resource;
   const result = { kind: kind.kind, name: metadata.name };
   const declaration = backend.seal(kind, { ...metadata, spec });
-  const answer = backend.precheck(kind.applyRequest(declaration));
+  const request = kind.applyRequest(declaration);
+  const answer = backend.precheck(request, request.type === 'applyApplication' ? contents : []);
   if (answer && !answer.ok)
     return { ...result, effect: 'refused', error: errorBody(refusalError(answer.error)).error };
   const view = backend.resource(kind, metadata.name);
-  // A deleted service stays visible until its last instance has stopped.
-  const isAbsent = view === null || ('isDeleted' in view && view.isDeleted === true);
+  // A deleted service stays visible until its last instance has stopped, and a site that has joined
+  // is visible before it is declared.
+  const isAbsent =
+    view === null ||
+    ('isDeleted' in view && view.isDeleted === true) ||
+    ('isDeclared' in view && view.isDeclared === false);
   const before = isAbsent ? null : { labels: view.labels, spec: view.spec };
   const shown = backend.preview(kind, declaration);
   const after = {

@@ -11,7 +11,12 @@ import { kindNamed } from '../../core/kinds/registry.ts';
 import { isConnected } from '../../core/model/child-state.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { NodeUsageView } from '../../core/model/messages/node-use.ts';
-import type { ClientRequest, RequestOutcome, RequestRefusal } from '../../core/model/requests.ts';
+import type {
+  ClientRequest,
+  RequestOutcome,
+  RequestRefusal,
+  ResourceRequest,
+} from '../../core/model/requests.ts';
 import type { ServiceDirectory, ServiceUsersView } from '../../core/model/spec/self-organising.ts';
 import type { AuditFilter, Sender } from '../../core/model/views/audit.ts';
 import type { ChainVerdict, DecisionRecord } from '../../core/model/views/decisions.ts';
@@ -365,8 +370,11 @@ export class OrchestratorBackend {
     return kind === 'child' ? { kind, name, view: this.child(name) } : null;
   }
 
-  precheck(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
-    return this.#checker.precheck(request);
+  precheck(
+    request: ClientRequest,
+    earlier?: readonly ResourceRequest[],
+  ): Result<RequestOutcome, RequestRefusal> | null {
+    return this.#checker.precheck(request, earlier);
   }
 }
 

@@ -8,6 +8,7 @@ import type {
   ClientRequest,
   RequestOutcome,
   RequestRefusal,
+  ResourceRequest,
   ServiceRequest,
 } from '../../core/model/requests.ts';
 import type { SecretCipher } from '../../core/model/spec/secrets.ts';
@@ -17,6 +18,10 @@ import { refuseDataLoss } from '../../core/orchestrator/children/consent.ts';
 import { definitionOf, findRefusal } from '../../core/orchestrator/requests/requests.ts';
 import { stateOf } from '../../core/orchestrator/views/views.ts';
 import type { Clock } from '../../ports/clock.ts';
+import {
+  storeTemporarily,
+  withTemporaryResources,
+} from '../../services/applications/core/check-members.ts';
 import { refuseHeldPorts } from '../../services/applications/core/held-ports.ts';
 import { partsOf } from '../../services/applications/core/member-requests.ts';
 import { totalNeedOf } from '../../services/applications/core/total-need.ts';
@@ -70,9 +75,20 @@ export class RequestChecker {
 
   /**
    * Returns the response to a request that needs no log entry, or null if the request has to go to
-   * the log.
+   * the log. A dry run passes the resources that a real run would have stored by now as `earlier`.
    */
-  precheck(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
+  precheck(
+    request: ClientRequest,
+    earlier: readonly ResourceRequest[] = [],
+  ): Result<RequestOutcome, RequestRefusal> | null {
+    const { state } = this.#components.driver.core;
+    return withTemporaryResources(state, earlier, () => {
+      for (const resource of earlier) storeTemporarily(state, resource);
+      return this.#check(request);
+    });
+  }
+
+  #check(request: ClientRequest): Result<RequestOutcome, RequestRefusal> | null {
     // While the disk reserve is low, refuse requests that create something in a namespace, because
     // they can store a lot of data.
     if (definitionOf(request).createsIn !== null && this.#components.isReserveLow()) {

@@ -49,10 +49,10 @@ export function checkMembers(
   if (foreign) return foreign;
   const resources = members.filter(isResourceMember);
   const services = members.filter(isServiceMember);
-  const before = resources.map((one) => ({ one, record: state.resource(one.kind, one.name) }));
-  // The rules of each kind read the state, so the resources are stored while they are checked.
-  try {
-    return (
+  return withTemporaryResources(
+    state,
+    resources,
+    () =>
       findFirst(resources, (resource) => storeForCheck(state, resource)) ??
       findFirst(resources, (resource) => checkResource(state, resource)) ??
       checkRemovals(state, name, members) ??
@@ -61,13 +61,33 @@ export function checkMembers(
       checkRollouts(services) ??
       checkHostPorts(services) ??
       checkSpreadDependencies(services) ??
-      checkServiceMembers(state, name, services)
-    );
+      checkServiceMembers(state, name, services),
+  );
+}
+
+/**
+ * The rules of each kind read the state, so `check` may store these resources while it runs. They
+ * are restored afterwards.
+ */
+export function withTemporaryResources<T>(
+  state: OrchestratorState,
+  resources: readonly ResourceRequest[],
+  check: () => T,
+): T {
+  const before = resources.map((one) => ({ one, record: state.resource(one.kind, one.name) }));
+  try {
+    return check();
   } finally {
     for (const { one, record } of before)
       if (record) state.putResource(record);
       else state.removeResource(one.kind, one.name);
   }
+}
+
+/** Call this only within `withTemporaryResources`. */
+export function storeTemporarily(state: OrchestratorState, resource: ResourceRequest): void {
+  const { folderBytes, kind, labels, name, spec } = resource;
+  state.putResource({ kind, name, labels, spec, folderBytes, createdAtMs: 0, updatedAtMs: 0 });
 }
 
 /** The members of the current version that `members` no longer lists. */
@@ -92,13 +112,13 @@ function findFirst<Item>(
 }
 
 function storeForCheck(state: OrchestratorState, resource: ResourceRequest): RequestRefusal | null {
-  const { folderBytes, kind, labels, name, spec } = resource;
+  const { kind, name } = resource;
   const rules = must(RULES.get(kind), `the rules of ${kind}`);
   const max = must(rules.max, `the limit of ${kind}`);
   if (!state.resource(kind, name) && state.countResources(kind) >= max)
     return refuseLimit(max, kind.toLowerCase());
   const refusal = rules.quota?.(state, resource) ?? null;
-  state.putResource({ kind, name, labels, spec, folderBytes, createdAtMs: 0, updatedAtMs: 0 });
+  storeTemporarily(state, resource);
   return refusal;
 }
 
