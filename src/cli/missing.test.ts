@@ -15,6 +15,8 @@ beforeAll(async () => {
   const { backend } = rig;
   for (const name of ['web', 'api']) backend.putService(serviceView({ name }));
   for (const id of ['fixed', 'till']) backend.putService(assignedServiceView(id));
+  for (const application of ['blog', 'shop'])
+    backend.putService(serviceView({ name: `${application}-db`, application }));
   backend.stageInstance(instanceView({ id: 'web-7' }));
   backend.stageChild(childView({ name: 'garching', kind: 'cluster' }));
   backend.stageChild(childView({ name: 'shop-12' }));
@@ -35,6 +37,7 @@ const kindOf = (what: string) => what.split(' ')[0];
 it.each([
   ['logs web-1', 'instance web-1', 'web-1 was replaced by web-7'],
   ['describe instance web-2', 'instance web-2', 'web-2 no longer exists'],
+  ['logs db', 'service db', 'did you mean blog-db or shop-db?'],
   ['logs ap', 'service ap', 'did you mean api?'],
   ['delete svc till-10', 'service till-10', 'did you mean till?'],
   ['logs fixd', 'service fixd', 'did you mean fixed?'],

@@ -59,6 +59,14 @@ async function explanation(client: ApiClient, kind: string, name: string): Promi
   )?.name;
   if (kind === 'service' && namesake)
     return `${shortName(name)} exists in another namespace. Add: -n ${namespaceOf(namesake)}`;
+  // Compose users know a service by its name within the project.
+  const members = views.filter(
+    ({ application, name: full }) =>
+      application &&
+      splitServiceKey(full).name === `${shortName(splitServiceKey(application).name)}-${name}`,
+  );
+  if (kind === 'service' && members.length > 0)
+    return `did you mean ${members.map((one) => one.name).join(' or ')}?`;
   const gone = await fateOf(client, name);
   if (gone !== null) return gone;
   const ofParent = views.find(
