@@ -15,6 +15,8 @@ it.each([
   ['validate web.yaml', '--dry-run'],
   ['job run x', 'kind: Task'],
   ['node rm n2', 'tendril node remove NAME'],
+  ['image rm till:1', 'tendril image delete IMAGE'],
+  ['volume list', 'tendril get volumes'],
   ['cluster inspect garching', 'tendril describe cluster NAME'],
   ['context use-context hq', 'tendril context use NAME'],
   ['get cronjobs', 'tendril get tasks'],

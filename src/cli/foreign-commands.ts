@@ -69,8 +69,6 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   server: 'tendril up',
   config: CONTEXTS,
   contexts: CONTEXTS,
-  login: CONTEXTS,
-  backup: 'docs/how-to/operations.md explains how to back up a data directory',
 };
 
 /** Subcommands of a command such as `node`. */
@@ -84,6 +82,10 @@ const BELOW_COMMAND: Readonly<Record<string, string>> = {
   'context use-context': 'tendril context use NAME',
   'context create': 'tendril context add NAME --server URL --token TOKEN',
   'context rm': 'tendril context delete NAME',
+  'image rm': 'tendril image delete IMAGE',
+  'artifact rm': 'tendril artifact delete NAME',
+  'object rm': 'tendril object delete PATTERN',
+  'volume list': 'tendril get volumes',
   'token rm': 'tendril token revoke ID',
   'token delete': 'tendril token revoke ID',
   'task ls': 'tendril get tasks, or tendril get runs',

@@ -84,7 +84,7 @@ test('containers come from a private registry and a push, while others say what 
   await untilReason('store', /The registry denied access to the image: .*check its imageLogin/);
   await untilReason('serial', /device \/dev\/ttyUSB77: no such file/);
   await site.running('root', 'meter', 1);
-  expect((await cli('image', 'rm', SAVED)).stderr).toContain('meter');
+  expect((await cli('image', 'delete', SAVED)).stderr).toContain('meter');
 
   const slow = { image: `${registry.repository}:1`, imageLogin: 'login' };
   await apply(login('tiger'), service('slow', 'sleep 1000000', slow));

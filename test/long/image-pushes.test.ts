@@ -46,8 +46,8 @@ test('a team uploads only the layers that its own namespace lacks (images/own-na
     ),
   );
   await rig.runs('web.blog', '2');
-  expect(await succeeds(rig.cli('image', 'ls'))).not.toContain('web:2');
-  expect(await succeeds(rig.cli('image', 'ls', '-A'))).toMatch(/^blog +web:2/m);
+  expect(await succeeds(rig.cli('image', 'list'))).not.toContain('web:2');
+  expect(await succeeds(rig.cli('image', 'list', '-A'))).toMatch(/^blog +web:2/m);
   expect(JSON.stringify(rig.site.root.log)).not.toContain('MaxListeners');
 
   const layers = await Promise.all(secret.layers.map((path) => hashOf(path)));
@@ -59,8 +59,8 @@ test('a team uploads only the layers that its own namespace lacks (images/own-na
   expect((await rig.cli('-n', 'blog', 'apply', '-f', privileged)).stderr).toContain(
     'was pushed by a user who may not',
   );
-  expect((await team.cli('image', 'rm', 'web:2')).stderr).toContain('is needed');
-  await succeeds(team.cli('image', 'rm', 'web:1'));
+  expect((await team.cli('image', 'delete', 'web:2')).stderr).toContain('is needed');
+  await succeeds(team.cli('image', 'delete', 'web:1'));
 });
 
 test('a file that is not an image is refused with its reason', async () => {

@@ -115,7 +115,7 @@ test('a moved tag changes nothing until it is pulled, and an offline site rolls 
   await succeeds(rig.apply(till));
   await rig.runs('till', 'second');
   const old = (await rig.images()).find(({ name, tags }) => name === image && tags.length === 0);
-  expect((await rig.cli('image', 'rm', old?.digest ?? '')).stderr).toContain('roll back till');
+  expect((await rig.cli('image', 'delete', old?.digest ?? '')).stderr).toContain('roll back till');
   rig.site.wire('ulm').refuse();
   onTestFinished(() => rig.site.wire('ulm').heal());
   await rig.site.node('ulm').kill();

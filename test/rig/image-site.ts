@@ -103,6 +103,6 @@ export class ImageSite {
   }
 
   async images(): Promise<ImageView[]> {
-    return JSON.parse(await succeeds(this.cli('image', 'ls', '-o', 'json'))).items;
+    return JSON.parse(await succeeds(this.cli('image', 'list', '-o', 'json'))).items;
   }
 }

@@ -1,4 +1,4 @@
-/** `tendril artifact put | get | list | share | rm` */
+/** `tendril artifact put | get | list | share | delete` */
 
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -113,10 +113,10 @@ function registerList(group: Command, shell: Shell): void {
 
 function registerRemove(group: Command, shell: Shell): void {
   const remove = group
-    .command('rm')
+    .command('delete')
     .description('Deletes artifacts that no service uses.')
     .argument('<names...>', 'names of artifacts');
-  addExamples(remove, 'tendril artifact rm model').action(
+  addExamples(remove, 'tendril artifact delete model').action(
     (names: string[], _flags: unknown, called: Command) =>
       withClient(shell, called, async (client) => {
         for (const name of names.map((written) => fullNameIn(client, 'artifact', written))) {

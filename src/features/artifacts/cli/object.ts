@@ -1,4 +1,4 @@
-/** `tendril object set | get | list | share | rm | snapshot | restore` */
+/** `tendril object set | get | list | share | delete | snapshot | restore` */
 
 import { resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -151,10 +151,10 @@ function registerShare(group: Command, shell: Shell): void {
 
 function registerRemove(group: Command, shell: Shell): void {
   const remove = group
-    .command('rm')
+    .command('delete')
     .description('Deletes all objects that match a pattern.')
     .argument('<patterns...>', PATTERN);
-  addExamples(remove, 'tendril object rm models/old', "tendril object rm '*'").action(
+  addExamples(remove, 'tendril object delete models/old', "tendril object delete '*'").action(
     (patterns: string[], _flags: unknown, called: Command) =>
       withObjects(shell, called, async ({ objects, transport }) => {
         for (const pattern of patterns) {

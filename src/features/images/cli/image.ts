@@ -1,4 +1,4 @@
-/** `tendril image push | pull | ls | rm` */
+/** `tendril image push | pull | list | delete` */
 import { type Command, InvalidArgumentError } from 'commander';
 import { type GetFlags, show } from '../../../cli/commands/get.ts';
 import { withClient } from '../../../cli/connect.ts';
@@ -88,10 +88,10 @@ function registerPull(group: Command, shell: Shell): void {
 }
 
 function registerList(group: Command, shell: Shell): void {
-  const list = addOutputOption(group.command('ls').alias('list'))
+  const list = addOutputOption(group.command('list'))
     .description('Lists images, and the sites and nodes that run them.')
     .option('-A, --all-namespaces', 'show the images of all namespaces');
-  addExamples(list, 'tendril image ls', 'tendril --site ulm image ls').action(
+  addExamples(list, 'tendril image list', 'tendril --site ulm image list').action(
     (flags: GetFlags, command: Command) =>
       withClient(shell, command, (client) => show(shell, client, 'image', [], flags)),
   );
@@ -99,10 +99,10 @@ function registerList(group: Command, shell: Shell): void {
 
 function registerRemove(group: Command, shell: Shell): void {
   const remove = group
-    .command('rm')
+    .command('delete')
     .description('Deletes images that no service needs to run or to roll back.')
-    .argument('<images...>', 'names or digests, as image ls shows them');
-  addExamples(remove, 'tendril image rm till:1').action(
+    .argument('<images...>', 'names or digests, as image list shows them');
+  addExamples(remove, 'tendril image delete till:1').action(
     (names: string[], _flags: unknown, command: Command) =>
       withClient(shell, command, async ({ transport }) => {
         for (const name of names) {

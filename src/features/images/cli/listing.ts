@@ -1,4 +1,4 @@
-/** Images in `tendril get`, `describe` and `image ls`. */
+/** Images in `tendril get`, `describe` and `image list`. */
 import type { KindListing } from '../../../cli/feature.ts';
 import { readableBytes } from '../../../cli/output/amounts.ts';
 import { formatFields, section } from '../../../cli/output/fields.ts';

@@ -1,4 +1,4 @@
-/** What `tendril image ls` and the dashboard show. */
+/** What `tendril image list` and the dashboard show. */
 
 import type { SummaryGroup } from '../../../core/model/messages/summary.ts';
 import { childView, stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';

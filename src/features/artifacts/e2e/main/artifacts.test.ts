@@ -89,7 +89,7 @@ test('a new version of a file replaces the instance, and a used one cannot be de
     async () => (await tendril('logs', 'reader')).stdout.includes('settings 2'),
     10_000,
   );
-  const removed = await tendril('artifact', 'rm', 'settings');
+  const removed = await tendril('artifact', 'delete', 'settings');
   expect(removed.stderr).toContain('artifact settings is used by reader');
 });
 
@@ -122,7 +122,7 @@ test('objects are set at a version, and a snapshot of them can be restored', asy
   expect((await set('conf/a', 'settings')).stdout).toBe('conf/a changed\n');
   const late = await set('conf/a', 'program', '--if-version', '1');
   expect(late.stderr).toContain('object conf/a has version 2, not 1');
-  await object('rm', 'conf/*');
+  await object('delete', 'conf/*');
   expect((await object('list')).stderr).toContain('There are no objects');
   expect((await object('restore', 'monday')).stdout).toBe('1 objects restored\n');
   const copy = join(site.directory, 'object');
