@@ -167,6 +167,16 @@ test('a site plans with a new secret without being sent it (plans/no-secrets)', 
   expect(tallyOf(await fleet.plan([shop('new')]))).toEqual({ 'a shop-web': [1, 0] });
 });
 
+test('a site rehearses a service whose route has its own certificate', async () => {
+  const fleet = await start({ a: [512] });
+  const publish = [{ host: 'shop.example.org', path: '/', certificate: 'tls' }];
+  const shop = applicationRequest('shop', {
+    'Secret/tls': { data: { certificate: 'c', key: 'k' } },
+    web: { replicas: 'per-site', ports: [{ name: 'http' }], publish },
+  });
+  expect(tallyOf(await fleet.plan([shop]))).toEqual({ 'a shop-web': [1, 0] });
+});
+
 test('a user sees only the own namespace (plans/own-namespaces-only)', async () => {
   const fleet = await start({ a: [512], b: [512] });
   await fleet.takeOffline('b');

@@ -2,6 +2,7 @@
 import * as z from 'zod/mini';
 import { maxItems } from '../../../core/base/length-checks.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { tolerant } from '../../../core/model/compatibility.ts';
 import { desiredSchema, reportSchema } from '../../../core/model/messages/messages.ts';
 import { fullNameSchema } from '../../../core/model/names.ts';
 import { printableString } from '../../../core/model/sites/overview.ts';
@@ -81,8 +82,9 @@ export type RehearsedSite = z.output<typeof rehearsedSiteSchema>;
 
 /** A child keeps nothing between calls, so each call repeats the earlier messages. */
 export const rehearsalRequestSchema = z.strictObject({
+  /** Read as on the uplink, because the spec that a child gets need not be a valid manifest. */
   messages: z
-    .array(z.strictObject({ afterMs, message: desiredSchema }))
+    .array(z.strictObject({ afterMs, message: tolerant(desiredSchema) }))
     .check(maxItems(planLimits.planMessages)),
   lose: z.optional(relativePath),
   /** Whether sites get a version in turns, or all at once. */
