@@ -60,9 +60,11 @@ test('--wait succeeds without an offline site, and names it', async () => {
 
 test('--wait fails at once when the rollout has halted', async () => {
   const halted = 'ulm rolled back version 2: exited with code 1';
-  rig.backend.putService(serviceView({ phase: 'DEGRADED', halted }));
+  rig.backend.putService(serviceView({ phase: 'DEGRADED', halted, application: 'shop' }));
   const { code, stderr } = await rig.run('scale web 2 --wait');
   expect([code, stderr]).toEqual([1, expect.stringContaining(halted)]);
+  expect(stderr).toContain('\n    tendril rollback app/shop ');
+  expect(stderr).not.toMatch(/.{81}/);
 });
 
 test('--wait succeeds for a completed service, and fails at once for one that has given up', async () => {

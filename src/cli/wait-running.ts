@@ -178,7 +178,7 @@ async function watchUntilReady(
   try {
     for (;;) {
       const openMs = names.map(remainingMs).filter((ms) => ms > 0);
-      if (synced) throwIfFailed(names, services, failedBefore);
+      if (synced) throwIfFailed(names, services, failedBefore, client.transport.program);
       if (synced && openMs.length === 0) return;
       if (synced) rollouts.check(unready(names, services));
       if (synced) progress.changed();
@@ -245,13 +245,21 @@ function throwFailedUpdate(
   if (first) throw new CodedError('update_failed', first.field, details);
 }
 
-function throwHalted(names: readonly string[], services: ReadonlyMap<string, ServiceView>): void {
+function throwHalted(names: readonly string[], services: ReadonlyMap<string, ServiceView>, program: string): void {
   const details = names.flatMap((name) => {
     const message = services.get(name)?.halted;
     return message ? { field: `service/${name}`, message } : [];
   });
-  const [first] = details;
-  if (first) throw new CodedError('rollout_halted', first.field, details);
+  const first = names.map((name) => services.get(name)).find((one) => one?.halted);
+  if (!first) return;
+  const target = first.application ? `app/${first.application}` : `service/${first.name}`;
+  const hint = [
+    'Apply a corrected version, or run one of these:',
+    `${program} rollout status ${target}   # see each site`,
+    `${program} rollback ${target}         # return all sites`,
+    `${program} rollout resume ${target}   # continue despite the failures`,
+  ].join('\n    ');
+  throw new HintedError('rollout_halted', `service/${first.name}`, details, hint);
 }
 
 function throwGivenUp(names: readonly string[], services: ReadonlyMap<string, ServiceView>): void {
@@ -490,8 +498,9 @@ function throwIfFailed(
   names: readonly string[],
   services: ReadonlyMap<string, ServiceView>,
   failedBefore: ReadonlyMap<string, number | undefined>,
+  program: string,
 ): void {
   throwFailedUpdate(names, services, failedBefore);
-  throwHalted(names, services);
+  throwHalted(names, services, program);
   throwGivenUp(names, services);
 }
