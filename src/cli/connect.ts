@@ -35,10 +35,14 @@ export async function withTransport<T>(
 ): Promise<T> {
   const flags = command.optsWithGlobals<GlobalFlags>();
   const target = await chooseTarget(shell, flags);
+  // On a slow link, each of a command's requests has the same reason to wait.
+  const reasons = new Set<string>();
   const transport = new ApiTransport(target, shell.interrupted, {
     headers: traceHeaders(shell, flags),
     retryMs: flags.requestTimeout,
     waiting: (reason) => {
+      if (reasons.has(reason)) return;
+      reasons.add(reason);
       // The current line of a terminal may show a progress bar.
       const erase = shell.stderr.isTTY ? '\r\u001b[K' : '';
       shell.stderr.write(`${erase}waiting: ${printable(reason)}\n`);

@@ -135,6 +135,13 @@ describe('a request', () => {
     );
   });
 
+  it('mentions a slow orchestrator once, however many requests it makes', async () => {
+    first.delayMs = 1_200;
+    const { stderr } = await rig.run('describe service web');
+    expect(first.asked.length).toBeGreaterThan(1);
+    expect(stderr.match(/has not responded yet/g)).toHaveLength(1);
+  });
+
   it('ends after the retry time', async () => {
     await learn();
     for (const replica of rig.replicas) replica.refuses = { code: 'no_quorum' };

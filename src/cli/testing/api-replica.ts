@@ -31,6 +31,8 @@ export class ApiReplica {
   }[] = [];
   /** While set, all requests fail with this error, and name `leader`. */
   refuses: { readonly code: ErrorCode; readonly leader?: string } | null = null;
+  /** Delays each request, as a slow link does. */
+  delayMs = 0;
 
   constructor(components: ApiReplicaComponents) {
     this.#components = components;
@@ -82,7 +84,8 @@ export class ApiReplica {
       });
       const { refuses } = this;
       if (refuses === null) {
-        api.handler(request, response);
+        if (this.delayMs > 0) setTimeout(() => api.handler(request, response), this.delayMs);
+        else api.handler(request, response);
         return;
       }
       const error = new CodedError(refuses.code);
