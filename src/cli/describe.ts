@@ -31,9 +31,9 @@ import {
   resourceColumns,
 } from './output/columns.ts';
 import { formatYaml } from './output/document.ts';
-import { type Field, formatFields, SECTION_INDENT, section } from './output/fields.ts';
+import { type Field, formatFields, formatSectionTable, section } from './output/fields.ts';
 import { toneOf } from './output/painter.ts';
-import { formatTable, wrapLastColumn } from './output/table.ts';
+import { formatTable } from './output/table.ts';
 import { LINE_WIDTH, wrapText } from './output/wrap-text.ts';
 import { printable } from './shell.ts';
 import { isOfService, locateInstance } from './texts/services.ts';
@@ -388,5 +388,5 @@ export function eventSection(
     own.length > shown.length ? `Events (last ${shown.length} of ${own.length})` : 'Events';
   const grid = gridOf(eventColumns, shown, context);
   const width = context.lineWidth && Math.min(context.lineWidth, LINE_WIDTH); // like other sections
-  return section(title, formatTable(wrapLastColumn(grid, width, SECTION_INDENT)));
+  return section(title, formatSectionTable(grid, width));
 }

@@ -1,5 +1,7 @@
 /** Lines of `Name:    value`, with aligned values. */
+import type { Grid } from './columns.ts';
 import { printablePainted } from './painter.ts';
+import { formatTable, wrapLastColumn } from './table.ts';
 
 export type Field = readonly [name: string, value: string];
 
@@ -13,7 +15,7 @@ export function formatFields(fields: readonly Field[]): string {
     .join('');
 }
 
-export const SECTION_INDENT = 2;
+const SECTION_INDENT = 2;
 
 function indent(text: string): string {
   return text.replace(/^(?=.)/gm, ' '.repeat(SECTION_INDENT));
@@ -21,4 +23,9 @@ function indent(text: string): string {
 
 export function section(title: string, text: string): string {
   return `\n${title}:\n${indent(text)}`;
+}
+
+/** Formats a table for a section. On a terminal, its last column wraps within `lineWidth`. */
+export function formatSectionTable(grid: Grid, lineWidth: number | undefined): string {
+  return formatTable(wrapLastColumn(grid, lineWidth, SECTION_INDENT));
 }

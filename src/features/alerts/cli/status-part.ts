@@ -5,8 +5,7 @@ import type { ApiClient } from '../../../cli/api/api-client.ts';
 import type { StatusPart } from '../../../cli/feature.ts';
 import { formatAge } from '../../../cli/output/age.ts';
 import type { CellContext } from '../../../cli/output/columns.ts';
-import { SECTION_INDENT, section } from '../../../cli/output/fields.ts';
-import { formatTable, wrapLastColumn } from '../../../cli/output/table.ts';
+import { formatSectionTable, section } from '../../../cli/output/fields.ts';
 import { printable } from '../../../cli/shell.ts';
 import { activeAlertSchema } from '../../../core/model/views/active-alert.ts';
 
@@ -27,7 +26,7 @@ export async function readAlerts(
     ]);
   const more = alerts.length - rows.length;
   const grid = { head: ['SEVERITY', 'AGE', 'ALERT'], rows };
-  const table = formatTable(wrapLastColumn(grid, lineWidth, SECTION_INDENT));
+  const table = formatSectionTable(grid, lineWidth);
   const rest = more > 0 ? `and ${more} more, which -o json lists\n` : '';
   return { fields: { alerts }, text: rows.length === 0 ? '' : section('Alerts', table + rest) };
 }

@@ -3,7 +3,7 @@ import { eventSection } from '../../../cli/describe.ts';
 import { referenceTo } from '../../../cli/kinds.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
 import { type CellContext, gridOf, toColumn } from '../../../cli/output/columns.ts';
-import { type Field, formatFields, section } from '../../../cli/output/fields.ts';
+import { type Field, formatFields, formatSectionTable, section } from '../../../cli/output/fields.ts';
 import { toneOf } from '../../../cli/output/painter.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { LINE_WIDTH, wrapText } from '../../../cli/output/wrap-text.ts';
@@ -38,7 +38,7 @@ export function formatApplication(
   );
   const list = (title: string, items: readonly string[]) =>
     items.length > 0 ? section(title, printable(`${items.join('\n')}\n`)) : '';
-  const table = formatTable(gridOf(SERVICE_COLUMNS.map(toColumn), services, context));
+  const table = formatSectionTable(gridOf(SERVICE_COLUMNS.map(toColumn), services, context), context.lineWidth);
   const subjects = [`application/${name}`, ...services.map((one) => `service/${one.name}`)];
   return [
     formatFields(fieldsOf(view, context).filter(([, value]) => value !== '')),

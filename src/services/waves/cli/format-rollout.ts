@@ -3,7 +3,7 @@
 import { formatAge } from '../../../cli/output/age.ts';
 import type { CellContext } from '../../../cli/output/columns.ts';
 import { gridOf, toColumn } from '../../../cli/output/columns.ts';
-import { formatFields, section } from '../../../cli/output/fields.ts';
+import { formatFields, formatSectionTable, section } from '../../../cli/output/fields.ts';
 import { toneOf } from '../../../cli/output/painter.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import type { KindColumn } from '../../../core/kinds/kind.ts';
@@ -46,7 +46,7 @@ export function formatRollout(rollout: RolloutView, context: CellContext): strin
   const waves = rollout.waves.map(({ name, sites, state, untilMs }) => {
     const left =
       untilMs && untilMs > context.nowMs ? `, ${formatAge(untilMs - context.nowMs)} left` : '';
-    const table = formatTable(gridOf(SITE_COLUMNS.map(toColumn), sites, context));
+    const table = formatSectionTable(gridOf(SITE_COLUMNS.map(toColumn), sites, { ...context, wide: true }), context.lineWidth);
     const title = name === NOT_UPDATED ? 'Not updated' : `Wave ${name} (${state}${left})`;
     return section(title, sites.length > 0 ? table : 'no sites\n');
   });
