@@ -41,19 +41,21 @@ export async function printInstallCommand(
   if (flag === undefined) return;
   try {
     const { packages, scriptSha256, urls } = await readInstaller(transport);
-    if (packages.length === 0) {
-      if (stderr.isTTY)
-        stderr.write(
-          `note: to get an install command too, first run ${transport.program} package put\n`,
-        );
-      return;
-    }
+    if (packages.length === 0 && !stderr.isTTY) return;
     const known =
       transport.cluster.length === 0 ? [new URL(transport.server).origin, ...urls] : urls;
     const url = known.find((one) => !LOOPBACK_URL.test(one)) ?? known[0];
     if (!url?.startsWith('https://'))
       throw new CodedError('unavailable', 'the site advertises no address');
     const words = [flag, url, ...more, ...(name === undefined ? [] : ['--name', name])];
+    if (packages.length === 0) {
+      stderr.write(
+        '\nSave the token in a file on the new machine, and run:\n' +
+          `  tendril up ${words.map(quote).join(' ')} --token-file FILE\n` +
+          `For a command that also installs Tendril, first run ${transport.program} package put.\n`,
+      );
+      return;
+    }
     const steps = [
       'f=$(mktemp)',
       `curl -fgksS ${quote(`${url}/v1/install/script`)} -o "$f"`,

@@ -16,6 +16,7 @@ import { formatTable } from '../../../cli/output/table.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { formatDuration } from '../../../core/base/duration.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
+import { explainToken } from '../../../features/cli.ts';
 import { siteViewSchema } from '../core/schema.ts';
 import { formatExposure } from './describe-site.ts';
 
@@ -71,9 +72,7 @@ export function addRevokeCommands(group: Command, shell: Shell): void {
           ttl: formatDuration(ttl),
         });
         shell.stdout.write(`${token}\n`);
-        shell.stderr.write(
-          section('On the new box', `tendril up --name ${name} --parent URL --token-file FILE\n`),
-        );
+        await explainToken(shell, parent.transport, { role: 'cluster', name, token });
         shell.stderr.write(await offerBackups(shell, parent, name));
       }),
   );
