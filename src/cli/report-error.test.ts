@@ -20,3 +20,8 @@ test('an invalid argument is reported without the name of its path parameter', (
 test('an error converts to a string without its class name', () => {
   expect(String(new CodedError('not_found', 'service web'))).toBe('Not found: service web');
 });
+
+test('a conflict that names a command to run has no further hint', () => {
+  const what = 'hq has no recovery key; run tendril backup setup';
+  expect(formatError(new CodedError('conflict', what))).toBe(`error: Conflict: ${what}\n`);
+});

@@ -44,10 +44,16 @@ export function formatError(
   if (error.details.length > DETAILS_SHOWN)
     lines.push(`  ... and ${error.details.length - DETAILS_SHOWN} more`);
   // Omit a hint that only refers to the details, because they are printed just above.
-  if (hint && !pointsToDetails(error)) lines.push(`  ${labels.hintLabel} ${printable(hint)}`);
+  if (hint && !pointsToDetails(error) && !namesRemedy(error)) lines.push(`  ${labels.hintLabel} ${printable(hint)}`);
   return `${lines.join('\n')}\n`;
 }
 
 function pointsToDetails(error: CodedError): boolean {
   return error.details.length > 0 && error.hint.startsWith('Fix the fields listed');
+}
+
+/** The general hint for a conflict would distract from a command that the message names. */
+function namesRemedy(error: CodedError): boolean {
+  const isGeneral = error.code === 'conflict' && !(error instanceof HintedError);
+  return isGeneral && error.message.includes('run tendril ');
 }
