@@ -24,6 +24,7 @@ import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/a
 import { PlaceFinder } from '../../../services/reconcile/core/places.ts';
 import { DemandCache } from '../../../services/scheduling/core/demands.ts';
 import { pathOfChild, problemAtChild } from '../../../services/values/core/child-specs.ts';
+import { mergeReports } from '../../../services/volumes/core/volume-id-table.ts';
 import { type KeptInstance, newRecord } from './adoption.ts';
 import type { Inventory } from './held-children.ts';
 
@@ -200,8 +201,13 @@ function compareTasks({ context, inventory, member }: ComparedChild): string[] {
 
 function compareVolumes({ context, inventory: { hello }, member }: ComparedChild): string[] {
   const present = new Set(hello.volumes?.map(({ id }) => id));
-  return context.state.volumes.ids
-    .of(member.record.name)
+  const records = context.state.volumes.ids.of(member.record.name);
+  const kept = new Set(mergeReports(records, hello.volumes ?? []).map(({ id }) => id));
+  return records
     .filter(({ id, state }) => state === 'present' && !present.has(id))
-    .map(({ name }) => `volume ${name} of the backup is not there, and counts as missing`);
+    .map(({ id, name }) =>
+      !kept.has(id) && hello.volumes?.some((one) => one.name === name)
+        ? `volume ${name} was replaced after the backup, and keeps its data`
+        : `volume ${name} of the backup is not there, and counts as missing`,
+    );
 }
