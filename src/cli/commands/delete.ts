@@ -6,6 +6,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
 import { withKind } from '../../services/applications/cli/find-target.ts';
 import type { ApiClient } from '../api/api-client.ts';
+import { unlessForbidden } from '../api/unless-forbidden.ts';
 import { chooseNamespace, withClient } from '../connect.ts';
 import type { DeleteOptions, HookContext } from '../feature.ts';
 import { translateKind } from '../foreign-commands.ts';
@@ -192,22 +193,25 @@ async function deleteOne(
       kind === 'volume'
         ? client.deleteVolume(name)
         : client.deleteResource(resourceKind(kind), name);
+    // The volumes of an image belong to its service, which may be gone right after the request.
+    const services = kind === 'application' ? await unlessForbidden(client.services(), []) : [];
+    const owners = [name, ...services.flatMap((one) => (one.application === name ? one.name : []))];
     const { aroundDelete } = await loadHooks(kind);
     let remark: string | null = null;
     if (aroundDelete) remark = await aroundDelete(client, name, options, remove);
     else await remove();
     shell.stdout.write(`${kind}/${name} deleted${remark === null ? '' : `, ${remark}`}\n`);
-    if (kind === 'service' || kind === 'application') await nameVolumes(shell, client, name);
+    if (kind === 'service' || kind === 'application') await nameVolumes(shell, client, owners);
   } catch (error) {
     if (!(ignoreNotFound && error instanceof CodedError && error.code === 'not_found')) throw error;
   }
 }
 
 /** The volumes of a deleted service or application remain, so tell the user how to delete them. */
-async function nameVolumes(shell: Shell, client: ApiClient, service: string): Promise<void> {
+async function nameVolumes(shell: Shell, client: ApiClient, owners: readonly string[]): Promise<void> {
   const all = await client.volumes();
   const volumes = all.filter(
-    ({ name }) => name.startsWith(`${service}/`) && name !== `${service}/${HOST_FOLDERS}`,
+    ({ name }) => owners.some((owner) => name.startsWith(`${owner}/`) && name !== `${owner}/${HOST_FOLDERS}`),
   );
   const names = [...new Set(volumes.map(({ name }) => name))].join(' ');
   const command = `${client.transport.program} delete volume ${names}`;

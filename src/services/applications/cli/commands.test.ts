@@ -87,6 +87,15 @@ test('a bare name means the application unless a service has it', async () => {
   expect(await outputOf('delete app shop --no-wait')).toBe('application/shop deleted\n');
 });
 
+test("delete names the kept volumes of an application's images too", async () => {
+  await apply(FIRST);
+  rig.backend.putService(serviceView({ name: 'shop-db', application: 'shop' }));
+  rig.backend.putService(serviceView({ name: 'shop-other' }));
+  for (const name of ['shop/data', 'shop-db/image-volumes', 'shop-other/data'])
+    rig.backend.keptVolumes.push({ name, child: 'n1', instance: 'shop-db-1', createdAtMs: 0 });
+  expect(await outputOf('delete app shop --no-wait')).toContain('tendril delete volume shop/data shop-db/image-volumes\n');
+});
+
 test('describe says that a name is unknown, and finds one that resembles a kind', async () => {
   expect((await rig.run('describe till')).stderr).toMatch(
     /^error: Not found: no application, service or kind is called till\n/,
