@@ -1,5 +1,5 @@
 # Caddy in front of a service, which may run behind NAT. Use a proxy for more than `publish` does:
-# routes by path, headers, compression, certificates from Let's Encrypt.
+# rewriting paths and headers, compression, gRPC and wildcard hosts.
 #
 #   apt-get install caddy && systemctl disable --now caddy    # on a machine that users reach
 #   tendril node label NODE proxy=yes
