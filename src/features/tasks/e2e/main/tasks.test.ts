@@ -22,6 +22,14 @@ async function apply(...tasks: readonly object[]): Promise<void> {
   expect(await tendril('apply', '-f', file)).toMatchObject({ exitCode: 0 });
 }
 
+test('the task of examples/backup.yaml succeeds', async () => {
+  const file = join(import.meta.dirname, '../../../../../examples/backup.yaml');
+  await tendril('apply', '-f', file);
+  const result = await tendril('task', 'submit', 'backup', '--follow');
+  await tendril('delete', '-f', file);
+  expect(result).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('backup.tar.gz') });
+});
+
 describe('tendril run', () => {
   test('prints the output of a command, and ends with its exit code', async () => {
     expect(await run('--', 'echo', 'hello')).toMatchObject({ exitCode: 0, stdout: 'hello\n' });
