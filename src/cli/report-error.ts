@@ -44,7 +44,8 @@ export function formatError(
   if (error.details.length > DETAILS_SHOWN)
     lines.push(`  ... and ${error.details.length - DETAILS_SHOWN} more`);
   // Omit a hint that only refers to the details, because they are printed just above.
-  if (hint && !pointsToDetails(error) && !namesRemedy(error)) lines.push(`  ${labels.hintLabel} ${printable(hint)}`);
+  if (hint && !pointsToDetails(error) && !namesRemedy(error))
+    lines.push(`  ${labels.hintLabel} ${printable(hint)}`);
   return `${lines.join('\n')}\n`;
 }
 

@@ -245,7 +245,11 @@ function throwFailedUpdate(
   if (first) throw new CodedError('update_failed', first.field, details);
 }
 
-function throwHalted(names: readonly string[], services: ReadonlyMap<string, ServiceView>, program: string): void {
+function throwHalted(
+  names: readonly string[],
+  services: ReadonlyMap<string, ServiceView>,
+  program: string,
+): void {
   const details = names.flatMap((name) => {
     const message = services.get(name)?.halted;
     return message ? { field: `service/${name}`, message } : [];

@@ -102,7 +102,9 @@ describe.each([
     const { id } = must(fleet.core.state.volumes.ids.of(first)[0], 'a volume');
     fleet.backUp((state) => state.replaceAll(id, 'f'.repeat(16)));
     await fleet.restore();
-    expect(fleet.differences[first]).toEqual(['volume db/data was replaced after the backup, and keeps its data']);
+    expect(fleet.differences[first]).toEqual([
+      'volume db/data was replaced after the backup, and keeps its data',
+    ]);
     await fleet.accept();
     expect(fleet.core.state.volumes.ids.of(first)).toMatchObject([{ id, state: 'present' }]);
   });

@@ -208,10 +208,14 @@ async function deleteOne(
 }
 
 /** The volumes of a deleted service or application remain, so tell the user how to delete them. */
-async function nameVolumes(shell: Shell, client: ApiClient, owners: readonly string[]): Promise<void> {
+async function nameVolumes(
+  shell: Shell,
+  client: ApiClient,
+  owners: readonly string[],
+): Promise<void> {
   const all = await client.volumes();
-  const volumes = all.filter(
-    ({ name }) => owners.some((owner) => name.startsWith(`${owner}/`) && name !== `${owner}/${HOST_FOLDERS}`),
+  const volumes = all.filter(({ name }) =>
+    owners.some((owner) => name.startsWith(`${owner}/`) && name !== `${owner}/${HOST_FOLDERS}`),
   );
   const names = [...new Set(volumes.map(({ name }) => name))].join(' ');
   const command = `${client.transport.program} delete volume ${names}`;

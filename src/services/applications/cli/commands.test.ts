@@ -93,7 +93,9 @@ test("delete names the kept volumes of an application's images too", async () =>
   rig.backend.putService(serviceView({ name: 'shop-other' }));
   for (const name of ['shop/data', 'shop-db/image-volumes', 'shop-other/data'])
     rig.backend.keptVolumes.push({ name, child: 'n1', instance: 'shop-db-1', createdAtMs: 0 });
-  expect(await outputOf('delete app shop --no-wait')).toContain('tendril delete volume shop/data shop-db/image-volumes\n');
+  expect(await outputOf('delete app shop --no-wait')).toContain(
+    'tendril delete volume shop/data shop-db/image-volumes\n',
+  );
 });
 
 test('describe says that a name is unknown, and finds one that resembles a kind', async () => {

@@ -3,7 +3,12 @@ import { eventSection } from '../../../cli/describe.ts';
 import { referenceTo } from '../../../cli/kinds.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
 import { type CellContext, gridOf, toColumn } from '../../../cli/output/columns.ts';
-import { type Field, formatFields, formatSectionTable, section } from '../../../cli/output/fields.ts';
+import {
+  type Field,
+  formatFields,
+  formatSectionTable,
+  section,
+} from '../../../cli/output/fields.ts';
 import { toneOf } from '../../../cli/output/painter.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { LINE_WIDTH, wrapText } from '../../../cli/output/wrap-text.ts';
@@ -38,7 +43,10 @@ export function formatApplication(
   );
   const list = (title: string, items: readonly string[]) =>
     items.length > 0 ? section(title, printable(`${items.join('\n')}\n`)) : '';
-  const table = formatSectionTable(gridOf(SERVICE_COLUMNS.map(toColumn), services, context), context.lineWidth);
+  const table = formatSectionTable(
+    gridOf(SERVICE_COLUMNS.map(toColumn), services, context),
+    context.lineWidth,
+  );
   const subjects = [`application/${name}`, ...services.map((one) => `service/${one.name}`)];
   return [
     formatFields(fieldsOf(view, context).filter(([, value]) => value !== '')),

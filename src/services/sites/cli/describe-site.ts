@@ -3,7 +3,12 @@
 import { eventSection } from '../../../cli/describe.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
 import { type CellContext, gridOf, toColumn } from '../../../cli/output/columns.ts';
-import { type Field, formatFields, formatSectionTable, section } from '../../../cli/output/fields.ts';
+import {
+  type Field,
+  formatFields,
+  formatSectionTable,
+  section,
+} from '../../../cli/output/fields.ts';
 import { toneOf } from '../../../cli/output/painter.ts';
 import { formatLabels, type KindColumn } from '../../../core/kinds/kind.ts';
 import type { ChildView, EventView } from '../../../core/model/views/views.ts';
@@ -81,10 +86,16 @@ export function formatSite(
   const { counts, failedTasks, name, nodes, services, inputs, skippedServices } = site;
   const declared = <Row>(title: string, columns: readonly KindColumn<Row>[], rows: Row[] = []) =>
     rows.length > 0
-      ? section(title, formatSectionTable(gridOf(columns.map(toColumn), rows, context), context.lineWidth))
+      ? section(
+          title,
+          formatSectionTable(gridOf(columns.map(toColumn), rows, context), context.lineWidth),
+        )
       : '';
   const list = <Row>(title: string, columns: readonly KindColumn<Row>[], rows: Row[], all = 0) => {
-    const table = formatSectionTable(gridOf(columns.map(toColumn), rows, context), context.lineWidth);
+    const table = formatSectionTable(
+      gridOf(columns.map(toColumn), rows, context),
+      context.lineWidth,
+    );
     const rest = all > rows.length ? `and ${all - rows.length} more\n` : '';
     return section(title + ageNote(site, context), rows.length > 0 ? table + rest : 'none\n');
   };

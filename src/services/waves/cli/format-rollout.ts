@@ -46,7 +46,10 @@ export function formatRollout(rollout: RolloutView, context: CellContext): strin
   const waves = rollout.waves.map(({ name, sites, state, untilMs }) => {
     const left =
       untilMs && untilMs > context.nowMs ? `, ${formatAge(untilMs - context.nowMs)} left` : '';
-    const table = formatSectionTable(gridOf(SITE_COLUMNS.map(toColumn), sites, { ...context, wide: true }), context.lineWidth);
+    const table = formatSectionTable(
+      gridOf(SITE_COLUMNS.map(toColumn), sites, { ...context, wide: true }),
+      context.lineWidth,
+    );
     const title = name === NOT_UPDATED ? 'Not updated' : `Wave ${name} (${state}${left})`;
     return section(title, sites.length > 0 ? table : 'no sites\n');
   });
