@@ -1,4 +1,5 @@
 # Releases each commit of a Compose project at every site (docs/how-to/git.md).
+# Set your own repository, and first run: tendril user create deployer --role developer
 apiVersion: tendril/v1
 kind: GitSource
 metadata: { name: shop }
