@@ -50,7 +50,7 @@ export async function runningMessage(client: ApiClient, name: string): Promise<s
     : `service/${name} is running`;
 }
 
-/** Returns the warnings to print for a single service, or for all services of one application. */
+/** Returns the warnings to print for one service, or for services that are backed up together. */
 export async function warningsAbout(client: ApiClient, names: readonly string[]): Promise<string> {
   const services: ServiceView[] = [];
   for (const name of names) services.push(await client.service(name));
@@ -60,15 +60,11 @@ export async function warningsAbout(client: ApiClient, names: readonly string[])
 }
 
 function describeOmittedFolders(services: readonly ServiceView[]): string[] {
+  const settings = services.flatMap(({ spec }) => backupSettingsOf(spec));
+  if (!settings.some((one) => one.schedule) || settings.some((one) => one.hostFolders)) return [];
   return services.flatMap(({ name, spec }) => {
-    // A node merges the settings of only those members that it runs.
-    const together = spec.application?.isSpread ? [spec] : services.map((one) => one.spec);
-    const settings = together.flatMap(backupSettingsOf);
     const folders = writableFoldersOf(spec).join(', ');
-    const omits = settings.some((one) => one.schedule) && !settings.some((one) => one.hostFolders);
-    return omits && folders
-      ? `the backups of ${name} omit ${folders}; set backup.hostFolders: true`
-      : [];
+    return folders ? `the backups of ${name} omit ${folders}; set backup.hostFolders: true` : [];
   });
 }
 

@@ -37,7 +37,9 @@ export async function waitForApplication(
   const view = await read();
   const members = view.services.filter(({ isRemoved }) => !isRemoved);
   const memberNames = members.map((member) => member.name);
-  shell.stderr.write(await warningsAbout(client, memberNames));
+  // A node merges the backup settings of only those members that it runs.
+  for (const group of view.spec.spread ? memberNames.map((one) => [one]) : [memberNames])
+    shell.stderr.write(await warningsAbout(client, group));
   const details: string[] = [];
   for (const { name, phase, skipped, wanted } of members)
     if (skipped || wanted === 0 || (phase !== 'RUNNING' && phase !== view.phase))
