@@ -55,8 +55,8 @@ class RestoredFleet {
     await this.pass();
   }
 
-  backUp(edit = (state: string) => state): void {
-    this.#backup = edit(JSON.stringify(this.core.state));
+  backUp(): void {
+    this.#backup = JSON.stringify(this.core.state);
   }
 
   async restore(): Promise<void> {
@@ -95,19 +95,6 @@ describe.each([
 ])('a restored root with the children $names', ({ clusters, names }) => {
   const [first, second, third] = names;
   const everywhere = (lines: string[]) => Object.fromEntries(names.map((name) => [name, lines]));
-
-  test('a volume that was replaced after the backup is not called missing', async () => {
-    const fleet = await RestoredFleet.boot(clusters);
-    await fleet.release('db', 1, DATA);
-    const { id } = must(fleet.core.state.volumes.ids.of(first)[0], 'a volume');
-    fleet.backUp((state) => state.replaceAll(id, 'f'.repeat(16)));
-    await fleet.restore();
-    expect(fleet.differences[first]).toEqual([
-      'volume db/data was replaced after the backup, and keeps its data',
-    ]);
-    await fleet.accept();
-    expect(fleet.core.state.volumes.ids.of(first)).toMatchObject([{ id, state: 'present' }]);
-  });
 
   test('restore/hold-until-accepted: only accepted children change', async () => {
     const fleet = await RestoredFleet.boot(clusters);

@@ -6,6 +6,7 @@ import { assignmentIdOf } from '../../../core/base/ids.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { type InventoryItem, withoutCiphertexts } from '../../../core/model/messages/inventory.ts';
+import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { changedFields, changeOf } from '../../../core/model/spec/spec-change.ts';
@@ -24,7 +25,7 @@ import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/a
 import { PlaceFinder } from '../../../services/reconcile/core/places.ts';
 import { DemandCache } from '../../../services/scheduling/core/demands.ts';
 import { pathOfChild, problemAtChild } from '../../../services/values/core/child-specs.ts';
-import { mergeReports } from '../../../services/volumes/core/volume-id-table.ts';
+import { mergeReports, type VolumeRecord } from '../../../services/volumes/core/volume-id-table.ts';
 import { type KeptInstance, newRecord } from './adoption.ts';
 import type { Inventory } from './held-children.ts';
 
@@ -52,8 +53,9 @@ export function compareChild(child: ComparedChild): ChildComparison {
     if (hasOwn && isSelected(child, service))
       result.differences.push(`service ${service.service} starts`);
   }
-  const others = [...compareContents(child), ...compareTasks(child), ...compareVolumes(child)];
   const { kind, name } = member.record;
+  const volumes = compareVolumes(context.state.volumes.ids.of(name), inventory.hello.volumes);
+  const others = [...compareContents(child), ...compareTasks(child), ...volumes];
   const access = digestOfEntries(context.state, accessIndexOf(context.state).entriesFor(name));
   if (kind === 'cluster' && access !== inventory.hello.access)
     others.push('users, their tokens or their roles change');
@@ -199,14 +201,16 @@ function compareTasks({ context, inventory, member }: ComparedChild): string[] {
   ];
 }
 
-function compareVolumes({ context, inventory: { hello }, member }: ComparedChild): string[] {
-  const present = new Set(hello.volumes?.map(({ id }) => id));
-  const records = context.state.volumes.ids.of(member.record.name);
-  const kept = new Set(mergeReports(records, hello.volumes ?? []).map(({ id }) => id));
+export function compareVolumes(
+  records: readonly VolumeRecord[],
+  reports: readonly VolumeReport[] = [],
+): string[] {
+  const present = new Set(reports.map(({ id }) => id));
+  const kept = new Set(mergeReports(records, reports).map(({ id }) => id));
   return records
     .filter(({ id, state }) => state === 'present' && !present.has(id))
     .map(({ id, name }) =>
-      !kept.has(id) && hello.volumes?.some((one) => one.name === name)
+      !kept.has(id) && reports.some((one) => one.name === name)
         ? `volume ${name} was replaced after the backup, and keeps its data`
         : `volume ${name} of the backup is not there, and counts as missing`,
     );
