@@ -119,6 +119,8 @@ export async function sendStream(
   // 100, and 101 is not a final response.
   reply.raw.writeHead(status < 200 ? 502 : status, { ...headers, ...INERT_HEADERS });
   reply.raw.flushHeaders();
+  // `pipeline` alone adds seven listeners for `close`, and Node reports a leak above ten.
+  reply.raw.setMaxListeners(20);
   try {
     await pipeline(source, reply.raw, { signal });
   } catch {
