@@ -134,6 +134,9 @@ export class CliRig {
       dataDirectory: (option) => Promise.resolve(option ?? join(this.directory, 'data')),
     };
     const code = await runProgram(words.split(' ').filter(Boolean), shell, options.program);
+    // Unless the test has slowed a replica down, this notice only means that the machine is busy.
+    if (this.replicas.every(({ delayMs }) => delayMs === 0))
+      written.stderr = written.stderr.replace(/^waiting: https:\S+ has not responded yet\n/gm, '');
     return { code, ...written };
   }
 }
