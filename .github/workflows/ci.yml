@@ -78,6 +78,12 @@ jobs:
         run: |
           curl -fsSL -o /usr/local/bin/docker-compose https://github.com/docker/compose/releases/download/v5.5.1/docker-compose-linux-x86_64
           chmod +x /usr/local/bin/docker-compose
+      - if: matrix.script == 'test:long'
+        name: Install cosign and SeaweedFS, which Debian does not package
+        run: |
+          curl -fsSL -o /usr/local/bin/cosign https://github.com/sigstore/cosign/releases/download/v3.0.4/cosign-linux-amd64
+          chmod +x /usr/local/bin/cosign
+          curl -fsSL https://github.com/seaweedfs/seaweedfs/releases/download/4.18/linux_amd64.tar.gz | tar -xzC /usr/local/bin weed
       - run: npm ci
       - run: npm run ${{ matrix.script }}
       - if: matrix.script == 'coverage' && !cancelled()
