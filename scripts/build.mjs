@@ -243,8 +243,9 @@ async function buildCodeCache(script) {
     writeFileSync(program, outputFiles[0].contents);
     writeFileSync(copy, script.contents);
     // Without the user's contexts, and without NODE_OPTIONS, because V8 rejects a cache that was
-    // made with other flags.
-    execFileSync(process.execPath, [program, copy], { env: { HOME: folder } });
+    // made with other flags. It makes an exception for --predictable, without which each build's
+    // cache has different bytes.
+    execFileSync(process.execPath, ['--predictable', program, copy], { env: { HOME: folder } });
     const name = readdirSync(folder).find((file) => file.endsWith('.cache'));
     return { path: join(dirname(script.path), name), contents: readFileSync(join(folder, name)) };
   } finally {

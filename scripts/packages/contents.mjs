@@ -4,7 +4,15 @@
  */
 
 import { execFileSync } from 'node:child_process';
-import { chmodSync, cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../steps/root.mjs';
 import { locateModule } from './downloads.mjs';
@@ -14,9 +22,16 @@ const readJson = (path) => JSON.parse(readFileSync(join(root, path), 'utf8'));
 
 export const manifest = readJson('package.json');
 export const SBOM = 'sbom.cdx.json';
+/** The time of every file in a package, so that builds are reproducible. */
+export const MODIFIED_SECONDS = Date.UTC(2000, 0) / 1000;
 
 export function nameOf({ architecture }) {
   return `tendril-${manifest.version}-linux-${architecture.cpu}`;
+}
+
+/** Follows a symbolic link. With `dereference`, Node 24 mistakes the link for a folder. */
+export function copyRealFile(source, target) {
+  cpSync(realpathSync(source), target);
 }
 
 /** Copies the modules that cannot be bundled, and returns their folders. */
@@ -37,10 +52,10 @@ function copyModules({ cpu }, folder) {
 }
 
 /** Copies the build and the docs, and returns the folders of the bundled npm packages. */
-export function copyBundle(folder, isWanted = () => true) {
+export function copyBundle(folder, isWanted, morePrograms = []) {
   const copy = (path) => cpSync(join(root, path), join(folder, path));
   // dist/ also has the chunks of other programs, and of earlier builds.
-  const builds = [readJson('dist/.tendril.json'), readJson('dist/.web.json')];
+  const builds = ['tendril', 'web', ...morePrograms].map((name) => readJson(`dist/.${name}.json`));
   for (const path of [...builds.flatMap(({ outputs }) => outputs), 'third-party-notices.txt'])
     if (isWanted(path)) copy(join('dist', path));
   for (const path of ['CHANGELOG.md', 'LICENSE', 'README.md']) copy(path);
@@ -56,10 +71,12 @@ export function writeManifest(folder, fields) {
 
 /** The program with its native modules, so that no machine needs a registry. */
 export function copyProgram({ architecture, node }, folder) {
-  const bundled = copyBundle(folder);
+  const bundled = copyBundle(
+    folder,
+    (path) => !path.endsWith('.cache') || path.endsWith(`-${architecture.cpu}.cache`),
+  );
   cpSync(join(root, 'bin'), join(folder, 'bin'), { recursive: true });
-  for (const [path, source] of node?.files ?? [])
-    cpSync(source, join(folder, 'node', path), { dereference: true });
+  for (const [path, source] of node?.files ?? []) copyRealFile(source, join(folder, 'node', path));
   const modules = copyModules(architecture, folder);
   writeFileSync(join(folder, SBOM), formatSbom(manifest, [...bundled, ...modules], node));
   const { dependencies } = manifest;
@@ -92,7 +109,12 @@ export function installWithNode(target, system) {
 
 /** The same files give the same archive. */
 export function tar(archive, folder, names, ...flags) {
-  const plain = ['--format=ustar', '--sort=name', '--mtime=2000-01-01 UTC', '--hard-dereference'];
+  const plain = [
+    '--format=ustar',
+    '--sort=name',
+    `--mtime=@${MODIFIED_SECONDS}`,
+    '--hard-dereference',
+  ];
   const owner = ['--owner=0', '--group=0', '--numeric-owner'];
   execFileSync('tar', ['-cf', archive, ...plain, ...owner, ...flags, '-C', folder, ...names]);
 }

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../steps/root.mjs';
-import { installWithNode, manifest } from './contents.mjs';
+import { installWithNode, MODIFIED_SECONDS, manifest } from './contents.mjs';
 
 /** Where the files of scripts/packages/debian/ go. */
 const PLACES = {
@@ -38,6 +38,8 @@ export function buildDeb(target, work, out) {
   writeFileSync(join(work, 'DEBIAN/control'), lines.join(''));
   writeFileSync(join(work, 'DEBIAN/conffiles'), `/${PLACES.default}\n`);
   const file = join(out, `tendril_${version}_${architecture}.deb`);
-  execFileSync('dpkg-deb', ['--root-owner-group', '-Zgzip', '-z6', '--build', work, file]);
+  execFileSync('dpkg-deb', ['--root-owner-group', '-Zgzip', '-z6', '--build', work, file], {
+    env: { ...process.env, SOURCE_DATE_EPOCH: String(MODIFIED_SECONDS) },
+  });
   return file;
 }

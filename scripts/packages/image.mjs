@@ -4,9 +4,9 @@
  */
 
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { installWithNode, manifest, nameOf, tar } from './contents.mjs';
+import { copyRealFile, installWithNode, manifest, nameOf, tar } from './contents.mjs';
 import { SYSTEM_LIBRARIES } from './node.mjs';
 
 /** On Debian: the licences of the libraries. */
@@ -17,7 +17,7 @@ export function buildImage(target, work, out) {
   installWithNode(target, system);
   copyLibraries(target.architecture, system);
   for (const path of NOTICES.filter((notice) => existsSync(notice)))
-    cpSync(path, join(system, path), { dereference: true });
+    copyRealFile(path, join(system, path));
   mkdirSync(join(system, 'var/lib'), { recursive: true });
   mkdirSync(join(system, 'var/lib/tendril'), { mode: 0o700 });
   mkdirSync(join(system, 'tmp'));
@@ -56,6 +56,5 @@ function copyLibraries({ loader, name, triplet }, system) {
     throw new Error(
       `the image needs libraries for ${name}: apt install libstdc++6-${name}-cross libatomic1-${name}-cross`,
     );
-  for (const path of paths)
-    cpSync(join(folder, basename(path)), join(system, path), { dereference: true });
+  for (const path of paths) copyRealFile(join(folder, basename(path)), join(system, path));
 }

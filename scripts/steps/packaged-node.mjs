@@ -8,7 +8,7 @@ import { run } from './run.mjs';
 export async function testOnPackagedNode(filters) {
   let node;
   try {
-    node = findNode().files.get('bin/node');
+    node = findPackagedNode().files.get('bin/node');
   } catch (error) {
     process.stderr.write(
       `Node 24 for ${process.arch} is missing (${error.message}).\nAdd an installation of it to TENDRIL_TEST_NODES.\n`,
@@ -20,7 +20,7 @@ export async function testOnPackagedNode(filters) {
   return await run('env', ['-u', 'TENDRIL_TEST_SERIES', path, ...command]);
 }
 
-function findNode() {
+export function findPackagedNode() {
   const isOwn = ({ cpu }) => cpu === process.arch;
   const named = process.env.TENDRIL_TEST_NODES?.split(':').map(inspectNode);
   return (
