@@ -34,6 +34,7 @@ const dist = join(root, 'dist');
 const programs = [
   { name: 'tendril', entry: 'src/main.ts' },
   { name: 'web', entry: 'web/src/main.tsx', partOf: 'tendril' },
+  { name: 'api', entry: 'src/cli/api/typed-client.ts' },
   { name: 'demo', entry: 'src/demo/main.ts' },
   { name: 'bench', entry: 'bench/main.ts' },
   { name: 'sim', entry: 'scripts/sim.ts' },

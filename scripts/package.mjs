@@ -49,7 +49,8 @@ async function buildPackages() {
     values.arch?.map(findArchitecture) ?? given?.map((one) => one.architecture) ?? ARCHITECTURES;
 
   installDependencies();
-  if ((await runNode('scripts/build.mjs', ['--if-needed', 'tendril'])) !== 0) process.exit(1);
+  const programs = kinds.includes('cli') ? ['tendril', 'api'] : ['tendril'];
+  if ((await runNode('scripts/build.mjs', ['--if-needed', ...programs])) !== 0) process.exit(1);
   process.umask(0o022); // all users of a machine run the installed program
   const out = resolve(values.out);
   mkdirSync(out, { recursive: true });

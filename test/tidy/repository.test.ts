@@ -44,8 +44,8 @@ test('docs/adr/README.md lists every decision', () => {
   expect(decisions.filter((name) => !index.includes(`(${name})`))).toEqual([]);
 });
 
-/** The documentation site is a package of its own. */
-const PACKAGES = ['.', 'docs'];
+/** The documentation site and the generator of the API's types are packages of their own. */
+const PACKAGES = ['.', 'docs', 'scripts/api-types'];
 
 test.each(PACKAGES)('the lock file in %s names no registry', (folder) => {
   expect(read(`${folder}/package-lock.json`)).not.toMatch(/"resolved"|https?:\/\/[^"]*\.tgz/);

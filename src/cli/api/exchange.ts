@@ -59,7 +59,7 @@ interface OutgoingRequest {
 }
 
 /** An agent that trusts one CA, and the token for the servers of that CA. */
-interface Connector {
+export interface Connector {
   readonly agent: Agent;
   readonly token: string;
 }
@@ -98,7 +98,7 @@ export class Exchange {
     { body, headers }: RequestOptions,
     timeouts: RequestTimeouts,
   ): Promise<IncomingMessage> {
-    const { agent, token } = await this.#connectorFor(server, timeouts);
+    const { agent, token } = await this.connectorFor(server, timeouts);
     const type = body instanceof Uint8Array ? 'application/octet-stream' : 'application/json';
     const bytes = body === undefined ? undefined : bytesOf(body);
     if (bytes && bytes.length > limits.requestBodyBytes)
@@ -129,7 +129,7 @@ export class Exchange {
     timeouts: RequestTimeouts,
   ) {
     const { openWebSocket } = await import('./web-socket.ts');
-    const { agent, token } = await this.#connectorFor(server, timeouts);
+    const { agent, token } = await this.connectorFor(server, timeouts);
     const request = { agent, token, headers: this.#headers, signal: this.#ended, ...timeouts };
     const outcome = await openWebSocket(new URL(path, server), request, adopt);
     if ('opened' in outcome) return outcome.opened;
@@ -149,7 +149,7 @@ export class Exchange {
   }
 
   /** All replicas of an orchestrator have the same CA, so one agent serves them all. */
-  async #connectorFor(server: string, timeouts: RequestTimeouts): Promise<Connector> {
+  async connectorFor(server: string, timeouts: RequestTimeouts): Promise<Connector> {
     this.#connector ??= this.#makeConnector(server, timeouts).catch((error: unknown) => {
       this.#connector = null; // the next request asks another replica for the CA
       throw error;
