@@ -104,7 +104,7 @@ describe('nothing is released', () => {
     await shell(`git init -q broken; cd broken; cp -r ../source/scripts .; mkdir dependency
       echo '{"version":"1.0.0","scripts":{"release":"node scripts/release.mjs"}}' >package.json
       echo '{"name":"dependency","version":"1.0.0"}' >dependency/package.json
-      npm install --offline --no-audit ./dependency; ${COMMIT}
+      npm install --package-lock-only --offline --no-audit ./dependency; ${COMMIT}
       echo "import fs from 'node:fs'; fs.mkdirSync('packages');
         fs.writeFileSync('packages/a.tgz', process.cwd())" >scripts/package.mjs`);
     await expect(release('broken', '--key ../key')).rejects.toThrow('uncommitted changes');
