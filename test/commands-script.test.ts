@@ -38,6 +38,10 @@ test('V8 accepts the code cache of the build', () => {
   expect(loadWithCache(commandsScript()).script.cachedDataRejected).toBe(false);
 });
 
+test('the code cache does not name its build folder, so that releases are reproducible', () => {
+  expect(readFileSync(codeCacheOf(commandsScript())).includes('tendril-build-')).toBe(false);
+});
+
 test('the script does not contain the code of a node, because every command reads all of it', () => {
   expect(statSync(commandsScript()).size).toBeLessThan(2_500_000);
 });

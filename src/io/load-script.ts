@@ -26,7 +26,7 @@ export function loadScript<Exports>(url: URL): LoadedScript<Exports> {
   // folder, because a cache keeps the name that the script had during the build.
   const options = process.env.NODE_V8_COVERAGE
     ? { filename: url.href }
-    : { filename: basename(url.pathname), cachedData: readCache(url) };
+    : { filename: copyName(url), cachedData: readCache(url) };
   const script = new Script(readFileSync(url, 'utf8'), options);
   const module = { exports: {} as Exports };
   script.runInThisContext()(module, createRequire(url), url.href);
@@ -36,6 +36,11 @@ export function loadScript<Exports>(url: URL): LoadedScript<Exports> {
 /** Names the release of Node, because V8 cannot tell apart the patches that Node applies to it. */
 export function codeCacheOf(script: URL): URL {
   return new URL(`${script.href}.${process.version}-${process.arch}.cache`);
+}
+
+/** V8 stores a substring as a view of its source, which would put the whole URL in the cache. */
+function copyName(script: URL): string {
+  return Buffer.from(basename(script.pathname)).toString();
 }
 
 function readCache(script: URL): Buffer | undefined {
