@@ -86,7 +86,7 @@ async function runWithDashboard(example: DemoExample, stage: ExampleStage): Prom
       ...example.commands,
       'tendril dashboard    # open the dashboard in a browser',
     ];
-    say(`\nThe clusters run until Ctrl-C. In another terminal:\n  ${commands.join('\n  ')}`);
+    say(`\nThe sites run until Ctrl-C. In another terminal:\n  ${commands.join('\n  ')}`);
     if (!signal.aborted) await once(signal, 'abort');
   } finally {
     dashboard.close();

@@ -58,7 +58,7 @@ function drawHead(
   paint: Painter,
 ): string[] {
   const nodes = clusters.flatMap((cluster) => cluster.nodes).length;
-  const title = `Tendril demo: a root, ${clusters.length} clusters, ${nodes} nodes`;
+  const title = `Tendril demo: a root, ${clusters.length} sites, ${nodes} nodes`;
   const right = `${formatAge(nowMs - startedAtMs)}   Ctrl-C to quit`;
   const gap = Math.max(1, size.columns - title.length - right.length);
   const lines = [`${paint.strong(title)}${' '.repeat(gap)}${paint.dim(right)}`];

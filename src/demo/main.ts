@@ -1,5 +1,5 @@
 /**
- * `npm start`: a demo with a root, clusters and nodes as real processes on this machine.
+ * `npm start`: a demo with a root, sites and nodes as real processes on this machine.
  *
  *   npm start             runs until Ctrl-C
  *   npm start -- --once   checks that everything works, and ends with exit code 0 or an error
@@ -136,10 +136,10 @@ async function run(
   });
   try {
     const names = new Intl.ListFormat('en-GB').format(sites.map(({ cluster }) => cluster));
-    const clusters = `${sites.length === 1 ? 'cluster' : 'clusters'} ${names}`;
-    await steps.step(`starting the ${clusters}`, async () => {
+    const subject = `${sites.length === 1 ? 'site' : 'sites'} ${names}`;
+    await steps.step(`starting the ${subject}`, async () => {
       await startClusters(edge, flags, signal);
-      return `${clusters}: joined`;
+      return `${subject}: joined`;
     });
     const wanted = sites.flatMap(({ nodes }) => nodes).length;
     const nodes = wanted === 1 ? '1 node' : `${wanted} nodes`;

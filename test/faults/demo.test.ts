@@ -158,7 +158,7 @@ test(
       PATH: `${bin}:${process.env.PATH}`,
     });
     const closed = once(demo, 'close');
-    await said('clusters garching and potsdam: joined');
+    await said('sites garching and potsdam: joined');
     await until('a node looks for Python', () => access(looking).then(() => true), BOUND_MS);
     demo.kill('SIGTERM');
     expect((await closed)[0], output).toBe(0);
