@@ -1,26 +1,39 @@
 /**
  * `npm run screenshots`: photographs the dashboard of a real deployment for docs/dashboard/. With
- * `-- FOLDER`, it writes every view in every look there instead, for a review. It takes about ten
- * minutes, because the charts need readings.
+ * `-- FOLDER [PATTERN]`, it writes every view of an empty, a healthy and a broken fleet there
+ * instead, for a review. The pattern selects pictures by name, such as `broken-sites-light`.
  */
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { READINGS_PATH, readingsViewSchema } from '../src/core/model/views/readings-view.ts';
 import { openDialog, previewManifest } from '../test/rig/browser-actions.ts';
+import type { Deployment } from '../test/rig/deployment.ts';
 
-const [REVIEW_FOLDER] = process.argv.slice(2);
+const [REVIEW_FOLDER, PATTERN = ''] = process.argv.slice(2);
 const FOLDER = REVIEW_FOLDER ?? 'docs/dashboard';
-/** The views that the docs show, in the light look. */
-const DOCUMENTED = ['sites', 'offline-site', 'not-placed', 'per-site'];
+const DOCUMENTED = /^(broken-(sites|offline-site|not-placed|per-site)|waves-rollout)-light$/;
+const WANTED = REVIEW_FOLDER ? new RegExp(PATTERN) : DOCUMENTED;
+/** The charts get one reading a minute. */
 const READINGS = 6;
 const QUALITY = 70;
 
+/** The address of each view, or the steps that lead to it. */
+type Scenes = Readonly<Record<string, string | ((page: Page) => Promise<void>)>>;
+
 // The rig finds the repository from its place in dist/chunks/.
 const { LOOKS, showView, TestBrowser } = await import('../test/rig/browser.ts');
-const { startShowcase } = await import('../test/rig/showcase.ts');
+const { startDeployment } = await import('../test/rig/deployment.ts');
+const { breakShowcase, startShowcase } = await import('../test/rig/showcase.ts');
+const { reachSecondWave, startWaveShops } = await import('../test/rig/wave-shops.ts');
+
+await mkdir(FOLDER, { recursive: true });
 const { site, views } = await startShowcase();
 try {
+  const { 'not-placed': _, ...healthy } = views;
+  const dialogs = { apply: showPreview, terminal: showTerminal };
+  await photographFleet('healthy', site, { ...healthy, ...dialogs });
+  await breakShowcase(site);
   const api = site.api('root');
   await site.until(
     'the charts have readings',
@@ -31,45 +44,43 @@ try {
     2 * READINGS * 60_000,
   );
   await site.node('garching-2').kill();
-  await photographViews();
+  await photographFleet('broken', site, views);
 } finally {
   await site.abandon();
 }
-await photographRollout();
 
-/** Waves need more sites than the showcase has. */
-async function photographRollout(): Promise<void> {
-  const { reachSecondWave, startWaveShops } = await import('../test/rig/wave-shops.ts');
-  const [fleet, browser] = await Promise.all([startWaveShops(), TestBrowser.start()]);
-  try {
-    await reachSecondWave(fleet);
-    const page = await browser.open(await fleet.target('root'), LOOKS.light);
-    await showView(page, '#/rollouts/shop');
-    await writeFile(join(FOLDER, 'rollout-light.webp'), await photograph(page));
-  } finally {
-    await Promise.all([browser.close(), fleet.abandon()]);
-  }
+const empty = await startDeployment();
+try {
+  const lists = Object.entries(views).filter(([, address]) => /^#\/[\w-]+$/.test(address));
+  await photographFleet('empty', empty, { ...Object.fromEntries(lists), sites: '#/sites' });
+} finally {
+  await empty.abandon();
 }
 
-async function photographViews(): Promise<void> {
-  await mkdir(FOLDER, { recursive: true });
-  const scenes: Record<string, (page: Page) => Promise<void>> = {};
-  for (const [view, address] of Object.entries(views))
-    scenes[view] = (page) => showView(page, address);
-  Object.assign(scenes, { apply: showPreview, terminal: showTerminal });
-  const browser = await TestBrowser.start();
-  try {
-    for (const [look, options] of Object.entries(LOOKS)) {
-      const page = await browser.open(await site.target('root'), options);
-      for (const [view, show] of Object.entries(scenes)) {
-        if (!REVIEW_FOLDER && !(look === 'light' && DOCUMENTED.includes(view))) continue;
-        await show(page);
-        await writeFile(join(FOLDER, `${view}-${look}.webp`), await photograph(page));
+// Waves need more sites than the showcase has.
+const shops = await startWaveShops();
+try {
+  await reachSecondWave(shops);
+  await photographFleet('waves', shops, { rollouts: '#/rollouts', rollout: '#/rollouts/shop' });
+} finally {
+  await shops.abandon();
+}
+
+async function photographFleet(state: string, fleet: Deployment, scenes: Scenes): Promise<void> {
+  for (const [look, options] of Object.entries(LOOKS)) {
+    const due = Object.entries(scenes).filter(([view]) => WANTED.test(`${state}-${view}-${look}`));
+    if (due.length === 0) continue;
+    const browser = await TestBrowser.start();
+    try {
+      const page = await browser.open(await fleet.target('root'), options);
+      for (const [view, scene] of due) {
+        await (typeof scene === 'string' ? showView(page, scene) : scene(page));
+        const name = `${REVIEW_FOLDER ? `${state}-` : ''}${view}-${look}.webp`;
+        await writeFile(join(FOLDER, name), await photograph(page));
       }
-      await page.close();
+    } finally {
+      await browser.close();
     }
-  } finally {
-    await browser.close();
   }
 }
 

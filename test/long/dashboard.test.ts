@@ -10,7 +10,7 @@ import {
   untilConnection,
 } from '../rig/browser.ts';
 import type { Deployment } from '../rig/deployment.ts';
-import { type Showcase, startShowcase } from '../rig/showcase.ts';
+import { breakShowcase, type Showcase, startShowcase } from '../rig/showcase.ts';
 import { TcpProxy } from '../rig/tcp-proxy.ts';
 
 let site: Deployment;
@@ -20,6 +20,7 @@ let root: { readonly server: string; readonly token: string };
 
 beforeAll(async () => {
   [{ site, views }, browser] = await Promise.all([startShowcase(), TestBrowser.start()]);
+  await breakShowcase(site);
   root = await site.target('root');
 }, 300_000);
 

@@ -70,12 +70,31 @@ spec:
   regions: { north: { stage: { select: os=linux, count: 2 } } }
 `;
 
+const release = (script: string) => `
+apiVersion: tendril/v1
+kind: Application
+metadata: { name: shop }
+spec: {}
+---
+apiVersion: tendril/v1
+kind: Service
+metadata: { name: ledger }
+spec:
+  runtime: process
+  command: [sh, -c, '${script}']
+  replicas: per-site
+  resources: { cpu: 0.05, memory: 32Mi }
+  volumes: [{ name: sales, path: data }]
+  update: { provenAfter: 5s, maxFailures: 2 }
+`;
+
 export interface Showcase {
   readonly site: Deployment;
   /** The address of each view, by the name of its screenshots. */
   readonly views: Readonly<Record<string, string>>;
 }
 
+/** The fleet is healthy until `breakShowcase`. */
 export async function startShowcase(): Promise<Showcase> {
   const site = await startDeployment({
     clusters: { garching: 2, potsdam: 1 },
@@ -92,7 +111,7 @@ export async function startShowcase(): Promise<Showcase> {
   }
 }
 
-/** Adds two one-box sites, of which one has a failing service and the other goes offline. */
+/** Adds two one-box sites, and the services that run at every site. */
 async function addShops(site: Deployment): Promise<void> {
   const shops = ['graz', 'ulm'];
   for (const shop of shops) await site.addOrchestrator(shop, 'root', true);
@@ -107,16 +126,31 @@ async function addShops(site: Deployment): Promise<void> {
     },
     60_000,
   );
+  await runAt(site, release('exec sleep 1000000'), 'apply', '-f', '-', '--wait');
+}
+
+/** Adds a failed update, a failing service, a service that does not fit and an offline site. */
+export async function breakShowcase(site: Deployment): Promise<void> {
+  const crash = 'echo "migration 42 failed, column voucher_id of sales already exists"; exit 1';
+  await runAt(site, release(crash), 'apply', '-f', '-');
   const command = ['sh', '-c', 'echo "cannot open printer /dev/usb/lp0"; exit 3'];
-  await site.apply('graz', 'receipts', { command, resources });
+  await site.apply('graz', 'receipts', { command, resources: { cpu: 0.05, memory: '32Mi' } });
+  await site.apply('root', 'trainer', { replicas: 9, resources: { cpu: 0.5, memory: '1200Mi' } });
+  await site.until(
+    'the update has failed',
+    async () => (await site.api('root').services()).some(({ failedUpdate }) => failedUpdate),
+    120_000,
+  );
   await site.node('ulm').kill();
 }
 
+async function runAt(site: Deployment, input: string, ...words: string[]): Promise<void> {
+  const { exitCode, stderr } = await site.cliWithInput(input, '--context', 'root', ...words);
+  if (exitCode !== 0) throw new Error(`tendril ${words.join(' ')}: ${stderr}`);
+}
+
 async function fill(site: Deployment): Promise<Showcase['views']> {
-  const run = async (input: string, ...words: string[]): Promise<void> => {
-    const { exitCode, stderr } = await site.cliWithInput(input, '--context', 'root', ...words);
-    if (exitCode !== 0) throw new Error(`tendril ${words.join(' ')}: ${stderr}`);
-  };
+  const run = (input: string, ...words: string[]) => runAt(site, input, ...words);
   await Promise.all([
     site.addNode('paris-1', 'root', ['--label', 'site=office']),
     ...['milan-1', 'milan-2'].map((name) => site.addNode(name, 'root', [], 'free')),
@@ -124,7 +158,6 @@ async function fill(site: Deployment): Promise<Showcase['views']> {
   const resources = { cpu: 0.25, memory: '128Mi' };
   const command = ['sh', '-c', 'exec python3 -u -m http.server $PORT --bind 127.0.0.1'];
   await site.apply('root', 'web', { command, replicas: 4, resources, ports: [{ name: 'http' }] });
-  await site.apply('root', 'trainer', { replicas: 9, resources: { cpu: 0.5, memory: '1200Mi' } });
   await site.apply('root', 'game', {
     command,
     resources,
@@ -136,7 +169,7 @@ async function fill(site: Deployment): Promise<Showcase['views']> {
   await run(TASK, 'apply', '-f', '-');
   await run('', 'task', 'submit', 'backup', '--follow');
   await run(TOPOLOGY, 'apply', '-f', '-');
-  const instances = await site.running('root', 'web', 4);
+  const instances = await site.running('root', 'web', 4, 60_000);
   await site.until(
     'the micro cloud is formed',
     async () =>
@@ -153,6 +186,7 @@ async function fill(site: Deployment): Promise<Showcase['views']> {
     sites: '#/',
     site: '#/sites/garching',
     'offline-site': '#/sites/ulm',
+    'failing-site': '#/sites/graz',
     'per-site': '#/services/pos',
     overview: '#/overview',
     cluster: '#/@garching',
@@ -168,6 +202,8 @@ async function fill(site: Deployment): Promise<Showcase['views']> {
     service: '#/services/web',
     'not-placed': '#/services/trainer',
     'self-organising': '#/services/game',
+    applications: '#/applications',
+    application: '#/applications/shop',
     rollouts: '#/rollouts',
     volumes: '#/volumes',
     images: '#/images',
