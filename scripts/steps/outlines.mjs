@@ -44,14 +44,16 @@ function pathOf(shape, end) {
     lineTo: (x, y) => lines.at(-1).push([x, y]),
     closePath: () => {},
   })(shape);
-  return lines
+  const kept = lines
     .map((line) => simplify(line).map((point) => point.map(Math.round)))
     .filter((line) => line.length > (end === '' ? 1 : 3))
-    .map((line) => {
-      const steps = line.slice(1).map(([x, y], index) => [x - line[index][0], y - line[index][1]]);
-      return `${line[0].join(' ')}!${steps.flat().map(encodeStep).join('')}`;
-    })
-    .join('#');
+    .sort(([[a]], [[b]]) => a - b);
+  const stepsOf = (line) => line.slice(1).flatMap(([x, y], i) => [x - line[i][0], y - line[i][1]]);
+  return {
+    gaps: kept.map(([[x]], index) => x - (kept[index - 1]?.[0][0] ?? 0)),
+    tops: kept.map(([[, y]]) => y),
+    steps: kept.map((line) => stepsOf(line).map(encodeStep).join('')).join('#'),
+  };
 }
 
 /** One character compresses better than digits. web/src/map/outlines.ts decodes it. */

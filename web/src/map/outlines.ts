@@ -6,9 +6,18 @@ export interface Outlines {
   readonly borders: string;
 }
 
+/** Lines from west to east. Similar numbers are stored together, because they compress better. */
+interface EncodedLines {
+  /** How far east of the previous line each line starts. */
+  readonly gaps: readonly number[];
+  /** How far from the top each line starts. */
+  readonly tops: readonly number[];
+  readonly steps: string;
+}
+
 declare const WORLD_OUTLINES: string;
 
-const { borders, land, size }: Outlines = JSON.parse(WORLD_OUTLINES);
+const { borders, land, size } = JSON.parse(WORLD_OUTLINES);
 
 export const outlines: Outlines = {
   size,
@@ -16,12 +25,14 @@ export const outlines: Outlines = {
   borders: decodePath(borders, ''),
 };
 
-function decodePath(lines: string, end: string): string {
-  return lines
+function decodePath({ gaps, tops, steps }: EncodedLines, end: string): string {
+  let x = 0;
+  return steps
     .split('#')
-    .map((line) => {
-      const [start, steps = ''] = line.split('!');
-      const codes = [...steps].map((step) => step.charCodeAt(0) - 36);
+    .map((line, index) => {
+      x += gaps[index] ?? 0;
+      const start = `${x} ${tops[index]}`;
+      const codes = [...line].map((step) => step.charCodeAt(0) - 36);
       return `M${start}l${codes.map((code) => (code % 2 ? -code - 1 : code) / 2).join(' ')}${end}`;
     })
     .join('');
