@@ -7,7 +7,12 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { READINGS_PATH, readingsViewSchema } from '../src/core/model/views/readings-view.ts';
-import { openDialog, previewManifest } from '../test/rig/browser-actions.ts';
+import {
+  openDialog,
+  pasteManifest,
+  previewManifest,
+  readManifest,
+} from '../test/rig/browser-actions.ts';
 import type { Deployment } from '../test/rig/deployment.ts';
 
 const [REVIEW_FOLDER, PATTERN = ''] = process.argv.slice(2);
@@ -31,7 +36,7 @@ await mkdir(FOLDER, { recursive: true });
 const { site, views } = await startShowcase();
 try {
   const { 'not-placed': _, ...healthy } = views;
-  const dialogs = { apply: showPreview, terminal: showTerminal };
+  const dialogs = { editor: showEditor, apply: showPreview, terminal: showTerminal };
   await photographFleet('healthy', site, { ...healthy, ...dialogs });
   await breakShowcase(site);
   const api = site.api('root');
@@ -84,10 +89,20 @@ async function photographFleet(state: string, fleet: Deployment, scenes: Scenes)
   }
 }
 
+async function showEditor(page: Page): Promise<void> {
+  await showView(page, '#/services');
+  const dialog = await openDialog(page, 'Apply a file');
+  const head = 'apiVersion: tendril/v1\nkind: Service\nmetadata: { name: pos }\n';
+  await pasteManifest(dialog, `${head}spec:\n  runtime: container\n  im`);
+  await dialog.getByRole('status').getByText('Line').waitFor();
+  await page.keyboard.press('Control+Space');
+  await dialog.getByRole('listbox').waitFor();
+}
+
 async function showPreview(page: Page): Promise<void> {
   await showView(page, '#/services/web');
   const dialog = await openDialog(page, 'Edit');
-  const manifest = await dialog.getByLabel('Text').inputValue();
+  const manifest = await readManifest(dialog);
   await previewManifest(dialog, manifest.replace('128Mi', '256Mi'));
   await dialog.locator('ins').waitFor();
 }

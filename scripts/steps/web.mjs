@@ -4,6 +4,7 @@ import { basename, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { brotliCompress, gzip } from 'node:zlib';
 import { build } from 'esbuild';
+import { generateEditorSchema } from './editor-schema.mjs';
 import { projectOutlines } from './outlines.mjs';
 import { root } from './root.mjs';
 
@@ -70,6 +71,7 @@ const withOwnErrors = {
 
 /** `files`: the page is the last one. `inputs` and `packages`: those that esbuild does not know. */
 export async function bundleWeb(entry) {
+  const schema = await generateEditorSchema();
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
     entryPoints: [entry],
@@ -87,7 +89,10 @@ export async function bundleWeb(entry) {
     minify: true,
     legalComments: 'none',
     // As a string: esbuild would put an object in a chunk that is always loaded.
-    define: { WORLD_OUTLINES: JSON.stringify(JSON.stringify(projectOutlines())) },
+    define: {
+      WORLD_OUTLINES: JSON.stringify(JSON.stringify(projectOutlines())),
+      MANIFEST_REFERENCE: JSON.stringify(schema.json),
+    },
     plugins: [withoutOrchestrator, withOwnErrors],
     logLevel: 'warning',
   });
@@ -100,7 +105,7 @@ export async function bundleWeb(entry) {
   return {
     files: files.flat(),
     metafile,
-    inputs: [PAGE, 'scripts/steps/web.mjs', 'scripts/steps/outlines.mjs'],
+    inputs: [PAGE, 'scripts/steps/web.mjs', 'scripts/steps/outlines.mjs', ...schema.inputs],
     packages: ['node_modules/world-atlas'],
   };
 }

@@ -3,8 +3,11 @@ import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { findAccessibilityProblems, measureFirstView, TestBrowser } from '../rig/browser.ts';
+import { editorIn, openDialog } from '../rig/browser-actions.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { RunningCli } from '../rig/running-cli.ts';
+
+const EDITOR = /assets\/editor-\w+\.js$/;
 
 let site: Deployment;
 let browser: TestBrowser;
@@ -29,6 +32,8 @@ test('the link of `tendril dashboard` leads from the root to an instance', async
   const page = await browser.newPage();
   const heading = (name: string | RegExp) =>
     page.getByRole('heading', { level: 1, name }).waitFor();
+  const editors: string[] = [];
+  page.on('request', (sent) => EDITOR.test(sent.url()) && editors.push(sent.url()));
   await page.goto(link);
   await heading('Sites');
   expect(page.url(), 'dashboard/no-token-leak').not.toContain('code');
@@ -55,17 +60,24 @@ test('the link of `tendril dashboard` leads from the root to an instance', async
   await heading(/large/);
   await page.getByRole('navigation', { name: 'Breadcrumbs' }).getByText('root').click();
   await heading('Sites');
+
+  await page.getByRole('link', { name: 'Services', exact: true }).click();
+  await heading('Services');
+  expect(editors).toEqual([]);
+  await editorIn(await openDialog(page, 'Apply a file')).waitFor();
+  expect(editors).toHaveLength(1);
 });
 
-test('the page has at most 220 KB without the terminal, and starts with 50 KB', () => {
+test('the page starts with 50 KB, and has 220 KB without the terminal and the editor', () => {
   const read = (path: string) => readFileSync(join(import.meta.dirname, '../../dist', path));
   const sizeOf = (paths: readonly string[]) =>
     paths.reduce((sum, path) => sum + read(`${path}.br`).length, 0);
   const { outputs }: { outputs: string[] } = JSON.parse(`${read('.web.json')}`);
-  const files = outputs.filter((path) => !/\.(br|gz)$|terminal/.test(path));
+  const files = outputs.filter((path) => !/\.(br|gz)$|terminal/.test(path) && !EDITOR.test(path));
   const named = files.filter((path) => read('web/index.html').includes(basename(path)));
   expect(named.length).toBeGreaterThanOrEqual(3);
   expect(sizeOf(files)).toBeLessThanOrEqual(220_000);
   // One import of a schema as a value would add 25 KB.
   expect(sizeOf(named)).toBeLessThanOrEqual(50_000);
+  expect(sizeOf(outputs.filter((path) => EDITOR.test(path)))).toBeLessThanOrEqual(140_000);
 });

@@ -4,6 +4,7 @@ import { goTo, TestBrowser } from '../rig/browser.ts';
 import {
   commandIn,
   confirmAction,
+  editorIn,
   openDialog,
   pressButton,
   rowsWith,
@@ -38,7 +39,12 @@ test('applies a file, explains a missing instance, scales, and shows logs and a 
   await page.getByRole('link', { name: 'Services', exact: true }).click();
   let dialog = await openDialog(page, 'Apply a file');
   const file = { name: 'my web.yaml', mimeType: 'text/yaml', buffer: Buffer.from(MANIFESTS) };
-  await dialog.getByLabel('File').setInputFiles(file);
+  const [chooser] = await Promise.all([
+    page.waitForEvent('filechooser'),
+    pressButton(dialog, 'Open a file'),
+  ]);
+  await chooser.setFiles(file);
+  await editorIn(dialog).getByText('Welcome').waitFor();
   await dialog.getByText("tendril diff -f 'my web.yaml'").waitFor();
   await pressButton(dialog, 'Preview');
   await dialog

@@ -7,9 +7,12 @@ import { findAccessibilityProblems, goTo, PHONE, TestBrowser } from '../rig/brow
 import {
   commandIn,
   confirmAction,
+  editorIn,
   openDialog,
+  pasteManifest,
   pressButton,
   previewManifest,
+  readManifest,
   rowsWith,
 } from '../rig/browser-actions.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
@@ -87,6 +90,38 @@ test('explains files that it cannot apply', async () => {
   await dialog.waitFor({ state: 'detached' });
 });
 
+test.each(['dark', 'light'] as const)(
+  'the editor marks errors, explains fields and completes them: %s',
+  async (colorScheme) => {
+    await page.emulateMedia({ colorScheme });
+    await goTo(page, '#/services');
+    const dialog = await openDialog(page, 'Apply a file');
+    const status = dialog.getByRole('status');
+    const valid =
+      'apiVersion: tendril/v1\nkind: Service\nmetadata: { name: a } # a comment\nspec:\n  runtime: container\n  image: "a"\n';
+    await pasteManifest(dialog, `${valid}  replcas: 2`);
+    await status.getByText('Line 7: spec.replcas: unknown field; did you mean replicas?').waitFor();
+    expect(await dialog.locator('.cm-lintRange-error').allTextContents()).toEqual(['replcas']);
+    await editorIn(dialog).getByText('image', { exact: true }).hover();
+    await dialog.getByText('name with tag or digest').waitFor();
+    await expectAccessible();
+
+    await pasteManifest(dialog, `${valid}  `);
+    await page.keyboard.type('repl');
+    await dialog.getByRole('option', { name: 'replicas' }).click();
+    await page.keyboard.press('Control+Space');
+    await dialog.getByRole('option', { name: 'per-site' }).waitFor();
+    await expectAccessible();
+    await dialog.getByRole('option', { name: 'per-site' }).click();
+    await status.getByText('Ctrl+Space').waitFor();
+    await page.keyboard.press('Escape');
+    expect(await readManifest(dialog)).toBe(`${valid}  replicas: per-site`);
+    await page.keyboard.press('Tab');
+    expect(await dialog.locator(':focus').textContent()).toBe('Copy');
+    await pressButton(dialog, 'Close');
+  },
+);
+
 test('edits, promotes, rolls back and restarts a service inside a cluster', async () => {
   await goTo(page, '#/@city/services');
   await apply(manifest('Service', 'web', { ...WEB, replicas: 2, env: { COLOUR: 'red' } }));
@@ -94,7 +129,7 @@ test('edits, promotes, rolls back and restarts a service inside a cluster', asyn
   await untilVersion(1);
 
   let dialog = await openDialog(page, 'Edit');
-  const edited = (await dialog.getByLabel('Text').inputValue()).replace('red', 'blue');
+  const edited = (await readManifest(dialog)).replace('red', 'blue');
   await previewManifest(dialog, edited);
   await dialog.getByText('replaces web-1, web-2').waitFor();
   expect(await dialog.locator('ins, del').allTextContents()).toEqual([
@@ -106,7 +141,7 @@ test('edits, promotes, rolls back and restarts a service inside a cluster', asyn
   await dialog.getByRole('heading', { name: 'Results' }).waitFor();
   expect(await runCommand(await commandIn(dialog), edited)).toBe('service/web unchanged\n');
   await pressButton(dialog, 'Back');
-  await dialog.getByLabel('Text').waitFor();
+  expect(await readManifest(dialog)).toBe(edited);
   expect(await runCommand(await commandIn(dialog), edited)).toBe('');
   await pressButton(dialog, 'Close');
 

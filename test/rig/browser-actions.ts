@@ -25,9 +25,28 @@ export async function confirmAction(dialog: Locator): Promise<string> {
   return command;
 }
 
-/** Types a manifest into the open dialog, and asks for the preview. */
+export function editorIn(dialog: Locator): Locator {
+  return dialog.getByRole('textbox', { name: 'Manifest' });
+}
+
+/** Copies the text, because the editor draws only the lines near the visible ones. */
+export async function readManifest(dialog: Locator): Promise<string> {
+  await dialog.page().context().grantPermissions(['clipboard-read']);
+  await editorIn(dialog).press('Control+a');
+  await editorIn(dialog).press('Control+c');
+  return dialog.page().evaluate('navigator.clipboard.readText()');
+}
+
+export async function pasteManifest(dialog: Locator, text: string): Promise<void> {
+  await dialog.page().context().grantPermissions(['clipboard-write']);
+  await editorIn(dialog).press('Control+a');
+  await dialog.page().evaluate(`navigator.clipboard.writeText(${JSON.stringify(text)})`);
+  await editorIn(dialog).press('Control+v');
+}
+
+/** Pastes a manifest into the open dialog, and asks for the preview. */
 export async function previewManifest(dialog: Locator, text: string): Promise<void> {
-  await dialog.getByLabel('Text').fill(text);
+  await pasteManifest(dialog, text);
   await pressButton(dialog, 'Preview');
 }
 

@@ -1,6 +1,6 @@
 /**
- * The button that opens the manifest dialog. The dialog is loaded on demand, because its parser and
- * schemas are large.
+ * The button that opens the manifest dialog. The dialog is loaded on demand, because its editor,
+ * parser and schemas are large.
  */
 import type { Permission } from '../../../src/core/access/permissions.ts';
 import { namespaceOf } from '../../../src/core/base/namespaces.ts';
@@ -25,10 +25,17 @@ export function ApplyButton({ needs, service }: ApplyButtonProps) {
       {(close) => (
         <LazyDialog
           title={service ? `Edit ${service.name}` : 'Apply a file'}
-          load={() => import('./apply-form.tsx')}
+          load={() => Promise.all([import('./apply-form.tsx'), import('../editor/editor.ts')])}
           onClose={close}
         >
-          {({ ApplyForm }) => <ApplyForm namespace={namespace} service={service} onClose={close} />}
+          {([{ ApplyForm }, { openEditor }]) => (
+            <ApplyForm
+              openEditor={openEditor}
+              namespace={namespace}
+              service={service}
+              onClose={close}
+            />
+          )}
         </LazyDialog>
       )}
     </DialogButton>

@@ -5,11 +5,13 @@ import { comparableManifest } from '../../../src/cli/manifest/comparable-manifes
 import { DEFAULT_NAMESPACE } from '../../../src/core/base/namespaces.ts';
 import type { ServiceView } from '../../../src/core/model/views/views.ts';
 import { ErrorNotice, Notice } from '../components/states.tsx';
+import type { openEditor } from '../editor/editor.ts';
 import type { Closable } from './action-dialog.tsx';
 import { ApplyResults } from './apply-results.tsx';
 import { Command } from './command.tsx';
 import {
   applyResources,
+  findManifestErrors,
   type ManifestText,
   type ParsedManifests,
   parseManifestText,
@@ -22,21 +24,14 @@ interface Review extends ParsedManifests {
   readonly isApplied: boolean;
 }
 
-const EXAMPLE = `apiVersion: tendril/v1
-kind: Service
-metadata: { name: web }
-spec:
-  runtime: container
-  image: nginx:alpine
-  replicas: 2`;
-
 interface ApplyFormProps extends Closable {
+  readonly openEditor: typeof openEditor;
   readonly service: ServiceView | undefined;
   /** The default for resources that name no namespace. */
   readonly namespace: string;
 }
 
-export function ApplyForm({ namespace, service, onClose }: ApplyFormProps) {
+export function ApplyForm({ openEditor, namespace, service, onClose }: ApplyFormProps) {
   const [manifest, setManifest] = useState<ManifestText>(() => ({
     name: null,
     text: service ? comparableManifest('Service', service.name, service) : '',
@@ -45,6 +40,7 @@ export function ApplyForm({ namespace, service, onClose }: ApplyFormProps) {
   if (review === null)
     return (
       <Editor
+        openEditor={openEditor}
         manifest={manifest}
         namespace={namespace}
         setManifest={setManifest}
@@ -59,24 +55,15 @@ function wordsFor(verb: string, { name }: ManifestText, namespace: string): stri
   return [verb, '-f', name ?? '-', ...(namespace === DEFAULT_NAMESPACE ? [] : ['-n', namespace])];
 }
 
-/**
- * Returns a ref whose element is focused whenever `step` changes, because each step removes the
- * previously focused element.
- */
-function useFocus<Focused extends HTMLElement>(step?: unknown) {
-  const ref = useRef<Focused>(null);
-  useLayoutEffect(() => ref.current?.focus(), [step]);
-  return ref;
-}
-
 interface EditorProps {
+  readonly openEditor: typeof openEditor;
   readonly manifest: ManifestText;
   readonly namespace: string;
   readonly setManifest: (manifest: ManifestText) => void;
   readonly setReview: (review: Review) => void;
 }
 
-function Editor({ manifest, namespace, setManifest, setReview }: EditorProps) {
+function Editor({ openEditor, manifest, namespace, setManifest, setReview }: EditorProps) {
   const { attempt, error, isBusy } = useAttempt();
   const preview = (event: Event): void => {
     event.preventDefault();
@@ -86,32 +73,46 @@ function Editor({ manifest, namespace, setManifest, setReview }: EditorProps) {
       setReview({ ...parsed, results, isApplied: false });
     });
   };
-  const choose = (file: File | undefined) =>
-    file && attempt(async () => setManifest(await readManifestFile(file)));
+  const frame = useRef<HTMLDivElement>(null);
+  const picker = useRef<HTMLInputElement>(null);
+  const [opened, setOpened] = useState(manifest);
+  useLayoutEffect(() => {
+    if (!frame.current) return;
+    const editor = openEditor(frame.current, {
+      text: opened.text,
+      onChange: (text) => setManifest({ name: null, text }),
+      findErrors: (text) => findManifestErrors(text, namespace),
+    });
+    return () => editor.destroy();
+  }, [opened]);
+  const choose = (input: HTMLInputElement) =>
+    attempt(async () => {
+      const file = input.files?.[0];
+      if (!file) return;
+      const read = await readManifestFile(file);
+      // Otherwise, choosing the same file again would not be a change.
+      input.value = '';
+      setManifest(read);
+      setOpened(read);
+    });
   return (
     <form onSubmit={preview} aria-busy={isBusy}>
-      <label>
-        File: Tendril manifests, a Compose file or an edgeIO file
+      <div class="section-head">
+        <button type="button" onClick={() => picker.current?.click()}>
+          Open a file
+        </button>
+        <span class="muted">
+          {manifest.name ?? 'or paste Tendril manifests, a Compose file or an edgeIO file.'}
+        </span>
         <input
+          ref={picker}
           type="file"
+          hidden
           accept=".yaml,.yml,.json"
-          onChange={({ currentTarget }) => choose(currentTarget.files?.[0])}
+          onChange={({ currentTarget }) => choose(currentTarget)}
         />
-      </label>
-      <label>
-        Text
-        <textarea
-          ref={useFocus<HTMLTextAreaElement>()}
-          class="manifest"
-          required
-          wrap="off"
-          spellcheck={false}
-          autocapitalize="none"
-          placeholder={EXAMPLE}
-          value={manifest.text}
-          onInput={({ currentTarget }) => setManifest({ name: null, text: currentTarget.value })}
-        />
-      </label>
+      </div>
+      <div ref={frame} class="manifest" />
       <ErrorNotice error={error} />
       <div class="dialog-foot">
         <Command words={wordsFor('diff', manifest, namespace)} />
@@ -132,6 +133,9 @@ interface ChangesProps extends Closable {
 function Changes({ words, review, setReview, onClose }: ChangesProps) {
   const { attempt, error, isBusy } = useAttempt();
   const { isApplied, notes, resources, results } = review;
+  // Each step removes the element that had the focus.
+  const title = useRef<HTMLHeadingElement>(null);
+  useLayoutEffect(() => title.current?.focus(), [isApplied]);
   const hasChanges = results.some(({ effect }) => effect === 'created' || effect === 'changed');
   const apply = () =>
     attempt(async () =>
@@ -142,7 +146,7 @@ function Changes({ words, review, setReview, onClose }: ChangesProps) {
   const heading = hasChanges ? 'Preview: nothing has been applied yet' : withoutChanges;
   return (
     <>
-      <h3 ref={useFocus<HTMLHeadingElement>(isApplied)} class="step" tabIndex={-1}>
+      <h3 ref={title} class="step" tabIndex={-1}>
         {isApplied ? 'Results' : heading}
       </h3>
       {notes.length > 0 && !isApplied && (

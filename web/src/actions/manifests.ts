@@ -37,16 +37,28 @@ const NO_FILES: LocalFiles = {
 
 /** Throws a `RequestError`. */
 export async function readManifestFile(file: File): Promise<ManifestText> {
-  checkSize(file.size);
+  if (file.size > limits.manifestBytes) throw asRequestError(tooLarge());
   return { name: file.name, text: await file.text() };
 }
 
 /** Parses and validates a manifest. Throws a `RequestError` that gives the line of each mistake. */
 export async function parseManifestText(
-  { name, text }: ManifestText,
+  manifest: ManifestText,
   namespace: string,
 ): Promise<ParsedManifests> {
-  checkSize(text.length);
+  const parsed = await parse(manifest, namespace);
+  if (parsed instanceof CodedError) throw asRequestError(parsed);
+  return parsed;
+}
+
+export async function findManifestErrors(text: string, namespace: string) {
+  const parsed = await parse({ name: null, text }, namespace);
+  if (!(parsed instanceof CodedError)) return [];
+  return parsed.details.length > 0 ? parsed.details : [{ field: '', message: parsed.message }];
+}
+
+async function parse({ name, text }: ManifestText, namespace: string) {
+  if (text.length > limits.manifestBytes) return tooLarge();
   const notes: string[] = [];
   const source = { name: name ?? 'manifest', text, files: NO_FILES, variables: {} };
   try {
@@ -54,7 +66,8 @@ export async function parseManifestText(
     const manifests = await parseManifests([source], onNote, namespace);
     return { resources: manifests.map(({ resource }) => resource), notes };
   } catch (error) {
-    throw error instanceof CodedError ? asRequestError(error) : error;
+    if (error instanceof CodedError) return error;
+    throw error;
   }
 }
 
@@ -68,10 +81,8 @@ export function applyResources(resources: readonly Resource[], isDryRun: boolean
   return applyAll({ apply }, resources, isDryRun);
 }
 
-function checkSize(bytes: number): void {
-  if (bytes <= limits.manifestBytes) return;
-  const what = `a manifest has at most ${formatBytes(limits.manifestBytes)}`;
-  throw asRequestError(new CodedError('too_large', what));
+function tooLarge(): CodedError {
+  return new CodedError('too_large', `a manifest has at most ${formatBytes(limits.manifestBytes)}`);
 }
 
 function asRequestError({ code, message, hint, details }: CodedError): RequestError {
