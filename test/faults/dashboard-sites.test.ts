@@ -1,9 +1,12 @@
 /** The dashboard of a chain of one-box shops, one of which goes offline. */
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { findAccessibilityProblems, goTo, showView, TestBrowser } from '../rig/browser.ts';
 import { confirmAction, openDialog, pressButton, rowsWith } from '../rig/browser-actions.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { TendrilProcess } from '../rig/tendril-process.ts';
 
 const SITES = `apiVersion: tendril/v1
 kind: Site
@@ -49,11 +52,6 @@ test('the first page lists the sites, and keeps its filters in the address', asy
   await page.getByRole('button', { name: '1 healthy' }).click();
   await showView(page, new URL(page.url()).hash);
   expect(await siteNames()).toEqual(['ulm']);
-
-  const dialog = await openDialog(page, 'Add a site');
-  await dialog.getByLabel('Name').fill('bonn');
-  await dialog.getByText(`tendril up --name bonn --parent ${new URL(page.url()).origin}`).waitFor();
-  await page.keyboard.press('Escape');
 });
 
 test('a per-site instance has logs and a terminal', async () => {
@@ -134,3 +132,30 @@ test('an offline site shows its last known state, and can be revoked and removed
   expect(await confirmAction(dialog)).toBe('tendril site remove ulm');
   await page.getByText('ulm has not joined yet').waitFor();
 }, 90_000);
+
+test('the commands of "Add a site" connect a site, which then runs the per-site service', async () => {
+  await goTo(page, '#/sites');
+  const dialog = await openDialog(page, 'Add a site');
+  await dialog.getByLabel('Name').fill('graz');
+  await dialog.getByText('There is already a site named graz').waitFor();
+  await dialog.getByLabel('Name').fill('bonn');
+  await dialog.getByText('tendril up --name bonn').waitFor();
+  const lines = await dialog.locator('.command code').allTextContents();
+  const [create = [], up = []] = lines.map((line) => line.split(' ').slice(1));
+  const tokenFile = join(site.directory, 'token');
+  await writeFile(tokenFile, (await site.cli('--context', 'root', ...create)).stdout);
+  const bonn = new TendrilProcess({
+    name: 'bonn',
+    directory: join(site.directory, 'bonn'),
+    port: null,
+    link: null,
+    firstFlags: up.slice(1).map((word) => (word === 'token' ? tokenFile : word)),
+    flags: ['--listen', '127.0.0.1:0'],
+    env: site.env,
+  });
+  site.processes.set('bonn', bonn);
+  await bonn.start();
+  await dialog.getByText('bonn has joined').waitFor();
+  await click('Open its page');
+  await rowsWith(page, 'services', 'pos', 'running').waitFor();
+}, 120_000);

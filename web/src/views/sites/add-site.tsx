@@ -5,7 +5,7 @@ import { Command } from '../../actions/command.tsx';
 import { isProxied } from '../../api/session.ts';
 import { Dialog } from '../../components/dialog.tsx';
 import { Notice } from '../../components/states.tsx';
-import { findSite } from '../../state/places.ts';
+import { sites } from '../../state/places.ts';
 import { clusterPath, href } from '../../state/router.ts';
 import { may } from '../../state/user.ts';
 
@@ -25,7 +25,8 @@ export function AddSiteButton() {
 function AddSiteForm() {
   const [text, setText] = useState('');
   const name = text.trim() || 'NAME';
-  const site = findSite(name);
+  const joined = sites.value.flatMap((site) => (site.state === 'never-connected' ? [] : site.name));
+  const [joinedBefore] = useState(joined);
   return (
     <>
       <label>
@@ -39,7 +40,12 @@ function AddSiteForm() {
         />
       </label>
       <JoinSteps path={name} />
-      {site && site.state !== 'never-connected' ? (
+      {joinedBefore.includes(name) ? (
+        <Notice health="warning" title={`There is already a site named ${name}`}>
+          Choose another name. To replace its machine, first remove the site on{' '}
+          <a href={href('sites', name)}>its page</a>.
+        </Notice>
+      ) : joined.includes(name) ? (
         <Notice health="good" title={`${name} has joined`}>
           <a href={href('sites', name)}>Open its page</a>
         </Notice>
@@ -68,8 +74,8 @@ export function JoinSteps({ path }: { readonly path: string }) {
         />
       </li>
       <li>
-        Install Tendril on the site's machine, save the token there in a file named{' '}
-        <code>token</code>, and run the following command.
+        If that prints an install command, run it on the site's machine. Otherwise, install Tendril
+        there, save the token in a file named <code>token</code>, and run the following command.
         {!isKnown && ' Replace HOST with the address of the orchestrator that created the token.'}
         <Command
           words={['up', '--name', name, '--parent', parent, '--token-file', 'token']}
