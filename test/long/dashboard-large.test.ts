@@ -95,24 +95,33 @@ test('the overview draws few elements for 10,000 nodes, and shows the lost one',
   await page.getByText('The node is not connected').waitFor();
 });
 
-test.each([
-  ['nodes', 'n'],
-  ['instances', 'web-'],
-])('the list of 10,000 %s scrolls, sorts and filters by keyboard', async (view, prefix) => {
+test('the list of 10,000 instances is paged, so that it shows each cause in full', async () => {
+  await goTo(page, '#/instances');
+  await page.getByRole('button', { name: 'Show more (9,950 remaining)' }).waitFor();
+  const wrapping = "getComputedStyle(document.querySelector('td.wraps')).whiteSpace";
+  expect(await page.evaluate(wrapping)).toBe('normal');
+  await page.getByRole('columnheader').first().getByRole('button').press('Enter');
+  await page.keyboard.press('Enter');
+  await rowsWith(page, 'instances', `web-${COUNT}`).waitFor();
+  await page.keyboard.type('/web-4321');
+  await page.getByText('1 of 10,000 instances').waitFor();
+});
+
+test('the list of 10,000 nodes scrolls, sorts and filters by keyboard', async () => {
   const link = (number: number) =>
-    page.getByRole('link', { name: prefix + number, exact: true }).first();
-  await goTo(page, `#/${view}`);
-  await page.getByText(`10,000 ${view}`).waitFor();
+    page.getByRole('link', { name: `n${number}`, exact: true }).first();
+  await goTo(page, '#/nodes');
+  await page.getByText('10,000 nodes').waitFor();
   expect(await page.getByRole('row').count()).toBeLessThan(100);
-  const rows = page.getByRole('region', { name: `Table of ${view}` });
+  const rows = page.getByRole('region', { name: 'Table of nodes' });
   await rows.press('End');
   await link(COUNT).waitFor();
   await rows.press('Home');
   await link(2).waitFor();
   for (const key of ['Tab', 'Enter', 'Enter']) await page.keyboard.press(key);
   await link(COUNT).waitFor();
-  await page.keyboard.type(`/${prefix}4321`);
-  await page.getByText(`1 of 10,000 ${view}`).waitFor();
+  await page.keyboard.type('/n4321');
+  await page.getByText('1 of 10,000 nodes').waitFor();
   await link(4_321).waitFor();
 });
 

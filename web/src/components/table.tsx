@@ -1,6 +1,7 @@
 /**
  * A table for any number of rows, with a filter and sorting. A long table draws only the rows near
- * its visible part, each on one line, unless it is paged.
+ * its visible part, each on one line, unless it is paged. A long table with a column that wraps is
+ * always paged, so that no cause is cut off.
  */
 import type { ComponentChildren } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
@@ -18,7 +19,7 @@ export interface TableColumn<Row> {
   readonly width?: string;
   /** Hidden when the table is narrow. */
   readonly isOptional?: boolean;
-  /** Continues on further lines instead of being truncated, for causes and messages. */
+  /** Wraps even in a long or narrow table, for causes and messages. */
   readonly wraps?: boolean;
 }
 
@@ -46,7 +47,8 @@ const FILTER_FROM_ROWS = 8;
 const PAGE_ROWS = 50;
 
 export function Table<Row>(props: TableProps<Row>) {
-  const { label, rows, columns, keyOf, empty, isPaged, toolbar } = props;
+  const { label, rows, columns, keyOf, empty, toolbar } = props;
+  const isPaged = props.isPaged || (rows.length > WINDOW_ROWS && columns.some((one) => one.wraps));
   const [filter, setFilter] = useState('');
   const [sorting, setSorting] = useState<Sorting | null>(null);
   const [pageEnd, setPageEnd] = useState(PAGE_ROWS);

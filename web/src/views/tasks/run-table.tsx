@@ -45,6 +45,7 @@ const COLUMNS: readonly TableColumn<RunView>[] = [
   {
     title: 'Last output',
     width: '40%',
+    wraps: true,
     isOptional: true,
     value: ({ parts, state }) => {
       const part = parts.find((one) => one.state === state);
