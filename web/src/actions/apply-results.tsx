@@ -53,7 +53,11 @@ export function ApplyResults({ results, isApplied, onClose }: ApplyResultsProps)
               <Badge health={EFFECTS[effect]} label={isPlanned ? `will be ${effect}` : effect} />
               {isPlanned && result.before && <span class="muted">{consequenceOf(result)}</span>}
             </div>
-            {warning && <Notice health="warning" title={warning} />}
+            {warning && (
+              <Notice health="warning" title="This resource needs attention">
+                {warning}
+              </Notice>
+            )}
             {error && <ErrorNotice error={new RequestError(error)} />}
             {isPlanned && <Difference result={result} />}
           </li>

@@ -34,7 +34,9 @@ export function TerminalPanel(target: ShellTarget) {
     <>
       <div role="status">
         {hasEnded ? (
-          <Notice health={health} title={label} />
+          <Notice health={health} title="The session has ended">
+            {label}
+          </Notice>
         ) : (
           <p class="muted">{label}. Shift+Tab leaves the terminal.</p>
         )}

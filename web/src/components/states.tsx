@@ -45,11 +45,25 @@ interface StateNoticeProps extends HealthCondition {
   readonly reason: string;
 }
 
+/** How a headline ends, for the states that cannot simply follow "is". */
+const PREDICATES: Readonly<Record<string, string>> = {
+  failed: 'has failed',
+  completed: 'has completed',
+  succeeded: 'has succeeded',
+  'timed out': 'has timed out',
+  requested: 'is waiting for a node',
+  refused: 'was refused',
+  'rolled back': 'was rolled back',
+  progressing: 'is in progress',
+  'scheduled to cluster': 'is assigned to a site',
+  'scheduled to node': 'is assigned to a node',
+};
+
 /** Puts a sentence about the state above the orchestrator's reason, which is often technical. */
 export function StateNotice({ health, label, reason, subject }: StateNoticeProps) {
-  const verb = /^(failed|completed|succeeded|timed out)$/.test(label) ? 'has' : 'is';
+  const predicate = PREDICATES[label] ?? `is ${label}`;
   const isAmiss = health === 'good' && label === 'running';
-  const title = `${subject} ${verb} ${label}${isAmiss ? ', but needs attention' : ''}`;
+  const title = `${subject} ${predicate}${isAmiss ? ', but needs attention' : ''}`;
   return (
     <Notice health={isAmiss ? 'warning' : health} title={title}>
       {reason}

@@ -46,7 +46,7 @@ function Frame() {
 }
 
 function focusFilter(event: KeyboardEvent): void {
-  if (event.key !== '/' || document.activeElement?.closest('input, textarea, dialog')) return;
+  if (event.key !== '/' || document.activeElement?.closest('input, dialog')) return;
   event.preventDefault();
   document.querySelector<HTMLElement>('main input[type=search]')?.focus();
 }
@@ -118,7 +118,8 @@ function Content() {
   if (defect)
     return (
       <Page title="This view has failed">
-        <Notice health="bad" title={String(defect)}>
+        <Notice health="bad" title="The dashboard ran into an error">
+          <p>{String(defect)}</p>
           Reload the page. If it fails again, please report it.
         </Notice>
       </Page>

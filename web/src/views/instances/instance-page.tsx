@@ -85,7 +85,7 @@ function Present({ instance }: { readonly instance: InstanceView }) {
         </Notice>
       )}
       {lastFailure && (
-        <Notice health="warning" title="Last failure">
+        <Notice health="warning" title="This instance has failed before">
           <Age sinceMs={lastFailure.atMs} /> ago: {lastFailure.reason}
         </Notice>
       )}

@@ -10,10 +10,11 @@ interface ConditionNoticeProps {
 }
 
 export function ConditionNotice({ condition, namesNode }: ConditionNoticeProps) {
-  const { advice, severity } = ruleOf(condition);
-  const title = `${namesNode ? `node ${condition.node}: ` : ''}${condition.detail}`;
+  const { advice, label, severity } = ruleOf(condition);
+  const title = `${namesNode ? `Node ${condition.node}` : 'This node'} reports: ${label}`;
   return (
     <Notice health={CONDITION_HEALTH[severity]} title={title}>
+      <p>{condition.detail}</p>
       {advice.split('`').map((part, at) => (at % 2 === 1 ? <code key={part}>{part}</code> : part))}
     </Notice>
   );

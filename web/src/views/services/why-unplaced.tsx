@@ -21,7 +21,7 @@ export function UnplacedServices() {
   return (
     <>
       {waiting.slice(0, NOTICES_SHOWN).map(({ key, instances }) => (
-        <Notice key={key} health="warning" title={`${key}: ${countUnplaced(instances)}`}>
+        <Notice key={key} health="warning" title={countUnplaced(instances, ` of ${key}`)}>
           {instances[0]?.reason}. <a href={href('services', key)}>See why, and what to do</a>
         </Notice>
       ))}
@@ -46,8 +46,8 @@ export function WhyUnplaced({ instances }: { readonly instances: readonly Instan
   );
 }
 
-function countUnplaced({ length }: readonly InstanceView[]): string {
-  return `${length} ${length === 1 ? 'instance is' : 'instances are'} not placed`;
+function countUnplaced({ length }: readonly InstanceView[], of = ''): string {
+  return `${length} ${length === 1 ? `instance${of} is` : `instances${of} are`} not placed`;
 }
 
 function Explanation({ instance }: { readonly instance: InstanceView }) {

@@ -103,7 +103,8 @@ function SiteNotices({ site }: SiteProps) {
     );
   if (state === 'offline')
     return (
-      <Notice health={health} title={`${name} is offline${reason && `: ${reason}`}`}>
+      <Notice health={health} title={`${name} is offline`}>
+        {reason && <p>{reason}</p>}
         This page shows what the site last reported. If only its uplink is down, its services are
         still running, and it gets any changes when it reconnects.
       </Notice>

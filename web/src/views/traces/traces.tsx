@@ -100,7 +100,11 @@ export function TracePage({ name }: { readonly name: string }) {
   return (
     <Page title={value.name}>
       <ErrorNotice error={error} />
-      {problem && <Notice health="warning" title={problem} />}
+      {problem && (
+        <Notice health="warning" title="This request ran into a problem">
+          {problem}
+        </Notice>
+      )}
       {unanswered.length > 0 && (
         <Notice health="warning" title="Steps are missing from sites that did not respond">
           {unanswered.map(({ cluster }) => cluster).join(', ')}
