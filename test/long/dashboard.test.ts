@@ -13,6 +13,10 @@ import type { Deployment } from '../rig/deployment.ts';
 import { breakShowcase, type Showcase, startShowcase } from '../rig/showcase.ts';
 import { TcpProxy } from '../rig/tcp-proxy.ts';
 
+const CUT_OFF_CELLS = `[...document.querySelectorAll('td')]
+  .filter((cell) => cell.scrollWidth > cell.clientWidth)
+  .map((cell) => cell.textContent)`;
+
 let site: Deployment;
 let views: Showcase['views'];
 let browser: TestBrowser;
@@ -27,7 +31,7 @@ beforeAll(async () => {
 afterAll(() => Promise.all([browser?.close(), site?.abandon()]));
 
 test.each(['light', 'phone-dark'] as const)(
-  'axe finds nothing, and nothing is wider than the screen: %s',
+  'axe finds nothing, no cell is cut off, and nothing is wider than the screen: %s',
   async (look) => {
     const page = await browser.newPage(LOOKS[look]);
     await page.goto(root.server);
@@ -38,6 +42,7 @@ test.each(['light', 'phone-dark'] as const)(
       await showView(page, address);
       expect.soft(await page.locator('h1').textContent(), view).not.toMatch(/Not found|has failed/);
       expect.soft(await findAccessibilityProblems(page), view).toEqual([]);
+      expect.soft(await page.evaluate(CUT_OFF_CELLS), view).toEqual([]);
       const width = await page.evaluate('document.documentElement.scrollWidth');
       expect.soft(width, view).toBe(LOOKS[look].viewport.width);
     }
@@ -45,6 +50,16 @@ test.each(['light', 'phone-dark'] as const)(
   },
   300_000,
 );
+
+test('a failed release and a failing site do not look healthy', async () => {
+  const page = await browser.open(root);
+  await goTo(page, '#/rollouts/shop');
+  await page.getByText('This rollout was rolled back').waitFor();
+  await goTo(page, '#/overview');
+  const rows = page.getByRole('list', { name: 'Sites and nodes' }).getByRole('listitem');
+  await rows.filter({ hasText: /graz.*failed/ }).waitFor();
+  await page.close();
+});
 
 test('dashboard/reconnect-equals-reload: after a lost connection, the page shows what has changed meanwhile', async () => {
   const wire = await TcpProxy.open(() => site.root.port ?? 0);
@@ -110,7 +125,7 @@ test('the charts show readings, and a node that ends becomes a problem', async (
   await page.getByRole('link', { name: /^garching ×2: 1 (silent|lost)/ }).waitFor();
   const more = page.getByRole('list', { name: 'Problems' }).getByRole('button', { name: /more$/ });
   if (await more.isVisible()) await more.click();
-  await page.getByRole('link', { name: /Node garching\/garching-2 is (silent|lost)/ }).click();
+  await page.getByRole('link', { name: /Node garching\/garching-2 is (offline|lost)/ }).click();
   await page.getByText('The node is not connected').waitFor();
   await page.close();
 });

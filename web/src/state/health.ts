@@ -24,6 +24,15 @@ export function isProblem(health: HealthLevel): boolean {
   return health === 'warning' || health === 'bad';
 }
 
+/** Moves the rows with a problem to the top, worst first. The others keep their order. */
+export function sortProblemsFirst<Row>(
+  rows: readonly Row[],
+  conditionOf: (row: Row) => HealthCondition,
+): Row[] {
+  const rankOf = (row: Row) => Math.max(severityOf(conditionOf(row).health), severityOf('busy'));
+  return rows.toSorted((a, b) => rankOf(b) - rankOf(a));
+}
+
 export function worstOf(levels: Iterable<HealthLevel>): HealthLevel {
   let worst: HealthLevel = 'idle';
   for (const health of levels) if (severityOf(health) > severityOf(worst)) worst = health;

@@ -4,8 +4,10 @@ import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { Badge } from '../../components/badge.tsx';
 import { useRowWindow } from '../../components/row-window.ts';
 import { Icon } from '../../layout/icons.tsx';
-import { clusterHref, nodeHref } from '../../state/places.ts';
+import type { HealthCondition } from '../../state/health.ts';
+import { clusterHref, findSite, nodeHref, offlineSiteOf } from '../../state/places.ts';
 import { capacityOf, formatAmount } from '../nodes/capacity.tsx';
+import { siteCondition } from '../sites/site-filter.ts';
 import { buildTree, countNodes, type TreeRow, visibleRows } from './tree-rows.ts';
 
 /** A tree with more rows than this starts with its clusters collapsed. */
@@ -47,6 +49,13 @@ export function Tree({ clusters, nodes }: TreeProps) {
   );
 }
 
+/** A site whose nodes are all ready can still be failing, so it has its state from the Sites page. */
+function conditionOf({ path, isCluster, health, label }: TreeRow): HealthCondition {
+  const site = isCluster ? findSite(path) : undefined;
+  if (site && (site.health !== 'healthy' || health === 'good')) return siteCondition(site);
+  return offlineSiteOf(path) ? { health: 'bad', label: 'offline' } : { health, label };
+}
+
 interface RowProps {
   readonly row: TreeRow;
   /** The capacity of the longest bar. */
@@ -56,7 +65,7 @@ interface RowProps {
 }
 
 function Row({ row, largest, isOpen, onToggle }: RowProps) {
-  const { path, isCluster, parts, below, health, label } = row;
+  const { path, isCluster, parts, below } = row;
   const names = path.split('/');
   const { total, ratio } = capacityOf(parts, 'cpuMilli');
   const count = countNodes(row);
@@ -81,12 +90,12 @@ function Row({ row, largest, isOpen, onToggle }: RowProps) {
           <span class="muted tree-count">{count === 1 ? '1 node' : `${count} nodes`}</span>
         )}
       </span>
-      <Badge health={health} label={label} />
+      <Badge {...conditionOf(row)} />
       <span class="meter">
         <span class="meter-bar" style={{ width: `${4 + (total / largest) * 60}px` }}>
           <span style={{ width: `${ratio * 100}%` }} />
         </span>
-        <span class="muted">{formatAmount(total, 'cpuMilli')} CPU</span>
+        <span class="muted">{total > 0 && `${formatAmount(total, 'cpuMilli')} CPU`}</span>
       </span>
     </li>
   );

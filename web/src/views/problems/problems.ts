@@ -157,7 +157,12 @@ function childProblem(child: ChildView): OpenProblem | [] {
   const [worst] = state === 'ready' ? problemsIn(summary) : [];
   const [what, detail] = worst
     ? [`reports: ${ruleOf(worst).label}`, describeCondition(worst, kind)]
-    : [`is ${state}`, 'It is not connected to its orchestrator.'];
+    : [
+        state === 'expected'
+          ? 'has not reconnected yet'
+          : `is ${state === 'silent' ? 'offline' : state}`,
+        'It is not connected to its orchestrator.',
+      ];
   return {
     subject: `${noun.toLowerCase()}/${name}`,
     health,

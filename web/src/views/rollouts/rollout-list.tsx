@@ -4,10 +4,11 @@ import type { RolloutView } from '../../../../src/core/model/rollouts/view-schem
 import { usePolling } from '../../api/use-polling.ts';
 import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx';
 import { Page } from '../../components/page.tsx';
-import { ErrorNotice, Loading } from '../../components/states.tsx';
+import { Empty, ErrorNotice, Loading } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
+import { sortProblemsFirst } from '../../state/health.ts';
 import { isChosen } from '../../state/namespace.ts';
-import { rolloutCondition, rolloutHref, sortByAttention, versionWithCommit } from './rollouts.ts';
+import { releaseCondition, rolloutHref, sortByAttention, versionWithCommit } from './rollouts.ts';
 import { UpdatedSites } from './wave-grid.tsx';
 
 const COLUMNS: readonly TableColumn<RolloutView>[] = [
@@ -16,7 +17,7 @@ const COLUMNS: readonly TableColumn<RolloutView>[] = [
     ({ name }) => name,
     ({ kind, name }) => rolloutHref(kind, name),
   ),
-  { ...stateColumn<RolloutView>(rolloutCondition), width: '10rem' },
+  { ...stateColumn<RolloutView>(releaseCondition), width: '10rem' },
   { title: 'Version', width: '7.5rem', isOptional: true, value: versionWithCommit },
   {
     title: 'Sites updated',
@@ -38,10 +39,15 @@ export function RolloutList() {
       {rows && (
         <Table
           label="rollouts"
-          rows={sortByAttention(rows)}
+          rows={sortProblemsFirst(sortByAttention(rows), releaseCondition)}
           columns={COLUMNS}
           keyOf={({ kind, name }) => `${kind}/${name}`}
           isPaged
+          empty={
+            <Empty title="No rollouts">
+              When you apply a new version, its progress across your sites appears here.
+            </Empty>
+          }
         />
       )}
     </Page>

@@ -7,11 +7,11 @@ import { usePolling } from '../../api/use-polling.ts';
 import { Age } from '../../components/age.tsx';
 import { Badge } from '../../components/badge.tsx';
 import { Facts, Page } from '../../components/page.tsx';
-import { ErrorNotice, Loading, Notice } from '../../components/states.tsx';
+import { ErrorNotice, Loading, StateNotice } from '../../components/states.tsx';
 import { href, query } from '../../state/router.ts';
 import { may } from '../../state/user.ts';
 import { Missing } from '../missing.tsx';
-import { rolloutCondition, versionWithCommit } from './rollouts.ts';
+import { releaseCondition, versionWithCommit } from './rollouts.ts';
 import { UpdatedSites, WaveGrid } from './wave-grid.tsx';
 
 const POLL_MS = 1_000;
@@ -25,7 +25,7 @@ export function RolloutPage({ name }: { readonly name: string }) {
   if (!rollout)
     return <Page title={title}>{error ? <ErrorNotice error={error} /> : <Loading />}</Page>;
   const { isUrgent, kind, reason, startedAtMs, waves } = rollout;
-  const condition = rolloutCondition(rollout);
+  const condition = releaseCondition(rollout);
   const facts = {
     [kind]: <a href={href(`${kind.toLowerCase()}s`, rollout.name)}>{rollout.name}</a>,
     Version: versionWithCommit(rollout),
@@ -41,7 +41,7 @@ export function RolloutPage({ name }: { readonly name: string }) {
     <Page title={title} badge={<Badge {...condition} />} actions={<RolloutActions {...rollout} />}>
       <ErrorNotice error={error} />
       <div role="status">
-        <Notice health={condition.health} title={reason} />
+        <StateNotice {...condition} subject="This rollout" reason={reason} />
       </div>
       <Facts facts={facts} />
       <WaveGrid waves={waves} />

@@ -4,6 +4,7 @@ import type {
   RolloutView,
 } from '../../../../src/core/model/rollouts/view-schema.ts';
 import type { HealthCondition, HealthLevel } from '../../state/health.ts';
+import { applications, services } from '../../state/live.ts';
 import { href } from '../../state/router.ts';
 
 export type RolloutWave = RolloutView['waves'][number];
@@ -33,6 +34,14 @@ const ORDER = Object.keys(HEALTH);
 
 export function rolloutCondition({ state }: { readonly state: AnyState }): HealthCondition {
   return { health: HEALTH[state], label: state.replace('-', ' ') };
+}
+
+/** A rollback is a rollout too, but a complete one must not look like a successful release. */
+export function releaseCondition({ kind, name, state }: RolloutView): HealthCondition {
+  const owners = kind === 'Service' ? services.value : applications.value;
+  return state === 'complete' && owners.some((one) => one.name === name && one.failedUpdate)
+    ? { health: 'warning', label: 'rolled back' }
+    : rolloutCondition({ state });
 }
 
 export function sortByAttention<One extends { readonly state: AnyState }>(all: readonly One[]) {

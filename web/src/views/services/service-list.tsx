@@ -6,7 +6,7 @@ import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx
 import { Page } from '../../components/page.tsx';
 import { Empty } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
-import { serviceCondition } from '../../state/health.ts';
+import { serviceCondition, sortProblemsFirst } from '../../state/health.ts';
 import { chosen } from '../../state/live.ts';
 import { href } from '../../state/router.ts';
 import { UnplacedServices } from './why-unplaced.tsx';
@@ -36,7 +36,7 @@ export function ServiceList() {
       <UnplacedServices />
       <Table
         label="services"
-        rows={chosen.services.value}
+        rows={sortProblemsFirst(chosen.services.value, serviceCondition)}
         columns={SERVICE_COLUMNS}
         isPaged
         keyOf={({ name }) => name}

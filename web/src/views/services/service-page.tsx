@@ -61,12 +61,12 @@ export function ServicePage({ name }: { readonly name: string }) {
         }}
       />
       {service.spec.selfOrganising && <ServiceUsers service={service} instances={own} />}
-      <ServiceScaling service={service} />
       <ServiceAddresses ports={service.openPorts} />
       {isOwn && service.spec.publish.some(({ tls }) => tls) && <ServiceCertificates {...service} />}
       <Section title="Sites">
         <SiteTable service={service} instances={own} />
       </Section>
+      <ServiceScaling service={service} />
       {isOwn && (
         <Section title="Versions">
           <VersionTable versions={versions} instances={own} />

@@ -14,7 +14,7 @@ import { Facts, Page, Section } from '../../components/page.tsx';
 import { Empty, ErrorNotice, Loading, Notice } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import { nowMs } from '../../state/clock.ts';
-import type { HealthCondition } from '../../state/health.ts';
+import { type HealthCondition, sortProblemsFirst } from '../../state/health.ts';
 import { isChosen } from '../../state/namespace.ts';
 import { href } from '../../state/router.ts';
 import { Missing } from '../missing.tsx';
@@ -87,7 +87,10 @@ export function VolumeList() {
       {value ? (
         <Table
           label="volumes"
-          rows={value.items.filter(({ name }) => isChosen(scopeOfVolume(name)))}
+          rows={sortProblemsFirst(
+            value.items.filter(({ name }) => isChosen(scopeOfVolume(name))),
+            volumeCondition,
+          )}
           columns={VOLUME_COLUMNS}
           keyOf={(volume) => value.items.indexOf(volume)}
           empty={<Empty title="No volumes">No service keeps data on a node.</Empty>}
