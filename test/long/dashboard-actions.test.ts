@@ -293,7 +293,7 @@ test('does not count a service without any place as complete', async () => {
   await site.apply('root', 'scanner', { replicas: 'per-node', resources });
   await goTo(page, '#/overview');
   await page.getByText('no node has 1 device lidar').waitFor();
-  const complete = new RegExp(`Services complete\\s*${others} of ${others + 1}`);
+  const complete = new RegExp(`Services ready\\s*${others} of ${others + 1}`);
   await expect.poll(() => page.getByRole('main').textContent()).toMatch(complete);
   await site.remove('root', 'scanner');
 });

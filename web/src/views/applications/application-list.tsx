@@ -24,7 +24,7 @@ const COLUMNS: readonly TableColumn<LiveApplication>[] = [
     ({ name }) => href('applications', name),
   ),
   stateColumn<LiveApplication>(serviceCondition),
-  { title: 'Ready', width: '6rem', value: describeReadyServices },
+  { title: 'Services ready', width: '7.5rem', value: describeReadyServices },
   { title: 'Version', width: '4.5rem', isOptional: true, value: ({ version }) => version || '' },
   { ...ageColumn((one: LiveApplication) => one.createdAtMs), isOptional: true },
   {
@@ -62,7 +62,8 @@ export function ApplicationList() {
         keyOf={({ name }) => name}
         empty={
           <Empty title="No applications">
-            An application is a set of services that update and roll back together.
+            An application is a set of services that update and roll back together. Apply a Compose
+            file to create one.
           </Empty>
         }
       />

@@ -35,7 +35,11 @@ export function ImageList() {
         select={(images) => images.filter(({ namespace }) => isChosen({ namespace, level: 0 }))}
         columns={COLUMNS}
         keyOf={({ digest, name, namespace }) => `${namespace} ${name} ${digest}`}
-        empty={<Empty title="No images">Apply a container, or run tendril image push.</Empty>}
+        empty={
+          <Empty title="No images">
+            Apply a service with a container, or run <code>tendril image push</code>.
+          </Empty>
+        }
       />
     </Page>
   );

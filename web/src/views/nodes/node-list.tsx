@@ -4,10 +4,11 @@ import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { Badge } from '../../components/badge.tsx';
 import { Meter } from '../../components/meter.tsx';
 import { Page } from '../../components/page.tsx';
-import { Empty, Notice } from '../../components/states.tsx';
+import { Empty, Loading, Notice } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
 import { childCondition, type HealthCondition } from '../../state/health.ts';
 import { findSite, nodeHref, offlineSiteOf } from '../../state/places.ts';
+import { href } from '../../state/router.ts';
 import { capacityOf, Reserved } from './capacity.tsx';
 import { labelsOf } from './labels.ts';
 import { useNodes } from './use-nodes.ts';
@@ -20,7 +21,7 @@ const COLUMNS: readonly TableColumn<ChildView>[] = [
   },
   {
     title: 'State',
-    width: '6.5rem',
+    width: '7rem',
     value: (node) => conditionOf(node).label,
     cell: (node) => <Badge {...conditionOf(node)} />,
   },
@@ -82,8 +83,9 @@ export function NodesView() {
         rows={nodes.items}
         columns={COLUMNS}
         keyOf={({ name }) => name}
-        empty={<NoNodes />}
+        empty={!nodes.isLoading && <NoNodes />}
       />
+      {nodes.isLoading && <Loading />}
     </Page>
   );
 }
@@ -91,7 +93,8 @@ export function NodesView() {
 export function NoNodes() {
   return (
     <Empty title="No nodes yet">
-      <code>tendril token create --role worker</code> prints the command for joining a machine.
+      For a machine at another location, <a href={href('sites')}>add a site</a>. A machine on this
+      network can join with a token from <code>tendril token create --role worker</code>.
     </Empty>
   );
 }

@@ -13,11 +13,13 @@ import { offlineSiteOf, sites } from '../../state/places.ts';
  */
 const EVERY_MS = { withClusters: 3_000, forUse: 15_000 };
 
-export function useNodes(): NodeList {
+/** `isLoading` means that the sites have not responded yet, so their nodes are missing. */
+export function useNodes(): NodeList & { readonly isLoading: boolean } {
   const own = children.value;
   const known = sites.value;
   const hasClusters = own.some(({ kind }) => kind === 'cluster');
-  const { value } = useAllNodes(hasClusters ? EVERY_MS.withClusters : EVERY_MS.forUse);
+  const { error, value } = useAllNodes(hasClusters ? EVERY_MS.withClusters : EVERY_MS.forUse);
+  const isLoading = hasClusters && !value && !error;
   return useMemo(() => {
     const polled = value?.items ?? [];
     const uses = new Map(polled.map(({ name, use }) => [name, use]));
@@ -29,8 +31,8 @@ export function useNodes(): NodeList {
       // Skip pool nodes that are in use, because their formed cluster lists them too.
       .filter(({ state }) => state !== 'used')
       .sort((a, b) => compareNames(a.name, b.name));
-    return { items, unanswered: value?.unanswered ?? [] };
-  }, [own, known, value]);
+    return { items, isLoading, unanswered: value?.unanswered ?? [] };
+  }, [own, known, value, isLoading]);
 }
 
 /** An offline site cannot list its nodes, but they must not vanish from lists and totals. */

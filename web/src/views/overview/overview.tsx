@@ -1,12 +1,12 @@
 /** An orchestrator's problems, its totals and where its nodes are. */
 
+import { AddSiteButton } from '../sites/add-site.tsx';
 import { WaitingMachines } from '../sites/waiting-machines.tsx';
 import { PendingKeys } from './pending-keys.tsx';
 import './overview.css';
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { isConnected } from '../../../../src/core/model/child-state.ts';
-import type { ChildView } from '../../../../src/core/model/views/views.ts';
 import { Usage } from '../../charts/usage.tsx';
 import { Meter } from '../../components/meter.tsx';
 import { Columns, Page, Section } from '../../components/page.tsx';
@@ -32,10 +32,12 @@ export function Overview() {
   const clusters = useMemo(() => own.filter(({ kind }) => kind === 'cluster'), [own]);
   const marks = useMemo(() => siteMarks(clusters, nodes.items), [clusters, nodes]);
   const problems = useProblems(nodes);
+  const isEmpty = own.length === 0 && chosen.services.value.length === 0;
   return (
     <Page
       title={clusterPath.value.at(-1) ?? status.value?.name ?? 'Overview'}
       badge={<ProblemCount problems={problems} />}
+      actions={clusterPath.value.length === 0 && <AddSiteButton />}
     >
       {user.value?.roles.length === 0 && (
         <Notice health="warning" title="You have no role here">
@@ -45,7 +47,7 @@ export function Overview() {
       <ProblemList problems={problems} />
       {sites.value.length === 0 && <WaitingMachines />}
       <PendingKeys />
-      <Totals nodes={nodes.items} />
+      {!isEmpty && <Totals {...nodes} />}
       <Columns>
         {(own.length > 0 || may('nodes.read')) && (
           <Section title="Sites and nodes">
@@ -63,7 +65,7 @@ export function Overview() {
           </Section>
         )}
       </Columns>
-      {may('nodes.read') && <Usage path="/v1/readings" />}
+      {!isEmpty && may('nodes.read') && <Usage path="/v1/readings" />}
       <Section title="Recent events" actions={<a href={href('events')}>All events</a>}>
         <EventTable events={chosen.events.value.slice(-RECENT_EVENTS)} />
       </Section>
@@ -71,7 +73,7 @@ export function Overview() {
   );
 }
 
-function Totals({ nodes }: { readonly nodes: readonly ChildView[] }) {
+function Totals({ items: nodes, isLoading }: ReturnType<typeof useNodes>) {
   const joined = sites.value.filter(({ state }) => state !== 'never-connected');
   const all = chosen.services.value;
   const sum = (field: 'running' | 'wanted') => all.reduce((total, one) => total + one[field], 0);
@@ -97,11 +99,15 @@ function Totals({ nodes }: { readonly nodes: readonly ChildView[] }) {
           whole={joined.length}
         />
       )}
-      <Total title="Nodes online" part={nodes.filter(isConnected).length} whole={nodes.length} />
+      <Total
+        title="Nodes online"
+        part={isLoading ? '…' : nodes.filter(isConnected).length}
+        whole={isLoading ? '…' : nodes.length}
+      />
       {may('services.read') && (
         <>
           <Total
-            title="Services complete"
+            title="Services ready"
             part={
               all.filter(({ phase, running, wanted }) => running >= wanted && phase !== 'REQUESTED')
                 .length
