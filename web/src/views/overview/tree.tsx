@@ -49,7 +49,7 @@ export function Tree({ clusters, nodes }: TreeProps) {
   );
 }
 
-/** A site whose nodes are all ready can still be failing, so it has its state from the Sites page. */
+/** A site can fail while all its nodes are ready, so it has its state from the Sites page. */
 function conditionOf({ path, isCluster, health, label }: TreeRow): HealthCondition {
   const site = isCluster ? findSite(path) : undefined;
   if (site && (site.health !== 'healthy' || health === 'good')) return siteCondition(site);
