@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 4326570f5ba62857bb781ffcbd701a3314e6864dd49e0d333874a94f9a0a5e7f
+// 4b081d0dd4bdaf51186b267ef7b4b2dd63a2db89ab9ad0307e463c24e038076d
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -7283,33 +7283,6 @@ export interface components {
       bits: number;
       cells: components["schemas"]["Shared_06177a68"][];
     };
-    Shared_bf2b9d7b: {
-      number: number;
-      /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-      cluster: string;
-      firstNumber: number;
-      /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-      founder?: string;
-      meetingPoint?: {
-        url: string;
-        caFingerprint: string;
-      };
-      leadership: "standing" | "on-demand";
-      retention?: number;
-      dedicatedTo?: string;
-      closed?: "all" | string[];
-      members: {
-        /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        node: string;
-        /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        name: string;
-        labels: {
-          [key: string]: string;
-        };
-        publicKeyFingerprint: string;
-        isVoter: boolean;
-      }[];
-    };
     Shared_e28dcf18: {
       id: string;
       name: string;
@@ -7380,8 +7353,33 @@ export interface components {
       }[];
       isNow?: boolean;
     };
+    Shared_a1ecb8bc: {
+      name: string;
+      owner?: string;
+      path: string;
+      readOnly?: boolean;
+      subpath?: string;
+      noCopy?: boolean;
+      accessFromImage?: boolean;
+      /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+      seed?: string;
+      backup?: {
+        schedule?: string;
+        verify?: string;
+        timeZone?: string;
+        keep?: number;
+        copyTo?: ("store" | "peer")[];
+        beforeUpdate?: boolean;
+        hostFolders?: boolean;
+        restoreIfMissing?: {
+          maxAge: number;
+        };
+        command?: string[];
+        freeze?: boolean;
+      };
+    };
     /** @default {} */
-    Shared_bef13abb: {
+    Shared_25a87e6f: {
       policy?: "first-fit" | "least-loaded" | "best-fit" | "spread" | "nearest";
       /** @default [] */
       architecture?: string[];
@@ -7407,7 +7405,7 @@ export interface components {
       node?: string;
     };
     /** @default {} */
-    Shared_64ef3796: {
+    Shared_27749f88: {
       startup?: {
         http?: {
           /** @default / */
@@ -7418,9 +7416,7 @@ export interface components {
           port?: string;
         };
         command?: string[];
-        /** @description a duration from 100ms to 1h, such as 10s */
         interval?: number;
-        /** @description a duration from 100ms to 1h, such as 10s */
         timeout?: number;
         /** @default 60 */
         threshold?: number;
@@ -7435,9 +7431,7 @@ export interface components {
           port?: string;
         };
         command?: string[];
-        /** @description a duration from 100ms to 1h, such as 10s */
         interval?: number;
-        /** @description a duration from 100ms to 1h, such as 10s */
         timeout?: number;
         /** @default 3 */
         threshold?: number;
@@ -7452,16 +7446,22 @@ export interface components {
           port?: string;
         };
         command?: string[];
-        /** @description a duration from 100ms to 1h, such as 10s */
         interval?: number;
-        /** @description a duration from 100ms to 1h, such as 10s */
         timeout?: number;
         /** @default 3 */
         threshold?: number;
       };
-      engine?: components["schemas"]["Shared_a02d26b4"];
+      engine?: {
+        test?: string | string[];
+        interval?: number;
+        timeout?: number;
+        retries?: number;
+        startPeriod?: number;
+        startInterval?: number;
+        disable?: boolean;
+      };
     };
-    Shared_95a0cbb3: {
+    Shared_6ddcd939: {
       inputs: string[];
       uses: {
         name: string;
@@ -7489,7 +7489,7 @@ export interface components {
         source?: string;
       })[];
     };
-    Shared_c294bf0c: {
+    Shared_f166da3c: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -7500,14 +7500,10 @@ export interface components {
         /** @default 1 */
         min?: number;
         max: number;
-        /** @description a percentage from 1% to 1000% */
         cpu?: number | string;
         connections?: number;
-        /** @description a percentage from 0% to 50% */
         tolerance?: number | string;
-        /** @description a duration such as 30s or 5m, at most 1h */
         upAfter?: number;
-        /** @description a duration such as 30s or 5m, at most 1h */
         downAfter?: number;
       };
       /** @default {} */
@@ -7547,7 +7543,6 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
-        /** @description an octal mode in quotes, such as "0644" */
         mode?: number | string;
         uid?: number;
         gid?: number;
@@ -7556,7 +7551,6 @@ export interface components {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
         path: string;
-        /** @description an octal mode in quotes, such as "0644" */
         mode?: number | string;
         uid?: number;
         gid?: number;
@@ -7567,7 +7561,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_361d90df"][];
+      volumes?: components["schemas"]["Shared_a1ecb8bc"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -7577,7 +7571,6 @@ export interface components {
         beforeUpdate?: boolean;
         hostFolders?: boolean;
         restoreIfMissing?: {
-          /** @description a duration such as 500ms, 10s, 5m or 1h */
           maxAge: number;
         };
         command?: string[];
@@ -7635,16 +7628,30 @@ export interface components {
         proxyProtocol?: boolean;
         scope?: "anywhere";
       }[];
-      resources?: components["schemas"]["Shared_5504d3d5"];
-      placement?: components["schemas"]["Shared_bef13abb"];
+      /** @default {} */
+      resources?: {
+        cpu?: number;
+        memory?: number;
+        disk?: number;
+        devices?: {
+          [key: string]: number;
+        };
+        limits?: {
+          cpu?: number;
+          memory?: number;
+          memorySwap?: -1 | number;
+          pids?: number;
+          cpuset?: string;
+          cpuShares?: number;
+        };
+      };
+      placement?: components["schemas"]["Shared_25a87e6f"];
       priority?: number;
       /** @default {} */
       disconnect?: {
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         lostAfter?: number;
         /** @default true */
         replace?: boolean;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         stopOnNodeAfter?: number;
       };
       /** @default {} */
@@ -7657,9 +7664,7 @@ export interface components {
         order?: "start-first" | "stop-first";
         /** @default 1 */
         maxParallel?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         provenAfter?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         deadline?: number;
         /** @default 5 */
         maxFailures?: number;
@@ -7668,10 +7673,29 @@ export interface components {
          * @enum {string}
          */
         rollback?: "automatic" | "manual";
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         maxLock?: number;
       };
-      rollout?: components["schemas"]["Shared_5e901a29"];
+      rollout?: {
+        waves: {
+          name: string;
+          sites?: string;
+          share?: number | string;
+          soak?: number;
+          maxFailed?: number | string;
+          /** @default 1 */
+          minSuccessful?: number;
+          /**
+           * @default automatic
+           * @enum {string}
+           */
+          approval?: "automatic" | "manual";
+        }[];
+        /**
+         * @default halt
+         * @enum {string}
+         */
+        onFailure?: "halt" | "rollback";
+      };
       /** @default {} */
       restart?: {
         /**
@@ -7680,11 +7704,8 @@ export interface components {
          */
         policy?: "always" | "on-failure" | "never";
         maxAttempts?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         backoff?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         maxBackoff?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         resetAfter?: number;
       };
       dependsOn?: {
@@ -7697,19 +7718,16 @@ export interface components {
         required?: boolean;
         restart?: boolean;
       }[];
-      health?: components["schemas"]["Shared_64ef3796"];
+      health?: components["schemas"]["Shared_27749f88"];
       selfOrganising?: {
         /** @default 1 */
         min?: number;
         max: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         latency?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         idleAfter?: number;
         distance?: "measured";
         handover?: "close";
       };
-      /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -7737,7 +7755,7 @@ export interface components {
         }[];
         texts: string[];
       };
-      siteTable?: components["schemas"]["Shared_95a0cbb3"];
+      siteTable?: components["schemas"]["Shared_6ddcd939"];
       sitePatches?: {
         patch: string;
         paths: string[];
@@ -7757,7 +7775,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_21ad460f: {
+    Shared_c65450c4: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -7769,14 +7787,10 @@ export interface components {
         /** @default 1 */
         min?: number;
         max: number;
-        /** @description a percentage from 1% to 1000% */
         cpu?: number | string;
         connections?: number;
-        /** @description a percentage from 0% to 50% */
         tolerance?: number | string;
-        /** @description a duration such as 30s or 5m, at most 1h */
         upAfter?: number;
-        /** @description a duration such as 30s or 5m, at most 1h */
         downAfter?: number;
       };
       /** @default {} */
@@ -7816,7 +7830,6 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
-        /** @description an octal mode in quotes, such as "0644" */
         mode?: number | string;
         uid?: number;
         gid?: number;
@@ -7825,7 +7838,6 @@ export interface components {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
         path: string;
-        /** @description an octal mode in quotes, such as "0644" */
         mode?: number | string;
         uid?: number;
         gid?: number;
@@ -7836,7 +7848,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_361d90df"][];
+      volumes?: components["schemas"]["Shared_a1ecb8bc"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -7846,7 +7858,6 @@ export interface components {
         beforeUpdate?: boolean;
         hostFolders?: boolean;
         restoreIfMissing?: {
-          /** @description a duration such as 500ms, 10s, 5m or 1h */
           maxAge: number;
         };
         command?: string[];
@@ -7904,16 +7915,30 @@ export interface components {
         proxyProtocol?: boolean;
         scope?: "anywhere";
       }[];
-      resources?: components["schemas"]["Shared_5504d3d5"];
-      placement?: components["schemas"]["Shared_bef13abb"];
+      /** @default {} */
+      resources?: {
+        cpu?: number;
+        memory?: number;
+        disk?: number;
+        devices?: {
+          [key: string]: number;
+        };
+        limits?: {
+          cpu?: number;
+          memory?: number;
+          memorySwap?: -1 | number;
+          pids?: number;
+          cpuset?: string;
+          cpuShares?: number;
+        };
+      };
+      placement?: components["schemas"]["Shared_25a87e6f"];
       priority?: number;
       /** @default {} */
       disconnect?: {
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         lostAfter?: number;
         /** @default true */
         replace?: boolean;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         stopOnNodeAfter?: number;
       };
       /** @default {} */
@@ -7926,9 +7951,7 @@ export interface components {
         order?: "start-first" | "stop-first";
         /** @default 1 */
         maxParallel?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         provenAfter?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         deadline?: number;
         /** @default 5 */
         maxFailures?: number;
@@ -7937,10 +7960,29 @@ export interface components {
          * @enum {string}
          */
         rollback?: "automatic" | "manual";
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         maxLock?: number;
       };
-      rollout?: components["schemas"]["Shared_5e901a29"];
+      rollout?: {
+        waves: {
+          name: string;
+          sites?: string;
+          share?: number | string;
+          soak?: number;
+          maxFailed?: number | string;
+          /** @default 1 */
+          minSuccessful?: number;
+          /**
+           * @default automatic
+           * @enum {string}
+           */
+          approval?: "automatic" | "manual";
+        }[];
+        /**
+         * @default halt
+         * @enum {string}
+         */
+        onFailure?: "halt" | "rollback";
+      };
       /** @default {} */
       restart?: {
         /**
@@ -7949,11 +7991,8 @@ export interface components {
          */
         policy?: "always" | "on-failure" | "never";
         maxAttempts?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         backoff?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         maxBackoff?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         resetAfter?: number;
       };
       dependsOn?: {
@@ -7966,19 +8005,16 @@ export interface components {
         required?: boolean;
         restart?: boolean;
       }[];
-      health?: components["schemas"]["Shared_64ef3796"];
+      health?: components["schemas"]["Shared_27749f88"];
       selfOrganising?: {
         /** @default 1 */
         min?: number;
         max: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         latency?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         idleAfter?: number;
         distance?: "measured";
         handover?: "close";
       };
-      /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -8006,7 +8042,7 @@ export interface components {
         }[];
         texts: string[];
       };
-      siteTable?: components["schemas"]["Shared_95a0cbb3"];
+      siteTable?: components["schemas"]["Shared_6ddcd939"];
       sitePatches?: {
         patch: string;
         paths: string[];
@@ -8026,7 +8062,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_7635f654: {
+    Shared_d12e1d11: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -8055,7 +8091,6 @@ export interface components {
       }[];
       tmpfs?: {
         path: string;
-        /** @description an amount of memory such as 64Mi or 1G */
         size?: number;
         options?: string[];
       }[];
@@ -8066,12 +8101,29 @@ export interface components {
         drop?: string[];
       };
       hostNetwork?: boolean;
-      networks?: components["schemas"]["Shared_ad6fbec0"][];
+      networks?: {
+        name: string;
+        aliases?: string[];
+        ipv4Address?: string;
+        ipv6Address?: string;
+        priority?: number;
+        external?: boolean;
+        internal?: boolean;
+        driver?: string;
+        driverOptions?: {
+          [key: string]: string;
+        };
+        enableIpv6?: boolean;
+        subnets?: {
+          subnet: string;
+          gateway?: string;
+          range?: string;
+        }[];
+      }[];
       networkOf?: string;
       noNetwork?: boolean;
       hostname?: string;
       domainname?: string;
-      /** @description an amount of memory such as 64Mi or 1G */
       shmSize?: number;
       init?: boolean;
       privileged?: boolean;
@@ -8117,14 +8169,10 @@ export interface components {
         /** @default 1 */
         min?: number;
         max: number;
-        /** @description a percentage from 1% to 1000% */
         cpu?: number | string;
         connections?: number;
-        /** @description a percentage from 0% to 50% */
         tolerance?: number | string;
-        /** @description a duration such as 30s or 5m, at most 1h */
         upAfter?: number;
-        /** @description a duration such as 30s or 5m, at most 1h */
         downAfter?: number;
       };
       /** @default {} */
@@ -8164,7 +8212,6 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
-        /** @description an octal mode in quotes, such as "0644" */
         mode?: number | string;
         uid?: number;
         gid?: number;
@@ -8173,7 +8220,6 @@ export interface components {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
         path: string;
-        /** @description an octal mode in quotes, such as "0644" */
         mode?: number | string;
         uid?: number;
         gid?: number;
@@ -8184,7 +8230,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_361d90df"][];
+      volumes?: components["schemas"]["Shared_a1ecb8bc"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -8194,7 +8240,6 @@ export interface components {
         beforeUpdate?: boolean;
         hostFolders?: boolean;
         restoreIfMissing?: {
-          /** @description a duration such as 500ms, 10s, 5m or 1h */
           maxAge: number;
         };
         command?: string[];
@@ -8252,16 +8297,30 @@ export interface components {
         proxyProtocol?: boolean;
         scope?: "anywhere";
       }[];
-      resources?: components["schemas"]["Shared_5504d3d5"];
-      placement?: components["schemas"]["Shared_bef13abb"];
+      /** @default {} */
+      resources?: {
+        cpu?: number;
+        memory?: number;
+        disk?: number;
+        devices?: {
+          [key: string]: number;
+        };
+        limits?: {
+          cpu?: number;
+          memory?: number;
+          memorySwap?: -1 | number;
+          pids?: number;
+          cpuset?: string;
+          cpuShares?: number;
+        };
+      };
+      placement?: components["schemas"]["Shared_25a87e6f"];
       priority?: number;
       /** @default {} */
       disconnect?: {
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         lostAfter?: number;
         /** @default true */
         replace?: boolean;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         stopOnNodeAfter?: number;
       };
       /** @default {} */
@@ -8274,9 +8333,7 @@ export interface components {
         order?: "start-first" | "stop-first";
         /** @default 1 */
         maxParallel?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         provenAfter?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         deadline?: number;
         /** @default 5 */
         maxFailures?: number;
@@ -8285,10 +8342,29 @@ export interface components {
          * @enum {string}
          */
         rollback?: "automatic" | "manual";
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         maxLock?: number;
       };
-      rollout?: components["schemas"]["Shared_5e901a29"];
+      rollout?: {
+        waves: {
+          name: string;
+          sites?: string;
+          share?: number | string;
+          soak?: number;
+          maxFailed?: number | string;
+          /** @default 1 */
+          minSuccessful?: number;
+          /**
+           * @default automatic
+           * @enum {string}
+           */
+          approval?: "automatic" | "manual";
+        }[];
+        /**
+         * @default halt
+         * @enum {string}
+         */
+        onFailure?: "halt" | "rollback";
+      };
       /** @default {} */
       restart?: {
         /**
@@ -8297,11 +8373,8 @@ export interface components {
          */
         policy?: "always" | "on-failure" | "never";
         maxAttempts?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         backoff?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         maxBackoff?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         resetAfter?: number;
       };
       dependsOn?: {
@@ -8314,19 +8387,16 @@ export interface components {
         required?: boolean;
         restart?: boolean;
       }[];
-      health?: components["schemas"]["Shared_64ef3796"];
+      health?: components["schemas"]["Shared_27749f88"];
       selfOrganising?: {
         /** @default 1 */
         min?: number;
         max: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         latency?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         idleAfter?: number;
         distance?: "measured";
         handover?: "close";
       };
-      /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -8354,7 +8424,7 @@ export interface components {
         }[];
         texts: string[];
       };
-      siteTable?: components["schemas"]["Shared_95a0cbb3"];
+      siteTable?: components["schemas"]["Shared_6ddcd939"];
       sitePatches?: {
         patch: string;
         paths: string[];
@@ -8374,7 +8444,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_fda6c13d: {
+    Shared_7c849ccf: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -8388,14 +8458,10 @@ export interface components {
         /** @default 1 */
         min?: number;
         max: number;
-        /** @description a percentage from 1% to 1000% */
         cpu?: number | string;
         connections?: number;
-        /** @description a percentage from 0% to 50% */
         tolerance?: number | string;
-        /** @description a duration such as 30s or 5m, at most 1h */
         upAfter?: number;
-        /** @description a duration such as 30s or 5m, at most 1h */
         downAfter?: number;
       };
       /** @default {} */
@@ -8435,7 +8501,6 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
-        /** @description an octal mode in quotes, such as "0644" */
         mode?: number | string;
         uid?: number;
         gid?: number;
@@ -8444,7 +8509,6 @@ export interface components {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
         path: string;
-        /** @description an octal mode in quotes, such as "0644" */
         mode?: number | string;
         uid?: number;
         gid?: number;
@@ -8455,7 +8519,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_361d90df"][];
+      volumes?: components["schemas"]["Shared_a1ecb8bc"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -8465,7 +8529,6 @@ export interface components {
         beforeUpdate?: boolean;
         hostFolders?: boolean;
         restoreIfMissing?: {
-          /** @description a duration such as 500ms, 10s, 5m or 1h */
           maxAge: number;
         };
         command?: string[];
@@ -8523,16 +8586,30 @@ export interface components {
         proxyProtocol?: boolean;
         scope?: "anywhere";
       }[];
-      resources?: components["schemas"]["Shared_5504d3d5"];
-      placement?: components["schemas"]["Shared_bef13abb"];
+      /** @default {} */
+      resources?: {
+        cpu?: number;
+        memory?: number;
+        disk?: number;
+        devices?: {
+          [key: string]: number;
+        };
+        limits?: {
+          cpu?: number;
+          memory?: number;
+          memorySwap?: -1 | number;
+          pids?: number;
+          cpuset?: string;
+          cpuShares?: number;
+        };
+      };
+      placement?: components["schemas"]["Shared_25a87e6f"];
       priority?: number;
       /** @default {} */
       disconnect?: {
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         lostAfter?: number;
         /** @default true */
         replace?: boolean;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         stopOnNodeAfter?: number;
       };
       /** @default {} */
@@ -8545,9 +8622,7 @@ export interface components {
         order?: "start-first" | "stop-first";
         /** @default 1 */
         maxParallel?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         provenAfter?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         deadline?: number;
         /** @default 5 */
         maxFailures?: number;
@@ -8556,10 +8631,29 @@ export interface components {
          * @enum {string}
          */
         rollback?: "automatic" | "manual";
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         maxLock?: number;
       };
-      rollout?: components["schemas"]["Shared_5e901a29"];
+      rollout?: {
+        waves: {
+          name: string;
+          sites?: string;
+          share?: number | string;
+          soak?: number;
+          maxFailed?: number | string;
+          /** @default 1 */
+          minSuccessful?: number;
+          /**
+           * @default automatic
+           * @enum {string}
+           */
+          approval?: "automatic" | "manual";
+        }[];
+        /**
+         * @default halt
+         * @enum {string}
+         */
+        onFailure?: "halt" | "rollback";
+      };
       /** @default {} */
       restart?: {
         /**
@@ -8568,11 +8662,8 @@ export interface components {
          */
         policy?: "always" | "on-failure" | "never";
         maxAttempts?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         backoff?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         maxBackoff?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         resetAfter?: number;
       };
       dependsOn?: {
@@ -8585,19 +8676,16 @@ export interface components {
         required?: boolean;
         restart?: boolean;
       }[];
-      health?: components["schemas"]["Shared_64ef3796"];
+      health?: components["schemas"]["Shared_27749f88"];
       selfOrganising?: {
         /** @default 1 */
         min?: number;
         max: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         latency?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         idleAfter?: number;
         distance?: "measured";
         handover?: "close";
       };
-      /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -8625,7 +8713,7 @@ export interface components {
         }[];
         texts: string[];
       };
-      siteTable?: components["schemas"]["Shared_95a0cbb3"];
+      siteTable?: components["schemas"]["Shared_6ddcd939"];
       sitePatches?: {
         patch: string;
         paths: string[];
@@ -8645,7 +8733,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_04132b93: {
+    Shared_92a63ec6: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -8657,14 +8745,10 @@ export interface components {
         /** @default 1 */
         min?: number;
         max: number;
-        /** @description a percentage from 1% to 1000% */
         cpu?: number | string;
         connections?: number;
-        /** @description a percentage from 0% to 50% */
         tolerance?: number | string;
-        /** @description a duration such as 30s or 5m, at most 1h */
         upAfter?: number;
-        /** @description a duration such as 30s or 5m, at most 1h */
         downAfter?: number;
       };
       /** @default {} */
@@ -8704,7 +8788,6 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
-        /** @description an octal mode in quotes, such as "0644" */
         mode?: number | string;
         uid?: number;
         gid?: number;
@@ -8713,7 +8796,6 @@ export interface components {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
         path: string;
-        /** @description an octal mode in quotes, such as "0644" */
         mode?: number | string;
         uid?: number;
         gid?: number;
@@ -8724,7 +8806,7 @@ export interface components {
         /** @default false */
         write?: boolean;
       }[];
-      volumes?: components["schemas"]["Shared_361d90df"][];
+      volumes?: components["schemas"]["Shared_a1ecb8bc"][];
       backup?: {
         schedule?: string;
         verify?: string;
@@ -8734,7 +8816,6 @@ export interface components {
         beforeUpdate?: boolean;
         hostFolders?: boolean;
         restoreIfMissing?: {
-          /** @description a duration such as 500ms, 10s, 5m or 1h */
           maxAge: number;
         };
         command?: string[];
@@ -8792,16 +8873,30 @@ export interface components {
         proxyProtocol?: boolean;
         scope?: "anywhere";
       }[];
-      resources?: components["schemas"]["Shared_5504d3d5"];
-      placement?: components["schemas"]["Shared_bef13abb"];
+      /** @default {} */
+      resources?: {
+        cpu?: number;
+        memory?: number;
+        disk?: number;
+        devices?: {
+          [key: string]: number;
+        };
+        limits?: {
+          cpu?: number;
+          memory?: number;
+          memorySwap?: -1 | number;
+          pids?: number;
+          cpuset?: string;
+          cpuShares?: number;
+        };
+      };
+      placement?: components["schemas"]["Shared_25a87e6f"];
       priority?: number;
       /** @default {} */
       disconnect?: {
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         lostAfter?: number;
         /** @default true */
         replace?: boolean;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         stopOnNodeAfter?: number;
       };
       /** @default {} */
@@ -8814,9 +8909,7 @@ export interface components {
         order?: "start-first" | "stop-first";
         /** @default 1 */
         maxParallel?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         provenAfter?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         deadline?: number;
         /** @default 5 */
         maxFailures?: number;
@@ -8825,10 +8918,29 @@ export interface components {
          * @enum {string}
          */
         rollback?: "automatic" | "manual";
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         maxLock?: number;
       };
-      rollout?: components["schemas"]["Shared_5e901a29"];
+      rollout?: {
+        waves: {
+          name: string;
+          sites?: string;
+          share?: number | string;
+          soak?: number;
+          maxFailed?: number | string;
+          /** @default 1 */
+          minSuccessful?: number;
+          /**
+           * @default automatic
+           * @enum {string}
+           */
+          approval?: "automatic" | "manual";
+        }[];
+        /**
+         * @default halt
+         * @enum {string}
+         */
+        onFailure?: "halt" | "rollback";
+      };
       /** @default {} */
       restart?: {
         /**
@@ -8837,11 +8949,8 @@ export interface components {
          */
         policy?: "always" | "on-failure" | "never";
         maxAttempts?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         backoff?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         maxBackoff?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         resetAfter?: number;
       };
       dependsOn?: {
@@ -8854,19 +8963,16 @@ export interface components {
         required?: boolean;
         restart?: boolean;
       }[];
-      health?: components["schemas"]["Shared_64ef3796"];
+      health?: components["schemas"]["Shared_27749f88"];
       selfOrganising?: {
         /** @default 1 */
         min?: number;
         max: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         latency?: number;
-        /** @description a duration such as 500ms, 10s, 5m or 1h */
         idleAfter?: number;
         distance?: "measured";
         handover?: "close";
       };
-      /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
       namespace?: string;
       application?: {
@@ -8894,7 +9000,7 @@ export interface components {
         }[];
         texts: string[];
       };
-      siteTable?: components["schemas"]["Shared_95a0cbb3"];
+      siteTable?: components["schemas"]["Shared_6ddcd939"];
       sitePatches?: {
         patch: string;
         paths: string[];
@@ -9030,6 +9136,87 @@ export interface components {
         cpuset?: string;
         cpuShares?: number;
       };
+    };
+    /** @default {} */
+    Shared_bef13abb: {
+      policy?: "first-fit" | "least-loaded" | "best-fit" | "spread" | "nearest";
+      /** @default [] */
+      architecture?: string[];
+      /** @default {} */
+      labels?: {
+        [key: string]: string;
+      };
+      area?: {
+        latitude: number;
+        longitude: number;
+        radiusKm: number;
+      };
+      near?: {
+        latitude: number;
+        longitude: number;
+      };
+      location?: string;
+      /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+      site?: string;
+      /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+      cluster?: string;
+      /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+      node?: string;
+    };
+    /** @default {} */
+    Shared_64ef3796: {
+      startup?: {
+        http?: {
+          /** @default / */
+          path?: string;
+          port?: string;
+        };
+        tcp?: {
+          port?: string;
+        };
+        command?: string[];
+        /** @description a duration from 100ms to 1h, such as 10s */
+        interval?: number;
+        /** @description a duration from 100ms to 1h, such as 10s */
+        timeout?: number;
+        /** @default 60 */
+        threshold?: number;
+      };
+      readiness?: {
+        http?: {
+          /** @default / */
+          path?: string;
+          port?: string;
+        };
+        tcp?: {
+          port?: string;
+        };
+        command?: string[];
+        /** @description a duration from 100ms to 1h, such as 10s */
+        interval?: number;
+        /** @description a duration from 100ms to 1h, such as 10s */
+        timeout?: number;
+        /** @default 3 */
+        threshold?: number;
+      };
+      liveness?: {
+        http?: {
+          /** @default / */
+          path?: string;
+          port?: string;
+        };
+        tcp?: {
+          port?: string;
+        };
+        command?: string[];
+        /** @description a duration from 100ms to 1h, such as 10s */
+        interval?: number;
+        /** @description a duration from 100ms to 1h, such as 10s */
+        timeout?: number;
+        /** @default 3 */
+        threshold?: number;
+      };
+      engine?: components["schemas"]["Shared_a02d26b4"];
     };
     Shared_b3b3c616: {
       /** @default [] */
@@ -15493,7 +15680,33 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            formation: components["schemas"]["Shared_bf2b9d7b"] | null;
+            formation: {
+              number: number;
+              /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+              cluster: string;
+              firstNumber: number;
+              /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+              founder?: string;
+              meetingPoint?: {
+                url: string;
+                caFingerprint: string;
+              };
+              leadership: "standing" | "on-demand";
+              retention?: number;
+              dedicatedTo?: string;
+              closed?: "all" | string[];
+              members: {
+                /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+                node: string;
+                /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+                name: string;
+                labels: {
+                  [key: string]: string;
+                };
+                publicKeyFingerprint: string;
+                isVoter: boolean;
+              }[];
+            } | null;
           };
         };
       };
@@ -16825,7 +17038,7 @@ export interface operations {
                 id: string;
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 service: string;
-                spec: components["schemas"]["Shared_c294bf0c"] | components["schemas"]["Shared_21ad460f"] | components["schemas"]["Shared_7635f654"] | components["schemas"]["Shared_fda6c13d"] | components["schemas"]["Shared_04132b93"] | {
+                spec: components["schemas"]["Shared_f166da3c"] | components["schemas"]["Shared_c65450c4"] | components["schemas"]["Shared_d12e1d11"] | components["schemas"]["Shared_7c849ccf"] | components["schemas"]["Shared_92a63ec6"] | {
                   runtime?: unknown;
                   variants: ({
                     runtime: string;
@@ -16838,14 +17051,10 @@ export interface operations {
                     /** @default 1 */
                     min?: number;
                     max: number;
-                    /** @description a percentage from 1% to 1000% */
                     cpu?: number | string;
                     connections?: number;
-                    /** @description a percentage from 0% to 50% */
                     tolerance?: number | string;
-                    /** @description a duration such as 30s or 5m, at most 1h */
                     upAfter?: number;
-                    /** @description a duration such as 30s or 5m, at most 1h */
                     downAfter?: number;
                   };
                   /** @default {} */
@@ -16885,7 +17094,6 @@ export interface operations {
                      * @enum {string}
                      */
                     onChange?: "restart" | "signal" | "none";
-                    /** @description an octal mode in quotes, such as "0644" */
                     mode?: number | string;
                     uid?: number;
                     gid?: number;
@@ -16894,7 +17102,6 @@ export interface operations {
                     /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                     name: string;
                     path: string;
-                    /** @description an octal mode in quotes, such as "0644" */
                     mode?: number | string;
                     uid?: number;
                     gid?: number;
@@ -16905,7 +17112,7 @@ export interface operations {
                     /** @default false */
                     write?: boolean;
                   }[];
-                  volumes?: components["schemas"]["Shared_361d90df"][];
+                  volumes?: components["schemas"]["Shared_a1ecb8bc"][];
                   backup?: {
                     schedule?: string;
                     verify?: string;
@@ -16915,7 +17122,6 @@ export interface operations {
                     beforeUpdate?: boolean;
                     hostFolders?: boolean;
                     restoreIfMissing?: {
-                      /** @description a duration such as 500ms, 10s, 5m or 1h */
                       maxAge: number;
                     };
                     command?: string[];
@@ -16973,16 +17179,30 @@ export interface operations {
                     proxyProtocol?: boolean;
                     scope?: "anywhere";
                   }[];
-                  resources?: components["schemas"]["Shared_5504d3d5"];
-                  placement?: components["schemas"]["Shared_bef13abb"];
+                  /** @default {} */
+                  resources?: {
+                    cpu?: number;
+                    memory?: number;
+                    disk?: number;
+                    devices?: {
+                      [key: string]: number;
+                    };
+                    limits?: {
+                      cpu?: number;
+                      memory?: number;
+                      memorySwap?: -1 | number;
+                      pids?: number;
+                      cpuset?: string;
+                      cpuShares?: number;
+                    };
+                  };
+                  placement?: components["schemas"]["Shared_25a87e6f"];
                   priority?: number;
                   /** @default {} */
                   disconnect?: {
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     lostAfter?: number;
                     /** @default true */
                     replace?: boolean;
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     stopOnNodeAfter?: number;
                   };
                   /** @default {} */
@@ -16995,9 +17215,7 @@ export interface operations {
                     order?: "start-first" | "stop-first";
                     /** @default 1 */
                     maxParallel?: number;
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     provenAfter?: number;
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     deadline?: number;
                     /** @default 5 */
                     maxFailures?: number;
@@ -17006,10 +17224,29 @@ export interface operations {
                      * @enum {string}
                      */
                     rollback?: "automatic" | "manual";
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     maxLock?: number;
                   };
-                  rollout?: components["schemas"]["Shared_5e901a29"];
+                  rollout?: {
+                    waves: {
+                      name: string;
+                      sites?: string;
+                      share?: number | string;
+                      soak?: number;
+                      maxFailed?: number | string;
+                      /** @default 1 */
+                      minSuccessful?: number;
+                      /**
+                       * @default automatic
+                       * @enum {string}
+                       */
+                      approval?: "automatic" | "manual";
+                    }[];
+                    /**
+                     * @default halt
+                     * @enum {string}
+                     */
+                    onFailure?: "halt" | "rollback";
+                  };
                   /** @default {} */
                   restart?: {
                     /**
@@ -17018,11 +17255,8 @@ export interface operations {
                      */
                     policy?: "always" | "on-failure" | "never";
                     maxAttempts?: number;
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     backoff?: number;
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     maxBackoff?: number;
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     resetAfter?: number;
                   };
                   dependsOn?: {
@@ -17035,19 +17269,16 @@ export interface operations {
                     required?: boolean;
                     restart?: boolean;
                   }[];
-                  health?: components["schemas"]["Shared_64ef3796"];
+                  health?: components["schemas"]["Shared_27749f88"];
                   selfOrganising?: {
                     /** @default 1 */
                     min?: number;
                     max: number;
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     latency?: number;
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     idleAfter?: number;
                     distance?: "measured";
                     handover?: "close";
                   };
-                  /** @description a duration such as 500ms, 10s, 5m or 1h */
                   stopGrace?: number;
                   namespace?: string;
                   application?: {
@@ -17075,7 +17306,7 @@ export interface operations {
                     }[];
                     texts: string[];
                   };
-                  siteTable?: components["schemas"]["Shared_95a0cbb3"];
+                  siteTable?: components["schemas"]["Shared_6ddcd939"];
                   sitePatches?: {
                     patch: string;
                     paths: string[];
@@ -17145,7 +17376,29 @@ export interface operations {
               unset: string[];
               withdrawn?: string[];
               siblings?: {
-                [key: string]: components["schemas"]["Shared_5f1e5db3"];
+                [key: string]: {
+                  bits: number;
+                  cells: {
+                    row: number;
+                    column: number;
+                    instances: number;
+                    free: {
+                      cpu: number;
+                      memory: number;
+                      disk: number;
+                      gpu: number;
+                    };
+                    best: {
+                      address: string;
+                      port: number;
+                      position: {
+                        latitude: number;
+                        longitude: number;
+                      };
+                      freeCpu: number;
+                    };
+                  }[];
+                };
               };
               handover?: {
                 instance: string;
@@ -17207,7 +17460,32 @@ export interface operations {
                   type: "allowance";
                   level: number;
                   name: string;
-                  allow: components["schemas"]["Shared_30c358c8"];
+                  allow: {
+                    mounts?: {
+                      path: string;
+                      readOnly?: boolean;
+                    }[];
+                    devices?: string[];
+                    capabilities?: string[];
+                    users?: string[];
+                    ports?: number[];
+                    externalNetworks?: string[];
+                    networkDrivers?: string[];
+                    subnets?: string[];
+                    hostNetwork?: boolean;
+                    unisolated?: boolean;
+                    actions?: boolean;
+                    deviceCgroupRules?: string[];
+                    macAddresses?: string[];
+                    privileged?: boolean;
+                    directPull?: boolean;
+                    securityOptions?: string[];
+                    engineRuntimes?: string[];
+                    hostNamespaces?: ("pid" | "ipc" | "uts" | "user" | "cgroup")[];
+                    sysctls?: string[];
+                    ulimits?: string[];
+                    priority?: boolean;
+                  };
                   require?: {
                     runtimes?: ("container" | "javascript" | "process" | "python" | "vm" | "wasm")[];
                     nodeLabels?: {
@@ -17255,7 +17533,33 @@ export interface operations {
               isMetered?: true;
               isTimingOnly?: true;
               orchestrators?: string[];
-              formation?: components["schemas"]["Shared_bf2b9d7b"];
+              formation?: {
+                number: number;
+                /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+                cluster: string;
+                firstNumber: number;
+                /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+                founder?: string;
+                meetingPoint?: {
+                  url: string;
+                  caFingerprint: string;
+                };
+                leadership: "standing" | "on-demand";
+                retention?: number;
+                dedicatedTo?: string;
+                closed?: "all" | string[];
+                members: {
+                  /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+                  node: string;
+                  /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+                  name: string;
+                  labels: {
+                    [key: string]: string;
+                  };
+                  publicKeyFingerprint: string;
+                  isVoter: boolean;
+                }[];
+              };
               gossip?: {
                 keyNumber: number;
                 sealedKey?: string;
@@ -17268,7 +17572,7 @@ export interface operations {
               tasks?: {
                 works?: {
                   number: number;
-                  program: components["schemas"]["Shared_c294bf0c"] | components["schemas"]["Shared_21ad460f"] | components["schemas"]["Shared_7635f654"] | components["schemas"]["Shared_fda6c13d"] | components["schemas"]["Shared_04132b93"];
+                  program: components["schemas"]["Shared_f166da3c"] | components["schemas"]["Shared_c65450c4"] | components["schemas"]["Shared_d12e1d11"] | components["schemas"]["Shared_7c849ccf"] | components["schemas"]["Shared_92a63ec6"];
                   rules: {
                     select?: string;
                     parallel?: number | (("per-node" | "per-site") | "per-cluster");
@@ -17280,7 +17584,6 @@ export interface operations {
                     queue?: string;
                     /** @default 0 */
                     priority?: number;
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     expected?: number;
                     /** @default [] */
                     inputs?: {
@@ -17292,9 +17595,7 @@ export interface operations {
                       path: string;
                       object: string;
                     }[];
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     timeout?: number;
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     offlineDeadline?: number;
                     /**
                      * @default [
@@ -17304,7 +17605,6 @@ export interface operations {
                     successExitCodes?: number[];
                     /** @default 0 */
                     retries?: number;
-                    /** @description a duration such as 500ms, 10s, 5m or 1h */
                     retryAfter?: number;
                   };
                 }[];
@@ -17338,9 +17638,7 @@ export interface operations {
                 string,
                 {
                   link?: "standard" | "metered";
-                  /** @description an amount of memory such as 64Mi or 1G */
                   downloadRate?: number;
-                  /** @description an amount of memory such as 64Mi or 1G */
                   monthlyBudget?: number;
                 }
               ][];
