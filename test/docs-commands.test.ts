@@ -58,7 +58,9 @@ test('unknown subcommands and flags are found', () => {
 });
 
 test('the documentation uses only existing commands and flags', () => {
-  const lines = pages.flatMap(({ path, text }) => findCommands(text).map((line) => ({ path, line })));
+  const lines = pages.flatMap(({ path, text }) =>
+    findCommands(text).map((line) => ({ path, line })),
+  );
   expect(lines.length).toBeGreaterThan(1_000);
   const unknown = lines.flatMap(({ line, path }) => {
     const word = findUnknownWord(line);
