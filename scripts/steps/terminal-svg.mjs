@@ -53,7 +53,7 @@ ${texts.map((text, index) => `<text id="r${index}">${text}</text>`).join('\n')}
 </defs>
 <rect width="${width}" height="${height}" fill="#14181d"/>
 <rect width="${width}" height="${CAPTION_HEIGHT}" fill="#2a313a"/>
-<svg><g id="frames">
+<svg aria-hidden="true"><g id="frames">
 ${groups.join('\n')}
 </g></svg>
 </svg>
