@@ -17,6 +17,7 @@ test.each([
   ['ct state established accept; counter reject', true],
   ['policy drop; ct status dnat counter accept', false],
   ['policy drop; tcp dport 80 ct status dnat accept', true],
+  ['policy drop; ct state new drop; ct status dnat accept', true],
   ['drop; ct status dnat accept', true],
 ])('a chain with "%s" drops connections to used services: %s', (rules, isDropping) => {
   const chain = `chain guard_routed { type filter hook forward priority 0; ${rules}; }`;

@@ -100,9 +100,12 @@ export async function allowForwarding(): Promise<boolean> {
  */
 export function dropsByDefault(listing: string): boolean {
   const { nftables } = listingSchema.parse(parseJson(listing));
-  for (const { rule } of nftables) {
-    const statements = rule?.expr.filter((one) => !('counter' in one || 'log' in one)) ?? [];
-    if (isEqual(statements, ACCEPT_DNAT)) return false;
+  // An earlier jump or refusal may take the packets before they reach the exception for DNAT.
+  let hasOnlyAccepted = true;
+  for (const { expr } of nftables.flatMap(({ rule }) => rule ?? [])) {
+    const statements = expr.filter((one) => !('counter' in one || 'log' in one));
+    if (hasOnlyAccepted && isEqual(statements, ACCEPT_DNAT)) return false;
+    hasOnlyAccepted &&= statements.every((one) => 'match' in one || 'accept' in one);
     const [first = {}] = statements;
     if ('drop' in first || 'reject' in first) return true;
   }
