@@ -222,7 +222,8 @@ function contentsAmong(backend: UserBackend, resources: readonly Resource[]): Re
   return resources
     .filter(({ kind }) => ['Config', 'Secret', 'Artifact'].includes(kind))
     .map((resource) => requestFor(backend, [resource]))
-    .filter((request) => request.type === 'applyResource');
+    .filter((request) => request.type === 'applyResource')
+    .filter((request) => backend.precheck(request)?.ok !== false);
 }
 
 function difference(
