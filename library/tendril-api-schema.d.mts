@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 4b081d0dd4bdaf51186b267ef7b4b2dd63a2db89ab9ad0307e463c24e038076d
+// 5ff065641221309c77790f099e315ad3b5b00a87a9f4a29d6f4755385e0c7e29
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */

@@ -12,6 +12,8 @@ const READ_USER_INPUT = [
   /\/(os-meter\/load-file|tasks\/core\/task|update-locks\/node\/lock-routes)\.ts$/,
 ];
 
+const RELAXED = /(tolerant|extensible)\(\w+\)/g;
+
 const files = new Map(sourceFiles().map((file) => [file.path, file]));
 
 /** Follows a constant to its definition, and from there to the constants that it is built from. */
@@ -22,9 +24,7 @@ function isStrict(file: SourceFile, name: string, seen = new Set<string>()): boo
   const imported = file.imports.flatMap(({ target }) => files.get(target) ?? []);
   const exporters = imported.filter(({ code }) => code.includes(`export const ${name}`));
   const owner = [file, ...exporters].find(({ code }) => definition.test(code));
-  const code = definition
-    .exec(owner?.code ?? '')?.[1]
-    ?.replace(/(tolerant|extensible)\(\w+\)/g, '');
+  const code = definition.exec(owner?.code ?? '')?.[1]?.replace(RELAXED, '');
   if (!owner || !code || /^\s*(tolerant|extensible)\(/.test(code)) return false;
   if (code.includes('strictObject')) return true;
   return (code.match(/(?<![\w.])[a-z]\w+\b(?!:)|(?<=\.\.\.)\w+/g) ?? []).some((part) =>
@@ -34,8 +34,9 @@ function isStrict(file: SourceFile, name: string, seen = new Set<string>()): boo
 
 function findStrictReads(file: SourceFile): string[] {
   const reads =
-    /\w+(?=\.(?:safeParse|parse)\((?!\{))|(?<=\b(?:validate|z\.parse|z\.safeParse)\()\w+/g;
-  return [...new Set(file.code.match(reads))].filter((name) => isStrict(file, name));
+    /\w+(?=\)*\.(?:safeParse|parse)\((?!\{))|(?<=\b(?:validate|z\.parse|z\.safeParse)\()\w+/g;
+  const code = file.code.replace(RELAXED, '');
+  return [...new Set(code.match(reads))].filter((name) => isStrict(file, name));
 }
 
 test('what another release may have written is parsed with extensible() or tolerant()', () => {
@@ -51,7 +52,7 @@ test('a strict part is found inside a schema that is not strict itself', () => {
     'const part = z.strictObject({});',
     'const whole = z.object({ items: z.array(part) });',
     'const relaxed = tolerant(whole);',
-    'whole.parse(json);',
+    'z.array(whole).parse(json);',
     'relaxed.parse(json);',
   ].join('\n');
   expect(findStrictReads({ path: 'example.ts', text: code, code, imports: [] })).toEqual(['whole']);

@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto';
 import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
+import { extensible } from '../../core/model/compatibility.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type Endpoint, endpointOf, endpointSchema } from '../../core/model/messages/messages.ts';
 import type { ImagePullPolicy } from '../../core/model/spec/container.ts';
@@ -273,7 +274,8 @@ export function fingerprintOf(labels: ContainerLabels): string {
  */
 export function endpointsOf(labels: ContainerLabels): readonly Endpoint[] {
   try {
-    const parsed = z.array(endpointSchema).safeParse(JSON.parse(labels?.[ENDPOINTS_LABEL] ?? '[]'));
+    const stored: unknown = JSON.parse(labels?.[ENDPOINTS_LABEL] ?? '[]');
+    const parsed = z.array(extensible(endpointSchema)).safeParse(stored);
     return parsed.success ? parsed.data : [];
   } catch {
     return [];

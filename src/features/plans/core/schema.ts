@@ -81,10 +81,10 @@ const rehearsedSiteSchema = z.strictObject({
 export type RehearsedSite = z.output<typeof rehearsedSiteSchema>;
 
 /** A child keeps nothing between calls, so each call repeats the earlier messages. */
-export const rehearsalRequestSchema = z.strictObject({
+export const rehearsalRequestSchema = z.object({
   /** Read as on the uplink, because the spec that a child gets need not be a valid manifest. */
   messages: z
-    .array(z.strictObject({ afterMs, message: tolerant(desiredSchema) }))
+    .array(z.object({ afterMs, message: tolerant(desiredSchema) }))
     .check(maxItems(planLimits.planMessages)),
   lose: z.optional(relativePath),
   /** Whether sites get a version in turns, or all at once. */
