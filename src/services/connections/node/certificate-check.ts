@@ -6,6 +6,7 @@ import type { ErrorDetail } from '../../../core/model/errors.ts';
 import { hasSiteName, hostAtSite } from '../../../core/model/spec/publish.ts';
 import type { SecretCipher, SecretValues } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
+import { HOST_KEY_TYPES, parseHostKey } from '../../../formats/host-keys.ts';
 import { providersOf } from '../../reconcile/core/contents.ts';
 import type { DeclaredResource, ResourceLister } from '../../values/core/resolver.ts';
 
@@ -44,21 +45,37 @@ export function secretProblems(
 /** Returns why the certificate is unusable for `host`, or null if it is acceptable. */
 function problemOf(
   name: string,
-  { text }: SealedSecretSpec,
+  secret: SealedSecretSpec,
   host: string,
   cipher: SecretCipher,
 ): string | null {
+  const unusable = `secret ${name} needs a certificate and its key, both as PEM (${HOST_KEY_TYPES})`;
   try {
-    const [{ certificate = '', key = '' } = {}] = JSON.parse(cipher.open(text)) as SecretValues[];
-    const parsed = new X509Certificate(certificate);
+    if (!keyPairs.has(secret)) keyPairs.set(secret, parseKeyPair(cipher.open(secret.text)));
+    const pair = keyPairs.get(secret);
+    if (!pair) return unusable;
+    const { certificate, isMatching } = pair;
     // The sites of a template change, so each orchestrator checks the hosts that it opens.
-    if (!hasSiteName(host) && parsed.checkHost(host) === undefined) {
-      const names = parsed.subjectAltName?.match(/(?<=DNS:)[^,]+/g)?.join(', ') ?? 'no host';
+    if (!hasSiteName(host) && certificate.checkHost(host) === undefined) {
+      const names = certificate.subjectAltName?.match(/(?<=DNS:)[^,]+/g)?.join(', ') ?? 'no host';
       return `secret ${name} is for ${names}, not for ${host}`;
     }
-    if (parsed.checkPrivateKey(createPrivateKey(key))) return null;
-    return `the key in secret ${name} belongs to another certificate`;
+    return isMatching ? null : `the key in secret ${name} belongs to another certificate`;
   } catch {
-    return `secret ${name} needs a certificate and its key, both as PEM`;
+    return unusable;
+  }
+}
+
+/** Parsing takes milliseconds, and one request can use a secret in thousands of routes. */
+const keyPairs = new WeakMap<SealedSecretSpec, ReturnType<typeof parseKeyPair>>();
+
+function parseKeyPair(json: string) {
+  try {
+    const [{ certificate: pem = '', key = '' } = {}] = JSON.parse(json) as SecretValues[];
+    const certificate = new X509Certificate(pem);
+    const isMatching = certificate.checkPrivateKey(createPrivateKey(parseHostKey(key)));
+    return { certificate, isMatching };
+  } catch {
+    return null;
   }
 }
