@@ -61,10 +61,17 @@ function withReview(
   const review = options.reviewRefusal?.(options.servername || options.host || 'localhost');
   if (!review) return open(options);
   const socket = open({ ...options, rejectUnauthorized: false });
+  const findRefusal = () => {
+    try {
+      return review(socket);
+    } catch (cause) {
+      return new Error("the server's certificate could not be checked", { cause });
+    }
+  };
   // Fail at the same point as Node: before any listener runs, and before queued data is sent.
   const emit = socket.emit.bind(socket) as (event: string, ...values: unknown[]) => boolean;
   socket.emit = (event: string, ...values: unknown[]) => {
-    const error = event === 'secureConnect' && !socket.authorized ? review(socket) : undefined;
+    const error = event === 'secureConnect' && !socket.authorized ? findRefusal() : undefined;
     if (!error) return emit(event, ...values);
     socket.destroy(error);
     return false;

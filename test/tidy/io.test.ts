@@ -55,6 +55,11 @@ test('WebSockets and HTTP/2 sessions never open a connection of their own', () =
   expect(callsOf(withHttp2, /^connect$/, lacksConnection)).toEqual([]);
 });
 
+test('DER is parsed with parseDerCertificate (tls/check-proven-certificate)', () => {
+  const mayBeDer = (call: string) => !/pem\b/i.test(call);
+  expect(callsOf(files, /^X509Certificate$/, mayBeDer)).toEqual([]);
+});
+
 test('files are replaced with replaceFile', () => {
   const renaming = files.filter((file) => importsAny(file, RENAMES));
   expect(renaming.map(({ path }) => basename(path)).sort()).toEqual(Object.keys(MOVERS));

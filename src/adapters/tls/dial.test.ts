@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:tls';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { nestCertificate } from '../../../test/rig/nested-certificate.ts';
 import { dial } from '../../io/dial.ts';
 import { Authority, makeAuthority } from './authority.ts';
 import { makeCertificateRequest, makeKey } from './certificate-request.ts';
@@ -87,4 +88,10 @@ it.each([0, 400])('a replica accepts exactly the expected one, %d days old', asy
   expect(await isAccepted(certificate, dialReplicaOptions(own, 'r2'))).toBe(true);
   expect(await isAccepted(certificate, dialReplicaOptions(own, 'r3'))).toBe(false);
   expect(await isAccepted(await learner(days, foreign), dialReplicaOptions(own, 'r2'))).toBe(false);
+});
+
+it('tls/check-proven-certificate: a genuine certificate inside another one is refused', async () => {
+  const forged = await nestCertificate(await learner(0), keyPem);
+  expect.soft(await isAccepted(forged, dialReplicaOptions(await member(0), 'r2'))).toBe(false);
+  expect(await isAccepted(forged, dialOptions(await member(200)))).toBe(false);
 });

@@ -19,6 +19,7 @@ import type { ClientTlsOptions } from '../../io/dial.ts';
 import { chainOf, isFromFormerCa } from './ca-history.ts';
 import { validityOf } from './fingerprint.ts';
 import { isOrchestrator, replicaOf } from './identity-name.ts';
+import { peerCertificateOf } from './peer-certificate.ts';
 
 /** The extended key usage of servers (RFC 5280, 4.2.1.12). */
 const SERVER_AUTHENTICATION = '1.3.6.1.5.5.7.3.1';
@@ -84,9 +85,7 @@ function ownOptions(identity: ChildIdentity) {
  */
 function checkWithoutClock(socket: TLSSocket, caPem: string, earliestMs: number) {
   const code = String(socket.authorizationError); // typed as an Error, but a code or a message
-  // `getPeerX509Certificate` would remove the certificate from the connection.
-  const { raw } = socket.getPeerCertificate();
-  const certificate = CERTIFICATE_OUT_OF_DATE.has(code) && raw ? new X509Certificate(raw) : null;
+  const certificate = CERTIFICATE_OUT_OF_DATE.has(code) ? peerCertificateOf(socket) : null;
   const isAccepted =
     certificate?.verify(new X509Certificate(caPem).publicKey) &&
     (certificate.keyUsage?.includes(SERVER_AUTHENTICATION) ?? true) &&
@@ -125,9 +124,8 @@ export function dialReplicaOptions(identity: ChildIdentity, id: ReplicaId): Dial
 
 /** Whether the server is a replica that has missed a rotation, and needs the log to learn of it. */
 function isLagging(socket: TLSSocket, identity: ChildIdentity): boolean {
-  const { raw } = socket.getPeerCertificate();
-  if (!raw) return false;
-  const certificate = new X509Certificate(raw);
+  const certificate = peerCertificateOf(socket);
+  if (!certificate) return false;
   return isFromFormerCa(certificate, identity) && identity.isKnownReplica?.(certificate) === true;
 }
 

@@ -17,6 +17,7 @@ import { fingerprintOfCa, lineageOf } from '../../formats/pinned-ca.ts';
 import type { ChildIdentity } from './dial.ts';
 import { publicKeyFingerprint } from './fingerprint.ts';
 import { replicaOf } from './identity-name.ts';
+import { parseDerCertificate } from './peer-certificate.ts';
 
 /** Separates these signatures from everything else that a replica's key signs. */
 const CONTEXT = Buffer.from('tendril-discovery-1\n');
@@ -74,7 +75,7 @@ export class DiscoveryMessages {
   readResponse(query: Buffer, datagram: Buffer): FoundReplica | null {
     try {
       const { history, url, ...proof } = responseSchema.parse(JSON.parse(datagram.toString()));
-      const certificate = new X509Certificate(Buffer.from(proof.certificate, 'base64'));
+      const certificate = parseDerCertificate(Buffer.from(proof.certificate, 'base64'));
       const signature = Buffer.from(proof.signature, 'base64');
       const replica = replicaOf(certificate.subjectAltName);
       if (replica === null || !isServerAddress(url)) return null;

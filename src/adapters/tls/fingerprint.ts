@@ -8,9 +8,9 @@ function sha256(bytes: Uint8Array): string {
 }
 
 /** The fingerprint of the whole certificate (DER). Throws if it is not a certificate. */
-export function certificateFingerprint(certificate: X509Certificate | string): string {
+export function certificateFingerprint(parsedOrPem: X509Certificate | string): string {
   return sha256(
-    typeof certificate === 'string' ? new X509Certificate(certificate).raw : certificate.raw,
+    typeof parsedOrPem === 'string' ? new X509Certificate(parsedOrPem).raw : parsedOrPem.raw,
   );
 }
 

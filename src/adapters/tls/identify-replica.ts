@@ -1,9 +1,10 @@
 /** Finds out with a TLS handshake which replica of an authority is at an address. */
-import { X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import type { ReplicaId } from '../../core/raft/membership.ts';
 import { addressOf, dial } from '../../io/dial.ts';
 import { type DialOptions, dialOptions, type Trust } from './dial.ts';
 import { replicaOf } from './identity-name.ts';
+import { peerCertificateOf } from './peer-certificate.ts';
 
 const TIMEOUT_MS = 4_000;
 
@@ -22,7 +23,7 @@ export function fetchCertificate(
     const timer = setTimeout(() => socket.destroy(), TIMEOUT_MS).unref();
     socket.on('error', () => socket.destroy());
     socket.once('secureConnect', () => {
-      resolve(new X509Certificate(socket.getPeerCertificate().raw));
+      resolve(peerCertificateOf(socket));
       socket.resume().end();
     });
     socket.once('close', () => {

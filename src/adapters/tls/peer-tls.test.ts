@@ -2,6 +2,7 @@ import { Duplex, duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { beforeAll, expect, test } from 'vitest';
 import { Certificates } from '../../../test/rig/certificates.ts';
+import { nestCertificate } from '../../../test/rig/nested-certificate.ts';
 import type { ChildIdentity } from './dial.ts';
 import { keyFingerprint } from './fingerprint.ts';
 import { secureAsClient, secureAsServer } from './peer-tls.ts';
@@ -41,4 +42,17 @@ test('a stream that has ended is refused', async () => {
   await expect(secureAsServer(ended, server, ['ab'.repeat(32)])).rejects.toMatchObject({
     code: 'unreachable',
   });
+});
+
+test("tls/check-proven-certificate: a node's certificate inside another one is refused", async () => {
+  const { caPem, keyPem } = await makeNode('c');
+  const certificatePem = await nestCertificate(client.certificatePem, keyPem);
+  const attacker = { caPem, certificatePem, keyPem };
+  const [ownKey, victimKey] = [keyFingerprint(server.keyPem), keyFingerprint(client.keyPem)];
+  const [near, far] = duplexPair();
+  secureAsClient(near, attacker, ownKey).catch(() => undefined);
+  await expect(secureAsServer(far, server, [victimKey])).rejects.toThrow('key does not match');
+  const [otherNear, otherFar] = duplexPair();
+  secureAsServer(otherFar, attacker, [ownKey]).catch(() => undefined);
+  await expect(secureAsClient(otherNear, server, victimKey)).rejects.toThrow('key does not match');
 });

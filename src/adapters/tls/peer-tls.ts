@@ -3,7 +3,6 @@
  * certificates may come from different authorities, so each side compares the other's key with the
  * fingerprint that it received from its own orchestrator.
  */
-import { X509Certificate } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { createServer, type TLSSocket } from 'node:tls';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -12,6 +11,7 @@ import { isKeyOf, type PresentedKey } from '../../core/model/messages/membership
 import { startTls } from '../../io/dial.ts';
 import type { ChildIdentity } from './dial.ts';
 import { presentedKeyOf } from './key-ring.ts';
+import { peerCertificateOf } from './peer-certificate.ts';
 
 const WRONG_KEY = "the other node's key does not match the one that its orchestrator reported";
 
@@ -68,16 +68,22 @@ export function secureAsServer(
 
 /** Whether the other node has the key with this fingerprint, or its successor. */
 export function hasKey(socket: TLSSocket, key: string): boolean {
-  if (!presentedKeys.has(socket)) {
-    const certificate = socket.getPeerCertificate()?.raw;
-    presentedKeys.set(socket, certificate && presentedKeyOf(new X509Certificate(certificate)));
-  }
+  if (!presentedKeys.has(socket)) presentedKeys.set(socket, readPresentedKey(socket));
   const presented = presentedKeys.get(socket);
   return !!presented && isKeyOf({ publicKeyFingerprint: key }, presented);
 }
 
 /** Encoding a public key is slow, and a direct session checks it for each connection. */
-const presentedKeys = new WeakMap<TLSSocket, PresentedKey | undefined>();
+const presentedKeys = new WeakMap<TLSSocket, PresentedKey | null>();
+
+function readPresentedKey(socket: TLSSocket): PresentedKey | null {
+  try {
+    const certificate = peerCertificateOf(socket);
+    return certificate && presentedKeyOf(certificate);
+  } catch {
+    return null; // anyone can connect, also with a key that OpenSSL cannot encode
+  }
+}
 
 function fail(socket: TLSSocket, problem: string, reject: (error: Error) => void): void {
   socket.destroy();

@@ -107,8 +107,8 @@ export class AcmeSession {
    * The session's key must be the certificate's. That proves the compromise to the CA, and works
    * without the account that has ordered the certificate (RFC 8555, section 7.6).
    */
-  async revoke(leaf: string): Promise<void> {
-    const certificate = new X509Certificate(leaf).raw.toString('base64url');
+  async revoke(leafPem: string): Promise<void> {
+    const certificate = new X509Certificate(leafPem).raw.toString('base64url');
     const payload = { certificate, reason: KEY_COMPROMISE };
     await this.#client.api
       .apiResourceRequest('revokeCert', payload, [200], { includeJwsKid: false })
