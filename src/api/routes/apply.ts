@@ -1,5 +1,6 @@
 /** Applies several resources, or none if one of them is not valid. */
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as z from 'zod/mini';
 import { scopeOfName } from '../../core/access/scopes.ts';
 import { must } from '../../core/base/assert.ts';
@@ -63,7 +64,12 @@ function applyRoute(api: Api): void {
       };
       if (request.query.dryRun) {
         const contents = contentsAmong(backend, resources);
-        return respond(resources.map((resource) => difference(backend, resource, contents)));
+        const results: ApplyResult[] = [];
+        for (const resource of resources) {
+          results.push(difference(backend, resource, contents));
+          await nextTurn(); // a large request must not delay heartbeats
+        }
+        return respond(results);
       }
       const key = idempotencyKey(request);
       const items = new Map<Resource, ApplyResult>();
