@@ -7,15 +7,16 @@ import type { IncomingMessage } from 'node:http';
 import type * as z from 'zod/mini';
 import { limits } from '../core/base/limits/limits.ts';
 import { describeAbsence, isConnected } from '../core/model/child-state.ts';
-import { extensible, tolerant } from '../core/model/compatibility.ts';
-import { CodedError, type ErrorDetail, withoutTitle } from '../core/model/errors.ts';
+import { tolerant } from '../core/model/compatibility.ts';
+import { CodedError } from '../core/model/errors.ts';
 import { validate } from '../core/model/validation.ts';
 import type { ChildView } from '../core/model/views/views.ts';
+import { parseApiError } from '../io/api-responses.ts';
 import { BodyTooLarge, readBody } from '../io/http-client.ts';
 import { viewsOf } from './access/listings.ts';
 import type { UserBackend } from './access/user-backend.ts';
 import type { RouteContext } from './context.ts';
-import { errorBodySchema, type NodeList, nodeListSchema } from './schemas.ts';
+import { type NodeList, nodeListSchema } from './schemas.ts';
 
 /**
  * A cluster gets a shorter timeout for its own clusters, so that it can still respond if one of
@@ -115,7 +116,9 @@ export async function listOf<L>(
       signal,
     });
     if (status >= 400)
-      return refusalOf(body)?.message ?? `it responded with HTTP status ${status}; check its log`;
+      return (
+        parseApiError(body)?.message ?? `it responded with HTTP status ${status}; check its log`
+      );
     const list = validate(tolerant(schema), body);
     return list.ok ? list.value : 'this version cannot parse its response';
   } catch (error) {
@@ -215,7 +218,7 @@ export async function forwardBelow(
   });
   if (status >= 400)
     throw (
-      refusalOf(body) ??
+      parseApiError(body) ??
       new CodedError(
         'unreachable',
         `site ${child} responded with HTTP status ${status}; check its log`,
@@ -227,12 +230,4 @@ export async function forwardBelow(
       `this version cannot parse the response from site ${child}`,
     );
   return { ...body, name: `${child}/${String(body.name)}` };
-}
-
-/** The error in a child's response. */
-function refusalOf(body: unknown): CodedError | null {
-  const parsed = validate(extensible(errorBodySchema), body);
-  if (!parsed.ok) return null;
-  const { code, message, details } = parsed.value.error;
-  return new CodedError(code, withoutTitle(code, message), details as readonly ErrorDetail[]);
 }

@@ -8,7 +8,7 @@ import {
 } from '../core/base/certificate-verdicts.ts';
 import { limits } from '../core/base/limits/limits.ts';
 import { parseJson } from '../core/base/parse-json.ts';
-import { CodedError, ERRORS, type ErrorCode } from '../core/model/errors.ts';
+import { CodedError, ERRORS, type ErrorCode, withoutTitle } from '../core/model/errors.ts';
 import { BodyTooLarge, readBody } from './http-client.ts';
 
 const errorBodySchema = z.object({
@@ -53,25 +53,26 @@ export function parseResponse(status: number, body: string, host: string): unkno
   if (succeeded && body.length === 0) return undefined;
   const answer = parseJson(body);
   if (succeeded && answer !== undefined) return answer;
-  const failure = errorBodySchema.safeParse(answer);
-  if (succeeded || !failure.success)
-    throw new CodedError(
+  throw (
+    parseApiError(answer) ??
+    new CodedError(
       'unreachable',
       `the server at ${host} is not a tendril orchestrator (HTTP ${status})`,
-    );
-  throw fromApi(failure.data.error);
+    )
+  );
 }
 
 /**
- * Reconstructs an API error. If a newer orchestrator sends an unknown code, the message is kept.
+ * Reconstructs the error in a response body, or returns null if the body is not an API error. If a
+ * newer orchestrator sends an unknown code, the message is kept.
  */
-function fromApi(error: z.output<typeof errorBodySchema>['error']): CodedError {
+export function parseApiError(body: unknown): CodedError | null {
+  const error = errorBodySchema.safeParse(body).data?.error;
+  if (!error) return null;
   if (!Object.hasOwn(ERRORS, error.code))
     return new CodedError('internal', `${error.code}: ${error.message}`, error.details);
   const code = error.code as ErrorCode;
-  const { message } = ERRORS[code];
-  const what = error.message === message ? '' : error.message.replace(`${message}: `, '');
-  return new CodedError(code, what, error.details);
+  return new CodedError(code, withoutTitle(code, error.message), error.details);
 }
 
 /** Converts Node's connection errors to coded errors. */
