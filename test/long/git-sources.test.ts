@@ -98,7 +98,10 @@ test('a webhook releases a commit, and drift is reported or reverted', async () 
   const { version } = await team.application('shop');
   repository.commit('Add notes', { ...broken, NOTES: 'three' });
   expect(await team.run('git sync shop', '', 1)).toContain('rolled-back');
+  expect(await team.run('describe secret git-shop')).toContain('gitsource/shop');
+  expect(await team.run('delete secret git-shop', '', 4)).toContain('used by gitsource shop');
   await team.run('delete gitsource shop');
+  await team.run('delete secret git-shop');
   expect(await team.application('shop')).toMatchObject({ version });
 });
 

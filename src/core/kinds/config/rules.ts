@@ -10,7 +10,11 @@ import { limits } from '../../base/limits/limits.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
 import { ok, refused } from '../../base/result.ts';
 import { mayUse, type Shared } from '../../model/spec/sharing.ts';
-import { type DeclaredProgram, declaredPrograms } from '../../orchestrator/state/queries.ts';
+import {
+  type DeclaredProgram,
+  declaredPrograms,
+  type ResourceUser,
+} from '../../orchestrator/state/queries.ts';
 import type { ResourceRecord, ServiceRecord } from '../../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import type { ResourceRules } from '../kind.ts';
@@ -98,7 +102,7 @@ export function contentsRules<Spec extends ForNodes>({
       };
       const users = [
         ...usersOf(state, resource).flatMap(({ key }) => describe(key, key)),
-        ...programsThatUse(state, resource).flatMap((one) =>
+        ...otherUsersOf(state, resource).flatMap((one) =>
           describe(one.name, `${one.singular} ${one.name}`),
         ),
       ];
@@ -127,8 +131,14 @@ function countForNodes(state: OrchestratorState): number {
 export function listUsers(state: OrchestratorState, resource: string): string[] {
   return [
     ...usersOf(state, resource).map(({ key }) => key),
-    ...programsThatUse(state, resource).map(({ name, singular }) => `${singular}/${name}`),
+    ...otherUsersOf(state, resource).map(({ name, singular }) => `${singular}/${name}`),
   ];
+}
+
+/** Everything other than services that needs `resource`. */
+export function otherUsersOf(state: OrchestratorState, resource: string): ResourceUser[] {
+  const readers = state.queries.flatMap((feature) => feature.readersOf?.(state, resource) ?? []);
+  return [...programsThatUse(state, resource), ...readers];
 }
 
 /** The declared programs, other than services, that will use `resource` when they next start. */

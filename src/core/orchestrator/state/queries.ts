@@ -16,6 +16,8 @@ import type { OrchestratorState } from './state.ts';
 export interface StateQueries {
   /** The programs, other than services, that users have declared. */
   declaredPrograms?(state: OrchestratorState): readonly DeclaredProgram[];
+  /** The feature's resources that need one such as `Secret/key` without running a program. */
+  readersOf?(state: OrchestratorState, resource: string): readonly ResourceUser[];
   /** The programs, other than instances, that are assigned to the child. */
   programsOn?(state: OrchestratorState, child: string): readonly AssignedProgram[];
   /** The blobs that children or the parent may still fetch, and that must not be evicted. */
@@ -110,10 +112,13 @@ interface FailedTask {
   readonly atMs: number;
 }
 
-export interface DeclaredProgram {
+export interface ResourceUser {
   /** The kind as messages name it, such as `task`. */
   readonly singular: string;
   readonly name: string;
+}
+
+export interface DeclaredProgram extends ResourceUser {
   /** The configs, secrets and artifacts that the program uses, as `Config/web`. */
   readonly resources: readonly string[];
   readonly access: readonly HostAccess[];

@@ -73,6 +73,14 @@ export function listActiveSources(state: OrchestratorState): GitSource[] {
 }
 
 export const gitQueries: StateQueries = {
+  readersOf: (state, resource) =>
+    state.resourcesOf(GIT_SOURCE_KIND).flatMap(({ name }) => {
+      const { credentials, webhookSecret } = findSource(state, name)?.spec ?? {};
+      const isUsed = [credentials, webhookSecret].some(
+        (one) => one && `Secret/${one}` === resource,
+      );
+      return isUsed ? { singular: 'gitsource', name } : [];
+    }),
   failedSources: (state) =>
     listActiveSources(state).flatMap(({ name, problem }) =>
       problem ? { name, reason: problem.reason, mayBeOutage: !problem.commitId } : [],

@@ -10,7 +10,7 @@ import { must } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { addUse, NO_USE } from '../../../core/capacity/quota-use.ts';
-import { programsThatUse, usersOf } from '../../../core/kinds/config/rules.ts';
+import { otherUsersOf, usersOf } from '../../../core/kinds/config/rules.ts';
 import { RULES } from '../../../core/kinds/rules.ts';
 import type { MemberRequest } from '../../../core/model/application-requests.ts';
 import type {
@@ -147,7 +147,7 @@ function checkRemovals(
       (one) => isServiceMember(one) && resourcesUsedBy(one.spec).includes(id),
     );
     const outside = usersOf(state, id).filter(({ application }) => application !== name);
-    const programs = programsThatUse(state, id).filter((one) => !isLeaving(one.singular, one.name));
+    const programs = otherUsersOf(state, id).filter((one) => !isLeaving(one.singular, one.name));
     // Another namespace cannot block the removal, because its services keep their contents.
     const [user] = [
       ...ofMembers.map((one) => ({ singular: 'service', name: one.name })),

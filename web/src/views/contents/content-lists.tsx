@@ -41,8 +41,9 @@ const SECRET_COLUMNS: readonly TableColumn<SecretView>[] = [
 
 /** `user` is the name of a service, or `task/NAME`. */
 function linkToUser(user: string) {
-  const task = user.startsWith('task/') && user.slice('task/'.length);
-  return <a href={task ? href('tasks', task) : href('services', user)}>{user}</a>;
+  const [kind, name] = user.split('/');
+  if (name === undefined) return <a href={href('services', user)}>{user}</a>;
+  return kind === 'task' ? <a href={href('tasks', name)}>{user}</a> : user;
 }
 
 /** Only contents that nodes receive as files have a progress. */
