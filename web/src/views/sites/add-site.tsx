@@ -42,8 +42,9 @@ function AddSiteForm() {
       <JoinSteps path={name} />
       {joinedBefore.includes(name) ? (
         <Notice health="warning" title={`There is already a site named ${name}`}>
-          Choose another name. To replace its machine, first remove the site on{' '}
-          <a href={href('sites', name)}>its page</a>.
+          Choose another name. To give <a href={href('sites', name)}>that site</a> a new machine,
+          run <code>tendril site replace {name}</code>. Its services then wait until you restore
+          their data.
         </Notice>
       ) : joined.includes(name) ? (
         <Notice health="good" title={`${name} has joined`}>
