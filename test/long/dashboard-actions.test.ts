@@ -141,6 +141,7 @@ test('edits, promotes, rolls back and restarts a service inside a cluster', asyn
   await dialog.getByRole('heading', { name: 'Results' }).waitFor();
   expect(await runCommand(await commandIn(dialog), edited)).toBe('service/web unchanged\n');
   await pressButton(dialog, 'Back');
+  await dialog.getByRole('textbox', { name: 'Manifest' }).press('Escape');
   expect(await readManifest(dialog)).toBe(edited);
   expect(await runCommand(await commandIn(dialog), edited)).toBe('');
   await pressButton(dialog, 'Close');

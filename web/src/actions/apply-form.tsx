@@ -36,12 +36,14 @@ export function ApplyForm({ openEditor, namespace, service, onClose }: ApplyForm
     name: null,
     text: service ? comparableManifest('Service', service.name, service) : '',
   }));
+  const [savedText] = useState(manifest.text);
   const [review, setReview] = useState<Review | null>(null);
   if (review === null)
     return (
       <Editor
         openEditor={openEditor}
         manifest={manifest}
+        savedText={savedText}
         namespace={namespace}
         setManifest={setManifest}
         setReview={setReview}
@@ -58,12 +60,20 @@ function wordsFor(verb: string, { name }: ManifestText, namespace: string): stri
 interface EditorProps {
   readonly openEditor: typeof openEditor;
   readonly manifest: ManifestText;
+  readonly savedText: string;
   readonly namespace: string;
   readonly setManifest: (manifest: ManifestText) => void;
   readonly setReview: (review: Review) => void;
 }
 
-function Editor({ openEditor, manifest, namespace, setManifest, setReview }: EditorProps) {
+function Editor({
+  openEditor,
+  manifest,
+  savedText,
+  namespace,
+  setManifest,
+  setReview,
+}: EditorProps) {
   const { attempt, error, isBusy } = useAttempt();
   const preview = (event: Event): void => {
     event.preventDefault();
@@ -80,6 +90,7 @@ function Editor({ openEditor, manifest, namespace, setManifest, setReview }: Edi
     if (!frame.current) return;
     const editor = openEditor(frame.current, {
       text: opened.text,
+      savedText,
       onChange: (text) => setManifest({ name: null, text }),
       findErrors: (text) => findManifestErrors(text, namespace),
     });

@@ -3,7 +3,7 @@
  * page, so that it is bundled as one file with its own size budget.
  */
 import { acceptCompletion, autocompletion, closeBrackets } from '@codemirror/autocomplete';
-import { defaultKeymap, history, historyKeymap, undoDepth } from '@codemirror/commands';
+import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
 import { yaml } from '@codemirror/lang-yaml';
 import {
   type Diagnostic,
@@ -44,11 +44,13 @@ spec:
 
 interface EditorInit {
   readonly text: string;
+  /** The text that can be discarded without loss. */
+  readonly savedText: string;
   readonly onChange: (text: string) => void;
   readonly findErrors: (text: string) => Promise<readonly ErrorDetail[]>;
 }
 
-export function openEditor(parent: Element, { text, onChange, findErrors }: EditorInit) {
+export function openEditor(parent: Element, { text, savedText, onChange, findErrors }: EditorInit) {
   const view = new EditorView({
     parent,
     doc: text,
@@ -84,7 +86,7 @@ export function openEditor(parent: Element, { text, onChange, findErrors }: Edit
         { key: 'Tab', run: acceptCompletion },
         { key: 'F8', run: nextDiagnostic },
         // One Escape too many after a completion would close the dialog and discard the edits.
-        { key: 'Escape', run: ({ state }) => undoDepth(state) > 0 },
+        { key: 'Escape', run: ({ state }) => `${state.doc}` !== savedText },
       ]),
       EditorView.contentAttributes.of({ 'aria-label': 'Manifest', tabindex: '0' }),
       EditorView.updateListener.of(({ docChanged, state }) => {
