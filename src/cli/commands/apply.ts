@@ -2,7 +2,9 @@
 
 import type { Command } from 'commander';
 import type { ApplyResult } from '../../api/schemas.ts';
+import { isEqual } from '../../core/base/equal.ts';
 import { KINDS } from '../../core/kinds/registry.ts';
+import type { ServiceView } from '../../core/model/views/views.ts';
 import type { ApiClient } from '../api/api-client.ts';
 import { unlessForbidden } from '../api/unless-forbidden.ts';
 import { withClient } from '../connect.ts';
@@ -118,7 +120,7 @@ export async function applyAndWait(
 async function expedite(
   client: ApiClient,
   results: readonly ApplyResult[],
-  before: ReadonlyMap<string, number> | null,
+  before: ReadonlyMap<string, ServiceView> | null,
 ): Promise<void> {
   const { steerRollout } = await import('../../services/waves/cli/rollout-client.ts');
   const applied = results.filter(({ kind }) => kind === 'Service' || kind === 'Application');
@@ -130,21 +132,27 @@ async function expedite(
 }
 
 /** The current version of each service that the user may read. */
-async function readVersions(client: ApiClient): Promise<ReadonlyMap<string, number>> {
+async function readVersions(client: ApiClient): Promise<ReadonlyMap<string, ServiceView>> {
   const services = await unlessForbidden(client.services(), []);
-  return new Map(services.map(({ generation, name }) => [name, generation]));
+  return new Map(services.map((service) => [service.name, service]));
 }
 
-/** The services with a new version, except the members of these applications. */
+/**
+ * The services to which an input has given a new version, except the members of these applications.
+ * A service with another spec was updated by someone else, for example by a Git source.
+ */
 async function findUpdated(
   client: ApiClient,
-  before: ReadonlyMap<string, number>,
+  before: ReadonlyMap<string, ServiceView>,
   applications: readonly string[],
 ) {
   const services = await unlessForbidden(client.services(), []);
   return services
     .filter(({ application = '' }) => !applications.includes(application))
-    .flatMap(({ generation, name }) => (generation > (before.get(name) ?? generation) ? name : []));
+    .flatMap(({ generation, name, spec }) => {
+      const earlier = before.get(name);
+      return earlier && generation > earlier.generation && isEqual(spec, earlier.spec) ? name : [];
+    });
 }
 
 /** Groups the manifests by kind, and loads the hooks of each kind that occurs. */
