@@ -63,7 +63,7 @@ export class WaitLimit {
     return this.#timeoutMs ?? beforeMs + this.#updateMs + AFTER_DEADLINE_MS;
   }
 
-  remainingMs(nowMs: number): number {
-    return Math.max(0, this.#startedMs + this.totalMs - nowMs);
+  remainingMs(nowMs: number, minimumTotalMs = 0): number {
+    return Math.max(0, this.#startedMs + Math.max(this.totalMs, minimumTotalMs) - nowMs);
   }
 }

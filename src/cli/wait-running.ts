@@ -14,7 +14,7 @@ import { backupSettingsOf } from '../services/volumes/core/backup-settings.ts';
 import { describeSiteProgress, sitesToUpdate } from '../services/waves/cli/rollout-progress.ts';
 import { ROLLOUT_POLL_MS, RolloutWatch } from '../services/waves/cli/rollout-watch.ts';
 import type { ApiClient } from './api/api-client.ts';
-import { follow } from './api/follow.ts';
+import { FIRST_SYNC_MS, follow, orDue } from './api/follow.ts';
 import { HintedError } from './hinted-error.ts';
 import { showProgress, type WaitStatus } from './output/progress.ts';
 import { printable, type Shell } from './shell.ts';
@@ -178,7 +178,7 @@ async function watchUntilReady(
       if (synced && openMs.length === 0) return;
       if (synced) rollouts.check(unready(names, services));
       if (synced) progress.changed();
-      const leftMs = limit.remainingMs(performance.now());
+      const leftMs = limit.remainingMs(performance.now(), synced ? 0 : FIRST_SYNC_MS);
       if (leftMs === 0)
         throw timedOut(openNames(), services, instances, limit.totalMs, client.transport.program);
       const next = await orDue(arriving, Math.min(leftMs, ROLLOUT_POLL_MS, ...openMs));
@@ -208,14 +208,6 @@ async function watchUntilReady(
     arriving.catch(() => {});
     messages.return(undefined).catch(() => {});
   }
-}
-
-function orDue<T>(arriving: Promise<T>, afterMs: number): Promise<T | 'due'> {
-  let timer: NodeJS.Timeout | undefined;
-  const due = new Promise<'due'>((resolve) => {
-    timer = setTimeout(resolve, afterMs, 'due');
-  });
-  return Promise.race([arriving, due]).finally(() => clearTimeout(timer));
 }
 
 function unready(names: readonly string[], services: ReadonlyMap<string, ServiceView>) {

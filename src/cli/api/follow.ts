@@ -63,6 +63,12 @@ export async function* follow(
   }
 }
 
+/**
+ * How long a command waits for the current state, however short its timeout is. On a slow link, it
+ * would otherwise time out without a reason, even if the awaited state had been reached.
+ */
+export const FIRST_SYNC_MS = 10_000;
+
 /** Like `follow`, but ends after `timeoutMs`. Used by commands that wait for a state. */
 export async function* followFor(
   client: ApiClient,
@@ -70,20 +76,27 @@ export async function* followFor(
   timeoutMs: number,
 ): AsyncGenerator<WatchMessage> {
   const messages = follow(client, kinds, { lost: () => {} });
-  let timer: NodeJS.Timeout | undefined;
-  const timeout = new Promise<null>((resolve) => {
-    timer = setTimeout(() => resolve(null), timeoutMs);
-  });
+  const startedMs = performance.now();
+  let limitMs = Math.max(timeoutMs, FIRST_SYNC_MS);
   try {
-    for (;;) {
-      const next = await Promise.race([messages.next(), timeout]);
-      if (next === null || next.done) return;
+    for (let leftMs = limitMs; leftMs > 0; leftMs = startedMs + limitMs - performance.now()) {
+      const next = await orDue(messages.next(), leftMs);
+      if (next === 'due' || next.done) return;
+      if (next.value.kind === 'synced') limitMs = timeoutMs;
       yield next.value;
     }
   } finally {
-    clearTimeout(timer);
     // Do not await this, because the generator may be blocked on the network. It ends when the
     // client closes.
     messages.return(undefined).catch(() => {});
   }
+}
+
+/** Resolves like `arriving`, or with `due` after `afterMs`. */
+export function orDue<T>(arriving: Promise<T>, afterMs: number): Promise<T | 'due'> {
+  let timer: NodeJS.Timeout | undefined;
+  const due = new Promise<'due'>((resolve) => {
+    timer = setTimeout(resolve, afterMs, 'due');
+  });
+  return Promise.race([arriving, due]).finally(() => clearTimeout(timer));
 }
