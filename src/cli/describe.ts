@@ -2,6 +2,7 @@
 
 import { formatLabels, type ResourceKind } from '../core/kinds/kind.ts';
 import { describeOrigin } from '../core/kinds/service/columns.ts';
+import { formatChildState } from '../core/model/child-state.ts';
 import { describeCondition } from '../core/model/conditions.ts';
 import { engineNeedOf } from '../core/model/engine-need.ts';
 import { CodedError } from '../core/model/errors.ts';
@@ -209,7 +210,7 @@ export async function describeChild(
   const fields: Field[] = [
     ['Name', child.name],
     ['Kind', child.kind],
-    ['State', `${state(child.state, context)}, ${heard}`],
+    ['State', `${state(formatChildState(child.state), context)}, ${heard}`],
     ['Version', child.software || 'unknown'],
     ['Joined', timeAndAge(child.registeredAtMs, context)],
   ];

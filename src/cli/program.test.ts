@@ -109,9 +109,9 @@ describe('tables', () => {
     const { stdout, stderr, code } = await rig.run('node list');
     expect(stdout).toBe(
       [
-        'NAME   STATE    CPU FREE   MEMORY FREE   LOAD   INSTANCES',
-        'n1     ready    3.5/4      7.5Gi/8Gi     12%    2',
-        'n2     silent   -          -             -      2',
+        'NAME   STATE     CPU FREE   MEMORY FREE   LOAD   INSTANCES',
+        'n1     ready     3.5/4      7.5Gi/8Gi     12%    2',
+        'n2     offline   -          -             -      2',
         '',
       ].join('\n'),
     );
@@ -309,6 +309,20 @@ describe('changes', () => {
     expect((await rig.run('apply -f - --wait --timeout 1h', { stdin: web })).code).toBe(0);
   });
 
+  it('apply follows the updates that its config causes, but not those of other users', async () => {
+    const { spec } = serviceView();
+    const updating = { generation: 9, phase: 'UPDATING' } as const;
+    for (const name of ['own', 'other']) rig.backend.putService(serviceView({ name }));
+    rig.backend.applied = () => {
+      rig.backend.putService(serviceView({ ...updating, name: 'own' }));
+      const changed = { ...spec, env: { RELEASE: '2' } };
+      rig.backend.putService(serviceView({ ...updating, name: 'other', spec: changed }));
+    };
+    const stdin = 'apiVersion: tendril/v1\nkind: Config\nmetadata: {name: a}\nspec: {data: {A: b}}';
+    const { stderr } = await rig.run('apply -f - --wait --timeout 1ms', { stdin });
+    expect(stderr).toContain('Timed out: own not ready');
+  });
+
   it('apply --wait warns of a used service that does not exist', async () => {
     const uses = ['web', 'dbb'].map((service) => ({ service, names: [], choose: 'any' as const }));
     rig.backend.putService(serviceView({ spec: { ...serviceView().spec, uses } }));
@@ -322,12 +336,14 @@ describe('changes', () => {
   it('apply --wait does not accept instances that end at once', async () => {
     const one = { ...serviceView(), wanted: 1, running: 1 };
     rig.backend.putService({ ...one, phase: 'REQUESTED', running: 0 });
-    const run = rig.run('apply -f - --wait --timeout 300ms', { stdin: web });
+    const run = rig.run('apply -f - --wait', { stdin: web });
     await until(() => rig.backend.listeners > 0);
+    const readyMs = performance.now();
     rig.backend.stageInstance(instanceView({ sinceMs: NOW_MS }));
     rig.backend.putService(one);
-    await until(() => rig.backend.listeners === 0);
-    expect(await run).toMatchObject({
+    expect((await run).code).toBe(0);
+    expect(performance.now() - readyMs).toBeGreaterThan(1_900);
+    expect(await rig.run('apply -f - --wait --timeout 1ms', { stdin: web })).toMatchObject({
       code: 6,
       stdout: 'service/web changed\n',
       stderr: expect.stringContaining(
@@ -339,11 +355,11 @@ describe('changes', () => {
   it('apply --wait reports the reasons at its timeout', async () => {
     rig.backend.putService(serviceView({ phase: 'REQUESTED', running: 1 }));
     rig.backend.stageInstance(waitingInstance());
-    expect(await rig.run('apply -f - --wait --timeout 50ms', { stdin: web })).toEqual({
+    expect(await rig.run('apply -f - --wait --timeout 1ms', { stdin: web })).toEqual({
       code: 6,
       stdout: 'service/web changed\n',
       stderr: [
-        'error: Timed out: web not ready after 0.05 s',
+        'error: Timed out: web not ready after 0.001 s',
         '  service/web: web 1/2 ready, REQUESTED',
         '  instance/web-2: REQUESTED: no node has room: 2 lack cpu, 1 lacks the label site=north',
         '  instance/web-2: n1: needs 4 cores, 1.5 are free',

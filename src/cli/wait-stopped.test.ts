@@ -41,10 +41,10 @@ describe('delete', () => {
 
   it('names an instance that its node cannot stop', async () => {
     rig.backend.stageChild(childView({ name: 'n1', state: 'silent' }));
-    const { code, stderr } = await rig.run('delete service web --timeout 2s');
+    const { code, stderr } = await rig.run('delete service web --timeout 1ms');
     expect(code).toBe(6);
     expect(stderr).toContain(
-      'web not deleted after 2 s\n  instance/web-1: cannot be stopped while n1 is silent\n',
+      'web not deleted after 0.001 s\n  instance/web-1: cannot be stopped while n1 is offline\n',
     );
   });
 });

@@ -2,7 +2,7 @@
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { wordForUsers } from '../core/base/site-word.ts';
-import { isConnected } from '../core/model/child-state.ts';
+import { formatChildState, isConnected } from '../core/model/child-state.ts';
 import { findFault, ruleOf } from '../core/model/conditions.ts';
 import type { ChildKind } from '../core/model/messages/membership.ts';
 import type { ChildView, InstanceView, ServiceView } from '../core/model/views/views.ts';
@@ -171,7 +171,7 @@ function stopping({ child, id, node }: InstanceView, watched: Watched): Remainde
   if (view && !isConnected(view))
     return {
       subject,
-      reason: `cannot be stopped while ${child} is ${view.state}`,
+      reason: `cannot be stopped while ${child} is ${formatChildState(view.state)}`,
       obstacle: 'now',
     };
   const fault = findFault(view?.summary);

@@ -2,6 +2,7 @@
 import { formatAge } from '../cli/output/age.ts';
 import { type Painter, toneOf } from '../cli/output/painter.ts';
 import { printable } from '../cli/shell.ts';
+import { formatChildState } from '../core/model/child-state.ts';
 import type { ChildView, EventView, InstanceView } from '../core/model/views/views.ts';
 
 export interface Scene {
@@ -114,7 +115,8 @@ function pidOf(pids: ReadonlyMap<string, number>, name: string, paint: Painter):
 }
 
 function stateOf({ children }: Scene, name: string, paint: Painter): string {
-  const state = children.get(name)?.state ?? 'unknown';
+  const child = children.get(name);
+  const state = child ? formatChildState(child.state) : 'unknown';
   return paint[toneOf(state)](state);
 }
 

@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { DashboardProxy } from '../cli/dashboard/dashboard-proxy.ts';
 import type { Painter } from '../cli/output/painter.ts';
 import { printable } from '../cli/shell.ts';
+import { formatChildState } from '../core/model/child-state.ts';
 import type { ChildView, EventView, InstanceView } from '../core/model/views/views.ts';
 import { dataDirectoryOf, type Edge } from './edge.ts';
 import { drawFrame, hintsOf, type Scene, type Size } from './frame.ts';
@@ -148,7 +149,7 @@ class LineView {
     if (this.#first) this.#introduce(scene);
     this.#first = false;
     this.#showState('dashboard', scene.dashboardLink);
-    for (const [name, { state }] of scene.children) this.#showState(name, state);
+    for (const [name, { state }] of scene.children) this.#showState(name, formatChildState(state));
     for (const { id, state, node, endpoints, reason } of scene.instances) {
       const at = endpoints.map(({ address, port }) => ` at ${address}:${port}`).join('');
       this.#showState(

@@ -8,7 +8,7 @@ export function register(program: Command, shell: Shell): void {
     kind: 'cluster',
     word: 'cluster',
     description:
-      'Manages regions and micro clouds. The commands are the same as in `tendril site`.',
+      'Manages regions and micro clouds. Each command works like the one in `tendril site`.',
     example: 'south',
   });
 }

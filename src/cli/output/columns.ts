@@ -10,6 +10,7 @@ import {
   type KindColumn,
   type ResourceKind,
 } from '../../core/kinds/kind.ts';
+import { formatChildState } from '../../core/model/child-state.ts';
 import { problemsIn, ruleOf } from '../../core/model/conditions.ts';
 import type { ReplicaView } from '../../core/model/views/replicas.ts';
 import type {
@@ -222,7 +223,7 @@ const childName: readonly Column<ChildView>[] = [
     head: 'STATE',
     cell: (view) => {
       const labels = new Set(problemsIn(view.summary).map((one) => ruleOf(one).label));
-      return toned([view.state, ...labels].join(', '));
+      return toned([formatChildState(view.state), ...labels].join(', '));
     },
   },
 ];

@@ -67,7 +67,6 @@ const STATE_TONES: Readonly<Record<string, Tone>> = {
   MISSED: 'bad',
   LOST: 'bad',
   lost: 'bad',
-  silent: 'bad',
   CANCELLED: 'dim',
   TERMINATED: 'dim',
   STOPPING: 'dim',

@@ -12,3 +12,8 @@ export function isConnected({ state }: Pick<ChildView, 'state'>): boolean {
 export function describeAbsence({ state }: Pick<ChildView, 'state'>): string {
   return state === 'expected' ? 'it has not reconnected yet' : 'it is offline';
 }
+
+/** The state as people read it. The API says `silent` for what is `offline` everywhere else. */
+export function formatChildState(state: ChildView['state']): string {
+  return state === 'silent' ? 'offline' : state;
+}

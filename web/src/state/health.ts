@@ -2,6 +2,7 @@
  * Maps the states of all resources to one health scale, with a colour and a shape for each level.
  */
 
+import { formatChildState } from '../../../src/core/model/child-state.ts';
 import { problemsIn, ruleOf } from '../../../src/core/model/conditions.ts';
 import type { InstanceState } from '../../../src/core/model/instance-state.ts';
 import type { ChildView, InstanceView, ServiceView } from '../../../src/core/model/views/views.ts';
@@ -57,7 +58,7 @@ export function childCondition({ state, summary }: ChildView): HealthCondition {
   const [worst] = state === 'ready' ? problemsIn(summary) : [];
   if (worst)
     return { health: CONDITION_HEALTH[ruleOf(worst).severity], label: ruleOf(worst).label };
-  return { health: CHILDREN[state], label: state };
+  return { health: CHILDREN[state], label: formatChildState(state) };
 }
 
 const INSTANCES: Readonly<Record<InstanceState, HealthLevel>> = {

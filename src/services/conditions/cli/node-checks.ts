@@ -1,5 +1,6 @@
 /** `tendril doctor NODE`: the results of the checks that the node repeats every 10 s. */
 import type { Check } from '../../../cli/doctor/check.ts';
+import { formatChildState } from '../../../core/model/child-state.ts';
 import { CONDITION_RULES, ruleOf } from '../../../core/model/conditions.ts';
 import type { ChildView } from '../../../core/model/views/views.ts';
 
@@ -13,7 +14,7 @@ export function checksOfNode({ state, summary }: ChildView): Check[] {
     return { name, result, finding: condition.detail, advice };
   });
   if (!CONNECTED.includes(state)) {
-    const finding = `the node is ${state}, so its checks are out of date`;
+    const finding = `the node is ${formatChildState(state)}, so its checks are out of date`;
     const advice = 'Check its power and its network.';
     return [{ name: 'link', result: 'fail', finding, advice }, ...found];
   }

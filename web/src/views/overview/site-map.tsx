@@ -34,7 +34,7 @@ export function SiteMap({ marks, nodes }: SiteMapProps) {
     <WorldMap label="Map of the nodes" marks={marks}>
       <Badge health="good" label="ready" />
       <Badge health="idle" label="not accepting workloads" />
-      <Badge health="warning" label="silent" />
+      <Badge health="warning" label="offline" />
       <Badge health="bad" label="lost" />
       {missing > 0 && <span class="actions">{missing} without a position</span>}
     </WorldMap>

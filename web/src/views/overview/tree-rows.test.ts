@@ -28,7 +28,7 @@ test('a cluster shows the worst state below it, at any depth', () => {
   expect(tree.map(countNodes)).toEqual([0, 3, 1]);
   const rows = visibleRows(tree, ({ path }) => path !== 'eu/munich');
   expect(rows.map(({ path, label }) => `${path}: ${label}`)).toEqual([
-    'asia: silent',
+    'asia: offline',
     'eu: 1 lost',
     'eu/munich: 1 lost',
     'eu/oulu: ready',

@@ -2,6 +2,7 @@
 import { computed } from '@preact/signals';
 import type { NodeList } from '../../../../src/api/schemas.ts';
 import { scopeOfName } from '../../../../src/core/access/scopes.ts';
+import { formatChildState } from '../../../../src/core/model/child-state.ts';
 import { describeCondition, problemsIn, ruleOf } from '../../../../src/core/model/conditions.ts';
 import type { ActiveAlert } from '../../../../src/core/model/views/active-alert.ts';
 import type { ChildView, ServiceView } from '../../../../src/core/model/views/views.ts';
@@ -158,9 +159,7 @@ function childProblem(child: ChildView): OpenProblem | [] {
   const [what, detail] = worst
     ? [`reports: ${ruleOf(worst).label}`, describeCondition(worst, kind)]
     : [
-        state === 'expected'
-          ? 'has not reconnected yet'
-          : `is ${state === 'silent' ? 'offline' : state}`,
+        state === 'expected' ? 'has not reconnected yet' : `is ${formatChildState(state)}`,
         'It is not connected to its orchestrator.',
       ];
   return {
