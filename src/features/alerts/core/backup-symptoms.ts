@@ -35,8 +35,10 @@ export function findBackupSymptoms(state: OrchestratorState, referenceMs: number
       const path = pathOfNode(child, record).split('/');
       const node = path.pop();
       const subject = { ...splitLevel(application), source: path.join('/') };
+      // The alert already names the site, and the only node of a site usually has the same name.
+      const prefix = node === path.at(-1) ? '' : `${node}: `;
       const add = (type: Symptom['type'], cause: string, delayMs: number) =>
-        symptoms.push({ ...subject, type, reason: `${node}: ${cause}`, delayMs });
+        symptoms.push({ ...subject, type, reason: `${prefix}${cause}`, delayMs });
       if (isOverdue)
         add('BackupOverdue', backup.problem ?? 'no new backup has been reported', OVERDUE_MS);
       if (backup.verifyProblem) add('BackupVerifyFailed', backup.verifyProblem, 0);
