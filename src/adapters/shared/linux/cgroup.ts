@@ -25,6 +25,7 @@ import {
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { ioErrorCode } from './io-errors.ts';
+import { readOrNull } from './proc.ts';
 
 export interface ResourceLimits {
   /** In cores. */
@@ -313,13 +314,5 @@ function removeDirectory(path: string): boolean {
     return true;
   } catch (error) {
     return ioErrorCode(error) === 'ENOENT';
-  }
-}
-
-function readOrNull(path: string): string | null {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return null;
   }
 }
