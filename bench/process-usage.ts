@@ -60,6 +60,26 @@ export function readUsage(pid: number): ProcessUsage {
   };
 }
 
+/**
+ * The resident memory of several processes, in which a file that they share counts once. PSS would
+ * also divide its pages among the processes of other simulated machines.
+ */
+export function sumResidentBytes(pids: readonly number[]): number {
+  let anonymousKb = 0;
+  const mappedKb = new Map<string, number>();
+  for (const pid of pids)
+    for (const mapping of readFileSync(`/proc/${pid}/smaps`, 'utf8').split(/^(?=\w+-\w+ )/m)) {
+      if (mapping === '') continue; // the process has just exited
+      const [, , offset, device, inode] = mapping.split(' ', 5);
+      const key = `${device} ${inode} ${offset}`;
+      const ownKb = parseNumber(mapping, /^Anonymous:\s+(\d+) kB/m);
+      const fileKb = parseNumber(mapping, /^Rss:\s+(\d+) kB/m) - ownKb;
+      anonymousKb += ownKb;
+      mappedKb.set(key, Math.max(fileKb, mappedKb.get(key) ?? 0));
+    }
+  return [...mappedKb.values()].reduce((sum, kb) => sum + kb, anonymousKb) * 1024;
+}
+
 export function readCpuMs(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   // Field 2 is the name in parentheses, which may contain spaces. Fields 14 and 15 are the times

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { isEnded, readStat, signalProcess } from '../../src/adapters/shared/linux/proc.ts';
 import type { Network, NetworkHost } from '../../test/rig/network.ts';
 import { until } from '../../test/rig/until.ts';
-import { readUsage } from '../process-usage.ts';
+import { sumResidentBytes } from '../process-usage.ts';
 import { listProcesses, readProcessFile, withDescendants } from '../sleepers.ts';
 
 const CGROUPS = '/sys/fs/cgroup';
@@ -40,7 +40,7 @@ export class PeerMachine {
   }
 
   get residentMb(): number {
-    return this.pids.reduce((sum, pid) => sum + readUsage(pid).residentBytes, 0) / 1e6;
+    return sumResidentBytes(this.pids) / 1e6;
   }
 
   /** As a loss of power: no packet tells the other machine. */
