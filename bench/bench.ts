@@ -26,6 +26,8 @@ export interface BenchContext {
   readonly logProgress: (line: string) => void;
   /** Whether to run a small version, which only shows that the benchmark works. */
   readonly isQuick: boolean;
+  /** Whether the results will replace the recorded ones. */
+  readonly isRecorded: boolean;
   /** How long `footprint` measures idle processes. */
   readonly idleMinutes: number;
   /** Number of replicas of the orchestrator in the second part of `footprint`. */

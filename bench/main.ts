@@ -63,7 +63,7 @@ function parseOptions(args: string[]) {
 }
 
 async function main(args: string[]): Promise<number> {
-  const { names, settings } = parseOptions(args);
+  const { isRecorded, names, settings } = parseOptions(args);
   if (names.length === 0) {
     const width = Math.max(...benches.map(({ name }) => name.length));
     for (const { name, summary } of benches)
@@ -101,9 +101,9 @@ async function main(args: string[]): Promise<number> {
     clearTimeout(timer);
     if (hasPassed !== true) failed.add(name);
   }
-  if (failed.size === 0) return 0;
-  process.stderr.write(`failed or skipped: ${[...failed].join(' ')}\n`);
-  return 1;
+  if (failed.size > 0) process.stderr.write(`failed or skipped: ${[...failed].join(' ')}\n`);
+  if (isRecorded) writePages();
+  return failed.size === 0 ? 0 : 1;
 }
 
 async function measure(name: string, args: string[]): Promise<number> {
@@ -117,14 +117,11 @@ async function measure(name: string, args: string[]): Promise<number> {
     logProgress(`${title}: ${writePlot(file, svg, isRecorded)}`);
     plots.push({ file, title });
   };
-  const figures = await bench.run({ ...settings, logProgress, savePlot });
+  const figures = await bench.run({ ...settings, isRecorded, logProgress, savePlot });
   const report = { ...header, figures, plots };
   const text = isJson ? JSON.stringify(report) : formatTable(report);
   await new Promise((resolve) => process.stdout.write(`${text}\n`, resolve));
-  if (isRecorded) {
-    saveReport(report);
-    writePages();
-  }
+  if (isRecorded) saveReport(report);
   process.exit(0); // a forgotten connection must not delay the next benchmark
 }
 

@@ -80,7 +80,7 @@ function withGoals(figures: readonly Figure[], { instances }: BenchContext): Fig
   });
 }
 
-function systemsOf({ logProgress }: BenchContext) {
+function systemsOf({ isRecorded, logProgress }: BenchContext) {
   const systems: [name: string, start: StartPeerSystem, programs?: readonly string[]][] = [
     [BUILTIN, tendrilWith('builtin')],
     ['Tendril on Docker', tendrilWith('engine')],
@@ -93,6 +93,8 @@ function systemsOf({ logProgress }: BenchContext) {
   ];
   return systems.filter(([name, , programs = []]) => {
     const missing = programs.filter((program) => !isInstalled(program));
+    if (missing.length > 0 && isRecorded)
+      throw new Error(`cannot find ${missing.join(', ')}, and --record needs all systems`);
     if (missing.length > 0) logProgress(`skips ${name}: cannot find ${missing.join(', ')}`);
     return missing.length === 0;
   });
