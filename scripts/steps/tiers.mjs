@@ -48,6 +48,7 @@ const TIERS = [
   { prefix: 'test/long/broken-journeys.test.ts', tier: 'long', runsAlone: true },
   { prefix: 'test/long/shop-fleet.test.ts', tier: 'long', runsAlone: true },
   { prefix: 'test/long/shop-images.test.ts', tier: 'long', runsAlone: true },
+  { prefix: 'test/long/shop-', tier: 'long' },
   { prefix: 'test/long/formation-experiment', tier: 'long', isRetried: true, runsAlone: true },
   { prefix: 'test/long/', tier: 'long', isRetried: true },
 ];
