@@ -38,7 +38,7 @@ export async function generateApiTypes(openApiJson: string, previous: string): P
   return withHeader(types.slice(types.indexOf('export ')).replaceAll('    ', '  '));
 }
 
-/** All errors have one format, so a default response replaces those of each status. */
+/** All errors have one format, so one default response stands for every error status. */
 function mergeErrors(json: string): string {
   return JSON.stringify(JSON.parse(json), (key, value) => {
     if (key !== 'responses' || !value[500]) return value;
