@@ -11,6 +11,7 @@ import type { ClusterPath } from './context/cluster-path.ts';
 import { saveServers } from './context/config-file.ts';
 import { type ConnectionFlags, chooseTarget, type OrchestratorTarget } from './context/target.ts';
 import { HintedError } from './hinted-error.ts';
+import { ERASE_PROGRESS } from './output/progress.ts';
 import { printable, type Shell } from './shell.ts';
 
 interface GlobalFlags extends ConnectionFlags {
@@ -44,7 +45,7 @@ export async function withTransport<T>(
       if (reasons.has(reason)) return;
       reasons.add(reason);
       // The current line of a terminal may show a progress bar.
-      const erase = shell.stderr.isTTY ? '\r\u001b[K' : '';
+      const erase = shell.stderr.isTTY ? ERASE_PROGRESS : '';
       shell.stderr.write(`${erase}waiting: ${printable(reason)}\n`);
     },
   });

@@ -185,6 +185,5 @@ test('a terminal shows a download in the bar, within its width', async () => {
     onStderr: () => interrupt.abort(),
   };
   const { stderr } = await rig.run('scale web 1 --wait', options);
-  const [line] = /███░{9} web-1: downloading image: 40.5Mi of 80Mi; x+…/.exec(stderr) ?? [stderr];
-  expect([...line]).toHaveLength(99);
+  expect(stderr).toMatch(/███░{9} web-1: downloading image: 40.5Mi of 80Mi;\r\nx{98}…/);
 });

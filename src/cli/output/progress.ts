@@ -1,10 +1,10 @@
 /**
- * Shows progress while a command waits: on a terminal by updating one line, and in a log by adding
+ * Shows progress while a command waits: on a terminal by updating a status, and in a log by adding
  * lines.
  */
 import { downloadedShare } from '../../core/model/download-progress.ts';
 import { printable, type Shell } from '../shell.ts';
-import { LINE_WIDTH } from './wrap-text.ts';
+import { LINE_WIDTH, wrapText } from './wrap-text.ts';
 
 export interface WaitStatus {
   /** A one-line status that includes the reasons for the wait. */
@@ -33,12 +33,17 @@ export interface ProgressDisplay {
 const DELAY_MS = 1_000;
 const SUMMARY_EVERY_MS = 10_000;
 const BAR_WIDTH = 12;
+/** The reason for a wait comes last, and rarely fits into the first line of a terminal. */
+const LINES_MAX = 3;
+const CURSOR_UP = '\u001b[A';
+/** The cursor rests in the first line of the progress, so this erases all of its lines. */
+export const ERASE_PROGRESS = '\r\u001b[J';
 /** A log gets one line for each quarter of a download. */
 const DOWNLOAD_STEPS = 4;
 
 export function showProgress(stderr: Shell['stderr'], waiting: () => WaitStatus): ProgressDisplay {
   return new DelayedProgress(
-    stderr.isTTY ? new RewrittenLine(stderr, waiting) : new LogLines(stderr, waiting),
+    stderr.isTTY ? new RewrittenLines(stderr, waiting) : new LogLines(stderr, waiting),
   );
 }
 
@@ -66,7 +71,7 @@ class DelayedProgress implements ProgressDisplay {
   }
 }
 
-class RewrittenLine implements ProgressDisplay {
+class RewrittenLines implements ProgressDisplay {
   readonly #stderr: Shell['stderr'];
   readonly #waiting: () => WaitStatus;
   #last = '';
@@ -80,15 +85,19 @@ class RewrittenLine implements ProgressDisplay {
     const { outline, ratio } = this.#waiting();
     const whole = `${ratio === undefined ? 'waiting:' : formatBar(ratio)} ${inOneLine(outline)}`;
     const width = (this.#stderr.columns || LINE_WIDTH) - 1;
-    const line = whole.length > width ? `${whole.slice(0, width - 1)}…` : whole;
-    if (line === this.#last) return;
-    this.#last = line;
+    const wrapped = wrapText(whole, width);
+    const lines = [...wrapped.slice(0, LINES_MAX - 1), wrapped.slice(LINES_MAX - 1).join(' ')]
+      .filter((line) => line !== '')
+      .map((line) => (line.length > width ? `${line.slice(0, width - 1)}…` : line));
+    const text = `${lines.join('\r\n')}${CURSOR_UP.repeat(lines.length - 1)}`;
+    if (text === this.#last) return;
+    this.#last = text;
     // Wrapping is turned off, because a reason may have characters that are two columns wide.
-    this.#stderr.write(`\r\u001b[K\u001b[?7l${line}\u001b[?7h`);
+    this.#stderr.write(`${ERASE_PROGRESS}\u001b[?7l${text}\u001b[?7h`);
   }
 
   end(): void {
-    if (this.#last !== '') this.#stderr.write('\r\u001b[K');
+    if (this.#last !== '') this.#stderr.write(ERASE_PROGRESS);
   }
 }
 
