@@ -293,7 +293,7 @@ test('does not count a service without any place as complete', async () => {
   const resources = { devices: { lidar: 1 } };
   await site.apply('root', 'scanner', { replicas: 'per-node', resources });
   await goTo(page, '#/overview');
-  await page.getByText('no node has 1 device lidar').waitFor();
+  await page.getByText('no eligible node has 1 lidar device').waitFor();
   const complete = new RegExp(`Services ready\\s*${others} of ${others + 1}`);
   await expect.poll(() => page.getByRole('main').textContent()).toMatch(complete);
   await site.remove('root', 'scanner');

@@ -34,11 +34,11 @@ export async function addSeeds(
       // The folder of a database that has run on this machine may be unreadable.
       const own = first && (await folder.hash(contentsPath, true).catch(() => undefined));
       if (seed.isEmpty || (first && first.sha256 === own?.sha256)) continue;
-      const state = first ? 'differs from the first files of' : 'has files that are not sent to';
+      const state = first ? 'has changed since it was copied to' : 'has files that are not sent to';
       writeNote(
         preparation,
         seed,
-        `./${path} ${state} the volume ${volume}; to change the volume, use tendril cp`,
+        `./${path} ${state} the volume ${volume}; use tendril cp, or mount the folder with :ro to send it with each release`,
       );
     } else if (await shouldSeed(preparation, seed)) {
       members.addArtifact(artifact, await folder.hash(contentsPath, true), contentsPath);

@@ -304,7 +304,7 @@ describe('what cannot be honoured', () => {
     ['command: a | b', 'ends before "|", as in Docker Compose'],
     ['environment: { UMASK: 022 }', 'is 18, as in Docker Compose; write "022"'],
     ['ports: ["8000-8002:80"]', 'always uses the host port 8000'],
-    ['volumes: ["./web.conf:/a"]', 'changes to the file do not last'],
+    ['volumes: ["./web.conf:/a"]', 'what the container writes to it is lost'],
     ['gpus: all', 'reserves one gpu'],
     ['logging: { driver: json-file }', 'each node keeps the output for `tendril logs`'],
   ])('only notes %s', (lines, expected) => {

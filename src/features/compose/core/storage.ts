@@ -45,7 +45,9 @@ export function convertStorage(application: ApplicationDraft): void {
     const outermost = findOutermost(found);
     if (found.facts?.type === 'file') {
       if (!request.readOnly)
-        request.item.note('is sent with the application, so changes to the file do not last');
+        request.item.note(
+          'is sent with the application, so what the container writes to it is lost',
+        );
       sendAlong(request, found, application);
     } else if (outermost) mountFolderVolume(request, found, outermost, application);
     else {

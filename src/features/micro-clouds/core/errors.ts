@@ -4,6 +4,6 @@ export const MICRO_CLOUD_ERRORS = {
   topology_failed: {
     status: 409,
     message: 'The topology change failed and was rolled back',
-    hint: 'See its steps: tendril describe topology NAME. Correct the manifest and apply it again.',
+    hint: 'See its steps: tendril describe topology NAME. Remove the cause, and apply the manifest again.',
   },
 } as const satisfies Record<string, ErrorDefinition>;

@@ -39,7 +39,9 @@ describe('replicas: per-node', () => {
     const site = new TestOrchestrator();
     site.node('n1');
     site.request(web({ replicas: 'per-node', resources: { devices: { camera: 1 } } }));
-    expect(viewOf(site).reason).toMatch(/^no node has 1 device camera and runtime process/);
+    expect(viewOf(site).reason).toMatch(
+      /^no eligible node has 1 camera device and the process runtime/,
+    );
   });
 
   test('leaves a drained node, and does not replace a lost one elsewhere', () => {

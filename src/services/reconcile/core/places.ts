@@ -171,10 +171,10 @@ export function explainNoPlace(spec: ServiceSpec): string {
   const runtime = spec.runtime ?? spec.variants.map(nameOfVariant).join(' or ');
   const devices = Object.entries(spec.resources.devices ?? {});
   const needs = [
-    ...devices.map(([kind, count]) => `${count} device ${kind}`),
-    `runtime ${runtime}`,
+    ...devices.map(([kind, count]) => `${count} ${kind} ${count === 1 ? 'device' : 'devices'}`),
+    `the ${runtime} runtime`,
   ];
   const engine = engineNeedOf(spec);
   const note = engine ? `; it needs Docker or Podman for ${engine.purpose}` : '';
-  return reportedReason(`no node has ${needs.join(' and ')} and matches its placement${note}`);
+  return reportedReason(`no eligible node has ${needs.join(' and ')}${note}`);
 }
