@@ -1,4 +1,5 @@
 // Declares the sites that do not exist yet, and lists all sites: node add-sites.mjs ulm bonn
+// It needs the package tendril-cli and a token; see docs/how-to/api.md.
 import { createClient } from 'tendril-cli/api';
 
 const api = createClient();

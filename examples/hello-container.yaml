@@ -1,5 +1,6 @@
 # A container in Garching: the web server of busybox.
 #
+#   tendril node label NODE location=Garching
 #   tendril apply -f examples/hello-container.yaml --wait
 #   tendril describe service hello-container     # why it does not run
 #

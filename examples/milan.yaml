@@ -1,4 +1,5 @@
 # Two clusters of free nodes, in two regions of a city. See docs/how-to/micro-clouds.md.
+# Start the free nodes first, and apply with --wait: a topology that fails is not retried.
 apiVersion: tendril/v1
 kind: Topology
 metadata:

@@ -1,5 +1,6 @@
 # A team with its namespace, and a role for changing services and reading their output.
 # Give Sam a token with: tendril token create --user sam
+# quota.yaml declares the same namespace, so applying this file after it removes the quota.
 apiVersion: tendril/v1
 kind: Namespace
 metadata:

@@ -1,4 +1,4 @@
-# Nodes with Docker run the container. All others run the script, which needs nothing installed.
+# Nodes that can run containers run the first variant. All others run the script.
 #   tendril apply -f examples/variants.yaml
 #   tendril describe service hello
 apiVersion: tendril/v1

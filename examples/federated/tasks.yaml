@@ -1,5 +1,5 @@
 # Federated learning: three sites train one model, and their data never leaves them. On this
-# machine: npm start -- --example federated. On sites named oulu, munich and messina:
+# machine: npm start -- --example federated. If your only sites are oulu, munich and messina:
 #
 #   tendril apply -f examples/federated/tasks.yaml
 #   tendril object set model examples/federated/model.json
