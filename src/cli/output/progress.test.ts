@@ -1,6 +1,7 @@
+import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import headless from '@xterm/headless';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { showProgress } from './progress.ts';
 
 test('a terminal shows the end of a long reason, and keeps none of it afterwards', async () => {
@@ -13,11 +14,9 @@ test('a terminal shows the end of a long reason, and keeps none of it afterwards
     return Array.from({ length }, (_, row) => active.getLine(row)?.translateToString(true));
   };
   let outline = 'web 0/1 ready (web-1 REQUESTED: n1 is not in location ulm)';
-  stderr.write('created\r\n');
-  vi.useFakeTimers();
-  onTestFinished(() => void vi.useRealTimers());
+  terminal.write('created\r\n');
   const progress = showProgress(stderr, () => ({ outline, summary: '', obstacles: [] }));
-  vi.runAllTimers().useRealTimers();
+  await once(stderr, 'readable');
   expect((await readScreen()).join(' ')).toBe(`created waiting: ${outline}`);
   outline = 'web 1/1 ready';
   progress.changed();
