@@ -433,6 +433,8 @@ describe('bad input gives one error', () => {
     up: { link: '..' },
     etc: { link: '/etc' },
     loop: { link: 'loop' },
+    labels: 'a=b',
+    long: { link: `${'a/../'.repeat(2_000)}labels` },
   };
 
   it.each([
@@ -453,6 +455,12 @@ describe('bad input gives one error', () => {
       `x-0: &a0 a\n${levels.join('\n')}`,
       'the project is too large once aliases and variables are expanded',
     ],
+    [`services: { ? ${'h'.repeat(2_000)} : 1 }`, 'has a key of more than 1024 characters'],
+    [
+      services({ a: `extra_hosts: { ${'h'.repeat(1_000)}: [${[...Array(9_000).keys()]}] }` }),
+      'the project is too large',
+    ],
+    [services({ a: `label_file: [${Array(99).fill('long')}]` }), 'the project is too large'],
     ['services: &a { web: *a }', 'contains an alias of itself'],
     ['services: { a: 1, a: 2 }', 'duplicate key "a"'],
     ['services: [a', '1 : Flow sequence'],

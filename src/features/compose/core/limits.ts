@@ -11,6 +11,8 @@ export const composeLimits = {
   composePerSiteValues: 40_000,
   /** Characters of the files, and of their values after variable substitution. Protects memory. */
   composeCharacters: 8 * 1024 * 1024,
+  /** Characters in a key, which each message about a field below it repeats. Protects memory. */
+  composeKeyLength: 1_024,
   /** Levels of nesting in a Compose file, and steps in a chain of `extends`. Protects the stack. */
   composeDepth: 40,
   /** How often one project may load a Compose file. Protects the CPU from nested includes. */

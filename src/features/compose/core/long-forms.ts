@@ -54,7 +54,10 @@ const hostList: Rewrite = (field) => {
   const toItems = ([name, addresses]: [string, ComposeField]) =>
     toList(addresses)
       .items()
-      .map((address) => address.with(`${name}=${address.text()}`));
+      .map((address) => {
+        address.count(name);
+        return address.with(`${name}=${address.text()}`);
+      });
   return field.with(field.entries().flatMap(toItems));
 };
 

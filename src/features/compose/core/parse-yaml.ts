@@ -101,6 +101,11 @@ class YamlReader {
       if (!isScalar(keyNode))
         return new ComposeField(null, origin).stop('expected strings as keys');
       const name = String(keyNode.value);
+      const { composeKeyLength } = composeLimits;
+      if (name.length > composeKeyLength)
+        new ComposeField(null, origin).stop(
+          `has a key of more than ${composeKeyLength} characters`,
+        );
       const child = this.#child(origin, key, name);
       if (name === '<<' && keyNode.type === 'PLAIN') {
         const at = { ...child, path: origin.path };

@@ -64,6 +64,7 @@ export class ProjectFiles {
       }
       if (parts.length >= composeLimits.composeDepth) return field.refuse('is nested too deeply');
       const next = [...parts, part].join('/');
+      field.count(next);
       if (this.#tree.covers?.(next) === false)
         return field.refuse(`${written} was not sent: paths in the project cannot differ by site`);
       const facts = this.#tree.factsOf(next);
@@ -71,7 +72,11 @@ export class ProjectFiles {
       else if (facts.target.startsWith('/')) return outside('leads through a link');
       else if (++links > composeLimits.composeLinks)
         return field.refuse(`${written} leads through a loop of links`);
-      else pending.push(...facts.target.split('/').reverse());
+      else
+        for (const segment of facts.target.split('/').reverse()) {
+          field.count(segment);
+          pending.push(segment);
+        }
     }
     const path = parts.join('/');
     const facts = this.#tree.factsOf(path);
