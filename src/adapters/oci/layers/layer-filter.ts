@@ -6,6 +6,7 @@
  *  - layers/no-special-files: An unpacked layer has no device file and no overlayfs attribute,
  *    apart from the whiteouts and opaque folders that the image format can express.
  */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
@@ -29,6 +30,7 @@ const [FILE, CHARACTER_DEVICE, FOLDER, PIPE] = ['0', '3', '5', '6'];
 const LINK_HOPS = 40;
 /** The approximate memory of an indexed header or record, without its strings. */
 const OBJECT_BYTES = 200;
+const BUSY_MS_MAX = 20;
 
 /** A folder that has entries, but no header of its own. */
 const IMPLIED_FOLDER: RawTarHeader = {
@@ -50,7 +52,13 @@ export async function* filterLayer(
   claim: (bytes: number) => void,
 ): AsyncGenerator<Uint8Array> {
   const tree = new LayerTree();
+  let pausedMs = performance.now();
   for await (const { content, ...given } of readRawTar(layer)) {
+    // Entries that are already buffered would otherwise be processed without a break.
+    if (performance.now() - pausedMs > BUSY_MS_MAX) {
+      await nextTurn();
+      pausedMs = performance.now();
+    }
     for (const header of tree.add(given)) {
       const encoded = formatRawHeader(header);
       claim(encoded.length + header.bytes);
@@ -144,13 +152,16 @@ class LayerTree {
     if (pending.includes('..')) throw refusal(path, 'contains ".."');
     let resolved = '.';
     let hops = 0;
+    let followedBytes = 0;
     for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
       const link = pending.length > 0 ? this.#index.get(`${resolved}/${next}`) : undefined;
       if (next === '..') resolved = resolved.slice(0, Math.max(1, resolved.lastIndexOf('/')));
       else if (link?.kind !== 'symlink') resolved += `/${next}`;
       else {
         hops += 1;
-        if (hops > LINK_HOPS) throw refusal(path, 'leads through too many symbolic links');
+        followedBytes += link.target.length;
+        if (hops > LINK_HOPS || followedBytes > limits.imagePathBytes)
+          throw refusal(path, 'leads through too many symbolic links');
         if (link.target.startsWith('/')) resolved = '.';
         pending.push(...[...segmentsOf(link.target)].reverse());
       }

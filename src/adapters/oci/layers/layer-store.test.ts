@@ -52,6 +52,7 @@ test.each<[string, LayerEntry[]]>([
   ['invalid whiteout', [{ path: '.wh...' }]],
   ['replaces a folder', [{ path: 'a/b' }, link('a', '/')]],
   ['too many symbolic links', [link('a', 'a'), { path: 'a/b' }]],
+  ['too many symbolic links', [link('a', 'b/../'.repeat(500)), { path: 'a/a/a/b' }]],
   ['sparse', [{ path: 'a', type: 'S' }]],
   ['sparse', [{ path: 'a', records: { 'GNU.sparse.size': '999999999999' } }]],
   ['unknown type', [{ path: 'a', type: 'D' }]],
