@@ -31,5 +31,11 @@ test.each(['PRIVATE', 'RSA PRIVATE', 'EC PRIVATE', 'DSA PRIVATE'])(
 test.each(['n', 'p', 'dp'])('an RSA key with an oversized %s is refused', (name) => {
   const key = { ...rsa.export({ format: 'jwk' }), [name]: '_'.repeat(700) };
   const pem = pemOf(createPrivateKey({ key, format: 'jwk' }));
-  expect(() => parseHostKey(pem)).toThrow('the key is not');
+  // Newer versions of OpenSSL refuse some of these themselves.
+  expect(() => parseHostKey(pem)).toThrow(/the key is not|unsupported/);
+});
+
+test.each(['pkcs8', 'sec1'] as const)('a key with its own curve is refused as %s', (type) => {
+  const pair = generateKeyPairSync('ec', { namedCurve: 'P-256', paramEncoding: 'explicit' });
+  expect(() => parseHostKey(pemOf(pair.privateKey, type))).toThrow('the key is not');
 });

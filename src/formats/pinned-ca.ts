@@ -3,6 +3,7 @@
 import { createHash, X509Certificate } from 'node:crypto';
 import type { CaHistory } from '../core/model/messages/join.ts';
 import { formatToken, parseToken } from '../core/model/token.ts';
+import { firstSafePem } from './public-keys.ts';
 
 /** Whether `caPem` is the certificate with this fingerprint, and nothing else. */
 export function isPinnedCa(caPem: string, fingerprint: string): boolean {
@@ -14,6 +15,7 @@ export function fingerprintOfCa(caPem: string): string | null {
   // `X509Certificate` reads only the first certificate in a PEM string, but TLS trusts all of them.
   if (caPem.lastIndexOf('-----BEGIN') !== 0) return null;
   try {
+    firstSafePem(caPem); // only a check, because TLS will read the original
     return createHash('sha256').update(new X509Certificate(caPem).raw).digest('hex');
   } catch {
     return null; // it is no certificate
@@ -35,7 +37,8 @@ export function lineageOf({ caPem, formerCas = [] }: CaHistory): string[] {
 
 function hasSigned(former: { caPem: string; crossPem: string }, nextPem: string): boolean {
   try {
-    const [cross, next] = [new X509Certificate(former.crossPem), new X509Certificate(nextPem)];
+    const cross = new X509Certificate(firstSafePem(former.crossPem));
+    const next = new X509Certificate(nextPem);
     return (
       cross.ca && // every member has a certificate that the former CA has signed
       cross.verify(new X509Certificate(former.caPem).publicKey) &&

@@ -1,4 +1,4 @@
-/** Forges a certificate that hides another one (tls/check-proven-certificate). */
+/** Certificates that an attacker could make. */
 import 'reflect-metadata';
 import { createPrivateKey, createPublicKey, webcrypto } from 'node:crypto';
 import { Extension, X509Certificate, X509CertificateGenerator } from '@peculiar/x509';
@@ -26,4 +26,39 @@ export async function nestCertificate(victimPem: string, keyPem: string): Promis
     ],
   });
   return certificate.toString('pem');
+}
+
+/** Has compressed points on a curve over the prime 15 · 2^654 + 1, where square roots are slow. */
+export const SLOW_CERTIFICATE = `-----BEGIN CERTIFICATE-----
+MIICMDCCAdWgAwIBAgIBATAKBggqhkjOPQQDAjAMMQowCAYDVQQDDAF5MB4XDTIw
+MDEwMTAwMDAwMFoXDTQwMDEwMTAwMDAwMFowDDEKMAgGA1UEAwwBeDCCAYEwggEm
+BgcqhkjOPQIBMIIBGQIBATBeBgcqhkjOPQEBAlMDwAAAAAAAAAAAAAAAAAAAAAAA
+AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
+AAAAAAAAAAAAAAAAAAAAATAGBAEBBAEBBFQCAAAAAAAAAAAAAAAAAAAAAAAAAAAA
+AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
+AAAAAAAAAAAAAAAAAAcCUwPAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
+AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
+AAABAgEBA1UAAgAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA
+AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAHMAoG
+CCqGSM49BAMCA0kAMEYCIQDfdo3FbiSk9vjhN9AAZ+1eYrvxmGVt6tQeulJXsTpk
+sQIhAMYP8oLKCFCtDe1dS3YeHE/QZaPqX7a90gVhmlVkelSn
+-----END CERTIFICATE-----
+`;
+
+/** The scalar 0 on P-256, and its public key. OpenSSL can sign with it, but cannot export it. */
+export function pointAtInfinity() {
+  const label = 'EC PRIVATE KEY';
+  const der = Buffer.from('3012020101040100a00a06082a8648ce3d030107', 'hex');
+  const cert = `-----BEGIN CERTIFICATE-----
+MIHDMGugAwIBAgIBATAKBggqhkjOPQQDAjAMMQowCAYDVQQDDAFhMB4XDTIwMDEw
+MTAwMDAwMFoXDTQwMDEwMTAwMDAwMFowDDEKMAgGA1UEAwwBYTAZMBMGByqGSM49
+AgEGCCqGSM49AwEHAwIAADAKBggqhkjOPQQDAgNIADBFAiAXCYNc0qma2il9D2E0
++NVJ/Q9dUBPF606TXOSjtKd2qwIhAKrpEwUQ/q0aGt2xVhUMfNErC7xEPIYw4nYs
+WvabgOWB
+-----END CERTIFICATE-----
+`;
+  return {
+    cert,
+    key: `-----BEGIN ${label}-----\n${der.toString('base64')}\n-----END ${label}-----`,
+  };
 }

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:tls';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { nestCertificate } from '../../../test/rig/nested-certificate.ts';
+import { nestCertificate } from '../../../test/rig/forged-certificates.ts';
 import { dial } from '../../io/dial.ts';
 import { Authority, makeAuthority } from './authority.ts';
 import { makeCertificateRequest, makeKey } from './certificate-request.ts';

@@ -4,6 +4,7 @@
  */
 import { createPublicKey, type KeyObject, sign, verify, type X509Certificate } from 'node:crypto';
 import type { PresentedKey } from '../../core/model/messages/membership.ts';
+import { keyTypeOf } from '../../formats/public-keys.ts';
 import { makeKey } from './certificate-request.ts';
 import { publicKeyFingerprint } from './fingerprint.ts';
 
@@ -45,7 +46,7 @@ export function describeKey(publicKey: KeyObject, succession: string | undefined
   const own = { publicKeyFingerprint: publicKeyFingerprint({ publicKey }) };
   const [key, signature] =
     succession?.split('.').map((part) => Buffer.from(part, 'base64url')) ?? [];
-  if (!key || !signature) return own;
+  if (!key || !signature || keyTypeOf(key) !== 'P-256') return own;
   try {
     const former = createPublicKey({ key, ...SPKI });
     if (!verify('sha256', signedBytes(publicKey), former, signature)) return own;

@@ -7,15 +7,14 @@
  */
 import { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
+import { toSafePem } from '../../formats/public-keys.ts';
 
 /**
- * Throws if `der` is not a certificate. Never pass DER to `X509Certificate` itself: it first
- * searches the bytes for PEM, and would return a certificate that is hidden in an extension.
+ * Throws unless `der` is a certificate with a common key. Never pass DER to `X509Certificate`: it
+ * first searches the bytes for PEM, and would return a certificate hidden in an extension.
  */
 export function parseDerCertificate(der: Buffer): X509Certificate {
-  const lines = der.toString('base64').replace(/.{1,64}/g, '$&\n');
-  const pem = `-----BEGIN CERTIFICATE-----\n${lines}-----END CERTIFICATE-----\n`;
-  return new X509Certificate(pem);
+  return new X509Certificate(toSafePem(der));
 }
 
 /** Returns null if the peer has sent no certificate, or one that cannot be parsed. */

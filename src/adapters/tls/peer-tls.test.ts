@@ -2,7 +2,7 @@ import { Duplex, duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { beforeAll, expect, test } from 'vitest';
 import { Certificates } from '../../../test/rig/certificates.ts';
-import { nestCertificate } from '../../../test/rig/nested-certificate.ts';
+import { nestCertificate } from '../../../test/rig/forged-certificates.ts';
 import type { ChildIdentity } from './dial.ts';
 import { keyFingerprint } from './fingerprint.ts';
 import { secureAsClient, secureAsServer } from './peer-tls.ts';

@@ -9,6 +9,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { isKeyOf, type PresentedKey } from '../../core/model/messages/membership.ts';
 import { startTls } from '../../io/dial.ts';
+import { SCREENED_CONTEXT, screenCertificates } from './certificate-screen.ts';
 import type { ChildIdentity } from './dial.ts';
 import { presentedKeyOf } from './key-ring.ts';
 import { peerCertificateOf } from './peer-certificate.ts';
@@ -54,9 +55,11 @@ export function secureAsServer(
   return new Promise((resolve, reject) => {
     const server = createServer({
       ...options(identity),
+      ...SCREENED_CONTEXT,
       requestCert: true,
       handshakeTimeout: limits.handshakeTimeoutMs,
     });
+    screenCertificates(server);
     server.once('secureConnection', (socket) => {
       if (keys.some((key) => hasKey(socket, key))) resolve(socket);
       else fail(socket, WRONG_KEY, reject);
@@ -68,22 +71,16 @@ export function secureAsServer(
 
 /** Whether the other node has the key with this fingerprint, or its successor. */
 export function hasKey(socket: TLSSocket, key: string): boolean {
-  if (!presentedKeys.has(socket)) presentedKeys.set(socket, readPresentedKey(socket));
+  if (!presentedKeys.has(socket)) {
+    const certificate = peerCertificateOf(socket);
+    presentedKeys.set(socket, certificate && presentedKeyOf(certificate));
+  }
   const presented = presentedKeys.get(socket);
   return !!presented && isKeyOf({ publicKeyFingerprint: key }, presented);
 }
 
 /** Encoding a public key is slow, and a direct session checks it for each connection. */
 const presentedKeys = new WeakMap<TLSSocket, PresentedKey | null>();
-
-function readPresentedKey(socket: TLSSocket): PresentedKey | null {
-  try {
-    const certificate = peerCertificateOf(socket);
-    return certificate && presentedKeyOf(certificate);
-  } catch {
-    return null; // anyone can connect, also with a key that OpenSSL cannot encode
-  }
-}
 
 function fail(socket: TLSSocket, problem: string, reject: (error: Error) => void): void {
   socket.destroy();

@@ -21,7 +21,7 @@
  *    owner is still a member.
  */
 
-import { constants, X509Certificate } from 'node:crypto';
+import { X509Certificate } from 'node:crypto';
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { Socket } from 'node:net';
@@ -37,6 +37,7 @@ import { listenError } from '../../core/model/listen-error.ts';
 import type { ChildPeer } from '../../core/model/messages/membership.ts';
 import type { ServerIdentity } from './authority.ts';
 import { chainOf, isFromFormerCa } from './ca-history.ts';
+import { SCREENED_CONTEXT, screenCertificates } from './certificate-screen.ts';
 import { certificateFingerprint } from './fingerprint.ts';
 import { childOf, type ReplicaName, replicaOf } from './identity-name.ts';
 import { presentedKeyOf } from './key-ring.ts';
@@ -215,7 +216,15 @@ export class SecureServer {
         }),
       );
     });
-    this.server.prependListener('secureConnection', (socket) => this.#handshakeDone(socket));
+    screenCertificates(this.server);
+    this.server.prependListener('secureConnection', (socket) => {
+      try {
+        this.#handshakeDone(socket);
+      } catch (error) {
+        // Anyone can present a certificate, so a failure to read one must not end the process.
+        this.server.emit('tlsClientError', error, socket);
+      }
+    });
     this.server.on('tlsClientError', (error, socket) => {
       options.onRefused(handshakeFailure(error), socket.remoteAddress ?? 'unknown');
       socket.destroy();
@@ -380,6 +389,7 @@ export class SecureServer {
     noteOutOfDate(socket, this.#identity.caPem);
     if (!socket.authorized) this.#noteFormerCa(socket);
     if (isAuthentic(socket)) {
+      peerOf(socket); // if the key is unreadable, fail here instead of in a request
       this.#certified.add(socket);
       socket.once('close', () => this.#certified.delete(socket));
     }
@@ -416,8 +426,7 @@ function contextOf(identity: ServerIdentity) {
     key: identity.keyPem,
     cert: chainOf(identity) + (identity.formerCas?.length ? '' : identity.caPem),
     ca: identity.caPem,
-    minVersion: 'TLSv1.3',
-    secureOptions: constants.SSL_OP_NO_TICKET,
+    ...SCREENED_CONTEXT,
   } as const;
 }
 

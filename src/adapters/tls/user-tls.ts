@@ -6,7 +6,7 @@ import { Duplex } from 'node:stream';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
 import { CodedError } from '../../core/model/errors.ts';
 import type { HostCertificate } from '../../core/model/spec/secrets.ts';
-import { parseHostKey } from '../../formats/host-keys.ts';
+import { parseHostCertificate } from '../../formats/host-keys.ts';
 import {
   PROXY_HEADER_FIXED,
   PROXY_HEADER_START,
@@ -23,9 +23,8 @@ export async function acceptUser(
   identity: HostCertificate,
 ): Promise<{ readonly header: Uint8Array; readonly user: Duplex }> {
   const header = await takeProxyHeader(connection);
-  const { certificate: cert, key } = identity;
   const secureContext =
-    contexts.get(identity) ?? createSecureContext({ cert, key: parseHostKey(key) });
+    contexts.get(identity) ?? createSecureContext(parseHostCertificate(identity));
   contexts.set(identity, secureContext);
   // Wrap the connection, or Node would read from the socket directly and miss the bytes that were
   // already read here.

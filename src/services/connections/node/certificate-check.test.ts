@@ -1,4 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
+import { SLOW_CERTIFICATE } from '../../../../test/rig/forged-certificates.ts';
 import { Authority, makeAuthority } from '../../../adapters/tls/authority.ts';
 import { makeKey } from '../../../adapters/tls/certificate-request.ts';
 import { VoterCipher } from '../../../adapters/tls/voter-cipher.ts';
@@ -38,4 +39,11 @@ test('a certificate has to fit its host and its key', async () => {
     'the key in secret shop-cert belongs to another certificate',
   ]);
   expect(problemsOf('shop.example.org', { ...data, key: 'x' })[0]).toContain('both as PEM');
+});
+
+test('a chain that would be slow to load is refused', () => {
+  for (const more of [SLOW_CERTIFICATE, data.certificate.repeat(10)]) {
+    const values = { ...data, certificate: data.certificate + more };
+    expect(problemsOf('shop.example.org', values)[0]).toContain('both as PEM');
+  }
 });

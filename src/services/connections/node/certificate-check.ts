@@ -6,7 +6,7 @@ import type { ErrorDetail } from '../../../core/model/errors.ts';
 import { hasSiteName, hostAtSite } from '../../../core/model/spec/publish.ts';
 import type { SecretCipher, SecretValues } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { HOST_KEY_TYPES, parseHostKey } from '../../../formats/host-keys.ts';
+import { HOST_KEY_TYPES, parseHostCertificate } from '../../../formats/host-keys.ts';
 import { providersOf } from '../../reconcile/core/contents.ts';
 import type { DeclaredResource, ResourceLister } from '../../values/core/resolver.ts';
 
@@ -71,9 +71,10 @@ const keyPairs = new WeakMap<SealedSecretSpec, ReturnType<typeof parseKeyPair>>(
 
 function parseKeyPair(json: string) {
   try {
-    const [{ certificate: pem = '', key = '' } = {}] = JSON.parse(json) as SecretValues[];
+    const [values = {}] = JSON.parse(json) as SecretValues[];
+    const { cert: pem, key } = parseHostCertificate(values);
     const certificate = new X509Certificate(pem);
-    const isMatching = certificate.checkPrivateKey(createPrivateKey(parseHostKey(key)));
+    const isMatching = certificate.checkPrivateKey(createPrivateKey(key));
     return { certificate, isMatching };
   } catch {
     return null;

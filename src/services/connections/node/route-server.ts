@@ -19,7 +19,7 @@ import {
 import { HTTPS_PORT } from '../../../core/model/spec/publish.ts';
 import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
 import { openTexts } from '../../../drivers/secrets/sealed-texts.ts';
-import { HOST_KEY_TYPES, parseHostKey } from '../../../formats/host-keys.ts';
+import { HOST_KEY_TYPES, parseHostCertificate } from '../../../formats/host-keys.ts';
 import { respondToUpgrade } from '../../../io/web-socket-proxy.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { hostOfAuthority, matchRoute } from '../core/match-route.ts';
@@ -147,17 +147,12 @@ export class RouteServer implements HttpRoutes {
     open: () => ReturnType<typeof openTexts>,
   ): Server | string {
     try {
-      const [{ certificate: pem = '', key = '' } = {}] = open();
+      const { cert: pem, key } = parseHostCertificate(open()[0] ?? {});
       if (new X509Certificate(pem).checkHost(host) === undefined)
         return `its certificate is not for ${host}`;
       const ALPNProtocols = ['h2', 'http/1.1'];
       const handshakeTimeout = limits.clientHelloMs;
-      const server = createTlsServer({
-        ALPNProtocols,
-        cert: pem,
-        handshakeTimeout,
-        key: parseHostKey(key),
-      });
+      const server = createTlsServer({ ALPNProtocols, cert: pem, handshakeTimeout, key });
       server.on('tlsClientError', (_, socket) => socket.destroy());
       return server.on('secureConnection', (socket) => this.#accept(socket, port, host));
     } catch {

@@ -1,0 +1,86 @@
+/** tls/screen-client-certificates, at the port of an orchestrator and at that of a node. */
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { duplexPair } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { type ConnectionOptions, connect } from 'node:tls';
+import { expect, onTestFinished, test } from 'vitest';
+import { Certificates } from '../../../test/rig/certificates.ts';
+import { pointAtInfinity, SLOW_CERTIFICATE } from '../../../test/rig/forged-certificates.ts';
+import { limits } from '../../core/base/limits/limits.ts';
+import { keyFingerprint } from './fingerprint.ts';
+import { presentedKeyOf } from './key-ring.ts';
+import { secureAsServer } from './peer-tls.ts';
+import { isCertified, SecureServer } from './secure-server.ts';
+
+const certificates = await Certificates.make();
+const member = await certificates.childIdentity('n1');
+const identity = await certificates.serverIdentity();
+const withChain = (more: string) => ({ cert: member.certificatePem + more, key: member.keyPem });
+
+function dial(options: ConnectionOptions) {
+  const socket = connect({ host: '127.0.0.1', rejectUnauthorized: false, ...options });
+  onTestFinished(() => void socket.destroy());
+  return socket.on('error', () => undefined);
+}
+
+async function startOrchestrator() {
+  let onRefused = (_reason: string): void => undefined;
+  const refusal = new Promise<string>((resolve) => {
+    onRefused = resolve;
+  });
+  const server = new SecureServer({
+    host: '127.0.0.1',
+    port: 0,
+    // After a rotation, the key of every client is looked up.
+    identity: { ...identity, formerCas: [], isImpostor: (one) => !presentedKeyOf(one) },
+    onRefused,
+    request: ({ socket }, response) => response.end(`certified: ${isCertified(socket)}`),
+  });
+  await server.open();
+  onTestFinished(() => server.close());
+  return { port: server.port, refusal, server };
+}
+
+test.each(['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'])(
+  'the longest chain of a member passes in small records, with %s',
+  async (ciphers) => {
+    const { port } = await startOrchestrator();
+    const socket = dial({ ...withChain(member.caPem.repeat(limits.rotations + 1)), ciphers, port });
+    socket.setMaxSendFragment(512);
+    socket.write('GET / HTTP/1.0\r\n\r\n');
+    expect(await text(socket)).toContain('certified: true');
+  },
+);
+
+test.each([
+  ['a slow curve', withChain(SLOW_CERTIFICATE), 'not ECDSA on P-256'],
+  ['the point at infinity', pointAtInfinity(), 'not ECDSA on P-256'],
+  ['70 certificates', withChain(member.caPem.repeat(70)), 'too many certificates'],
+  ['200 certificates', withChain(member.caPem.repeat(200)), 'too large'],
+])('both ports refuse %s', async (_, options, reason) => {
+  const { port, refusal } = await startOrchestrator();
+  dial({ ...options, port });
+  expect(await refusal).toContain(reason);
+
+  const node = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void node.close());
+  await once(node, 'listening');
+  dial({ ...options, port: (node.address() as AddressInfo).port });
+  const [socket] = await once(node, 'connection');
+  const accepted = secureAsServer(socket, identity, [keyFingerprint(member.keyPem)]);
+  await expect(accepted).rejects.toThrow(reason);
+});
+
+test('in a relayed stream, an unreadable key ends only that stream', async () => {
+  const relay = () => {
+    const [near, far] = duplexPair();
+    dial({ ...pointAtInfinity(), socket: near });
+    return far;
+  };
+  const { refusal, server } = await startOrchestrator();
+  server.serve(relay());
+  expect(await refusal).toContain('TLS handshake failed');
+  const accepted = secureAsServer(relay(), identity, [keyFingerprint(member.keyPem)]);
+  await expect(accepted).rejects.toMatchObject({ code: 'unreachable' });
+});
