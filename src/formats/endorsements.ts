@@ -6,7 +6,8 @@
  */
 import { sign, verify, X509Certificate } from 'node:crypto';
 import type { Endorsement } from '../core/model/messages/join.ts';
-import { isPinnedCa, lineageOf } from './pinned-ca.ts';
+import { fingerprintOfCa, isPinnedCa, lineageOf } from './pinned-ca.ts';
+import { firstSafePem } from './public-keys.ts';
 
 /**
  * Signs a cluster's CA certificate with the key of `member`, the identity that the cluster's parent
@@ -44,7 +45,8 @@ export function leadsToCa(
 
 function isValid(endorsement: Endorsement, name: string, caPem: string, nowMs: number): boolean {
   try {
-    const member = new X509Certificate(endorsement.certificatePem);
+    const member = new X509Certificate(firstSafePem(endorsement.certificatePem));
+    if (fingerprintOfCa(endorsement.parentCaPem) === null) return false;
     const signature = Buffer.from(endorsement.signature, 'base64');
     return (
       // A node's certificate comes from the same CA, but a node must not receive users' tokens.

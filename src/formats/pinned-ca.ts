@@ -40,8 +40,8 @@ function hasSigned(former: { caPem: string; crossPem: string }, nextPem: string)
     const cross = new X509Certificate(firstSafePem(former.crossPem));
     const next = new X509Certificate(nextPem);
     return (
-      cross.ca && // every member has a certificate that the former CA has signed
       cross.verify(new X509Certificate(former.caPem).publicKey) &&
+      cross.ca && // every member has a certificate that the former CA has signed
       cross.publicKey.equals(next.publicKey) &&
       next.verify(next.publicKey)
     );

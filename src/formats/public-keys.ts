@@ -14,7 +14,12 @@ const KEY_TYPES = [
   ['RSA', /^30(81..|820[1-4]..)300d06092a864886f70d010101/],
 ] as const;
 
-const [INTEGER, SEQUENCE, VERSION] = [0x02, 0x30, 0xa0];
+/** Key identifiers, key usages, alternative names and basic constraints. */
+const OWN_EXTENSION = /^0603551d(0e|23|0f|25|11|13)/;
+/** OpenSSL 3.0 copies the issuer for each distribution point, so names must be short. */
+const FIELD_BYTES_MAX = 1_024;
+
+const [INTEGER, SEQUENCE, VERSION, EXTENSIONS] = [0x02, 0x30, 0xa0, 0xa3];
 /** The serial number, signature algorithm, issuer, validity and subject (RFC 5280, section 4.1). */
 const FIELDS_BEFORE_KEY = [INTEGER, SEQUENCE, SEQUENCE, SEQUENCE, SEQUENCE];
 
@@ -28,10 +33,24 @@ export function keyTypeOf(keyInfo: Buffer) {
 
 /** Like `keyTypeOf`, for a certificate in DER. Also undefined if the certificate is malformed. */
 export function certifiedKeyTypeOf(der: Buffer) {
-  let fields = readElement(readElement(der, SEQUENCE)?.content, SEQUENCE)?.content;
-  fields = readElement(fields, VERSION)?.rest ?? fields;
-  for (const tag of FIELDS_BEFORE_KEY) fields = readElement(fields, tag)?.rest;
+  const fields = skipToKey(der);
   return fields && keyTypeOf(fields);
+}
+
+/**
+ * Whether a certificate has only the key type and the extensions that Tendril issues. Some other
+ * extensions, such as name constraints, take quadratic time even in an untrusted chain.
+ */
+export function hasOwnProfile(der: Buffer): boolean {
+  const afterKey = readElement(skipToKey(der), SEQUENCE)?.rest;
+  if (!afterKey || certifiedKeyTypeOf(der) !== 'P-256') return false;
+  let list = readElement(readElement(afterKey, EXTENSIONS)?.content, SEQUENCE)?.content;
+  while (list?.length) {
+    const extension = readElement(list, SEQUENCE);
+    if (!extension || !OWN_EXTENSION.test(extension.content.toString('hex', 0, 5))) return false;
+    list = extension.rest;
+  }
+  return list !== undefined || afterKey.length === 0;
 }
 
 /** Returns the DER of each certificate in a PEM file, and ignores everything else. */
@@ -49,6 +68,18 @@ export function toSafePem(der: Buffer): string {
 /** Returns the first certificate in a PEM file. Throws like `toSafePem`, or if there is none. */
 export function firstSafePem(text: string): string {
   return toSafePem(splitCertificates(text)[0] ?? Buffer.alloc(0));
+}
+
+/** Returns the signed fields of a certificate from its key onwards. */
+function skipToKey(der: Buffer): Buffer | undefined {
+  let fields = readElement(readElement(der, SEQUENCE)?.content, SEQUENCE)?.content;
+  fields = readElement(fields, VERSION)?.rest ?? fields;
+  for (const tag of FIELDS_BEFORE_KEY) {
+    const field = readElement(fields, tag);
+    if (!field || field.content.length > FIELD_BYTES_MAX) return undefined;
+    fields = field.rest;
+  }
+  return fields;
 }
 
 /** Accepts only the lengths of DER below 64 KiB, so OpenSSL cannot find other boundaries. */

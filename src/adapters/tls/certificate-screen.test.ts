@@ -1,12 +1,16 @@
 /** tls/screen-client-certificates, at the port of an orchestrator and at that of a node. */
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, createConnection, createServer } from 'node:net';
 import { duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { type ConnectionOptions, connect } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../../test/rig/certificates.ts';
-import { pointAtInfinity, SLOW_CERTIFICATE } from '../../../test/rig/forged-certificates.ts';
+import {
+  nestCertificate,
+  pointAtInfinity,
+  SLOW_CERTIFICATE,
+} from '../../../test/rig/forged-certificates.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { keyFingerprint } from './fingerprint.ts';
 import { presentedKeyOf } from './key-ring.ts';
@@ -54,8 +58,13 @@ test.each(['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POL
 );
 
 test.each([
-  ['a slow curve', withChain(SLOW_CERTIFICATE), 'not ECDSA on P-256'],
-  ['the point at infinity', pointAtInfinity(), 'not ECDSA on P-256'],
+  ['a slow curve', withChain(SLOW_CERTIFICATE), 'does not issue'],
+  ['the point at infinity', pointAtInfinity(), 'does not issue'],
+  [
+    'an unknown extension',
+    withChain(await nestCertificate(member.caPem, member.keyPem)),
+    'not issue',
+  ],
   ['70 certificates', withChain(member.caPem.repeat(70)), 'too many certificates'],
   ['200 certificates', withChain(member.caPem.repeat(200)), 'too large'],
 ])('both ports refuse %s', async (_, options, reason) => {
@@ -83,4 +92,22 @@ test('in a relayed stream, an unreadable key ends only that stream', async () =>
   expect(await refusal).toContain('TLS handshake failed');
   const accepted = secureAsServer(relay(), identity, [keyFingerprint(member.keyPem)]);
   await expect(accepted).rejects.toMatchObject({ code: 'unreachable' });
+});
+
+test('tls/whole-records-only: a record that begins right after the hello is screened', async () => {
+  const { port, refusal } = await startOrchestrator();
+  const tcp = createConnection(port, '127.0.0.1').on('error', () => undefined);
+  const [near, far] = duplexPair();
+  tcp.pipe(far);
+  // The client's next flight always begins with these bytes: a ChangeCipherSpec, and a header.
+  const early = Buffer.from('140303000101170303', 'hex');
+  far.once('data', (hello) => {
+    tcp.write(Buffer.concat([hello, early]));
+    far.once('data', (flight) => {
+      tcp.write(flight.subarray(early.length));
+      far.pipe(tcp);
+    });
+  });
+  dial({ ...withChain(SLOW_CERTIFICATE), socket: near });
+  expect(await refusal).toContain('does not issue');
 });

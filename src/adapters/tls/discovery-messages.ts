@@ -79,7 +79,10 @@ export class DiscoveryMessages {
       const signature = Buffer.from(proof.signature, 'base64');
       const replica = replicaOf(certificate.subjectAltName);
       if (replica === null || !isServerAddress(url)) return null;
-      if (history && lineageOf(history)[0] !== fingerprintOfCa(this.#caPem)) return null;
+      // Anyone can respond, so reject a foreign history before checking all of its certificates.
+      const firstPem = (history?.formerCas?.[0] ?? history)?.caPem;
+      if (firstPem && fingerprintOfCa(firstPem) !== fingerprintOfCa(this.#caPem)) return null;
+      if (history && lineageOf(history).length === 0) return null;
       const ca = history ? new X509Certificate(history.caPem) : this.#ca;
       const isAuthentic =
         certificate.validTo === ca.validTo &&

@@ -4,24 +4,17 @@
  * fingerprint that it received from its own orchestrator.
  */
 import type { Duplex } from 'node:stream';
-import { createServer, type TLSSocket } from 'node:tls';
+import type { TLSSocket } from 'node:tls';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { isKeyOf, type PresentedKey } from '../../core/model/messages/membership.ts';
 import { startTls } from '../../io/dial.ts';
-import { SCREENED_CONTEXT, screenCertificates } from './certificate-screen.ts';
+import { acceptTls, createServerContext } from './accept-tls.ts';
 import type { ChildIdentity } from './dial.ts';
 import { presentedKeyOf } from './key-ring.ts';
 import { peerCertificateOf } from './peer-certificate.ts';
 
 const WRONG_KEY = "the other node's key does not match the one that its orchestrator reported";
-
-const options = ({ certificatePem, keyPem }: ChildIdentity) => ({
-  cert: certificatePem,
-  key: keyPem,
-  minVersion: 'TLSv1.3' as const,
-  rejectUnauthorized: false, // `hasKey` compares the keys
-});
 
 /**
  * Performs the client side of the handshake, and resolves when both sides have accepted each other.
@@ -34,7 +27,10 @@ export function secureAsClient(
 ): Promise<Duplex> {
   return new Promise((resolve, reject) => {
     const socket = startTls(stream, {
-      ...options(identity),
+      cert: identity.certificatePem,
+      key: identity.keyPem,
+      minVersion: 'TLSv1.3',
+      rejectUnauthorized: false, // `hasKey` compares the keys
       checkServerIdentity: () => undefined,
     });
     socket.on('error', (error) => fail(socket, error.message, reject));
@@ -53,19 +49,16 @@ export function secureAsServer(
   keys: readonly string[],
 ): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
-    const server = createServer({
-      ...options(identity),
-      ...SCREENED_CONTEXT,
-      requestCert: true,
-      handshakeTimeout: limits.handshakeTimeoutMs,
+    const { certificatePem: cert, keyPem: key } = identity;
+    acceptTls(stream, {
+      secureContext: createServerContext({ cert, key }),
+      timeoutMs: limits.handshakeTimeoutMs,
+      onSecure: (socket) => {
+        if (!keys.some((one) => hasKey(socket, one))) throw new Error(WRONG_KEY);
+        resolve(socket);
+      },
+      onFailure: ({ message }) => reject(new CodedError('unreachable', message)),
     });
-    screenCertificates(server);
-    server.once('secureConnection', (socket) => {
-      if (keys.some((key) => hasKey(socket, key))) resolve(socket);
-      else fail(socket, WRONG_KEY, reject);
-    });
-    server.once('tlsClientError', (error, socket) => fail(socket, error.message, reject));
-    server.emit('connection', stream);
   });
 }
 

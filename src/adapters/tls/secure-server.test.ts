@@ -251,8 +251,9 @@ function settled(check: () => void): Promise<void> {
 }
 
 function closed(socket: Socket): Promise<unknown> {
-  socket.resume();
-  return once(socket, 'close');
+  // A server that closes with unread input sends a reset.
+  socket.on('error', () => undefined).resume();
+  return new Promise((resolve) => socket.once('close', resolve));
 }
 
 /** Everything until the other side closes. */

@@ -26,7 +26,7 @@ import type { IncomingMessage, RequestListener } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { TLSSocket } from 'node:tls';
+import { type SecureContext, TLSSocket } from 'node:tls';
 import { shareConnections } from '../../async/share-connections.ts';
 import { CERTIFICATE_OUT_OF_DATE } from '../../core/base/certificate-verdicts.ts';
 import { FairQueue } from '../../core/base/collections/fair-queue.ts';
@@ -35,9 +35,9 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 import type { ChildPeer } from '../../core/model/messages/membership.ts';
+import { acceptTls, createServerContext } from './accept-tls.ts';
 import type { ServerIdentity } from './authority.ts';
 import { chainOf, isFromFormerCa } from './ca-history.ts';
-import { SCREENED_CONTEXT, screenCertificates } from './certificate-screen.ts';
 import { certificateFingerprint } from './fingerprint.ts';
 import { childOf, type ReplicaName, replicaOf } from './identity-name.ts';
 import { presentedKeyOf } from './key-ring.ts';
@@ -160,6 +160,7 @@ export class SecureServer {
   readonly server: Server;
   readonly #options: SecureServerOptions;
   #identity: ServerIdentity;
+  #context: SecureContext;
   /** The connections whose client has presented a certificate. */
   readonly #certified = new Set<TLSSocket>();
   readonly #upgrades = new Map<string, UpgradeHandler>();
@@ -178,6 +179,7 @@ export class SecureServer {
     const patience = options.patience ?? limits;
     this.#options = options;
     this.#identity = options.identity;
+    this.#context = contextOf(options.identity);
     this.#unauthenticatedConnections = new FairLimit(
       patience.unauthenticatedConnections,
       patience.unauthenticatedPerAddress,
@@ -188,10 +190,6 @@ export class SecureServer {
     );
     this.server = createServer(
       {
-        ...contextOf(options.identity),
-        requestCert: true,
-        rejectUnauthorized: false,
-        handshakeTimeout: patience.handshakeTimeoutMs,
         headersTimeout: patience.requestTimeoutMs,
         requestTimeout: patience.requestTimeoutMs,
         connectionsCheckingInterval: Math.ceil(patience.requestTimeoutMs / 4),
@@ -205,29 +203,15 @@ export class SecureServer {
     // 1,000, which would let a client hide the headers that a follower adds. Their total size is
     // still limited.
     this.server.maxHeadersCount = 0;
-    // Node's own listener, which begins the handshake.
-    const begin = this.server.listeners('connection');
+    // `acceptTls` replaces Node's own handshake.
     this.server.removeAllListeners('connection');
     this.server.on('connection', (socket: Socket) => {
       if (!this.#accepts(socket)) return;
       this.#sort(socket, () =>
         this.#newConnections.add(machineOf(socket.remoteAddress ?? 'unknown'), () => {
-          if (!socket.destroyed) for (const listener of begin) listener.call(this.server, socket);
+          if (!socket.destroyed) this.#beginHandshake(socket, patience.handshakeTimeoutMs);
         }),
       );
-    });
-    screenCertificates(this.server);
-    this.server.prependListener('secureConnection', (socket) => {
-      try {
-        this.#handshakeDone(socket);
-      } catch (error) {
-        // Anyone can present a certificate, so a failure to read one must not end the process.
-        this.server.emit('tlsClientError', error, socket);
-      }
-    });
-    this.server.on('tlsClientError', (error, socket) => {
-      options.onRefused(handshakeFailure(error), socket.remoteAddress ?? 'unknown');
-      socket.destroy();
     });
     this.server.on('clientError', (error: NodeJS.ErrnoException, socket) =>
       refuseRequest(error, socket),
@@ -311,7 +295,7 @@ export class SecureServer {
    * (tls/reload-keeps-connections).
    */
   replaceIdentity(identity: ServerIdentity): void {
-    this.server.setSecureContext(contextOf(identity));
+    this.#context = contextOf(identity);
     // An unfinished handshake would still trust the former CA, however long its client delays it.
     if (identity.caPem !== this.#identity.caPem)
       for (const socket of this.#handshaking.values()) socket.destroy();
@@ -377,6 +361,19 @@ export class SecureServer {
     return true;
   }
 
+  #beginHandshake(tcp: Socket, timeoutMs: number): void {
+    const { remoteAddress = 'unknown' } = tcp;
+    acceptTls(tcp, {
+      secureContext: this.#context,
+      timeoutMs,
+      onSecure: (socket) => {
+        this.#handshakeDone(socket);
+        if (!socket.destroyed) this.server.emit('secureConnection', socket);
+      },
+      onFailure: (error) => this.#options.onRefused(handshakeFailure(error), remoteAddress),
+    });
+  }
+
   #handshakeDone(socket: TLSSocket): void {
     // Without this listener, an error on an upgraded or broken connection would crash the process.
     socket.on('error', () => socket.destroy());
@@ -421,13 +418,12 @@ function remoteOf({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }
 
-function contextOf(identity: ServerIdentity) {
-  return {
+function contextOf(identity: ServerIdentity): SecureContext {
+  return createServerContext({
     key: identity.keyPem,
     cert: chainOf(identity) + (identity.formerCas?.length ? '' : identity.caPem),
     ca: identity.caPem,
-    ...SCREENED_CONTEXT,
-  } as const;
+  });
 }
 
 function refuseRequest(error: NodeJS.ErrnoException, socket: Duplex): void {
