@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createConnection, createServer } from 'node:net';
 import { duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { type ConnectionOptions, connect } from 'node:tls';
+import { type ConnectionOptions, connect, createSecureContext } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../../test/rig/certificates.ts';
 import {
@@ -12,6 +12,7 @@ import {
   SLOW_CERTIFICATE,
 } from '../../../test/rig/forged-certificates.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import { acceptTls } from './accept-tls.ts';
 import { keyFingerprint } from './fingerprint.ts';
 import { presentedKeyOf } from './key-ring.ts';
 import { secureAsServer } from './peer-tls.ts';
@@ -92,6 +93,28 @@ test('in a relayed stream, an unreadable key ends only that stream', async () =>
   expect(await refusal).toContain('TLS handshake failed');
   const accepted = secureAsServer(relay(), identity, [keyFingerprint(member.keyPem)]);
   await expect(accepted).rejects.toMatchObject({ code: 'unreachable' });
+});
+
+test.each([
+  ['', 'accepted'],
+  [SLOW_CERTIFICATE, 'does not issue'],
+])('a client that has to repeat its hello is screened too (%#)', async (more, outcome) => {
+  const server = createServer().listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  // The first hello has a key share only for the first curve.
+  dial({ ...withChain(more), ecdhCurve: 'X25519:P-256', port });
+  const [socket] = await once(server, 'connection');
+  const result = await new Promise((resolve) =>
+    acceptTls(socket, {
+      secureContext: createSecureContext({ ...withChain(''), ecdhCurve: 'P-256' }),
+      timeoutMs: 60_000,
+      onSecure: () => resolve('accepted'),
+      onFailure: ({ message }) => resolve(message),
+    }),
+  );
+  expect(result).toContain(outcome);
 });
 
 test('tls/whole-records-only: a record that begins right after the hello is screened', async () => {
