@@ -13,6 +13,7 @@ const SEEDS = Array.from({ length: series(5, 100) }, (_, at) => at + 1);
 
 /** The defect that each of these seeds once found, on demand. See simulation.test.ts. */
 const REGRESSIONS = [
+  [67, 'instances became ready at two replicas without a leader, and the rollout never ended'],
   [49, 'a replica that started told its local node to run an instance that was stopped before'],
   [14, 'no leader learned what a learner saw of its local node'],
   [83, 'a replica that was restored forgot its children, and did not disconnect them'],
@@ -47,7 +48,7 @@ describe.each(LEADERSHIP_MODES)('a replicated orchestrator with leadership %s', 
   });
 });
 
-it.each(REGRESSIONS.slice(0, series(5, REGRESSIONS.length)))(
+it.each(REGRESSIONS.slice(0, series(6, REGRESSIONS.length)))(
   'recovers with seed %i, which once failed: %s',
   async (seed) => {
     await runOnce(seed, 'on-demand');

@@ -177,6 +177,10 @@ export class Orchestrator {
     return this.#role.preferredLeader ?? null;
   }
 
+  get reportsWhileQuiesced(): boolean {
+    return this.#role.reportsWhileQuiesced ?? false;
+  }
+
   /**
    * Whether this replica has known a leader since it started. Until then, it may lack the latest
    * committed entries.

@@ -404,7 +404,7 @@ export class OrchestratorDriver {
     if (!group || this.core.leads || this.#cancelReport !== null) return;
     this.#cancelReport = clock.startTimer(REPORT_DELAY_MS, () => {
       this.#cancelReport = null;
-      group.reportToLeader({ whileQuiesced: this.core.preferredLeader !== null });
+      group.reportToLeader({ whileQuiesced: this.core.reportsWhileQuiesced });
     });
   }
 

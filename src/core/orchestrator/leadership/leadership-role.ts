@@ -25,6 +25,8 @@ export interface LeadershipRole {
    * if any replica may lead.
    */
   readonly preferredLeader?: string | null;
+  /** Whether the last leader has to learn of changes among this replica's children. */
+  readonly reportsWhileQuiesced?: boolean;
   /** A snapshot has replaced the state, and all observations are gone. */
   stateRestored?(): void;
   /** An entry of the log has added or changed a child. */

@@ -7,6 +7,7 @@
  */
 
 import type { ReconcileQueue } from '../../../services/reconcile/core/reconcile-queue.ts';
+import { currentVersion } from '../../../services/rollouts/core/versions.ts';
 import type { Leadership } from '../../model/messages/leadership.ts';
 import type { PeerReport } from '../../model/messages/peer-report.ts';
 import type { OrchestratorContext } from '../context.ts';
@@ -49,6 +50,20 @@ export class OnDemandRole implements LeadershipRole {
     if (state.upstream === null || quiescedLeader === null || quiescedLeader === init.replica?.name)
       return null;
     return this.#peers.has(quiescedLeader) ? quiescedLeader : null;
+  }
+
+  /**
+   * The last leader keeps the parent up to date. It also completes rollouts: if new instances
+   * become ready at two replicas, neither would otherwise see a reason to lead.
+   */
+  get reportsWhileQuiesced(): boolean {
+    if (this.preferredLeader !== null) return true;
+    const { state } = this.#context;
+    return [...state.services.values()].some(
+      (service) =>
+        currentVersion(service)?.outcome === 'open' &&
+        state.instancesOf(service.key).some(({ child }) => child !== null),
+    );
   }
 
   /** This replica first, then the other voters. */
