@@ -134,3 +134,18 @@ test('tls/whole-records-only: a record that begins right after the hello is scre
   dial({ ...withChain(SLOW_CERTIFICATE), socket: near });
   expect(await refusal).toContain('does not issue');
 });
+
+test('a relayed handshake inside another TLS connection passes', async () => {
+  const { port, refusal, server } = await startOrchestrator();
+  server.onUpgrade('/relay', (_request, socket) => {
+    socket.write('HTTP/1.1 101 Switching Protocols\r\n\r\n', () => server.serve(socket));
+  });
+  const outer = dial({ ...withChain(''), port });
+  outer.write('GET /relay HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: x\r\n\r\n');
+  await once(outer, 'data');
+  // Handshakes begin in order, so the server is now waiting for the relayed one.
+  await once(dial({ port }), 'secureConnect');
+  const inner = dial({ ...withChain(''), socket: outer });
+  inner.write('GET / HTTP/1.0\r\n\r\n');
+  expect(String(await Promise.race([once(inner, 'data'), refusal]))).toContain('certified: true');
+});

@@ -14,7 +14,7 @@ import { type CipherGCMTypes, createDecipheriv, createHmac } from 'node:crypto';
 import { readSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { TLSSocket } from 'node:tls';
+import { TLSSocket } from 'node:tls';
 import { limits } from '../../core/base/limits/limits.ts';
 import { hasOwnProfile } from '../../formats/public-keys.ts';
 
@@ -43,8 +43,9 @@ export interface NativeHandle {
  */
 export async function screenHandshake(stream: Duplex, socket: TLSSocket, handle: NativeHandle) {
   const tcp = handle._parent;
-  // A relayed stream has no file descriptor, and comes from an authenticated member.
-  if (!(tcp.fd >= 0)) return;
+  // A relayed stream comes from an authenticated member. If it is a TLSSocket, its file descriptor
+  // is that of the outer connection.
+  if (stream instanceof TLSSocket || !(tcp.fd >= 0)) return;
   const read = takeOverReading(stream, socket, tcp);
   let secret: Buffer | undefined;
   socket.on('keylog', (line) => {
