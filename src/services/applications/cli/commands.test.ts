@@ -159,7 +159,7 @@ test('a seed is asked for once, and later files only cause a note', async () => 
   const unchanged = { code: 0, stdout: 'application/shop unchanged\n', stderr: '' };
   expect(await apply(WITH_FOLDER)).toEqual(unchanged);
   await write('shop/files/prices', 'second');
-  const stderr = expect.stringContaining('./files differs');
+  const stderr = expect.stringContaining('./files has changed');
   expect(await apply(WITH_FOLDER)).toEqual({ ...unchanged, stderr });
   await rm(join(rig.directory, 'shop/files'), { recursive: true });
   expect(await apply(WITH_FOLDER)).toEqual(unchanged);

@@ -285,12 +285,12 @@ test('a route keeps its certificate if the next one is unusable, but passes it t
   const broken = { ...route, path: '/', certificate: { digest: '2', texts: ['[{}]'] } };
   for (const _ of ['first', 'second'])
     expect(routes.update([broken])).toMatchObject([
-      { reason: expect.stringMatching(/PEM, so the previous/) },
+      { reason: expect.stringMatching(/PEM .*, so the previous/) },
     ]);
   expect(await exchange(open(), get('/'))).toContain('200 OK');
   routes.update([{ ...broken, certificate: undefined }]);
   expect(await exchange(open(), get('/'))).toContain('200 OK');
   expect(routes.update([{ ...broken, service: 'shop.other' }])).toMatchObject([
-    { reason: expect.stringMatching(/PEM$/) },
+    { reason: expect.stringMatching(/PEM \(.*\)$/) },
   ]);
 });
