@@ -1,7 +1,7 @@
 version: 2
 updates:
   - package-ecosystem: npm
-    directories: [/, /docs]
+    directories: [/, /docs, /scripts/api-types, /scripts/mutation]
     schedule:
       interval: weekly
     # Most dependencies are bundled into a program that runs as root, so let new releases age first.

@@ -44,8 +44,8 @@ test('docs/adr/README.md lists every decision', () => {
   expect(decisions.filter((name) => !index.includes(`(${name})`))).toEqual([]);
 });
 
-/** The documentation site and the generator of the API's types are packages of their own. */
-const PACKAGES = ['.', 'docs', 'scripts/api-types'];
+/** Large tools that few commands need are packages of their own. */
+const PACKAGES = ['.', 'docs', 'scripts/api-types', 'scripts/mutation'];
 
 test.each(PACKAGES)('the lock file in %s names no registry', (folder) => {
   expect(read(`${folder}/package-lock.json`)).not.toMatch(/"resolved"|https?:\/\/[^"]*\.tgz/);

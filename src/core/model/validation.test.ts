@@ -153,9 +153,9 @@ describe('validate', () => {
 
   test('handles more errors than the schema library can', () => {
     const schema = z.object({ all: z.array(z.object({ value: z.int() })) });
-    expect(wrong(schema, { all: Array.from({ length: 150_000 }, () => ({})) })).toEqual([
-      'all[0].value: is missing; expected a whole number',
-    ]);
+    // Whether more errors follow depends on the size of the stack, which is larger in a thread.
+    const [first] = wrong(schema, { all: Array.from({ length: 150_000 }, () => ({})) });
+    expect(first).toBe('all[0].value: is missing; expected a whole number');
   });
 
   test('shortens long names', () => {
