@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ChildRecord, TokenRecord } from '../../model/messages/membership.ts';
 import { isMember } from '../../model/messages/membership.ts';
-import { type AdmissionRequest, admit, checkToken } from './admission.ts';
+import { type AdmissionRequest, admit, admitReplica, checkToken } from './admission.ts';
 
 const hash = (letter: string) => letter.repeat(64);
 const token: TokenRecord = {
@@ -49,6 +49,20 @@ describe('admission', () => {
     ['wrong_role', {}, { ...token, role: 'admin' }],
   ] as const)('refuses with %s %o', (code, change, record) => {
     expect(admit({ ...request, ...change }, record, undefined)).toEqual({ ok: false, error: code });
+  });
+
+  it('admits a replica only with the key to which its token is bound', () => {
+    const join = (publicKeyFingerprint: string) =>
+      admitReplica(
+        { ...request, id: 'r2', role: 'voter', url: 'https://n1:7443' },
+        {
+          token: { ...token, publicKeyFingerprint, role: 'voter' },
+          replica: undefined,
+          child: undefined,
+        },
+      );
+    expect(join(hash('1')).ok).toBe(true);
+    expect(join(hash('2'))).toEqual({ ok: false, error: 'token_unknown' });
   });
 
   it('makes a node free that joins with a token for free nodes, and a worker of it again', () => {
