@@ -73,6 +73,16 @@ describe('a site', () => {
     expect(shop.status).toEqual(['6', undefined]);
   });
 
+  it('waits for the window if an update arrived before the first version was proven', () => {
+    const shop = new Shop();
+    const slow = { update: { provenAfter: '25s' } };
+    shop.closeWindow();
+    shop.assign(1, {}, slow);
+    shop.assign(2, HELD, slow);
+    shop.assign(2, {}, slow);
+    expect(shop.status).toEqual(['1', 'window']);
+  });
+
   it('holds the reloaded files of a version, and then delivers them without a restart', () => {
     const shop = new Shop();
     const prices = (text: string) => ({ env: {}, files: [{ path: 'p', text, onChange: 'none' }] });

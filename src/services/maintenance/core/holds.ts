@@ -40,19 +40,34 @@ export function findHold(context: HoldContext, service: ServiceRecord): UpdateHo
 }
 
 function findCause(
-  { local, state }: HoldContext,
+  context: HoldContext,
   service: ServiceRecord,
   isStaged: boolean,
 ): HoldCause | undefined {
+  const { local, state } = context;
   const pending = pendingMembersOf(state, service);
   if (pending.some((one) => isUnreleased(state, one)))
     return { cause: 'release', reason: 'waiting for the version to be released to the site' };
   if (pending.some(isUrgent)) return undefined;
   const watch = local(HoldWatch);
-  const isServing = membersWith(state, service).some(hasWorked) && !watch.isBroken(service);
+  const isServing = isDeployed(context, service) && !watch.isBroken(service);
   const closed = isServing ? local(SiteClock).findWindowHold() : undefined;
   if (closed || !watch.awaitsParent(service, isStaged)) return closed;
   return { cause: 'parent', reason: 'waiting for the parent to confirm the release' };
+}
+
+/**
+ * Whether the first deployment has succeeded. If the next version arrived within `provenAfter`, the
+ * first one was never recorded as working, although it may have served for days since.
+ */
+function isDeployed({ observations, state }: HoldContext, service: ServiceRecord): boolean {
+  const members = membersWith(state, service);
+  if (members.some(hasWorked)) return true;
+  const instances = members.flatMap((member) => ownInstancesOf(state, member));
+  const active = instances.filter(({ isStaging }) => !isStaging);
+  const isProven = (one: InstanceRecord) =>
+    observations.isProven(one, state.specOf(one).update.provenAfter);
+  return active.length > 0 && active.every(isProven);
 }
 
 /** A new instance of the application that has no place yet, or is still downloading. */
