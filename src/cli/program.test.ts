@@ -309,7 +309,7 @@ describe('changes', () => {
     expect((await rig.run('apply -f - --wait --timeout 1h', { stdin: web })).code).toBe(0);
   });
 
-  it('apply follows the updates that its config causes, but not those of other users', async () => {
+  it('apply follows the updates that its config causes, and ignores concurrent updates', async () => {
     const { spec } = serviceView();
     const updating = { generation: 9, phase: 'UPDATING' } as const;
     for (const name of ['own', 'other']) rig.backend.putService(serviceView({ name }));
