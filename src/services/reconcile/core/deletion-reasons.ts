@@ -14,8 +14,8 @@ export function explainDeletion(
 }
 
 /**
- * For a service that was deleted and applied again, names the offline sites and nodes that have
- * missed the deletion. Empty if there are none.
+ * Names the offline sites and nodes that have missed a removal: the service was deleted and applied
+ * again, or the parent has removed one of its assignments. Empty if there are none.
  */
 export function explainDeletedInstances(
   instances: readonly InstanceRecord[],
@@ -23,7 +23,7 @@ export function explainDeletedInstances(
 ): string {
   const deleted = instances.filter(({ leaving }) => leaving === 'deleting');
   const offline = listOffline(deleted, context);
-  return offline && `${offline} and may still run the deleted service`;
+  return offline && `${offline} and may still run a removed instance`;
 }
 
 /** Returns a clause such as `jena, ulm are offline`, or an empty string. */

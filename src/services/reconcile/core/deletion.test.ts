@@ -94,7 +94,7 @@ test('a crashing new service does not roll back to the deleted one', () => {
   site.request(DELETE);
   site.request(web({ replicas: 1, command: ['bad'] }));
   site.converge('n2');
-  expect(site.service.reason).toBe('n1 is offline and may still run the deleted service');
+  expect(site.service.reason).toBe('n1 is offline and may still run a removed instance');
   site.report('n2', [{ ...reportOf('web-2', 'FAILED'), restarts: 9 }]);
   site.pass(2_000, 'n2');
   expect(site.service).toMatchObject({ failedUpdate: null, spec: { command: ['bad'] } });

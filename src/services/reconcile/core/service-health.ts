@@ -16,6 +16,7 @@ import { stoppedBy } from '../../rollouts/core/stops.ts';
 
 /** In order of severity. `offline` includes a site whose nodes are all in maintenance. */
 const PROBLEM_KINDS = ['down', 'unplaced', 'offline', 'starting'] as const;
+const NO_REPLACEMENT = 'no replacement fits';
 
 export interface InstanceProblem {
   readonly kind: (typeof PROBLEM_KINDS)[number];
@@ -65,8 +66,9 @@ function findProblemOfPair(
   const own = findProblem(instance, context);
   const earlier = old && own?.kind !== 'down' ? findProblem(old, context) : null;
   if (!earlier || earlier.kind === 'starting') return own;
-  if (own?.kind !== 'unplaced') return earlier;
-  return { ...earlier, reason: `${earlier.reason}; no replacement fits: ${own.reason}` };
+  // The report of a site may already say that no replacement fits there.
+  if (own?.kind !== 'unplaced' || earlier.reason.includes(NO_REPLACEMENT)) return earlier;
+  return { ...earlier, reason: `${earlier.reason}; ${NO_REPLACEMENT}: ${own.reason}` };
 }
 
 export function findProblem(
