@@ -1,22 +1,31 @@
 /**
- * Checks a client's certificates before OpenSSL parses them, which a crafted chain can drag out for
- * a minute (ADR 0124). Node has no hook there, so this module reads the first records itself,
- * decrypts the Certificate message (RFC 8446), and then hands the same bytes to OpenSSL. It can
- * only refuse a connection; OpenSSL still does all of the authentication.
+ * Checks a peer's certificates before OpenSSL parses them, which a crafted chain can drag out for a
+ * minute (ADR 0124). Node has no hook there, so this module takes a connection's first records,
+ * finds the Certificate message in them, and then hands the same bytes to OpenSSL. It can only
+ * refuse a connection; OpenSSL still does all of the authentication.
  *
  * Invariants:
- *  - tls/screen-client-certificates: At a TCP port, OpenSSL parses only a limited number of client
- *    certificates, and only with the key type and the extensions that Tendril issues.
+ *  - tls/screen-certificates: OpenSSL parses only a limited number of certificates. A server's have
+ *    common key types, and a client's only the key type and the extensions that Tendril issues.
  *  - tls/whole-records-only: Until then, OpenSSL gets only whole records, so it cannot see other
  *    boundaries between records than the screen.
  */
-import { type CipherGCMTypes, createDecipheriv, createHmac } from 'node:crypto';
-import { readSync } from 'node:fs';
+import { type CipherGCMTypes, constants, createDecipheriv, createHmac } from 'node:crypto';
 import type { Duplex } from 'node:stream';
-import { setTimeout as delay } from 'node:timers/promises';
-import { TLSSocket } from 'node:tls';
-import { limits } from '../../core/base/limits/limits.ts';
-import { hasOwnProfile } from '../../formats/public-keys.ts';
+import type { TLSSocket } from 'node:tls';
+import { limits } from '../core/base/limits/limits.ts';
+import { certifiedKeyTypeOf, hasOwnProfile } from '../formats/public-keys.ts';
+import { interceptTlsInput, type TlsInput } from './tls-input.ts';
+
+/** Node does not export this option of OpenSSL 3.2. */
+const SSL_OP_NO_RX_CERTIFICATE_COMPRESSION = 2 ** 34;
+
+/**
+ * The `secureOptions` of a screened socket, because the screen sees neither a compressed chain nor
+ * a second handshake. Combine options with `+`, because bitwise operators keep only 32 bits.
+ */
+export const SCREEN_OPTIONS =
+  SSL_OP_NO_RX_CERTIFICATE_COMPRESSION + constants.SSL_OP_NO_RENEGOTIATION;
 
 const SUITES: Readonly<Record<string, { cipher: string; hash: string; keyBytes: number }>> = {
   TLS_AES_128_GCM_SHA256: { cipher: 'aes-128-gcm', hash: 'sha256', keyBytes: 16 },
@@ -24,95 +33,109 @@ const SUITES: Readonly<Record<string, { cipher: string; hash: string; keyBytes: 
   TLS_CHACHA20_POLY1305_SHA256: { cipher: 'chacha20-poly1305', hash: 'sha256', keyBytes: 32 },
 };
 const [CHANGE_CIPHER_SPEC, ALERT, HANDSHAKE, ENCRYPTED] = [20, 21, 22, 23];
-const CERTIFICATE = 11;
+const [CERTIFICATE, FINISHED] = [11, 20];
 const [RECORD_HEADER_BYTES, MESSAGE_HEADER_BYTES, NONCE_BYTES, TAG_BYTES] = [5, 4, 12, 16];
-/** The client's own, one for each rotation, and the CA. */
+/** The peer's own, one for each rotation, and the CA. */
 const CERTIFICATES_MAX = limits.rotations + 2;
 /** Enough for the largest chain in the smallest records that a client can negotiate. */
-const RECORDS_MAX = limits.clientChainBytes / 512;
+const RECORDS_MAX = limits.handshakeBytes / 512;
 
-/** Internals of Node's TLSSocket. `_parent` is the handle of the underlying connection. */
-export interface NativeHandle {
-  receive(bytes: Buffer): void;
-  readonly _parent: { readonly fd: number; reading: boolean; readStart(): void; readStop(): void };
-}
+type PeerRole = 'client' | 'server';
 
 /**
- * Call this in the same turn in which `socket` has wrapped `stream`. Resolves when Node has taken
- * over the rest of the handshake, and rejects if the connection has to be closed.
+ * Destroys `socket` with an error if the peer's certificates are refused. Call this in the turn in
+ * which the socket is created, and pass the stream that it wraps, if any.
  */
-export async function screenHandshake(stream: Duplex, socket: TLSSocket, handle: NativeHandle) {
-  const tcp = handle._parent;
-  // A relayed stream comes from an authenticated member. If it is a TLSSocket, its file descriptor
-  // is that of the outer connection.
-  if (stream instanceof TLSSocket || !(tcp.fd >= 0)) return;
-  const read = takeOverReading(stream, socket, tcp);
-  let secret: Buffer | undefined;
-  socket.on('keylog', (line) => {
-    const [label, , hex = ''] = line.toString().trim().split(' ');
-    if (label === 'CLIENT_HANDSHAKE_TRAFFIC_SECRET') secret = Buffer.from(hex, 'hex');
-  });
-  const pass = (...parts: Buffer[]) => socket.destroyed || handle.receive(Buffer.concat(parts));
-  /** OpenSSL can name the problem, such as an HTTP request or the client's alert. */
-  const refuse = (...parts: Buffer[]) => {
-    pass(...parts);
-    return new Error('the client has sent an unexpected record');
-  };
-  const withheld: Buffer[] = [];
-  let message = Buffer.alloc(0);
-  for (let count = 1; message.length < lengthOf(message); count += 1) {
-    if (count > RECORDS_MAX) throw new Error('the handshake has too many records');
-    const header = await read(RECORD_HEADER_BYTES);
-    const type = header.readUInt8();
-    if (![CHANGE_CIPHER_SPEC, ALERT, secret ? ENCRYPTED : HANDSHAKE].includes(type))
-      throw refuse(header);
-    const record = Buffer.concat([header, await read(header.readUInt16BE(3))]);
-    if (!secret || type !== ENCRYPTED) {
-      if (type !== HANDSHAKE && record.length > RECORD_HEADER_BYTES + 2) throw refuse();
-      pass(record);
-      continue;
-    }
-    const plain = decrypt(socket, secret, withheld.length, record);
-    withheld.push(record);
-    const typeAt = plain.findLastIndex((byte) => byte !== 0);
-    if (plain[typeAt] !== HANDSHAKE) throw refuse(...withheld);
-    message = Buffer.concat([message, plain.subarray(0, typeAt)]);
+export function screenHandshake(socket: TLSSocket, peer: PeerRole, stream?: Duplex): void {
+  interceptTlsInput(socket, stream, (input) => new CertificateScreen(socket, peer, input));
+}
+
+class CertificateScreen {
+  readonly #socket: TLSSocket;
+  readonly #peer: PeerRole;
+  readonly #input: TlsInput;
+  readonly #counts = { bytes: 0, records: 0, encryptedRecords: 0 };
+  /** Bytes that OpenSSL has not seen. They start with a record. */
+  #records: Buffer = Buffer.alloc(0);
+  /** The start of a handshake message. OpenSSL parses a message only when it is complete. */
+  #messages: Buffer = Buffer.alloc(0);
+  /** Known after the hellos of TLS 1.3. TLS 1.2 does not encrypt certificates. */
+  #secret: Buffer | undefined;
+
+  constructor(socket: TLSSocket, peer: PeerRole, input: TlsInput) {
+    this.#socket = socket.on('keylog', this.#noteSecret);
+    this.#peer = peer;
+    this.#input = input;
   }
-  checkCertificates(message.subarray(0, lengthOf(message)));
-  tcp.readStart();
-  // The listener keeps this function's variables for as long as the connection lasts.
-  socket.removeAllListeners('keylog');
-  pass(...withheld);
-}
 
-/**
- * Polls, because Node reports no readiness for a socket that it does not read. The intervals grow
- * with the wait, so a client that stalls causes about 100 attempts until the handshake times out.
- */
-function takeOverReading(stream: Duplex, socket: TLSSocket, tcp: NativeHandle['_parent']) {
-  let buffered = Buffer.alloc(0);
-  while (stream.readableLength > 0) buffered = Buffer.concat([buffered, stream.read()]);
-  tcp.readStop();
-  tcp.reading = true; // otherwise Node would start reading again
-  const startedMs = performance.now();
-  let totalBytes = 0;
-  return async (length: number): Promise<Buffer> => {
-    totalBytes += length;
-    if (totalBytes > limits.clientChainBytes) throw new Error('the handshake is too large');
-    const bytes = Buffer.alloc(length);
-    let filled = buffered.copy(bytes);
-    buffered = buffered.subarray(filled);
-    while (filled < length)
-      try {
-        const count = socket.destroyed || tcp.fd < 0 ? 0 : readSync(tcp.fd, bytes.subarray(filled));
-        if (count === 0) throw Object.assign(new Error('socket hang up'), { code: 'ECONNRESET' });
-        filled += count;
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') throw error;
-        await delay(1 + (performance.now() - startedMs) / 16);
-      }
-    return bytes;
+  readonly #noteSecret = (line: Buffer): void => {
+    const [label, , hex = ''] = line.toString().trim().split(' ');
+    if (label === `${this.#peer.toUpperCase()}_HANDSHAKE_TRAFFIC_SECRET`)
+      this.#secret = Buffer.from(hex, 'hex');
   };
+
+  receive(bytes: Buffer): void {
+    this.#records = Buffer.concat([this.#records, bytes]);
+    for (let record = this.#takeRecord(); record; record = this.#takeRecord()) {
+      if (this.#inspect(record) === 'done') {
+        this.#socket.off('keylog', this.#noteSecret);
+        this.#input.release();
+        this.#input.pass(Buffer.concat([record, this.#records]));
+        return;
+      }
+      this.#input.pass(record);
+    }
+  }
+
+  #takeRecord(): Buffer | undefined {
+    const bytes = this.#records;
+    if (this.#socket.destroyed || bytes.length < RECORD_HEADER_BYTES) return undefined;
+    const expected = [CHANGE_CIPHER_SPEC, ALERT, this.#secret ? ENCRYPTED : HANDSHAKE];
+    if (!expected.includes(bytes.readUInt8())) this.#refuse(bytes.subarray(0, RECORD_HEADER_BYTES));
+    const length = RECORD_HEADER_BYTES + bytes.readUInt16BE(3);
+    if (this.#counts.records >= RECORDS_MAX || this.#counts.bytes + length > limits.handshakeBytes)
+      throw new Error('the handshake is too large');
+    if (bytes.length < length) return undefined;
+    this.#counts.records += 1;
+    this.#counts.bytes += length;
+    this.#records = bytes.subarray(length);
+    return bytes.subarray(0, length);
+  }
+
+  /** Returns `done` if no certificate can follow this record. */
+  #inspect(record: Buffer): 'done' | 'continue' {
+    const type = record.readUInt8();
+    if (type === HANDSHAKE) return this.#inspectMessages(record.subarray(RECORD_HEADER_BYTES));
+    if (type === ENCRYPTED && this.#secret) {
+      const plain = decrypt(this.#socket, this.#secret, this.#counts.encryptedRecords, record);
+      this.#counts.encryptedRecords += 1;
+      const typeAt = plain.findLastIndex((byte) => byte !== 0);
+      if (plain[typeAt] !== HANDSHAKE) this.#refuse(record);
+      return this.#inspectMessages(plain.subarray(0, typeAt));
+    }
+    if (record.length > RECORD_HEADER_BYTES + 2) this.#refuse(Buffer.alloc(0));
+    const isResumed = type === CHANGE_CIPHER_SPEC && this.#socket.getProtocol() === 'TLSv1.2';
+    return isResumed ? 'done' : 'continue';
+  }
+
+  #inspectMessages(bytes: Buffer): 'done' | 'continue' {
+    let rest = Buffer.concat([this.#messages, bytes]);
+    for (; rest.length >= lengthOf(rest); rest = rest.subarray(lengthOf(rest))) {
+      if (rest[0] === FINISHED) return 'done'; // a resumed session of TLS 1.3
+      if (rest[0] !== CERTIFICATE) continue;
+      const body = rest.subarray(MESSAGE_HEADER_BYTES, lengthOf(rest));
+      for (const der of splitChain(body, this.#secret !== undefined)) check(der, this.#peer);
+      return 'done';
+    }
+    this.#messages = rest;
+    return 'continue';
+  }
+
+  /** OpenSSL gets the bytes so that it can name the problem, such as HTTP or the peer's alert. */
+  #refuse(bytes: Buffer): never {
+    this.#input.pass(bytes);
+    throw new Error(`the ${this.#peer} has sent an unexpected record`);
+  }
 }
 
 /** The length of the first handshake message, as far as these bytes show it. */
@@ -141,16 +164,24 @@ function decrypt(socket: TLSSocket, secret: Buffer, sequence: number, record: Bu
   return Buffer.concat([plain, decipher.final()]);
 }
 
-/** RFC 8446, section 4.4.2: an empty context, a length, and certificates with extensions. */
-function checkCertificates(message: Buffer): void {
-  if (message[0] !== CERTIFICATE || message[MESSAGE_HEADER_BYTES] !== 0)
-    throw new Error('the client has sent an unexpected message');
-  let rest = message.subarray(MESSAGE_HEADER_BYTES + 4);
-  for (let count = 1; rest.length > 0; count += 1) {
-    if (count > CERTIFICATES_MAX) throw new Error('there are too many certificates');
+/** RFC 5246, section 7.4.2. TLS 1.3 adds a context, and extensions after each certificate. */
+function splitChain(body: Buffer, isTls13: boolean): Buffer[] {
+  const chain: Buffer[] = [];
+  let rest = body.subarray(3 + (isTls13 ? 1 + body.readUInt8() : 0));
+  while (rest.length > 0) {
+    if (chain.length === CERTIFICATES_MAX) throw new Error('there are too many certificates');
     const end = 3 + rest.readUIntBE(0, 3);
-    if (!hasOwnProfile(rest.subarray(3, end)))
-      throw new Error('a certificate has a key type or an extension that Tendril does not issue');
-    rest = rest.subarray(end + 2 + rest.readUInt16BE(end));
+    chain.push(rest.subarray(3, end));
+    rest = rest.subarray(end + (isTls13 ? 2 + rest.readUInt16BE(end) : 0));
   }
+  return chain;
+}
+
+function check(der: Buffer, peer: PeerRole): void {
+  if (peer === 'client' && !hasOwnProfile(der))
+    throw new Error('a certificate has a key type or an extension that Tendril does not issue');
+  if (!certifiedKeyTypeOf(der))
+    throw new Error(
+      "the server's certificate has an unsupported key; use RSA, Ed25519, P-256, P-384 or P-521",
+    );
 }

@@ -4,8 +4,9 @@
  */
 import { connect, isIP, type NetConnectOpts, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { Duplex } from 'node:stream';
-import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
+import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import { withoutBrackets } from '../core/base/urls.ts';
+import { connectTls } from './connect-tls.ts';
 import { findProxy, type HostAndPort, ProxyError } from './proxy-settings.ts';
 import { dialThroughProxy } from './proxy-tunnel.ts';
 

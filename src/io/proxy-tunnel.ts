@@ -4,8 +4,9 @@
  */
 import { connect, isIPv6, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
+import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import { limits } from '../core/base/limits/limits.ts';
+import { connectTls } from './connect-tls.ts';
 import { type HostAndPort, type HttpProxy, ProxyError } from './proxy-settings.ts';
 import { systemCode } from './system-code.ts';
 

@@ -6,14 +6,11 @@ import { constants } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
-import { type NativeHandle, screenHandshake } from './certificate-screen.ts';
-
-/** The screen cannot read a compressed chain. Node does not export this option of OpenSSL 3.2. */
-const SSL_OP_NO_RX_CERTIFICATE_COMPRESSION = 2 ** 34;
+import { SCREEN_OPTIONS, screenHandshake } from '../../io/certificate-screen.ts';
 
 /** The internals of Node that its own server uses. They are the same from Node 20 to 24. */
 interface InternalSocket extends TLSSocket {
-  readonly _handle: NativeHandle & { verifyError(): NodeJS.ErrnoException | null };
+  readonly _handle: { verifyError(): NodeJS.ErrnoException | null };
   _releaseControl(): void;
 }
 
@@ -34,9 +31,7 @@ export function createServerContext(pems: { cert: string; key: string; ca?: stri
     ...pems,
     minVersion: 'TLSv1.3',
     sessionIdContext: 'tendril',
-    // A sum, because bitwise operators keep only 32 bits.
-    secureOptions:
-      SSL_OP_CIPHER_SERVER_PREFERENCE + SSL_OP_NO_TICKET + SSL_OP_NO_RX_CERTIFICATE_COMPRESSION,
+    secureOptions: SSL_OP_CIPHER_SERVER_PREFERENCE + SSL_OP_NO_TICKET + SCREEN_OPTIONS,
   });
 }
 
@@ -77,5 +72,5 @@ export function acceptTls(stream: Duplex, init: HandshakeInit): void {
       fail(error as Error);
     }
   });
-  screenHandshake(stream, socket, socket._handle).catch((error) => socket.destroy(error));
+  screenHandshake(socket, 'client', stream);
 }

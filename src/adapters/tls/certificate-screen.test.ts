@@ -1,4 +1,4 @@
-/** tls/screen-client-certificates, at the port of an orchestrator and at that of a node. */
+/** tls/screen-certificates, at the port of an orchestrator and at that of a node. */
 import { once } from 'node:events';
 import { type AddressInfo, createConnection, createServer } from 'node:net';
 import { duplexPair } from 'node:stream';
@@ -82,7 +82,7 @@ test.each([
   await expect(accepted).rejects.toThrow(reason);
 });
 
-test('in a relayed stream, an unreadable key ends only that stream', async () => {
+test('a relayed stream is screened too', async () => {
   const relay = () => {
     const [near, far] = duplexPair();
     dial({ ...pointAtInfinity(), socket: near });
@@ -90,9 +90,9 @@ test('in a relayed stream, an unreadable key ends only that stream', async () =>
   };
   const { refusal, server } = await startOrchestrator();
   server.serve(relay());
-  expect(await refusal).toContain('TLS handshake failed');
+  expect(await refusal).toContain('does not issue');
   const accepted = secureAsServer(relay(), identity, [keyFingerprint(member.keyPem)]);
-  await expect(accepted).rejects.toMatchObject({ code: 'unreachable' });
+  await expect(accepted).rejects.toThrow('does not issue');
 });
 
 test.each([

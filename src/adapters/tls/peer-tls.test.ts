@@ -51,7 +51,7 @@ test("tls/check-proven-certificate: a node's certificate inside another one is r
   const [ownKey, victimKey] = [keyFingerprint(server.keyPem), keyFingerprint(client.keyPem)];
   const [near, far] = duplexPair();
   secureAsClient(near, attacker, ownKey).catch(() => undefined);
-  await expect(secureAsServer(far, server, [victimKey])).rejects.toThrow('key does not match');
+  await expect(secureAsServer(far, server, [victimKey])).rejects.toThrow('does not issue');
   const [otherNear, otherFar] = duplexPair();
   secureAsServer(otherFar, attacker, [ownKey]).catch(() => undefined);
   await expect(secureAsClient(otherNear, server, victimKey)).rejects.toThrow('key does not match');

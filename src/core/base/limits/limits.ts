@@ -421,8 +421,8 @@ export const limits = {
   responseBodyBytes: 16 * 1024 * 1024,
   /** Time for a TLS handshake. Protects the server from unfinished connections. */
   handshakeTimeoutMs: 10_000,
-  /** The certificates of a TLS client, with one for each rotation. Protects the CPU. */
-  clientChainBytes: 48 * 1024,
+  /** A peer's TLS handshake, which has a certificate for each rotation. Protects the CPU. */
+  handshakeBytes: 48 * 1024,
   /** Certificates in the chain of a published host. Protects the CPU. */
   hostChainCertificates: 10,
   /** Connections without a valid certificate. Protects the connections of members. */
