@@ -83,7 +83,7 @@ function skipToKey(der: Buffer): Buffer | undefined {
 }
 
 /** Accepts only the lengths of DER below 64 KiB, so OpenSSL cannot find other boundaries. */
-function readElement(bytes: Buffer | undefined, tag: number) {
+export function readElement(bytes: Buffer | undefined, tag: number) {
   if (!bytes || bytes.length < 4 || bytes[0] !== tag) return undefined;
   const first = bytes.readUInt8(1);
   if (first === 0x80 || first > 0x82) return undefined;

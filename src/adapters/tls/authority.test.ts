@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto';
+import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
 import {
   Authority,
@@ -147,8 +147,31 @@ describe('authority', () => {
     const body = Buffer.from(csrPem.replace(/-----.*-----|\n/g, ''), 'base64');
     body.write('n2', body.indexOf('n1'));
     const forged = `-----BEGIN CERTIFICATE REQUEST-----\n${body.toString('base64')}\n-----END CERTIFICATE REQUEST-----\n`;
-    for (const bad of ['', 'x', documents.caPem, forged, csrPem.slice(0, 200)])
+    // The X.509 library needs twice as long for each of these lines.
+    const headers = `-----BEGIN X-----\n${' a: b\n'.repeat(60)}`;
+    const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-384' });
+    const p384 = makeCertificateRequest(
+      `${privateKey.export({ type: 'pkcs8', format: 'pem' })}`,
+      'n1',
+    );
+    for (const bad of ['', 'x', documents.caPem, forged, csrPem.slice(0, 200), headers, p384])
       await expect(authority.readRequest(bad)).rejects.toMatchObject({ code: 'invalid_request' });
+  });
+
+  it('never reads another key from a request with a changed byte', async () => {
+    const csrPem = makeCertificateRequest(keyPem, 'n1');
+    const base64 = csrPem.replace(/-----.*-----/g, '').trim();
+    const bytes = Buffer.from(base64, 'base64');
+    for (const at of bytes.keys()) {
+      const changed = Buffer.from(bytes.map((byte, index) => (index === at ? byte ^ 1 : byte)));
+      const outcome = await authority
+        .readRequest(csrPem.replace(base64, changed.toString('base64')))
+        .then(
+          ({ publicKeyFingerprint }) => publicKeyFingerprint,
+          ({ code }) => code,
+        );
+      expect([keyFingerprint(keyPem), 'invalid_request']).toContain(outcome);
+    }
   });
 
   it('refuses a key that is not its own', async () => {

@@ -24,7 +24,7 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ChildKind, PresentedKey } from '../../core/model/messages/membership.ts';
 import { isReplicaId } from '../../core/raft/membership.ts';
-import { makeKey } from './certificate-request.ts';
+import { makeKey, readRequestedKey } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';
 import {
   certificateFingerprint,
@@ -169,8 +169,7 @@ export class Authority {
    * request, which proves that the sender has the key. Throws `invalid_request`.
    */
   async readRequest(csrPem: string, succession?: string): Promise<PresentedKey> {
-    const key = Buffer.from((await parseRequest(await loadX509(), csrPem)).publicKey.rawData);
-    return describeKey(createPublicKey({ key, type: 'spki', format: 'der' }), succession);
+    return describeKey(readRequestedKey(csrPem), succession);
   }
 
   /**
@@ -180,11 +179,10 @@ export class Authority {
   async signChild(input: ChildCertificateInput): Promise<string> {
     assert(isName(input.name), 'a child has a name');
     const x509 = await loadX509();
-    const request = await parseRequest(x509, input.csrPem);
     return this.#sign(x509, {
       subject: input.name,
       succession: input.succession,
-      publicKey: request.publicKey,
+      publicKey: requestedKeyOf(x509, input.csrPem),
       nowMs: input.nowMs,
       lifetimeMs: input.lifetimeMs ?? CERTIFICATE_LIFETIME_MS,
       usages: [x509.ExtendedKeyUsage.clientAuth],
@@ -205,11 +203,10 @@ export class Authority {
       throw new CodedError('invalid_request', message, [{ field: 'serverNames', message }]);
     }
     const x509 = await loadX509();
-    const request = await parseRequest(x509, input.csrPem);
     return this.#sign(x509, {
       subject: ORCHESTRATOR_SUBJECT,
       succession: input.succession,
-      publicKey: request.publicKey,
+      publicKey: requestedKeyOf(x509, input.csrPem),
       nowMs: input.nowMs,
       lifetimeMs: input.lifetimeMs ?? CERTIFICATE_LIFETIME_MS,
       usages: [x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth],
@@ -285,22 +282,8 @@ function hostNames(names: readonly string[]): { type: 'dns' | 'ip'; value: strin
   return names.map((name) => ({ type: isIP(name) ? 'ip' : 'dns', value: name }));
 }
 
-async function parseRequest(x509: X509, csrPem: string) {
-  const refuse = (why: string, cause?: unknown) =>
-    new CodedError('invalid_request', why, [{ field: 'csrPem', message: why }], cause);
-  try {
-    const request = new x509.Pkcs10CertificateRequest(csrPem);
-    const { algorithm } = request.publicKey;
-    if (!('namedCurve' in algorithm) || algorithm.namedCurve !== P256.namedCurve)
-      throw refuse('the key of the certificate request is not ECDSA on P-256');
-    if (!(await request.verify()))
-      throw refuse('the certificate request is not signed by its own key');
-    return request;
-  } catch (error) {
-    throw error instanceof CodedError
-      ? error
-      : refuse('the data is not a certificate request', error);
-  }
+function requestedKeyOf(x509: X509, csrPem: string) {
+  return new x509.PublicKey(readRequestedKey(csrPem).export({ type: 'spki', format: 'der' }));
 }
 
 function pemOf(text: string): string {

@@ -2,12 +2,21 @@
  * Creates a child's key pair and its certificate request (PKCS #10, RFC 2986). The request is
  * encoded by hand because the child is a small machine: the X.509 library would take 10 MB
  * (bundled) to 23 MB of a worker's memory for these two hundred bytes, at each renewal. The parent
- * does use the library, because it parses requests from unknown senders.
+ * does not parse requests with it either, because crafted PEM takes the library exponential time.
  */
-import { createPrivateKey, createPublicKey, generateKeyPair, sign } from 'node:crypto';
+import {
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPair,
+  type KeyObject,
+  sign,
+  verify,
+} from 'node:crypto';
 import { promisify } from 'node:util';
 import { assert } from '../../core/base/assert.ts';
 import { isName } from '../../core/base/ids.ts';
+import { CodedError } from '../../core/model/errors.ts';
+import { keyTypeOf, readElement } from '../../formats/public-keys.ts';
 
 const INTEGER = 0x02;
 const BIT_STRING = 0x03;
@@ -22,6 +31,8 @@ const ATTRIBUTES = 0xa0;
 const COMMON_NAME = Buffer.from('550403', 'hex');
 /** The OID 1.2.840.10045.4.3.2 (RFC 5758), DER-encoded. */
 const ECDSA_WITH_SHA256 = Buffer.from('2a8648ce3d040302', 'hex');
+
+const REQUEST_PEM = /^-----BEGIN CERTIFICATE REQUEST-----([\sA-Za-z0-9+/=]+)-----END /;
 
 /** Generates an ECDSA P-256 private key, and returns it as PKCS #8 in PEM. */
 export async function makeKey(): Promise<string> {
@@ -57,6 +68,29 @@ export function makeCertificateRequest(keyPem: string, name: string): string {
   );
   const lines = request.toString('base64').match(/.{1,64}/g) ?? [];
   return `-----BEGIN CERTIFICATE REQUEST-----\n${lines.join('\n')}\n-----END CERTIFICATE REQUEST-----\n`;
+}
+
+/** Returns the key of a request whose signature proves that key. Throws `invalid_request`. */
+export function readRequestedKey(csrPem: string): KeyObject {
+  const refuse = (why: string, cause?: unknown) =>
+    new CodedError('invalid_request', why, [{ field: 'csrPem', message: why }], cause);
+  const bytes = Buffer.from(REQUEST_PEM.exec(csrPem)?.[1] ?? '', 'base64');
+  const request = readElement(bytes, SEQUENCE)?.content;
+  const info = readElement(request, SEQUENCE);
+  const afterSubject = readElement(readElement(info?.content, INTEGER)?.rest, SEQUENCE)?.rest;
+  const keyFields = readElement(afterSubject, SEQUENCE)?.content;
+  const signature = readElement(readElement(info?.rest, SEQUENCE)?.rest, BIT_STRING)?.content;
+  if (!info || !keyFields || !signature) throw refuse('the data is not a certificate request');
+  const keyInfo = der(SEQUENCE, keyFields);
+  if (keyTypeOf(keyInfo) !== 'P-256')
+    throw refuse('the key of the certificate request is not ECDSA on P-256');
+  try {
+    const key = createPublicKey({ key: keyInfo, type: 'spki', format: 'der' });
+    if (verify('sha256', der(SEQUENCE, info.content), key, signature.subarray(1))) return key;
+  } catch (cause) {
+    throw refuse('the key of the certificate request is invalid', cause);
+  }
+  throw refuse('the certificate request is not signed by its own key with SHA-256');
 }
 
 /** Encodes a DER element as tag, length and content (X.690, section 8.1). */
