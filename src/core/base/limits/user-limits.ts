@@ -68,10 +68,10 @@ export const userLimits = {
    */
   userPositionLines: 100_000,
   /**
-   * Size of a DNS query. Protects the memory of the DNS server. Most queries take less than 100
-   * bytes.
+   * Size of a DNS query. Protects the CPU of the DNS server, which decodes every record. Most
+   * queries take less than 100 bytes.
    */
-  dnsQueryBytes: 4_096,
+  dnsQueryBytes: 1_024,
   /**
    * Size of a DNS response over UDP. Protects against fragmentation, which makes resolvers lose
    * responses. A longer response is sent over TCP.
