@@ -9,7 +9,8 @@ import type { HostCertificate } from '../core/model/spec/secrets.ts';
 import { splitCertificates, toSafePem } from './public-keys.ts';
 
 /** The accepted keys, for error messages. */
-export const HOST_KEY_TYPES = 'ECDSA, Ed25519, or RSA of up to 4096 bits';
+const HOST_KEY_TYPES = 'ECDSA, Ed25519, or RSA of up to 4096 bits';
+export const HOST_CERTIFICATE_RULES = `${HOST_KEY_TYPES}; a chain of at most ${limits.hostChainCertificates}`;
 
 const RSA_BYTES_MAX = 4096 / 8;
 const PEM_BLOCK = /-----BEGIN ((?:RSA |EC )?PRIVATE KEY)-----([\s\w+/=]{1,4000})-----END /;

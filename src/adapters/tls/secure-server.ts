@@ -35,13 +35,13 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 import type { ChildPeer } from '../../core/model/messages/membership.ts';
+import { serveWithPipelineLimit } from '../../io/pipeline-limit.ts';
 import { acceptTls, createServerContext } from './accept-tls.ts';
 import type { ServerIdentity } from './authority.ts';
 import { chainOf, isFromFormerCa } from './ca-history.ts';
 import { certificateFingerprint } from './fingerprint.ts';
 import { childOf, type ReplicaName, replicaOf } from './identity-name.ts';
 import { presentedKeyOf } from './key-ring.ts';
-import { PipelineLimit } from './pipeline-limit.ts';
 
 export interface SecureServerOptions {
   readonly host: string;
@@ -185,20 +185,16 @@ export class SecureServer {
       patience.unauthenticatedPerAddress,
       patience.unauthenticatedGraceMs,
     );
-    const pipelines = new PipelineLimit(({ remoteAddress = 'unknown' }) =>
-      options.onRefused('too many pipelined requests', remoteAddress),
-    );
-    this.server = createServer(
-      {
-        headersTimeout: patience.requestTimeoutMs,
-        requestTimeout: patience.requestTimeoutMs,
-        connectionsCheckingInterval: Math.ceil(patience.requestTimeoutMs / 4),
-      },
-      (request, response) => {
-        this.#requestArrived(request);
-        if (pipelines.admits(request, response)) options.request(request, response);
-      },
-    );
+    this.server = createServer({
+      headersTimeout: patience.requestTimeoutMs,
+      requestTimeout: patience.requestTimeoutMs,
+      connectionsCheckingInterval: Math.ceil(patience.requestTimeoutMs / 4),
+    });
+    this.server.on('request', (request) => this.#requestArrived(request));
+    serveWithPipelineLimit(this.server, options.request, {
+      onClosed: ({ remoteAddress = 'unknown' }) =>
+        options.onRefused('too many pipelined requests', remoteAddress),
+    });
     // Remove the limit on the number of headers. Node would silently drop those after the first
     // 1,000, which would let a client hide the headers that a follower adds. Their total size is
     // still limited.

@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
-import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { silentLogger } from '../../../ports/logger.ts';
 import { ObjectCopies } from './object-copies.ts';
@@ -120,7 +119,7 @@ test('a program that does not wait for answers is disconnected', async () => {
   const connection = connect(Number(port), hostname);
   connection.write('GET /objects HTTP/1.1\r\nHost: tendril\r\n\r\n'.repeat(1_000));
   await once(connection, 'close');
-  expect(asked).toHaveLength(limits.pipelinedRequests);
+  expect(asked).toHaveLength(1);
 });
 
 test.each([

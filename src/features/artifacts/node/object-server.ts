@@ -10,7 +10,6 @@
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
-import { PipelineLimit } from '../../../adapters/tls/pipeline-limit.ts';
 import { must } from '../../../core/base/assert.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -19,6 +18,7 @@ import { blobOf } from '../../../core/model/spec/artifact.ts';
 import { validate } from '../../../core/model/validation.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
 import { sendBytes, sendError } from '../../../io/http-responses.ts';
+import { serveWithPipelineLimit } from '../../../io/pipeline-limit.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { RequestParent } from '../../../server/membership.ts';
@@ -53,24 +53,20 @@ export class ObjectServer {
   readonly #uploads: string;
   /** The instance or task at the other end of a connection. */
   readonly #programs = new WeakMap<object, ObjectProgram>();
-  /**
-   * Limits pipelined requests. Each one causes a request to the orchestrator, and thousands of them
-   * would cut the node off from it.
-   */
-  readonly #pipelines = new PipelineLimit();
-  readonly #server = createServer({ requestTimeout: 0 }, (request, response) => {
-    if (!this.#pipelines.admits(request, response)) return;
-    this.#answer(request, response).catch((error: unknown) => {
-      if (!(error instanceof CodedError) && !response.destroyed)
-        logDefect(this.#components.logger, error, 'a request for an object');
-      sendError(response, error);
-    });
-  });
+  readonly #server = createServer({ requestTimeout: 0 });
 
   /** `uploads` is a folder for the data that programs send. */
   constructor(components: ObjectServerComponents, uploads: string) {
     this.#components = components;
     this.#uploads = uploads;
+    // Each request causes one to the orchestrator, and thousands would cut the node off from it.
+    serveWithPipelineLimit(this.#server, (request, response) => {
+      this.#answer(request, response).catch((error: unknown) => {
+        if (!(error instanceof CodedError) && !response.destroyed)
+          logDefect(components.logger, error, 'a request for an object');
+        sendError(response, error);
+      });
+    });
   }
 
   serve(program: ObjectProgram, connection: Duplex): void {

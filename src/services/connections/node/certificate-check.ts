@@ -6,7 +6,7 @@ import type { ErrorDetail } from '../../../core/model/errors.ts';
 import { hasSiteName, hostAtSite } from '../../../core/model/spec/publish.ts';
 import type { SecretCipher, SecretValues } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { HOST_KEY_TYPES, parseHostCertificate } from '../../../formats/host-keys.ts';
+import { HOST_CERTIFICATE_RULES, parseHostCertificate } from '../../../formats/host-keys.ts';
 import { providersOf } from '../../reconcile/core/contents.ts';
 import type { DeclaredResource, ResourceLister } from '../../values/core/resolver.ts';
 
@@ -49,7 +49,7 @@ function problemOf(
   host: string,
   cipher: SecretCipher,
 ): string | null {
-  const unusable = `secret ${name} needs a certificate and its key, both as PEM (${HOST_KEY_TYPES})`;
+  const unusable = `secret ${name} needs a certificate and its key, both as PEM (${HOST_CERTIFICATE_RULES})`;
   try {
     if (!keyPairs.has(secret)) keyPairs.set(secret, parseKeyPair(cipher.open(secret.text)));
     const pair = keyPairs.get(secret);

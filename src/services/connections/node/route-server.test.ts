@@ -294,3 +294,22 @@ test('a route keeps its certificate if the next one is unusable, but passes it t
     { reason: expect.stringMatching(/PEM \(.*\)$/) },
   ]);
 });
+
+test('an HTTP/2 client that resets each stream at once is disconnected', async () => {
+  const { options, port, seen } = await start(() => undefined);
+  const frame = (type: number, flags: number, stream: number, body: readonly number[] = []) =>
+    Buffer.from([0, 0, body.length, type, flags, 0, 0, stream >> 8, stream & 255, ...body]);
+  const [HEADERS, RESET, SETTINGS, COMPLETE, CANCEL] = [1, 3, 4, 5, 8];
+  const getRoot = [0x82, 0x87, 0x84, 1, HOST.length, ...Buffer.from(HOST)]; // in HPACK
+  const pairs = Array.from({ length: 3 * limits.routeClientRequests }, (_, at) => [
+    frame(HEADERS, COMPLETE, 2 * at + 1, getRoot),
+    frame(RESET, 0, 2 * at + 1, [0, 0, 0, CANCEL]),
+  ]);
+  const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+  const socket = connectTls({ ...options, ALPNProtocols: ['h2'], host: '127.0.0.1', port });
+  socket
+    .on('error', () => {})
+    .write(Buffer.concat([preface, frame(SETTINGS, 0, 0), ...pairs.flat()]));
+  await exchange(socket, '');
+  expect(seen.targets).toHaveLength(2 * limits.routeClientRequests);
+});

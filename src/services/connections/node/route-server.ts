@@ -19,7 +19,8 @@ import {
 import { HTTPS_PORT } from '../../../core/model/spec/publish.ts';
 import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
 import { openTexts } from '../../../drivers/secrets/sealed-texts.ts';
-import { HOST_KEY_TYPES, parseHostCertificate } from '../../../formats/host-keys.ts';
+import { HOST_CERTIFICATE_RULES, parseHostCertificate } from '../../../formats/host-keys.ts';
+import { serveWithPipelineLimit } from '../../../io/pipeline-limit.ts';
 import { respondToUpgrade } from '../../../io/web-socket-proxy.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { hostOfAuthority, matchRoute } from '../core/match-route.ts';
@@ -53,6 +54,8 @@ interface RouteClient {
   readonly requests: Set<ProxiedRequest>;
   readonly close: () => void;
   cancelIdleTimer: () => void;
+  /** The HTTP/2 streams that have begun in this turn of the event loop. */
+  newStreams: number;
 }
 
 export class RouteServer implements HttpRoutes {
@@ -156,7 +159,7 @@ export class RouteServer implements HttpRoutes {
       server.on('tlsClientError', (_, socket) => socket.destroy());
       return server.on('secureConnection', (socket) => this.#accept(socket, port, host));
     } catch {
-      return `${host} needs a certificate and its key, both as PEM (${HOST_KEY_TYPES})`;
+      return `${host} needs a certificate and its key, both as PEM (${HOST_CERTIFICATE_RULES})`;
     }
   }
 
@@ -174,11 +177,13 @@ export class RouteServer implements HttpRoutes {
   }
 
   #createHttpServer(): HttpServer {
-    const options = {
+    const server = createHttpServer({
       keepAliveTimeout: limits.routeIdleMs,
       maxHeaderSize: limits.routeHeaderBytes,
-    };
-    return createHttpServer(options, (request, response) => this.#serve(request, response));
+    });
+    const max = limits.routeClientRequests;
+    serveWithPipelineLimit(server, (request, response) => this.#serve(request, response), { max });
+    return server;
   }
 
   #addClient(
@@ -199,11 +204,11 @@ export class RouteServer implements HttpRoutes {
       requests: new Set(),
       close,
       cancelIdleTimer: () => undefined,
+      newStreams: 0,
     };
     this.#clients.set(carrier, client);
     this.#restartIdleTimer(client);
     socket.once('close', () => {
-      // A pipelined request gets no `close` of its own.
       for (const request of client.requests) request.destroy();
       client.cancelIdleTimer();
     });
@@ -219,8 +224,7 @@ export class RouteServer implements HttpRoutes {
   #serve(request: UserRequest, response: UserResponse): void {
     const isHttp2 = request instanceof Http2ServerRequest;
     const client = this.#clients.get((isHttp2 ? request.stream.session : request.socket) ?? {});
-    // HTTP/2 enforces this limit itself.
-    if (!client || (!isHttp2 && client.requests.size >= limits.routeClientRequests)) {
+    if (!client || (isHttp2 && !admitStream(client))) {
       client?.close();
       return;
     }
@@ -266,6 +270,19 @@ export class RouteServer implements HttpRoutes {
     });
     proxied.start();
   }
+}
+
+/**
+ * A client that resets each stream at once never reaches the limit on concurrent streams
+ * (CVE-2023-44487). Like nginx, allow twice that limit in one turn of the event loop.
+ */
+function admitStream(client: RouteClient): boolean {
+  if (client.newStreams === 0)
+    setImmediate(() => {
+      client.newStreams = 0;
+    });
+  client.newStreams += 1;
+  return client.newStreams <= 2 * limits.routeClientRequests;
 }
 
 function keyOf(port: number, host = ''): string {
