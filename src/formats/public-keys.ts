@@ -2,6 +2,15 @@
  * Identifies the public key of a certificate before OpenSSL decodes it. Decoding a key on a crafted
  * elliptic curve blocks the thread for a quarter of a second (ADR 0124).
  */
+import { limits } from '../core/base/limits/limits.ts';
+import {
+  INTEGER,
+  listElements,
+  OBJECT_IDENTIFIER,
+  OCTET_STRING,
+  readElement,
+  SEQUENCE,
+} from './der.ts';
 
 const EC = '06072a8648ce3d0201';
 
@@ -14,12 +23,18 @@ const KEY_TYPES = [
   ['RSA', /^30(81..|820[1-4]..)300d06092a864886f70d010101/],
 ] as const;
 
-/** Key identifiers, key usages, alternative names and basic constraints. */
-const OWN_EXTENSION = /^0603551d(0e|23|0f|25|11|13)/;
+const [ALTERNATIVE_NAMES, EXTENDED_KEY_USAGE] = ['551d11', '551d25'];
+/** Key identifiers, key usages and basic constraints. */
+const OWN_EXTENSION = /^551d(0e|23|0f|25|13)$/;
+/** Host names, URIs and IP addresses. */
+const OWN_NAME_TAGS = [0x82, 0x86, 0x87];
+const [OWN_EXTENSION_BYTES_MAX, OWN_CA_BYTES_MAX] = [128, 768];
+/** Node 20 crashes when it inspects a key usage whose identifier has about 600 bytes. */
+const KEY_USAGES_BYTES_MAX = 256;
 /** OpenSSL 3.0 copies the issuer for each distribution point, so names must be short. */
 const FIELD_BYTES_MAX = 1_024;
 
-const [INTEGER, SEQUENCE, VERSION, EXTENSIONS] = [0x02, 0x30, 0xa0, 0xa3];
+const [VERSION, EXTENSIONS] = [0xa0, 0xa3];
 /** The serial number, signature algorithm, issuer, validity and subject (RFC 5280, section 4.1). */
 const FIELDS_BEFORE_KEY = [INTEGER, SEQUENCE, SEQUENCE, SEQUENCE, SEQUENCE];
 
@@ -37,20 +52,31 @@ export function certifiedKeyTypeOf(der: Buffer) {
   return fields && keyTypeOf(fields);
 }
 
+/** Whether Node can safely parse and inspect a certificate that any CA may have issued. */
+export function hasSafeProfile(der: Buffer): boolean {
+  const isHarmless = ({ id, value }: Extension) =>
+    id !== EXTENDED_KEY_USAGE || value.length <= KEY_USAGES_BYTES_MAX;
+  return certifiedKeyTypeOf(der) !== undefined && !!listExtensions(der)?.every(isHarmless);
+}
+
 /**
  * Whether a certificate has only the key type and the extensions that Tendril issues. Some other
- * extensions, such as name constraints, take quadratic time even in an untrusted chain.
+ * extensions, such as name constraints, take quadratic time even in an untrusted chain. Sizes
+ * matter because OpenSSL keeps up to 50 times as much in memory while the connection lasts.
  */
-export function hasOwnProfile(der: Buffer): boolean {
-  const afterKey = readElement(skipToKey(der), SEQUENCE)?.rest;
-  if (!afterKey || certifiedKeyTypeOf(der) !== 'P-256') return false;
-  let list = readElement(readElement(afterKey, EXTENSIONS)?.content, SEQUENCE)?.content;
-  while (list?.length) {
-    const extension = readElement(list, SEQUENCE);
-    if (!extension || !OWN_EXTENSION.test(extension.content.toString('hex', 0, 5))) return false;
-    list = extension.rest;
-  }
-  return list !== undefined || afterKey.length === 0;
+export function hasOwnProfile(der: Buffer, role: 'leaf' | 'ca'): boolean {
+  const isOwn = ({ id, value }: Extension) =>
+    id === ALTERNATIVE_NAMES
+      ? role === 'leaf' && hasOwnNames(value)
+      : OWN_EXTENSION.test(id) && value.length <= OWN_EXTENSION_BYTES_MAX;
+  if (role === 'ca' && der.length > OWN_CA_BYTES_MAX) return false;
+  return certifiedKeyTypeOf(der) === 'P-256' && !!listExtensions(der)?.every(isOwn);
+}
+
+/** A replica has two URIs besides its host names. */
+function hasOwnNames(value: Buffer): boolean {
+  const names = listElements(readElement(value, SEQUENCE)?.content, limits.certificateNames + 2);
+  return !!names?.every(({ tag }) => OWN_NAME_TAGS.includes(tag));
 }
 
 /** Returns the DER of each certificate in a PEM file, and ignores everything else. */
@@ -82,12 +108,22 @@ function skipToKey(der: Buffer): Buffer | undefined {
   return fields;
 }
 
-/** Accepts only the lengths of DER below 64 KiB, so OpenSSL cannot find other boundaries. */
-export function readElement(bytes: Buffer | undefined, tag: number) {
-  if (!bytes || bytes.length < 4 || bytes[0] !== tag) return undefined;
-  const first = bytes.readUInt8(1);
-  if (first === 0x80 || first > 0x82) return undefined;
-  const start = 2 + Math.max(0, first - 0x80);
-  const end = start + (start === 2 ? first : bytes.readUIntBE(2, start - 2));
-  return { content: bytes.subarray(start, end), rest: bytes.subarray(end) };
+interface Extension {
+  /** The object identifier, in hex. */
+  readonly id: string;
+  readonly value: Buffer;
+}
+
+/** Undefined if the certificate is malformed. */
+function listExtensions(der: Buffer): Extension[] | undefined {
+  const fields = listElements(skipToKey(der));
+  const field = fields?.find(({ tag }) => tag === EXTENSIONS);
+  if (!field) return fields && [];
+  const elements = listElements(readElement(field.content, SEQUENCE)?.content);
+  const extensions = elements?.flatMap(({ content }) => {
+    const id = readElement(content, OBJECT_IDENTIFIER)?.content.toString('hex');
+    const value = listElements(content)?.at(-1);
+    return id && value?.tag === OCTET_STRING ? { id, value: value.content } : [];
+  });
+  return extensions?.length === elements?.length ? extensions : undefined;
 }

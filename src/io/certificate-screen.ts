@@ -14,7 +14,7 @@ import { type CipherGCMTypes, constants, createDecipheriv, createHmac } from 'no
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { limits } from '../core/base/limits/limits.ts';
-import { certifiedKeyTypeOf, hasOwnProfile } from '../formats/public-keys.ts';
+import { hasOwnProfile, hasSafeProfile } from '../formats/public-keys.ts';
 import { interceptTlsInput, type TlsInput } from './tls-input.ts';
 
 /** Node does not export this option of OpenSSL 3.2. */
@@ -124,7 +124,7 @@ class CertificateScreen {
       if (rest[0] === FINISHED) return 'done'; // a resumed session of TLS 1.3
       if (rest[0] !== CERTIFICATE) continue;
       const body = rest.subarray(MESSAGE_HEADER_BYTES, lengthOf(rest));
-      for (const der of splitChain(body, this.#secret !== undefined)) check(der, this.#peer);
+      checkChain(splitChain(body, this.#secret !== undefined), this.#peer);
       return 'done';
     }
     this.#messages = rest;
@@ -177,11 +177,11 @@ function splitChain(body: Buffer, isTls13: boolean): Buffer[] {
   return chain;
 }
 
-function check(der: Buffer, peer: PeerRole): void {
-  if (peer === 'client' && !hasOwnProfile(der))
+function checkChain(chain: readonly Buffer[], peer: PeerRole): void {
+  if (peer === 'client' && !chain.every((der, at) => hasOwnProfile(der, at ? 'ca' : 'leaf')))
     throw new Error('a certificate has a key type or an extension that Tendril does not issue');
-  if (!certifiedKeyTypeOf(der))
+  if (peer === 'server' && !chain.every(hasSafeProfile))
     throw new Error(
-      "the server's certificate has an unsupported key; use RSA, Ed25519, P-256, P-384 or P-521",
+      "the server's certificate is malformed or has an unsupported key; use RSA, Ed25519, P-256, P-384 or P-521",
     );
 }

@@ -3,13 +3,21 @@ import { once } from 'node:events';
 import { type AddressInfo, connect } from 'node:net';
 import { duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { type ConnectionOptions, createServer, type TLSSocket, type TlsOptions } from 'node:tls';
+import {
+  type ConnectionOptions,
+  createServer,
+  rootCertificates,
+  type TLSSocket,
+  type TlsOptions,
+} from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../test/rig/certificates.ts';
-import { SLOW_CERTIFICATE } from '../../test/rig/forged-certificates.ts';
+import { forgeLongKeyUsage, SLOW_CERTIFICATE } from '../../test/rig/forged-certificates.ts';
+import { hasSafeProfile, splitCertificates } from '../formats/public-keys.ts';
 import { dial, startTls } from './dial.ts';
 
 const { caPem, certificatePem, keyPem } = await (await Certificates.make()).serverIdentity();
+const longKeyUsage = await forgeLongKeyUsage(keyPem);
 const host = '127.0.0.1';
 const trust = { ca: caPem, checkServerIdentity: () => undefined };
 
@@ -64,6 +72,7 @@ describe.each(['TLSv1.2', 'TLSv1.3'] as const)('with %s', (maxVersion) => {
 
     test.each([
       ['unsupported key', SLOW_CERTIFICATE],
+      ['malformed', longKeyUsage],
       ['too many certificates', caPem.repeat(70)],
       ['too large', caPem.repeat(200)],
     ])('a chain is refused: %s', async (reason, more) => {
@@ -85,4 +94,9 @@ test('a server cannot send another chain in a second handshake', async () => {
   const socket = dial({ host, port }, trust);
   socket.write('start');
   await expect(text(socket)).rejects.toThrow(/handshake failure/);
+});
+
+test("the certificates of all public CAs in Node's store pass", () => {
+  const roots = splitCertificates(rootCertificates.join('\n'));
+  expect(roots.filter(hasSafeProfile)).toHaveLength(rootCertificates.length);
 });

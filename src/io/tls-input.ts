@@ -5,6 +5,8 @@
 import { readSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import { FairQueue } from '../core/base/collections/fair-queue.ts';
+import { machineOf } from '../core/base/fair-limit.ts';
 import { systemCode } from './system-code.ts';
 
 export interface TlsInput {
@@ -15,7 +17,7 @@ export interface TlsInput {
 }
 
 interface Interceptor {
-  /** Has to copy what it keeps. If it throws, the socket is destroyed with the error. */
+  /** If it throws, the socket is destroyed with the error. */
   receive(bytes: Buffer): void;
 }
 
@@ -36,6 +38,10 @@ interface InternalSocket extends TLSSocket {
 }
 
 const READ_BUFFER = Buffer.allocUnsafe(16 * 1024);
+const USUAL_HANDSHAKE_BYTES = 4 * 1024;
+
+/** Long chains are slow to parse, so the addresses that send them take turns. */
+const largeHandshakes = new FairQueue(setImmediate);
 
 /**
  * `stream` is what `socket` wraps, if anything. Two cases cannot be intercepted: a socket on
@@ -92,7 +98,7 @@ function pollSocket(
   tcp.readStop();
   tcp.reading = true; // otherwise Node would start reading again
   const startedMs = performance.now();
-  let isReleased = false;
+  let [isReleased, totalBytes] = [false, 0];
   let timer: NodeJS.Timeout | undefined;
   const cancel = () => clearTimeout(timer);
   const release = () => {
@@ -100,15 +106,21 @@ function pollSocket(
     socket.off('close', cancel);
     tcp.readStart();
   };
+  const deliver = (bytes: Buffer) => {
+    receive(bytes);
+    process.nextTick(poll);
+  };
   const poll = () => {
+    if (isReleased || socket.destroyed || tcp.fd < 0) return;
     try {
-      if (buffered.length > 0) receive(Buffer.concat(buffered.splice(0)));
-      while (!isReleased && !socket.destroyed && tcp.fd >= 0) {
-        const count = readSync(tcp.fd, READ_BUFFER);
-        // Node then reports the end of the connection in its usual way.
-        if (count === 0) release();
-        else receive(READ_BUFFER.subarray(0, count));
-      }
+      if (buffered.length === 0)
+        buffered.push(READ_BUFFER.subarray(0, readSync(tcp.fd, READ_BUFFER)));
+      const bytes = Buffer.concat(buffered.splice(0));
+      totalBytes += bytes.length;
+      // Node then reports the end of the connection in its usual way.
+      if (bytes.length === 0) release();
+      else if (totalBytes <= USUAL_HANDSHAKE_BYTES) deliver(bytes);
+      else largeHandshakes.add(machineOf(socket.remoteAddress ?? ''), () => deliver(bytes));
     } catch (error) {
       if (systemCode(error) !== 'EAGAIN') socket.destroy(error as Error);
       else timer = setTimeout(poll, 1 + (performance.now() - startedMs) / 16);

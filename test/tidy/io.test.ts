@@ -60,6 +60,10 @@ test('DER is parsed with parseDerCertificate (tls/check-proven-certificate)', ()
   expect(callsOf(files, /^X509Certificate$/, mayBeDer)).toEqual([]);
 });
 
+test("a peer's certificate comes from peerCertificateOf, which does not leak", () => {
+  expect(callsOf(files, /getPeerX509Certificate$/)).toEqual([]);
+});
+
 test('files are replaced with replaceFile', () => {
   const renaming = files.filter((file) => importsAny(file, RENAMES));
   expect(renaming.map(({ path }) => basename(path)).sort()).toEqual(Object.keys(MOVERS));

@@ -16,13 +16,16 @@ import { promisify } from 'node:util';
 import { assert } from '../../core/base/assert.ts';
 import { isName } from '../../core/base/ids.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { keyTypeOf, readElement } from '../../formats/public-keys.ts';
+import {
+  BIT_STRING,
+  INTEGER,
+  OBJECT_IDENTIFIER,
+  readElement,
+  SEQUENCE,
+} from '../../formats/der.ts';
+import { keyTypeOf } from '../../formats/public-keys.ts';
 
-const INTEGER = 0x02;
-const BIT_STRING = 0x03;
-const OBJECT_IDENTIFIER = 0x06;
 const UTF8_STRING = 0x0c;
-const SEQUENCE = 0x30;
 const SET = 0x31;
 /** [0] IMPLICIT SET OF Attribute, which is required and may be empty. */
 const ATTRIBUTES = 0xa0;

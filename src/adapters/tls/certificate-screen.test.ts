@@ -7,6 +7,8 @@ import { type ConnectionOptions, connect, createSecureContext } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../../test/rig/certificates.ts';
 import {
+  forgeLongKeyUsage,
+  forgeManyNames,
   nestCertificate,
   pointAtInfinity,
   SLOW_CERTIFICATE,
@@ -64,6 +66,16 @@ test.each([
   [
     'an unknown extension',
     withChain(await nestCertificate(member.caPem, member.keyPem)),
+    'not issue',
+  ],
+  [
+    'a long key usage',
+    { cert: await forgeLongKeyUsage(member.keyPem), key: member.keyPem },
+    'not issue',
+  ],
+  [
+    'thousands of names',
+    { cert: await forgeManyNames(member.keyPem), key: member.keyPem },
     'not issue',
   ],
   ['70 certificates', withChain(member.caPem.repeat(70)), 'too many certificates'],

@@ -2,6 +2,7 @@
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
 import { replicaOf } from './identity-name.ts';
+import { peerCertificateOf } from './peer-certificate.ts';
 
 /**
  * A replica puts its client's address here when it forwards a request. The header is trusted only
@@ -17,5 +18,5 @@ export function clientAddressOf({ headers, socket }: IncomingMessage): string {
 
 function isReplica(socket: unknown): boolean {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return false;
-  return replicaOf(socket.getPeerX509Certificate()?.subjectAltName) !== null;
+  return replicaOf(peerCertificateOf(socket)?.subjectAltName) !== null;
 }

@@ -7,7 +7,13 @@
  */
 import { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
+import { listElements, readElement, SEQUENCE } from '../../formats/der.ts';
 import { toSafePem } from '../../formats/public-keys.ts';
+
+/** The tag of the peer's certificate in a session that OpenSSL has encoded (`ssl_asn1.c`). */
+const SESSION_PEER = 0xa3;
+
+const certificates = new WeakMap<TLSSocket, X509Certificate | null>();
 
 /**
  * Throws unless `der` is a certificate with a common key. Never pass DER to `X509Certificate`: it
@@ -17,11 +23,22 @@ export function parseDerCertificate(der: Buffer): X509Certificate {
   return new X509Certificate(toSafePem(der));
 }
 
-/** Returns null if the peer has sent no certificate, or one that cannot be parsed. */
+/**
+ * Returns null if the socket is closed, or the peer has sent no certificate that can be parsed.
+ * Node's `getPeerX509Certificate` leaks the rest of the chain, so this reads the TLS session.
+ */
 export function peerCertificateOf(socket: TLSSocket): X509Certificate | null {
+  if (socket.destroyed) return null;
+  if (!certificates.has(socket)) certificates.set(socket, readSession(socket.getSession()));
+  return certificates.get(socket) ?? null;
+}
+
+function readSession(session: Buffer | undefined): X509Certificate | null {
+  const der = listElements(readElement(session, SEQUENCE)?.content)?.find(
+    ({ tag }) => tag === SESSION_PEER,
+  )?.content;
   try {
-    // On a client, `getPeerX509Certificate` would remove the certificate from the connection.
-    return parseDerCertificate(socket.getPeerCertificate().raw);
+    return der ? parseDerCertificate(der) : null;
   } catch {
     return null;
   }

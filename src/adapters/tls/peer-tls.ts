@@ -4,7 +4,7 @@
  * fingerprint that it received from its own orchestrator.
  */
 import type { Duplex } from 'node:stream';
-import type { TLSSocket } from 'node:tls';
+import type { SecureContext, TLSSocket } from 'node:tls';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { isKeyOf, type PresentedKey } from '../../core/model/messages/membership.ts';
@@ -49,9 +49,8 @@ export function secureAsServer(
   keys: readonly string[],
 ): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
-    const { certificatePem: cert, keyPem: key } = identity;
     acceptTls(stream, {
-      secureContext: createServerContext({ cert, key }),
+      secureContext: serverContextOf(identity),
       timeoutMs: limits.handshakeTimeoutMs,
       onSecure: (socket) => {
         if (!keys.some((one) => hasKey(socket, one))) throw new Error(WRONG_KEY);
@@ -60,6 +59,15 @@ export function secureAsServer(
       onFailure: ({ message }) => reject(new CodedError('unreachable', message)),
     });
   });
+}
+
+let lastContext: { readonly cert: string; readonly context: SecureContext } | undefined;
+
+/** Creating a context takes milliseconds, which anyone at the peer port could cause at will. */
+function serverContextOf({ certificatePem: cert, keyPem: key }: ChildIdentity): SecureContext {
+  if (lastContext?.cert !== cert)
+    lastContext = { cert, context: createServerContext({ cert, key }) };
+  return lastContext.context;
 }
 
 /** Whether the other node has the key with this fingerprint, or its successor. */

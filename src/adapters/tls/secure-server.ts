@@ -42,6 +42,7 @@ import { chainOf, isFromFormerCa } from './ca-history.ts';
 import { certificateFingerprint } from './fingerprint.ts';
 import { childOf, type ReplicaName, replicaOf } from './identity-name.ts';
 import { presentedKeyOf } from './key-ring.ts';
+import { peerCertificateOf } from './peer-certificate.ts';
 
 export interface SecureServerOptions {
   readonly host: string;
@@ -84,8 +85,8 @@ export function peerOf(socket: unknown): ChildPeerOutcome {
   if (!(socket instanceof TLSSocket)) return null;
   const known = childPeers.get(socket);
   if (known && !socket.destroyed) return known;
-  const certificate = socket.getPeerX509Certificate();
-  if (certificate === undefined) return null;
+  const certificate = peerCertificateOf(socket);
+  if (certificate === null) return null;
   if (!isAuthentic(socket)) return { refused: refusalOf(socket) };
   const child = childOf(certificate);
   if (child === null) return { refused: 'it does not identify a node or a cluster' };
@@ -107,8 +108,8 @@ const childPeers = new WeakMap<TLSSocket, ChildPeerOutcome>();
  */
 export function replicaPeerOf(socket: unknown): ReplicaName | { readonly refused: string } | null {
   if (!(socket instanceof TLSSocket)) return null;
-  const certificate = socket.getPeerX509Certificate();
-  if (certificate === undefined) return null;
+  const certificate = peerCertificateOf(socket);
+  if (certificate === null) return null;
   if (!isAuthentic(socket)) return { refused: refusalOf(socket) };
   return replicaOf(certificate.subjectAltName) ?? { refused: 'it does not identify a replica' };
 }
@@ -148,7 +149,7 @@ function noteOutOfDate(socket: TLSSocket, caPem: string): void {
   if (!CERTIFICATE_OUT_OF_DATE.has(String(socket.authorizationError))) return;
   // Verify the signature again, because OpenSSL reports only its last error, so an invalid date can
   // hide an invalid signature.
-  if (socket.getPeerX509Certificate()?.verify(new X509Certificate(caPem).publicKey))
+  if (peerCertificateOf(socket)?.verify(new X509Certificate(caPem).publicKey))
     outOfDate.add(socket);
 }
 
@@ -306,7 +307,7 @@ export class SecureServer {
   #isKnown(socket: TLSSocket): boolean {
     const peer = peerOf(socket);
     if (peer !== null && !('refused' in peer)) return this.#options.isKnownChild?.(peer) === true;
-    const certificate = socket.getPeerX509Certificate();
+    const certificate = peerCertificateOf(socket);
     return !!certificate && this.#identity.isKnownReplica?.(certificate) === true;
   }
 
@@ -315,7 +316,7 @@ export class SecureServer {
    * check a child's key themselves, and can then tell a removed child why it is refused.
    */
   #noteFormerCa(socket: TLSSocket): void {
-    const certificate = socket.getPeerX509Certificate();
+    const certificate = peerCertificateOf(socket);
     if (!certificate || !isFromFormerCa(certificate, this.#identity)) return;
     if (childOf(certificate) || this.#identity.isKnownReplica?.(certificate))
       ofFormerCa.set(socket, 'unknown');
@@ -374,7 +375,7 @@ export class SecureServer {
     // Without this listener, an error on an upgraded or broken connection would crash the process.
     socket.on('error', () => socket.destroy());
     this.#handshaking.delete(remoteOf(socket));
-    const certificate = this.#identity.formerCas && socket.getPeerX509Certificate();
+    const certificate = this.#identity.formerCas && peerCertificateOf(socket);
     if (certificate && this.#identity.isImpostor?.(certificate)) {
       socket.destroy();
       return;

@@ -4,9 +4,11 @@
  * follows rotations. The duties are checked after each change and retried until they are done.
  */
 import { X509Certificate } from 'node:crypto';
+import type { TLSSocket } from 'node:tls';
 import * as z from 'zod/mini';
 import { call } from '../../adapters/tls/call.ts';
 import { presentedKeyOf } from '../../adapters/tls/key-ring.ts';
+import { peerCertificateOf } from '../../adapters/tls/peer-certificate.ts';
 import { replicaPeerOf } from '../../adapters/tls/secure-server.ts';
 import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -320,9 +322,7 @@ export function replicaPeerWithKey(
 ): ReplicaPeer | { readonly refused: string } | null {
   const peer = replicaPeerOf(socket);
   if (peer === null || 'refused' in peer) return peer;
-  const certificate = (
-    socket as { getPeerX509Certificate(): X509Certificate }
-  ).getPeerX509Certificate();
+  const certificate = must(peerCertificateOf(socket as TLSSocket), "the peer's certificate");
   return {
     ...peer,
     publicKeyPem: certificate.publicKey.export({ type: 'spki', format: 'pem' }).toString(),

@@ -3,6 +3,7 @@
 import type { TLSSocket } from 'node:tls';
 import { issuerGenerationOf } from '../../../adapters/tls/ca-history.ts';
 import { certificateFingerprint } from '../../../adapters/tls/fingerprint.ts';
+import { peerCertificateOf } from '../../../adapters/tls/peer-certificate.ts';
 import { must } from '../../../core/base/assert.ts';
 import { ok } from '../../../core/base/result.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -74,7 +75,7 @@ async function confirmKey(
   const record = replica ?? child;
   if (!record || !(replica ? isKeyOf(replica, peer) : isMember(child, peer)))
     throw new CodedError('not_a_member', name);
-  const certificate = must(socket.getPeerX509Certificate(), "the peer's certificate");
+  const certificate = must(peerCertificateOf(socket), "the peer's certificate");
   const generation = issuerGenerationOf(certificate, identity.replica);
   const key = { formerKey, publicKeyFingerprint };
   // Checked here too, or a member could make the orchestrator write to its log at will.
