@@ -44,3 +44,9 @@ test('a host is compared without case, port and final dot', () => {
   expect(hostOfAuthority('Shop.Example.org.:8443')).toBe('shop.example.org');
   expect(hostOfAuthority('shop.example.org:1@evil.example')).toBeNull();
 });
+
+test('a path that needs decoding has a limited number of segments', () => {
+  const root = { path: '/' };
+  expect(matchRoute([root], '/a;'.repeat(100))).toBe(root);
+  expect(matchRoute([root], '/a;'.repeat(2_000))).toBe('ambiguous');
+});
