@@ -23,14 +23,18 @@ const KEY_TYPES = [
   ['RSA', /^30(81..|820[1-4]..)300d06092a864886f70d010101/],
 ] as const;
 
-const [ALTERNATIVE_NAMES, EXTENDED_KEY_USAGE] = ['551d11', '551d25'];
+const ALTERNATIVE_NAMES = '551d11';
 /** Key identifiers, key usages and basic constraints. */
 const OWN_EXTENSION = /^551d(0e|23|0f|25|13)$/;
 /** Host names, URIs and IP addresses. */
 const OWN_NAME_TAGS = [0x82, 0x86, 0x87];
 const [OWN_EXTENSION_BYTES_MAX, OWN_CA_BYTES_MAX] = [128, 768];
-/** Node 20 crashes when it inspects a key usage whose identifier has about 600 bytes. */
-const KEY_USAGES_BYTES_MAX = 256;
+const EXTENSION_BYTES_MAX = new Map([
+  // Extended key usages: Node 20 crashes when it inspects an identifier of about 600 bytes.
+  ['551d25', 256],
+  // CRL distribution points: OpenSSL 3.0 can copy the issuer for each of them.
+  ['551d1f', 2_048],
+]);
 /** OpenSSL 3.0 copies the issuer for each distribution point, so names must be short. */
 const FIELD_BYTES_MAX = 1_024;
 
@@ -55,7 +59,7 @@ export function certifiedKeyTypeOf(der: Buffer) {
 /** Whether Node can safely parse and inspect a certificate that any CA may have issued. */
 export function hasSafeProfile(der: Buffer): boolean {
   const isHarmless = ({ id, value }: Extension) =>
-    id !== EXTENDED_KEY_USAGE || value.length <= KEY_USAGES_BYTES_MAX;
+    value.length <= (EXTENSION_BYTES_MAX.get(id) ?? Infinity);
   return certifiedKeyTypeOf(der) !== undefined && !!listExtensions(der)?.every(isHarmless);
 }
 

@@ -113,15 +113,16 @@ class CertificateScreen {
       if (plain[typeAt] !== HANDSHAKE) this.#refuse(record);
       return this.#inspectMessages(plain.subarray(0, typeAt));
     }
-    if (record.length > RECORD_HEADER_BYTES + 2) this.#refuse(Buffer.alloc(0));
-    const isResumed = type === CHANGE_CIPHER_SPEC && this.#socket.getProtocol() === 'TLSv1.2';
-    return isResumed ? 'done' : 'continue';
+    if (record.length !== RECORD_HEADER_BYTES + (type === ALERT ? 2 : 1))
+      this.#refuse(Buffer.alloc(0));
+    const endsTls12 = type === CHANGE_CIPHER_SPEC && this.#socket.getProtocol() === 'TLSv1.2';
+    return endsTls12 && this.#socket.isSessionReused() ? 'done' : 'continue';
   }
 
   #inspectMessages(bytes: Buffer): 'done' | 'continue' {
     let rest = Buffer.concat([this.#messages, bytes]);
     for (; rest.length >= lengthOf(rest); rest = rest.subarray(lengthOf(rest))) {
-      if (rest[0] === FINISHED) return 'done'; // a resumed session of TLS 1.3
+      if (rest[0] === FINISHED && this.#socket.isSessionReused()) return 'done';
       if (rest[0] !== CERTIFICATE) continue;
       const body = rest.subarray(MESSAGE_HEADER_BYTES, lengthOf(rest));
       checkChain(splitChain(body, this.#secret !== undefined), this.#peer);
@@ -182,6 +183,6 @@ function checkChain(chain: readonly Buffer[], peer: PeerRole): void {
     throw new Error('a certificate has a key type or an extension that Tendril does not issue');
   if (peer === 'server' && !chain.every(hasSafeProfile))
     throw new Error(
-      "the server's certificate is malformed or has an unsupported key; use RSA, Ed25519, P-256, P-384 or P-521",
+      "the server's certificate is malformed or has an unsupported key; use RSA (not RSA-PSS), Ed25519, P-256, P-384 or P-521",
     );
 }

@@ -87,6 +87,28 @@ describe.each(['TLSv1.2', 'TLSv1.3'] as const)('with %s', (maxVersion) => {
   });
 });
 
+test.each([
+  ['ChangeCipherSpec', '1403030000', 'unexpected record'],
+  ['handshake record', '1603030000', 'unsupported key'],
+])('an empty %s, which OpenSSL skips, does not end the screen', async (_, hex, reason) => {
+  const port = await serve({ maxVersion: 'TLSv1.2', cert: certificatePem + SLOW_CERTIFICATE });
+  const [near, far] = duplexPair();
+  const tcp = far.pipe(connect(port, host)).on('error', () => undefined);
+  onTestFinished(() => void tcp.destroy());
+  tcp.once('data', (flight: Buffer) => {
+    const helloEnd = 5 + flight.readUInt16BE(3);
+    far.write(
+      Buffer.concat([
+        flight.subarray(0, helloEnd),
+        Buffer.from(hex, 'hex'),
+        flight.subarray(helloEnd),
+      ]),
+    );
+    tcp.pipe(far);
+  });
+  await expect(text(startTls(near, trust))).rejects.toThrow(reason);
+});
+
 test('a server cannot send another chain in a second handshake', async () => {
   const port = await serve({ maxVersion: 'TLSv1.2' }, (socket) => {
     socket.once('data', () => socket.renegotiate({}, () => socket.end('renegotiated')));

@@ -6,6 +6,7 @@ import { makeKey } from '../../../adapters/tls/certificate-request.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { backOffMs } from '../../../core/base/back-off.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { splitCertificates, toSafePem } from '../../../formats/public-keys.ts';
 import type { ChallengeType } from '../core/schema.ts';
 import type { PendingChallenge } from '../core/state.ts';
 import {
@@ -163,7 +164,7 @@ function failureOf({ error, status }: Order): AcmeFailure {
 function checkChain(chain: unknown, key: string, host: string): NewCertificate {
   if (typeof chain !== 'string' || chain.length > limits.pemBytes)
     throw new AcmeFailure('refused', 'the CA has not sent a certificate chain of a usable size');
-  const certificates = acme.crypto.splitPemChain(chain).map((pem) => new X509Certificate(pem));
+  const certificates = splitCertificates(chain).map((der) => new X509Certificate(toSafePem(der)));
   const [leaf] = certificates;
   if (!leaf?.checkHost(host) || !leaf.checkPrivateKey(createPrivateKey(key)))
     throw new AcmeFailure('refused', 'the CA has sent a certificate for another host or key');
