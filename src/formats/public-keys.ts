@@ -1,5 +1,5 @@
 /**
- * Identifies the public key of a certificate before OpenSSL decodes it. Decoding a key on a crafted
+ * Checks a certificate's key and extensions before OpenSSL decodes them. A key on a crafted
  * elliptic curve blocks the thread for a quarter of a second (ADR 0124).
  */
 import { limits } from '../core/base/limits/limits.ts';

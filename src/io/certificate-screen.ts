@@ -1,6 +1,6 @@
 /**
  * Checks a peer's certificates before OpenSSL parses them, which a crafted chain can drag out for a
- * minute (ADR 0124). Node has no hook there, so this module takes a connection's first records,
+ * minute (ADR 0124, ADR 0125). Node has no hook there, so this module takes the first records,
  * finds the Certificate message in them, and then hands the same bytes to OpenSSL. It can only
  * refuse a connection; OpenSSL still does all of the authentication.
  *
@@ -113,8 +113,10 @@ class CertificateScreen {
       if (plain[typeAt] !== HANDSHAKE) this.#refuse(record);
       return this.#inspectMessages(plain.subarray(0, typeAt));
     }
+    // OpenSSL skips empty records, so only the one valid size of each type may count.
     if (record.length !== RECORD_HEADER_BYTES + (type === ALERT ? 2 : 1))
       this.#refuse(Buffer.alloc(0));
+    // A resumed session has no Certificate message. Ask OpenSSL, because the peer could pretend.
     const endsTls12 = type === CHANGE_CIPHER_SPEC && this.#socket.getProtocol() === 'TLSv1.2';
     return endsTls12 && this.#socket.isSessionReused() ? 'done' : 'continue';
   }
@@ -183,6 +185,6 @@ function checkChain(chain: readonly Buffer[], peer: PeerRole): void {
     throw new Error('a certificate has a key type or an extension that Tendril does not issue');
   if (peer === 'server' && !chain.every(hasSafeProfile))
     throw new Error(
-      "the server's certificate is malformed or has an unsupported key; use RSA (not RSA-PSS), Ed25519, P-256, P-384 or P-521",
+      "the server's certificate is malformed, has an oversized field, or has an unsupported key; use RSA (not RSA-PSS), Ed25519, P-256, P-384 or P-521",
     );
 }

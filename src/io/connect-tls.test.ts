@@ -1,5 +1,6 @@
 /** tls/screen-certificates, for the servers that Tendril dials. */
 import { once } from 'node:events';
+import { limits } from '../core/base/limits/limits.ts';
 import { type AddressInfo, connect } from 'node:net';
 import { duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
@@ -78,6 +79,11 @@ describe.each(['TLSv1.2', 'TLSv1.3'] as const)('with %s', (maxVersion) => {
     ])('a chain is refused: %s', async (reason, more) => {
       const port = await serve({ maxVersion, cert: certificatePem + more });
       await expect(text(open(port, trust))).rejects.toThrow(reason);
+    });
+
+    test('the chain after the last possible rotation passes', async () => {
+      const cert = certificatePem + caPem.repeat(limits.rotations + 1);
+      expect(await text(open(await serve({ maxVersion, cert }), trust))).toBe('hello');
     });
 
     test('OpenSSL still verifies the chain', async () => {

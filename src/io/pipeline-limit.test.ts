@@ -2,17 +2,17 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { serveWithPipelineLimit } from './pipeline-limit.ts';
 
 async function send(requests: string, listener: RequestListener) {
-  const [server, onClosed] = [createServer(), vi.fn()];
-  serveWithPipelineLimit(server, listener, { onClosed });
+  const [server, closed] = [createServer(), [] as unknown[]];
+  serveWithPipelineLimit(server, listener, { onClosed: (socket) => closed.push(socket) });
   onTestFinished(() => void server.close());
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
   socket.write(requests);
-  return { onClosed, received: await text(socket).catch(() => '') };
+  return { closed, received: await text(socket).catch(() => '') };
 }
 
 test.each([
@@ -21,11 +21,11 @@ test.each([
   ['requests with an unknown Expect', 'Host: a\r\nExpect: x\r\n'],
   ['requests that expect 100', 'Host: a\r\nExpect: 100-continue\r\n'],
 ])('%s behind an unanswered one close the connection', async (_, headers) => {
-  const listener = vi.fn();
+  const served: unknown[] = [];
   const flood = `GET / HTTP/1.1\r\n${headers}\r\n`.repeat(100);
-  const { onClosed } = await send(`GET / HTTP/1.1\r\nHost: a\r\n\r\n${flood}`, listener);
-  expect(onClosed).toHaveBeenCalledOnce();
-  expect(listener).toHaveBeenCalledOnce();
+  const { closed } = await send(`GET / HTTP/1.1\r\nHost: a\r\n\r\n${flood}`, (request) => served.push(request));
+  expect(closed).toHaveLength(1);
+  expect(served).toHaveLength(1);
 });
 
 test('pipelined requests get their responses in order, also with large bodies', async () => {

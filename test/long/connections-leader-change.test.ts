@@ -66,6 +66,8 @@ test.each(['killed', 'frozen'])(
     const { site } = group;
     const isServed = async () => (await readAll(REPLICAS)).every((one) => one === 'served');
     await site.until('all ports respond', isServed, BOUND_MS);
+    // A published port opens only on the address of --listen.
+    expect(await read('127.0.0.99', publishedPort)).toContain('ECONNREFUSED');
     const leader = await group.leader();
     if (fault === 'killed') await site.node(leader).kill();
     else site.node(leader).freeze();

@@ -1,5 +1,5 @@
 /**
- * Creates a child's key pair and its certificate request (PKCS #10, RFC 2986). The request is
+ * Creates and verifies a child's certificate request (PKCS #10, RFC 2986). The request is
  * encoded by hand because the child is a small machine: the X.509 library would take 10 MB
  * (bundled) to 23 MB of a worker's memory for these two hundred bytes, at each renewal. The parent
  * does not parse requests with it either, because crafted PEM takes the library exponential time.

@@ -15,7 +15,7 @@
  *    the most connections, so members and users can still connect during an attack.
  *  - tls/fair-handshakes: Handshakes begin one at a time, and addresses take turns, so a thousand
  *    simultaneous handshakes do not delay members and users.
- *  - tls/no-pipelining: A client that sends requests without waiting for responses is disconnected.
+ *  - tls/no-pipelining: Pipelined requests are served in turn, and too many end the connection.
  *  - tls/ignore-validity-dates: A certificate of this authority identifies its owner regardless of
  *    its validity dates, because either clock may be wrong (ADR 0054). The log decides whether the
  *    owner is still a member.

@@ -90,6 +90,8 @@ export const connectionLimits = {
   routeHeaderBytes: 32 * 1024,
   /** Concurrent requests on one connection to a route. Protects memory. */
   routeClientRequests: 100,
+  /** Segments of a path that a route has to decode. Protects the CPU. */
+  routePathSegments: 128,
   /**
    * Concurrent requests and WebSockets from routes to one service, or to one site of it. Protects
    * the service and the other routes. They are shared fairly between client addresses.

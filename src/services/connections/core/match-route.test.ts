@@ -47,6 +47,6 @@ test('a host is compared without case, port and final dot', () => {
 
 test('a path that needs decoding has a limited number of segments', () => {
   const root = { path: '/' };
-  expect(matchRoute([root], '/a;'.repeat(100))).toBe(root);
-  expect(matchRoute([root], '/a;'.repeat(2_000))).toBe('ambiguous');
+  expect(matchRoute([root], '/a;'.repeat(128))).toBe(root);
+  expect(matchRoute([root], '/a;'.repeat(129))).toBe('ambiguous');
 });

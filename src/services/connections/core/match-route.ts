@@ -5,8 +5,7 @@
  *    route however a program decodes it. The path itself is never rewritten.
  */
 
-/** Decoding takes time for each segment, and HTTP/2 can repeat a long path with a single byte. */
-const SEGMENTS_MAX = 128;
+import { limits } from '../../../core/base/limits/limits.ts';
 
 /** Returns `ambiguous` for a target that must be refused, and undefined if no route matches. */
 export function matchRoute<Route extends { readonly path?: string | undefined }>(
@@ -16,7 +15,8 @@ export function matchRoute<Route extends { readonly path?: string | undefined }>
   const [path = ''] = target.split('?', 1);
   if (!path.startsWith('/') || path.includes('#')) return 'ambiguous';
   if (!/[%\\;]|\/[./]/.test(path)) return longestMatch(routes, path);
-  if (path.split(/[/\\]|%2f|%5c/i, SEGMENTS_MAX).length === SEGMENTS_MAX) return 'ambiguous';
+  const max = limits.routePathSegments;
+  if (path.slice(1).split(/[/\\]|%2f|%5c/i, max + 1).length > max) return 'ambiguous';
   // Servers differ in whether they decode `%2f`, merge slashes, take `\` for a slash, or drop
   // parameters after `;`, before or after decoding. These are the readings of one that does it all.
   const route = longestMatch(routes, decode(path, /[\w.~-]/));
