@@ -53,17 +53,26 @@ async function hostileSite() {
   const read = (file: string) =>
     readFile(join(site.node('ulm').directory, 'documents', file), 'utf8');
   const ownCa = await read('ca.pem');
-  const claims = { ca: () => ownCa, clientId: '' };
+  const claims = { ca: () => ownCa, clientId: '', issuer: provider.issuer };
   const identity = { key: await read('replica-key.pem'), cert: await read('replica.pem') };
   const server = createServer(identity, ({ url }, response) => {
-    const login = { issuer: provider.issuer, clientId: claims.clientId };
+    const login = { issuer: claims.issuer, clientId: claims.clientId };
     const body = url === '/v1/ca' ? { caPem: claims.ca(), nowMs: Date.now() } : login;
     response.setHeader('content-type', 'application/json').end(JSON.stringify(body));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => server.close().closeAllConnections());
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const words = ['login', 'shop', '--server', url, '--fingerprint', await fingerprintOf('ulm')];
+  const words = [
+    'login',
+    'shop',
+    '--server',
+    url,
+    '--fingerprint',
+    await fingerprintOf('ulm'),
+    '--issuer',
+    provider.issuer,
+  ];
   return { claims, ownCa, words };
 }
 
@@ -86,6 +95,17 @@ beforeAll(async () => {
 afterAll(async () => {
   await site?.close();
   provider?.close();
+});
+
+test('site-token/client-chooses-issuer: a site cannot name a provider of its own', async () => {
+  const { claims, words } = await hostileSite();
+  claims.clientId = await clientIdOf('ulm');
+  expect((await site.cli(...words.slice(0, -2))).stderr).toContain('--issuer');
+  provider.groups.set('ada', []);
+  await signIn(...words);
+  claims.issuer = 'http://127.0.0.1:1';
+  for (const again of [words, ['--context', 'shop', 'login']])
+    expect((await site.cli(...again)).stderr).toContain('--issuer');
 });
 
 test('site-token/client-chooses-audience: a site gets no ID token that the root accepts', async () => {
@@ -126,7 +146,7 @@ test('a user signs in, and has the roles of her groups, also in a cluster', asyn
   // So short that each command renews it.
   provider.idTokenSeconds = 20;
   const { caPem, server } = await site.target('root');
-  const words = ['login', 'ada', '--server', server, '--fingerprint'];
+  const words = ['login', 'ada', '--server', server, '--issuer', provider.issuer, '--fingerprint'];
   expect((await site.cli(...words, '0'.repeat(64))).stderr).toContain('a different fingerprint');
   await signIn(...words, certificateFingerprint(caPem ?? ''));
   const first = await tokenOf('ada');

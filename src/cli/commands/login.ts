@@ -4,6 +4,8 @@
  *  - site-token/client-chooses-audience: The server never chooses the audience of an ID token. The
  *    client id is derived from the CA that the connection trusts, or the user has named it for this
  *    CA.
+ *  - site-token/client-chooses-issuer: Neither does it choose the provider. A provider of its own
+ *    could relay the login to the real one, under the root's client id.
  */
 import { type Command, InvalidArgumentError } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
@@ -26,6 +28,7 @@ import type { Shell } from '../shell.ts';
 
 interface LoginFlags {
   readonly fingerprint?: string;
+  readonly issuer?: string;
   readonly clientId?: string;
 }
 
@@ -34,14 +37,15 @@ export function register(program: Command, shell: Shell): void {
     .command('login')
     .description(
       'Signs you in at the identity provider of an orchestrator, and selects a context with this login.\n\n' +
-        'The first time, pass --server, and --fingerprint or --ca. Commands renew the login automatically.',
+        'The first time, pass --server, --issuer, and --fingerprint or --ca. Commands renew the login automatically.',
     )
     .argument('[name]', 'name of the context (default: the current login, or the host)')
     .option('--fingerprint <HASH>', 'hash of the CA, as `tendril up` shows it', parseFingerprint)
+    .option('--issuer <URL>', 'the --oidc-issuer of the orchestrator')
     .option('--client-id <ID>', 'the --oidc-client-id of the orchestrator, if it has one');
   addExamples(
     login,
-    'tendril login --server hq.example.org --fingerprint "$(cat fingerprint)"',
+    'tendril login --server hq.example --issuer https://id.example --ca ca.pem',
     'tendril login',
   ).action(async (given: string | undefined, flags: LoginFlags, called: Command) => {
     const target = anonymous(
@@ -51,6 +55,7 @@ export function register(program: Command, shell: Shell): void {
     const name = await chooseName(shell, given, target);
     const { client, history } = await askOrchestrator(shell, target);
     const ca = trustedCa(target, history);
+    await checkIssuer(shell, { ca, named: client.issuer, given: flags.issuer });
     await checkAudience(shell, { name, ca, named: client.clientId, given: flags.clientId });
     const { cluster = [], namespace } = target;
     const place = {
@@ -127,13 +132,27 @@ function trustedCa(target: OrchestratorTarget, reported: CaHistory): TrustedCa {
   throw new HintedError('certificate_refused', what, [], hint);
 }
 
-interface AudienceCheck {
+function hasCa({ caPem }: Context, ca: TrustedCa): boolean {
+  return ca.lineage.includes(fingerprintOfCa(caPem) ?? '');
+}
+
+/** Throws unless the user has named the server's provider, now or at an earlier login. */
+async function checkIssuer(shell: Shell, { ca, given, named }: Omit<LoginCheck, 'name'>) {
+  const { contexts } = await loadConfig(shell);
+  const isKnown = contexts.some((one) => one.login?.issuer === named && hasCa(one, ca));
+  if (given === undefined ? isKnown : given === named) return;
+  const what = 'the server requests a login at an identity provider that you have not named';
+  const hint = "Ask the orchestrator's operator for the provider's URL, and pass it with --issuer.";
+  throw new HintedError('login_refused', what, [], hint);
+}
+
+interface LoginCheck {
   /** The name of the context that the login creates or replaces. */
   readonly name: string;
   readonly ca: TrustedCa;
-  /** The client id that the server asks for. */
+  /** The client id or the issuer that the server asks for. */
   readonly named: string;
-  /** The client id that the user passed with `--client-id`. */
+  /** The one that the user has passed as a flag. */
   readonly given: string | undefined;
 }
 
@@ -142,13 +161,10 @@ interface AudienceCheck {
  * (site-token/client-chooses-audience). A site that used the root's client id would get ID tokens
  * that the root accepts.
  */
-async function checkAudience(
-  shell: Shell,
-  { ca, given, name, named }: AudienceCheck,
-): Promise<void> {
+async function checkAudience(shell: Shell, { ca, given, name, named }: LoginCheck): Promise<void> {
   if (given === undefined && named === defaultClientId(ca.fingerprint)) return;
   const users = (await loadConfig(shell)).contexts.filter(({ login }) => login?.clientId === named);
-  const isSameCa = ({ caPem }: Context) => ca.lineage.includes(fingerprintOfCa(caPem) ?? '');
+  const isSameCa = (context: Context) => hasCa(context, ca);
   if (given === undefined ? !users.some(isSameCa) : given !== named) {
     const what = `the server requests a login with a client id that may belong to another orchestrator`;
     const hint = "Ask the orchestrator's operator for the client id, and pass it with --client-id.";

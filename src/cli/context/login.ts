@@ -58,7 +58,9 @@ export async function signIn(shell: Shell, client: OidcClient): Promise<Login> {
   });
   if ('error' in code) throw new CodedError('provider_failed', describe(code));
   const page = code.verification_uri_complete ?? code.verification_uri;
-  shell.stderr.write(`Open ${page}\nand confirm the code ${printable(code.user_code)}.\n`);
+  shell.stderr.write(
+    `Open ${printable(page)}\nand confirm the code ${printable(code.user_code)}.\n`,
+  );
   const poll = { ...form, grant_type: DEVICE_GRANT, device_code: code.device_code };
   for (let pauseS = code.interval; ; ) {
     await delay(pauseS * 1000, undefined, { signal: shell.interrupted }).catch(() => {

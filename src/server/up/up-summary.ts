@@ -42,7 +42,8 @@ export function describeNode({
     const fingerprint = certificateFingerprint(api.caPem);
     lines.push(
       `  client id   ${clientId}`,
-      `  users       tendril login --server ${api.url} --fingerprint \\`,
+      `  users       tendril login --server ${api.url} \\`,
+      `                --issuer ${profile.oidc.issuer} --fingerprint \\`,
       `                ${fingerprint}${clientId === defaultClientId(fingerprint) ? '' : ` --client-id ${clientId}`}`,
     );
   }
