@@ -25,6 +25,7 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { limitZodIssues } from './steps/limit-zod-issues.mjs';
 import { bundledPackages, noticesOf } from './steps/notices.mjs';
 
 const root = dirname(import.meta.dirname ?? dirname(fileURLToPath(import.meta.url)));
@@ -47,6 +48,7 @@ const programs = [
 /** Inputs of every program, besides its own sources. */
 const commonInputs = [
   'scripts/build.mjs',
+  'scripts/steps/limit-zod-issues.mjs',
   'scripts/steps/notices.mjs',
   'package.json',
   'package-lock.json',
@@ -154,7 +156,7 @@ async function compile({ plugins = [], ...options }) {
     charset: 'ascii',
     external,
     alias: standIns,
-    plugins: [withoutLocales, withoutAcmeExtras, ...plugins],
+    plugins: [withoutLocales, withoutAcmeExtras, limitZodIssues, ...plugins],
     logLevel: 'warning',
     ...options,
   });

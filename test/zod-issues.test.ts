@@ -1,0 +1,31 @@
+/** The bundled zod stops collecting issues (ADR 0126). Other unit tests run the unchanged library. */
+import { join } from 'node:path';
+import { runInThisContext } from 'node:vm';
+import { build } from 'esbuild';
+import { expect, test } from 'vitest';
+import type * as zod from 'zod/mini';
+
+const STEP = join(import.meta.dirname, '../scripts/steps/limit-zod-issues.mjs');
+const { outputFiles } = await build({
+  bundle: true,
+  entryPoints: ['zod/mini'],
+  globalName: 'z',
+  plugins: [(await import(STEP)).limitZodIssues],
+  write: false,
+});
+const z: typeof zod = runInThisContext(`(() => { ${outputFiles[0]?.text}; return z; })()`);
+
+const item = z.object({ name: z.string().check(z.minLength(1)) });
+const listOf = (value: object) => Array.from({ length: 10_000 }, () => value);
+
+test.each([
+  ['an array', z.array(item), listOf],
+  ['a record', z.record(z.string(), item), (value: object) => ({ ...listOf(value) })],
+])('%s has a limited number of issues, and keeps all valid items', (_, schema, repeat) => {
+  const checked = schema.check(
+    z.refine(() => expect.unreachable('a check saw an incomplete value')),
+  );
+  for (const wrong of [{}, { name: '' }])
+    expect(checked.safeParse(repeat(wrong)).error?.issues).toHaveLength(101);
+  expect(schema.parse(repeat({ name: 'a' }))).toEqual(repeat({ name: 'a' }));
+});
