@@ -11,8 +11,7 @@ import { tolerant } from '../core/model/compatibility.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { validate } from '../core/model/validation.ts';
 import type { ChildView } from '../core/model/views/views.ts';
-import { parseApiError } from '../io/api-responses.ts';
-import { BodyTooLarge, readBody } from '../io/http-client.ts';
+import { parseApiError, readJsonText } from '../io/api-responses.ts';
 import { viewsOf } from './access/listings.ts';
 import type { UserBackend } from './access/user-backend.ts';
 import type { RouteContext } from './context.ts';
@@ -185,10 +184,9 @@ async function callWithin(
 /** Resolves to the parsed JSON. Rejects if the body exceeds `limits.responseBodyBytes`. */
 async function readJson(answer: IncomingMessage, child: string): Promise<unknown> {
   try {
-    return JSON.parse((await readBody(answer, limits.responseBodyBytes)).toString());
+    return JSON.parse(await readJsonText(answer, `site ${child}`, limits.responseBodyBytes));
   } catch (error) {
-    if (error instanceof BodyTooLarge)
-      throw new CodedError('too_large', `the response from site ${child} exceeds the size limit`);
+    if (error instanceof CodedError && error.code === 'too_large') throw error;
     throw new CodedError('unreachable', `the response from site ${child} is incomplete`, [], error);
   }
 }

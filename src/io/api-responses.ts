@@ -9,6 +9,7 @@ import {
 import { limits } from '../core/base/limits/limits.ts';
 import { parseJson } from '../core/base/parse-json.ts';
 import { CodedError, ERRORS, type ErrorCode, withoutTitle } from '../core/model/errors.ts';
+import { isTooDense } from '../formats/json-density.ts';
 import { BodyTooLarge, readBody } from './http-client.ts';
 
 const errorBodySchema = z.object({
@@ -39,12 +40,26 @@ export async function readResponse(
   host: string,
   maxBytes: number = limits.responseBodyBytes,
 ): Promise<unknown> {
+  return parseResponse(
+    response.statusCode ?? 0,
+    await readJsonText(response, host, maxBytes),
+    host,
+  );
+}
+
+/** Resolves to a body that is safe to parse as JSON. Throws `too_large` otherwise. */
+export async function readJsonText(
+  response: IncomingMessage,
+  host: string,
+  maxBytes: number,
+): Promise<string> {
+  const tooLarge = () =>
+    new CodedError('too_large', `the response from ${host} exceeds the size limit`);
   const body = await readBody(response, maxBytes).catch((error: unknown) => {
-    throw error instanceof BodyTooLarge
-      ? new CodedError('too_large', `the response from ${host} exceeds the size limit`)
-      : error;
+    throw error instanceof BodyTooLarge ? tooLarge() : error;
   });
-  return parseResponse(response.statusCode ?? 0, body.toString(), host);
+  if (isTooDense(body, limits.responseValues)) throw tooLarge();
+  return body.toString();
 }
 
 /** Like `readResponse`, for a body that has been read. */

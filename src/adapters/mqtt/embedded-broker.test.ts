@@ -1,7 +1,9 @@
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { connect as connectTls } from 'node:tls';
 import { promisify } from 'node:util';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
+import mqttPacket from 'mqtt-packet';
 import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { desired, hello, report } from '../../../test/conformance/uplink.ts';
@@ -17,6 +19,7 @@ import type { ChildIdentity } from '../tls/dial.ts';
 import { dialOptions } from '../tls/dial.ts';
 import { certificateFingerprint } from '../tls/fingerprint.ts';
 import { EmbeddedBroker } from './embedded-broker.ts';
+import { topicOf } from './topics.ts';
 import { MqttUplink } from './uplink.ts';
 
 const run = promisify(execFile);
@@ -330,4 +333,58 @@ it('survives random bytes instead of MQTT', async () => {
   await new Promise((resolve) => socket.resume().once('close', resolve));
   own.uplink.send(hello('s1'));
   await parent.until(1);
+});
+
+it('handles a few packets in each turn, and all of them in the end (broker/paced-input)', async () => {
+  const { stream } = await plainClient(n1, 'n1');
+  const topic = topicOf('n1', 'report');
+  const packet = mqttPacket.generate({
+    cmd: 'publish',
+    topic,
+    payload: 'x',
+    qos: 0,
+    dup: false,
+    retain: false,
+  });
+  // The second message begins in the middle of a packet.
+  const flood = Buffer.alloc(1_000 * packet.length, packet);
+  for (const part of [flood.subarray(0, 5_001), flood.subarray(5_001)]) stream.write(part);
+  for (let before = 0; before < 1_000; before = broker.counters.messagesIn) {
+    await new Promise(setImmediate);
+    expect(broker.counters.messagesIn - before).toBeLessThanOrEqual(2 * limits.uplinkTurnPackets);
+  }
+});
+
+it('keeps reading from a child whose link is full (broker/paced-input)', async () => {
+  const webSocket = new WebSocket(`wss://localhost:${port.number}/mqtt`, tlsOf(n1));
+  closers.push(() => webSocket.terminate());
+  const send = (...packets: mqttPacket.Packet[]) =>
+    webSocket.send(Buffer.concat(packets.map((packet) => mqttPacket.generate(packet))));
+  await once(
+    webSocket.on('error', () => undefined),
+    'open',
+  );
+  const topic = topicOf('n1', 'report');
+  // A client need not wait for CONNACK (MQTT 3.1.1, section 3.1.4).
+  send(
+    { cmd: 'connect', clientId: 'n1', keepalive: 600 },
+    { cmd: 'subscribe', messageId: 1, subscriptions: [{ topic, qos: 0 }] },
+  );
+  webSocket.pause();
+  // The broker sends these back, which fills the kernel's buffers and then its own.
+  const publish = {
+    cmd: 'publish',
+    topic,
+    qos: 1,
+    messageId: 2,
+    dup: false,
+    retain: false,
+  } as const;
+  const small = { ...publish, payload: 'x' };
+  for (let round = 1; round <= 16; round += 1) {
+    send({ ...publish, payload: Buffer.alloc(480_000) }, small, small);
+    await until('the round has arrived', () => broker.counters.messagesIn === 3 * round, 30_000);
+  }
+  send(...Array(limits.uplinkUnreadPackets).fill({ cmd: 'pingreq' }));
+  await warnings.until(1, (warning) => warning.includes('not reading'));
 });

@@ -41,10 +41,9 @@ import { connectionOf } from './child-connection.ts';
 import { ChildOrder } from './child-order.ts';
 import { serveEchoes } from './echo.ts';
 import { FanOut } from './fan-out.ts';
-import { PacketLimit } from './packet-limit.ts';
+import { pacedStreamOf } from './paced-stream.ts';
 import { decode, encode, newCounters, type UplinkCounters, type Warn } from './payload.ts';
 import { maySubscribe, parseUpTopic, topicOf } from './topics.ts';
-import { streamOf } from './web-socket-stream.ts';
 
 export interface EmbeddedBrokerComponents {
   readonly warn: Warn;
@@ -108,9 +107,9 @@ export class EmbeddedBroker implements Downlink {
     const aedes = await Aedes.createBroker({
       mq: new FanOut(),
       concurrency: 0,
-      // Disable aedes' drain timeout, so that a slow link stays open as long as it makes progress.
-      // broker/disconnect-slow-reader and MQTT's keep-alive detect stalled links.
-      drainTimeout: 0,
+      // A slow link stays open as long as it makes progress; broker/disconnect-slow-reader and the
+      // keep-alive detect stalled links. With 0, pending writes would take aedes quadratic time.
+      drainTimeout: 2 ** 31 - 1,
       connectTimeout: CONNECT_TIMEOUT_MS,
       keepaliveLimit: KEEPALIVE_MAX_S,
       heartbeatInterval: AEDES_HEARTBEAT_MS,
@@ -222,16 +221,8 @@ export class EmbeddedBroker implements Downlink {
       if (rest === 0) this.#connections.delete(name);
       else this.#connections.set(name, rest);
     });
-    const packetLimit = new PacketLimit(PACKET_BYTES_MAX);
-    webSocket.on('message', (data: Buffer) => {
-      if (packetLimit.passes(data)) return;
-      this.#warn('An MQTT client was disconnected', {
-        child: name,
-        reason: `it sent a packet of more than ${PACKET_BYTES_MAX} bytes`,
-      });
-      webSocket.terminate();
-    });
-    this.#peers.set(aedes.handle(streamOf(webSocket), request), peer);
+    const { onConnected, stream } = pacedStreamOf(webSocket, PACKET_BYTES_MAX);
+    this.#peers.set(aedes.handle(stream, request).once('connected', onConnected), peer);
   }
 
   #peerOf(client: Client | null): ChildPeer | undefined {

@@ -25,19 +25,15 @@ it('accepts packets within the limit, in chunks of any size, and detects a large
       const long = Buffer.from([0x30, 0xb0, 0x03]);
       const bytes = Buffer.concat(tooLong ? [...sent, long] : sent);
       const limit = new PacketLimit(400);
-      let passes = true;
-      let at = 0;
-      for (const size of cuts) {
-        passes &&= limit.passes(bytes.subarray(at, at + size));
-        at += size;
-      }
-      passes &&= limit.passes(bytes.subarray(at));
-      expect(passes).toBe(!tooLong);
+      let length: number | null = 0;
+      for (let at = 0, cut = 0; length !== null && at < bytes.length; at += length ?? 0, cut += 1)
+        length = limit.scan(bytes.subarray(at, at + (cuts[cut] ?? bytes.length)));
+      expect([length === null, limit.count]).toEqual([tooLong, sent.length]);
     }),
   );
 });
 
 it('refuses a length of more than four bytes', () => {
-  expect(new PacketLimit(2 ** 40).passes(Buffer.from([0x30, 0x80, 0x80, 0x80, 0x80]))).toBe(false);
-  expect(new PacketLimit(2 ** 40).passes(Buffer.from([0x30, 0x80, 0x80, 0x80, 0x01]))).toBe(true);
+  expect(new PacketLimit(2 ** 40).scan(Buffer.from([0x30, 0x80, 0x80, 0x80, 0x80]))).toBeNull();
+  expect(new PacketLimit(2 ** 40).scan(Buffer.from([0x30, 0x80, 0x80, 0x80, 0x01]))).toBe(5);
 });

@@ -3,6 +3,8 @@
  * buffer up to 256 MB (MQTT 3.1.1, section 2.2.3).
  */
 export class PacketLimit {
+  /** How many packets are complete. */
+  count = 0;
   readonly #maxBytes: number;
   #state: 'type' | 'length' | 'body' = 'type';
   #length = 0;
@@ -12,14 +14,17 @@ export class PacketLimit {
     this.#maxBytes = maxBytes;
   }
 
-  /** Returns false if a packet is longer than the limit, or if its length is malformed. */
-  passes(chunk: Uint8Array): boolean {
+  /**
+   * Reads `chunk` up to the end of the current packet, and returns the number of bytes read.
+   * Returns null if a packet is longer than the limit, or if its length is malformed.
+   */
+  scan(chunk: Uint8Array): number | null {
     for (let at = 0; at < chunk.length; ) {
       if (this.#state === 'body') {
         const taken = Math.min(this.#length, chunk.length - at);
         this.#length -= taken;
         at += taken;
-        if (this.#length === 0) this.#state = 'type';
+        if (this.#length === 0) return this.#complete(at);
         continue;
       }
       const byte = chunk[at] ?? 0;
@@ -33,9 +38,16 @@ export class PacketLimit {
       this.#length += (byte & 0x7f) * this.#scale;
       this.#scale *= 0x80;
       const continues = (byte & 0x80) !== 0;
-      if (this.#length > this.#maxBytes || (continues && this.#scale > 0x80 ** 3)) return false;
-      if (!continues) this.#state = this.#length === 0 ? 'type' : 'body';
+      if (this.#length > this.#maxBytes || (continues && this.#scale > 0x80 ** 3)) return null;
+      if (!continues && this.#length === 0) return this.#complete(at);
+      if (!continues) this.#state = 'body';
     }
-    return true;
+    return chunk.length;
+  }
+
+  #complete(at: number): number {
+    this.#state = 'type';
+    this.count += 1;
+    return at;
   }
 }

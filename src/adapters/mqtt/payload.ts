@@ -7,7 +7,7 @@ import {
   encodeMessage,
   type UpMessage,
 } from '../../core/model/messages/messages.ts';
-import { isTooDense } from './density.ts';
+import { isTooDense } from '../../formats/json-density.ts';
 
 /** Totals since the start, for metrics. Byte counts cover only the payloads. */
 export interface UplinkCounters {

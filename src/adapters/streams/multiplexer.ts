@@ -4,6 +4,7 @@
  */
 import type { Duplex } from 'node:stream';
 import { limits } from '../../core/base/limits/limits.ts';
+import { createTurnBudget } from '../../io/turn-budget.ts';
 import {
   FIRST_WINDOWS,
   resizeWindows,
@@ -31,6 +32,8 @@ export class Multiplexer implements StreamHost {
   readonly #streams = new Map<number, TunnelStream>();
   /** The streams that may have data to send, in the order of their turns. */
   readonly #scheduled = new Set<TunnelStream>();
+  /** Streams that are refused or reset at once never reach the limit on open streams. */
+  readonly #admitHandshake = createTurnBudget(2 * limits.tunnelStreams);
   readonly #silenceTimer: NodeJS.Timeout;
   #state: 'open' | 'ending' | 'ended' | 'closed' = 'open';
   #output: Buffer[] = [];
@@ -212,7 +215,8 @@ export class Multiplexer implements StreamHost {
   #frameReceived(frame: TunnelFrame): void {
     const { stream, type, value } = frame;
     if (type === FRAME.data || this.#state === 'closed') return;
-    if (type <= FRAME.refuse) this.#handshakeReceived(frame);
+    if (type <= FRAME.refuse && !this.#admitHandshake()) this.close();
+    else if (type <= FRAME.refuse) this.#handshakeReceived(frame);
     else if (stream !== 0) this.#streams.get(stream)?.frameReceived(frame);
     else if (type === FRAME.ping) this.send(FRAME.pong, 0);
     else if (type === FRAME.pong) this.#pongReceived();

@@ -173,6 +173,13 @@ test.each([
   ['is not a frame', Buffer.from('GET / HTTP/1.1\r\n\r\n')],
   ['has oversized headers', encodeHeader(FRAME.open, 1, limits.tunnelHeaderBytes + 1)],
   ['has oversized data', encodeHeader(FRAME.data, 1, limits.tunnelWindowBytes + 1)],
+  [
+    'opens and resets streams without a pause',
+    Buffer.alloc(
+      60 * limits.tunnelStreams,
+      Buffer.concat([frame(FRAME.open, 1, '{}'), frame(FRAME.reset, 1)]),
+    ),
+  ],
   ['sends pings and reads nothing', Buffer.alloc(18_000_000, frame(FRAME.ping, 0))],
 ])('the tunnel closes if the input %s', async (_, input) => {
   const [near, far] = duplexPair();

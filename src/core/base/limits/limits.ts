@@ -226,6 +226,10 @@ export const limits = {
    * the sender, which closes the link at this limit. Two messages of the maximum size fit.
    */
   uplinkOutgoingBytes: 8 * 1024 * 1024,
+  /** MQTT packets of one child in a turn of the event loop. Protects the other children. */
+  uplinkTurnPackets: 8,
+  /** MQTT packets from a child that is not reading the responses. Protects the parent's memory. */
+  uplinkUnreadPackets: 20_000,
   /**
    * Addresses of an orchestrator's replicas that a client keeps. Protects clients from an unbounded
    * list. Equal to `orchestratorReplicas`.
@@ -419,6 +423,8 @@ export const limits = {
   certificateNames: 128,
   /** Size of a response that a client reads into memory in full. Protects the client's memory. */
   responseBodyBytes: 16 * 1024 * 1024,
+  /** Arrays and objects in a response, plus one for each `uplinkValueBytes`. Protects memory. */
+  responseValues: 250_000,
   /** Time for a TLS handshake. Protects the server from unfinished connections. */
   handshakeTimeoutMs: 10_000,
   /** A peer's TLS handshake, which has a certificate for each rotation. Protects the CPU. */

@@ -21,6 +21,7 @@ import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
 import { openTexts } from '../../../drivers/secrets/sealed-texts.ts';
 import { HOST_CERTIFICATE_RULES, parseHostCertificate } from '../../../formats/host-keys.ts';
 import { serveWithPipelineLimit } from '../../../io/pipeline-limit.ts';
+import { createTurnBudget } from '../../../io/turn-budget.ts';
 import { respondToUpgrade } from '../../../io/web-socket-proxy.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { hostOfAuthority, matchRoute } from '../core/match-route.ts';
@@ -54,8 +55,11 @@ interface RouteClient {
   readonly requests: Set<ProxiedRequest>;
   readonly close: () => void;
   cancelIdleTimer: () => void;
-  /** The HTTP/2 streams that have begun in this turn of the event loop. */
-  newStreams: number;
+  /**
+   * An HTTP/2 client that resets each stream at once never reaches the limit on concurrent streams
+   * (CVE-2023-44487). Like nginx, allow twice that limit in one turn of the event loop.
+   */
+  readonly admitStream: () => boolean;
 }
 
 export class RouteServer implements HttpRoutes {
@@ -204,7 +208,7 @@ export class RouteServer implements HttpRoutes {
       requests: new Set(),
       close,
       cancelIdleTimer: () => undefined,
-      newStreams: 0,
+      admitStream: createTurnBudget(2 * limits.routeClientRequests),
     };
     this.#clients.set(carrier, client);
     this.#restartIdleTimer(client);
@@ -224,7 +228,7 @@ export class RouteServer implements HttpRoutes {
   #serve(request: UserRequest, response: UserResponse): void {
     const isHttp2 = request instanceof Http2ServerRequest;
     const client = this.#clients.get((isHttp2 ? request.stream.session : request.socket) ?? {});
-    if (!client || (isHttp2 && !admitStream(client))) {
+    if (!client || (isHttp2 && !client.admitStream())) {
       client?.close();
       return;
     }
@@ -270,19 +274,6 @@ export class RouteServer implements HttpRoutes {
     });
     proxied.start();
   }
-}
-
-/**
- * A client that resets each stream at once never reaches the limit on concurrent streams
- * (CVE-2023-44487). Like nginx, allow twice that limit in one turn of the event loop.
- */
-function admitStream(client: RouteClient): boolean {
-  if (client.newStreams === 0)
-    setImmediate(() => {
-      client.newStreams = 0;
-    });
-  client.newStreams += 1;
-  return client.newStreams <= 2 * limits.routeClientRequests;
 }
 
 function keyOf(port: number, host = ''): string {

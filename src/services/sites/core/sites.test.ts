@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { isTooDense } from '../../../adapters/mqtt/density.ts';
 import { BUILT_IN_ROLES } from '../../../core/access/permissions.ts';
 import { must } from '../../../core/base/assert.ts';
 import { encodeResource } from '../../../core/kinds/registry.ts';
@@ -13,6 +12,7 @@ import {
 import { validate } from '../../../core/model/validation.ts';
 import { reportOf, web } from '../../../core/orchestrator/testing/site.ts';
 import { taskKind } from '../../../features/tasks/core/kinds/task/kind.ts';
+import { isTooDense } from '../../../formats/json-density.ts';
 import { siteKind } from './kind.ts';
 import { type SiteReport, siteMessages } from './message-fields.ts';
 import { siteSchema } from './schema.ts';
