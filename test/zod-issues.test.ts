@@ -1,4 +1,4 @@
-/** The bundled zod stops collecting issues (ADR 0126). Other unit tests run the unchanged library. */
+/** The bundled zod stops collecting issues (ADR 0126). Other unit tests use the original. */
 import { join } from 'node:path';
 import { runInThisContext } from 'node:vm';
 import { build } from 'esbuild';
