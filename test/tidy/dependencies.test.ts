@@ -53,7 +53,7 @@ const rules: Readonly<Record<string, Rule>> = {
     node: true,
   },
   io: {
-    modules: ['core/base', 'core/model', 'ports', 'async'],
+    modules: ['core/base', 'core/model', 'ports', 'async', 'formats'],
     packages: ['zod/mini'],
     node: true,
   },
