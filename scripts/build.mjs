@@ -25,7 +25,7 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { limitZodIssues } from './steps/limit-zod-issues.mjs';
+import { hardenZod } from './steps/harden-zod.mjs';
 import { bundledPackages, noticesOf } from './steps/notices.mjs';
 
 const root = dirname(import.meta.dirname ?? dirname(fileURLToPath(import.meta.url)));
@@ -48,7 +48,7 @@ const programs = [
 /** Inputs of every program, besides its own sources. */
 const commonInputs = [
   'scripts/build.mjs',
-  'scripts/steps/limit-zod-issues.mjs',
+  'scripts/steps/harden-zod.mjs',
   'scripts/steps/notices.mjs',
   'package.json',
   'package-lock.json',
@@ -156,7 +156,7 @@ async function compile({ plugins = [], ...options }) {
     charset: 'ascii',
     external,
     alias: standIns,
-    plugins: [withoutLocales, withoutAcmeExtras, limitZodIssues, ...plugins],
+    plugins: [withoutLocales, withoutAcmeExtras, hardenZod, ...plugins],
     logLevel: 'warning',
     ...options,
   });
