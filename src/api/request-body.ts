@@ -8,8 +8,11 @@ import { type Readable, Transform, type TransformCallback } from 'node:stream';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { findJsonFault } from '../core/base/json-place.ts';
 import { CodedError } from '../core/model/errors.ts';
+import { ByteCollector } from '../formats/byte-collector.ts';
 import type { Clock } from '../ports/clock.ts';
 import { errorBody, statusOf } from './errors.ts';
+
+const CHUNK_BYTES = 4_096;
 
 export interface BodyLimits {
   readonly requestBodyBytes: number;
@@ -34,12 +37,16 @@ export function limitBody(
   // The client has already disconnected, so there will be no `close` event.
   if (payload.destroyed) throw incomplete();
   let bytes = 0;
+  // Fastify keeps each chunk that it gets, so it must not get a million tiny ones.
+  const collector = new ByteCollector();
   const limited = new Transform({
     transform(chunk: Buffer, _encoding, done: TransformCallback) {
       bytes += chunk.length;
+      collector.add(chunk);
       if (bytes > limits.requestBodyBytes) done(tooLarge());
-      else done(null, chunk);
+      else done(null, collector.length < CHUNK_BYTES ? undefined : collector.take());
     },
+    flush: (done) => done(null, collector.take()),
   });
   const cancelTimer = clock.startTimer(limits.requestTimeoutMs, () => {
     limited.destroy(

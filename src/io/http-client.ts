@@ -19,6 +19,7 @@ import {
 import type { Socket, TcpNetConnectOpts } from 'node:net';
 import { type Duplex, finished, Readable } from 'node:stream';
 import type { ConnectionOptions } from 'node:tls';
+import { ByteCollector } from '../formats/byte-collector.ts';
 import { addressOf, dial } from './dial.ts';
 import { findProxy } from './proxy-settings.ts';
 
@@ -129,18 +130,16 @@ function abortWhenSilent(outgoing: ClientRequest, timeoutMs: number): void {
  */
 export function readBody(body: Readable, maxBytes: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
-    const chunks: Uint8Array[] = [];
-    let bytes = 0;
+    const collector = new ByteCollector();
     body.on('data', (chunk: Uint8Array) => {
-      bytes += chunk.length;
-      if (bytes <= maxBytes) chunks.push(chunk);
+      if (collector.length + chunk.length <= maxBytes) collector.add(chunk);
       else {
         reject(new BodyTooLarge(`the response is larger than ${maxBytes} bytes`));
         body.destroy();
       }
     });
     finished(body, { writable: false }, (error) =>
-      error ? reject(error) : resolve(Buffer.concat(chunks)),
+      error ? reject(error) : resolve(collector.take()),
     );
   });
 }

@@ -8,7 +8,7 @@
 import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
 import { limits } from '../../core/base/limits/limits.ts';
-import { PacketLimit } from './packet-limit.ts';
+import { PacketSplitter } from './packet-splitter.ts';
 import { streamOf } from './web-socket-stream.ts';
 
 interface PacedStream {
@@ -22,41 +22,44 @@ export function pacedStreamOf(webSocket: WebSocket, maxBytes: number): PacedStre
   // With this mark, `_read` is called only when aedes has taken all earlier packets.
   const stream = streamOf(webSocket, { readableHighWaterMark: 1 });
   const push = stream.push.bind(stream);
-  const packets = new PacketLimit(maxBytes);
-  /** Null is the end of the stream. */
+  const splitter = new PacketSplitter(maxBytes);
+  /** WebSocket messages. Null is the end of the stream. */
   const waiting: (Buffer | null)[] = [];
   let isWanted = true;
-  /** Values of `packets.count`: where this turn ends, and when the child had read everything. */
-  let [turnEnd, drainedAt] = [1, 0];
+  /** Packets so far, at the end of this turn, and when the child had last read everything. */
+  let [count, turnEnd, drainedAt] = [0, 1, 0];
 
   const beginTurn = () => {
     turnEnd += limits.uplinkTurnPackets;
     deliver();
   };
   const deliver = (): void => {
-    const [chunk] = waiting;
-    if (!isWanted || packets.count === turnEnd || stream.destroyed) return;
-    if (chunk === undefined) return void webSocket.resume();
-    if (chunk === null) return void push(waiting.shift());
-    if (!stream.writableNeedDrain) drainedAt = packets.count;
-    // After a read with several packets, aedes would not read again until a slow link has drained.
-    const length = packets.scan(chunk);
-    if (length === null)
-      stream.destroy(new Error(`it sent a packet of more than ${maxBytes} bytes`));
-    else if (packets.count - drainedAt > limits.uplinkUnreadPackets)
-      stream.destroy(new Error('the client is not reading its messages'));
-    else pass(chunk, length);
+    try {
+      while (isWanted && count < turnEnd && !stream.destroyed) {
+        const chunk = waiting.shift();
+        if (chunk === undefined) return void webSocket.resume();
+        if (chunk === null) return void push(null);
+        const read = splitter.read(chunk);
+        if (read?.rest.length) waiting.unshift(read.rest);
+        if (read) pass(read.packet);
+      }
+    } catch (error) {
+      stream.destroy(error as Error);
+    }
   };
-  const pass = (chunk: Buffer, length: number) => {
-    if (length === chunk.length) waiting.shift();
-    else waiting[0] = chunk.subarray(length);
-    if (packets.count === turnEnd && turnEnd > 1) setImmediate(beginTurn);
+  // After a read with several packets, aedes would not read again until a slow link has drained.
+  const pass = (packet: Buffer) => {
+    if (!stream.writableNeedDrain) drainedAt = count;
+    count += 1;
+    if (count - drainedAt > limits.uplinkUnreadPackets)
+      throw new Error('the client is not reading its messages');
+    if (count === turnEnd && count > 1) setImmediate(beginTurn);
     isWanted = false;
-    push(chunk.subarray(0, length));
+    push(packet);
   };
   // ws pushes each message, and pauses the socket if this returns false.
   stream.push = (chunk: Buffer | null) => {
-    if (chunk?.length !== 0) waiting.push(chunk);
+    waiting.push(chunk);
     deliver();
     return waiting.length === 0;
   };

@@ -228,6 +228,8 @@ export const limits = {
   uplinkOutgoingBytes: 8 * 1024 * 1024,
   /** MQTT packets of one child in a turn of the event loop. Protects the other children. */
   uplinkTurnPackets: 8,
+  /** Size of an MQTT packet other than PUBLISH. Protects the parent's CPU. */
+  uplinkControlBytes: 8 * 1024,
   /** MQTT packets from a child that is not reading the responses. Protects the parent's memory. */
   uplinkUnreadPackets: 20_000,
   /**

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { mkdir, open, rename, stat, statfs } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { freeBytesOf } from '../../../../core/base/free-space.ts';
+import { ByteCollector } from '../../../../formats/byte-collector.ts';
 import { syncFolder } from '../../../../io/replace-file.ts';
 import { systemCode } from '../../../../io/system-code.ts';
 import { copyLimits } from '../../core/copies/limits.ts';
@@ -24,15 +25,12 @@ export async function collect(
   chunks: AsyncIterable<Uint8Array> | null,
   maxBytes: number,
 ): Promise<Buffer> {
-  const parts = [];
-  let bytes = 0;
+  const collector = new ByteCollector();
   for await (const chunk of chunks ?? []) {
-    parts.push(chunk);
-    bytes += chunk.length;
-    if (bytes > maxBytes) break;
+    collector.add(chunk);
+    if (collector.length > maxBytes) break;
   }
-  if (parts.length === 1 && Buffer.isBuffer(parts[0])) return parts[0].subarray(0, maxBytes);
-  return Buffer.concat(parts, Math.min(bytes, maxBytes));
+  return collector.take().subarray(0, maxBytes);
 }
 
 export function nullIfMissing(error: unknown): null {
