@@ -82,6 +82,8 @@ function applyRoute(api: Api): void {
             : [await apply(backend, must(first, 'a resource'), ownKey)];
         for (const [index, result] of results.entries())
           items.set(must(group[index], 'a resource'), result);
+        // A refusal does not wait for the log, so a request full of them would never yield.
+        if (results.some(({ error }) => error)) await nextTurn();
       }
       return respond(resources.flatMap((resource) => items.get(resource) ?? []));
     },
