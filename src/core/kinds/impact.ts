@@ -1,6 +1,6 @@
 /** Predicts how a change would affect the running instances of services, without applying it. */
 
-import { withContents } from '../../services/reconcile/core/contents.ts';
+import { previewContents } from '../../services/reconcile/core/contents.ts';
 import { resourcesAfter } from '../../services/values/core/resolver.ts';
 import { must } from '../base/assert.ts';
 import { namespaceOf } from '../base/namespaces.ts';
@@ -46,7 +46,7 @@ export function impactOnUsers(
   return usersOf(state, `${kind}/${name}`).flatMap((service) =>
     impactOnService(
       service,
-      withContents(contents, must(service.declared, 'a declaration'), namespaceOf(service.key)),
+      previewContents(contents, must(service.declared, 'a declaration'), namespaceOf(service.key)),
     ),
   );
 }

@@ -29,6 +29,7 @@ import {
   hasFeatureOrders,
 } from '../model/messages/feature-fields.ts';
 import { HEARTBEAT_MS } from '../model/messages/heartbeat.ts';
+import { jsonSizeOf } from '../model/messages/json-size.ts';
 import type {
   DesiredMessage,
   Hello,
@@ -369,20 +370,11 @@ function takePart<Item>(items: Item[], roomBytes: number): Item[] {
   let count = 0;
   let bytes = 0;
   for (const item of items) {
-    bytes += sizeOf(item) + 1;
+    bytes += jsonSizeOf(item) + 1;
     if (count > 0 && bytes > roomBytes) break;
     count += 1;
   }
   return items.splice(0, count);
-}
-
-/**
- * An upper bound of the value's size as JSON in UTF-8, where a non-ASCII character takes up to
- * three bytes.
- */
-function sizeOf(value: unknown): number {
-  const text = JSON.stringify(value);
-  return text.length + 2 * (text.match(/[^ -~]/g)?.length ?? 0);
 }
 
 /** The parts of one change concern different instances. */

@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { must } from '../../base/assert.ts';
 import type { ClientRequest } from '../../model/requests.ts';
+import { readSpec, writeSpec } from '../../model/spec/stored-spec.ts';
 import { apply } from '../../orchestrator/state/apply.ts';
 import { TestOrchestrator, web } from '../../orchestrator/testing/site.ts';
 import { configKind } from './kind.ts';
@@ -140,5 +142,40 @@ describe('a config', () => {
     ).fromJSON(JSON.parse(JSON.stringify(state)), () => '');
     expect(restored.resource('Config', 'settings')).toEqual(state.resource('Config', 'settings'));
     expect(restored.services.get('web')).toEqual(state.services.get('web'));
+  });
+});
+
+describe('a service with its configs', () => {
+  const values = (count: number, text = 'x') =>
+    Object.fromEntries(Array.from({ length: count }, (_, at) => [`K${at}`, text]));
+  const inFolders = web({
+    configs: Object.keys(values(16)).map((folder) => ({ name: 'settings', folder })),
+  });
+
+  test.each([
+    ['characters in the variable K0', using(), values(1, 'x'.repeat(40_000))],
+    ['256 variables', using(), values(256)],
+    ['256 files', inFolders, values(17)],
+    ['bytes', inFolders, values(1, '"'.repeat(100_000))],
+    ['templates', inFolders, values(1, `\${node.name}`.repeat(300))],
+  ])('is limited in %s, whichever of the two changes', (what, service, data) => {
+    const refusal = { ok: false, error: { what: expect.stringContaining(what) } };
+    const site = new TestOrchestrator();
+    site.request(config(data));
+    expect(site.request(service)).toMatchObject(refusal);
+    site.request(config(values(1)));
+    expect(site.request(service)).toMatchObject({ ok: true });
+    expect(site.request(config(data))).toMatchObject(refusal);
+  });
+
+  test('stays readable beyond the limits of a manifest', () => {
+    const spec = must(specOn(running(), 'web-1'), 'a spec');
+    const env = { ...values(300), LONG: 'x'.repeat(300_000) };
+    const files = Object.entries(env).map(([path, text]) => ({
+      path,
+      text,
+      onChange: 'none' as const,
+    }));
+    expect(readSpec(writeSpec({ ...spec, env, files }))).toEqual({ ...spec, env, files });
   });
 });

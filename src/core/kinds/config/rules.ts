@@ -3,12 +3,14 @@
  * it.
  */
 
-import { resourcesUsedBy } from '../../../services/reconcile/core/contents.ts';
+import { explainOversized, resourcesUsedBy } from '../../../services/reconcile/core/contents.ts';
 import { changeService } from '../../../services/reconcile/core/services.ts';
+import { resourcesAfter } from '../../../services/values/core/resolver.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
 import { ok, refused } from '../../base/result.ts';
+import type { RequestRefusal } from '../../model/requests.ts';
 import { mayUse, type Shared } from '../../model/spec/sharing.ts';
 import {
   type DeclaredProgram,
@@ -119,6 +121,28 @@ export function contentsRules<Spec extends ForNodes>({
       return ok({ effect: 'deleted', name });
     },
   };
+}
+
+/**
+ * Refuses a config or a secret that would make one of its services too large. The members of
+ * `application` are skipped, because the caller replaces and checks them.
+ */
+export function refuseOversizedUsers(
+  state: OrchestratorState,
+  record: Pick<ResourceRecord, 'kind' | 'labels' | 'name' | 'spec'>,
+  application?: string,
+): RequestRefusal | null {
+  const { kind, name } = record;
+  if (kind !== 'Config' && kind !== 'Secret') return null;
+  const after = resourcesAfter(state, { kind, name, record });
+  const { provides = name } = record.spec as { readonly provides?: string };
+  for (const service of usersOf(state, `${kind}/${provides}`)) {
+    if (!service.declared || (application && service.application === application)) continue;
+    const [namespace, user] = [namespaceOf(service.service), `service ${service.key}`];
+    const what = explainOversized(after, service.declared, { namespace, user });
+    if (what) return { code: 'conflict', what, details: [] };
+  }
+  return null;
 }
 
 function countForNodes(state: OrchestratorState): number {

@@ -3,7 +3,7 @@
  * (core/orchestrator).
  */
 
-import { withContents } from '../../../services/reconcile/core/contents.ts';
+import { previewContents } from '../../../services/reconcile/core/contents.ts';
 import { serviceView } from '../../../services/reconcile/core/service-views.ts';
 import { findOwnService } from '../../../services/reconcile/core/services.ts';
 import { warnOfLackingSites } from '../../../services/values/core/skipped-sites.ts';
@@ -40,7 +40,7 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
   },
   impact({ name, spec }, { state }) {
     const service = findOwnService(state, name);
-    return service ? impactOnService(service, withContents(state, spec, namespaceOf(name))) : [];
+    return service ? impactOnService(service, previewContents(state, spec, namespaceOf(name))) : [];
   },
   warning(declaration, context) {
     const isUpdate = serviceKind
@@ -48,7 +48,7 @@ export const serviceKind: ResourceKind<ServiceSpec, ServiceView> = {
       .some(({ instances }) => instances === 'replaced');
     const { name, spec } = declaration;
     const { state } = context;
-    const skipped = warnOfLackingSites(state, withContents(state, spec, namespaceOf(name)));
+    const skipped = warnOfLackingSites(state, previewContents(state, spec, namespaceOf(name)));
     const gap =
       isUpdate && hasUpdateGap(spec, state)
         ? 'requests fail briefly: each old instance stops before its replacement starts'

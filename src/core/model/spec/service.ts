@@ -306,7 +306,7 @@ const declaredSecretUseSchema = z
   })
   .check(checkOnChange);
 
-const fileSchema = z.strictObject({
+export const fileSchema = z.strictObject({
   /**
    * Where the instance sees the volume: relative to the working folder of a process, or absolute in
    * a container.

@@ -11,6 +11,7 @@ import { instanceBlobSchema } from './artifact.ts';
 import { membershipSchema } from './membership.ts';
 import { sealedSecretsSchema } from './secrets.ts';
 import {
+  fileSchema,
   type PlainSpec,
   type ServiceSpec,
   serviceSpecSchema,
@@ -21,6 +22,10 @@ import { checkVariants, variantNameSchema } from './variant-schema.ts';
 
 const [processSpec, scriptSpec, containerSpec, vmSpec, wasmSpec] = serviceSpecSchema.def.options;
 const contents = {
+  // Configs and templates add to these two. The manifest's limits would make a snapshot or a whole
+  // message unreadable because of one service (ADR 0127).
+  env: z._default(z.record(processSpec.shape.env.def.innerType.def.keyType, z.string()), {}),
+  files: z._default(z.array(z.extend(fileSchema, { text: z.string() })), []),
   namespace: z.optional(namespaceNameSchema),
   application: z.optional(membershipSchema),
   sealed: z.optional(sealedSecretsSchema),

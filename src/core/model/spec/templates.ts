@@ -17,6 +17,7 @@ export interface PlaceValues {
 const SCOPES = ['node', 'site', 'cluster'];
 const FIELDS = ['name', 'labels', 'values'];
 const KNOWN = ['node.name', 'node.labels.KEY', 'site.name', 'site.labels.KEY', 'site.values.KEY'];
+const TEMPLATE = /(\$?)\$\{([A-Za-z]+)\.([^{}\s]*)\}/g;
 const LABEL = /^labels\.([A-Za-z0-9._/-]+)$/;
 const VALUE = /^values\.([A-Za-z0-9_-]+)$/;
 
@@ -31,17 +32,14 @@ interface Template {
 
 /** Replaces every template, including misspelt ones. */
 function replaceTemplates(text: string, replace: (template: Template) => string): string {
-  return text.replace(
-    /(\$?)\$\{([A-Za-z]+)\.([^{}\s]*)\}/g,
-    (found, dollar: string, scope: string, field: string) => {
-      const [first = ''] = field.split('.', 1);
-      const isSimilar = () =>
-        nearest(scope, SCOPES) !== undefined && nearest(first, FIELDS) !== undefined;
-      if (!SCOPES.includes(scope) && !isSimilar()) return found;
-      const key = (LABEL.exec(field) ?? (scope === 'site' ? VALUE.exec(field) : null))?.[1];
-      return replace({ text: found, isEscaped: dollar !== '', scope, field, key });
-    },
-  );
+  return text.replace(TEMPLATE, (found, dollar: string, scope: string, field: string) => {
+    const [first = ''] = field.split('.', 1);
+    const isSimilar = () =>
+      nearest(scope, SCOPES) !== undefined && nearest(first, FIELDS) !== undefined;
+    if (!SCOPES.includes(scope) && !isSimilar()) return found;
+    const key = (LABEL.exec(field) ?? (scope === 'site' ? VALUE.exec(field) : null))?.[1];
+    return replace({ text: found, isEscaped: dollar !== '', scope, field, key });
+  });
 }
 
 function templatesIn(text: string): Template[] {
@@ -51,6 +49,18 @@ function templatesIn(text: string): Template[] {
     return '';
   });
   return templates;
+}
+
+/** Also counts what only looks like a template, because telling the two apart is the slow part. */
+export function countTemplates(text: string): number {
+  return text.match(TEMPLATE)?.length ?? 0;
+}
+
+/** By how many characters `withSiteValues` would lengthen `text`, given each input's length. */
+export function growthBySiteValues(text: string, lengthOf: (input: string) => number): number {
+  return templatesIn(text)
+    .filter(isSiteInput)
+    .reduce((sum, template) => sum + lengthOf(template.field) - template.text.length, 0);
 }
 
 /** Escapes `text` so that a service receives it literally, even if it looks like a template. */

@@ -3,6 +3,7 @@
 import { scopeOfName } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
 import { namespaceOf } from '../../base/namespaces.ts';
+import { refuseOversizedUsers } from '../../kinds/config/rules.ts';
 import { REFERENCE_FIELDS } from '../../kinds/references.ts';
 import { kindNamed } from '../../kinds/registry.ts';
 import { RULES } from '../../kinds/rules.ts';
@@ -21,6 +22,7 @@ export const RESOURCE_REQUESTS = {
     refuseSender: (state, sender, { kind, name, spec }) =>
       RULES.get(kind)?.refuseSender?.(state, sender, name, spec) ?? null,
     audit: ({ kind, name }) => auditResource(kind, name),
+    refuse: refuseOversizedUsers,
     quota: (state, request) => RULES.get(request.kind)?.quota?.(state, request) ?? null,
     createsIn: ({ kind, name }) => (kind in REFERENCE_FIELDS ? [namespaceOf(name)] : []),
     apply: (state, request, changes, atMs) =>

@@ -10,7 +10,7 @@ import { must } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { addUse, NO_USE } from '../../../core/capacity/quota-use.ts';
-import { otherUsersOf, usersOf } from '../../../core/kinds/config/rules.ts';
+import { otherUsersOf, refuseOversizedUsers, usersOf } from '../../../core/kinds/config/rules.ts';
 import { RULES } from '../../../core/kinds/rules.ts';
 import type { MemberRequest } from '../../../core/model/application-requests.ts';
 import type {
@@ -23,7 +23,7 @@ import { checkGrowth } from '../../../core/quotas/check-growth.ts';
 import { refuseMixedPriorities, refusePriority } from '../../preemption/core/admission.ts';
 import { providersOf, resourcesUsedBy } from '../../reconcile/core/contents.ts';
 import { growthOfApply } from '../../reconcile/core/requests.ts';
-import { checkServices } from '../../reconcile/core/service-requests.ts';
+import { checkServices, refuseOversized } from '../../reconcile/core/service-requests.ts';
 import { applicationLimits } from './limits.ts';
 import {
   describeMember,
@@ -55,8 +55,10 @@ export function checkMembers(
     () =>
       findFirst(resources, (resource) => storeForCheck(state, resource)) ??
       findFirst(resources, (resource) => checkResource(state, resource)) ??
+      findFirst(resources, (resource) => refuseOversizedUsers(state, resource, name)) ??
       checkRemovals(state, name, members) ??
       findFirst(services, (one) => refusePriority(state, one.name, one.spec)) ??
+      findFirst(services, (one) => refuseOversized(state, one)) ??
       refuseMixedPriorities(services) ??
       checkRollouts(services) ??
       checkHostPorts(services) ??

@@ -12,7 +12,7 @@ import {
 import { describeOrigin } from '../../../core/kinds/service/columns.ts';
 import type { ApplyApplication, MemberRequest } from '../../../core/model/application-requests.ts';
 import { APPLICATION_LABEL } from '../../../core/model/spec/membership.ts';
-import { withContents } from '../../reconcile/core/contents.ts';
+import { previewContents } from '../../reconcile/core/contents.ts';
 import { findOwnService } from '../../reconcile/core/services.ts';
 import { resourcesWith } from '../../values/core/resolver.ts';
 
@@ -82,7 +82,7 @@ export const applicationKind: ResourceKind<ApplicationSpec, ApplicationView> = {
     const contents = resourcesWith(state, members);
     return members.filter(isServiceMember).flatMap((member) => {
       const service = findOwnService(state, member.name);
-      const next = withContents(contents, member.spec, namespaceOf(name));
+      const next = previewContents(contents, member.spec, namespaceOf(name));
       return service ? impactOnService(service, next) : [];
     });
   },
@@ -92,7 +92,7 @@ export const applicationKind: ResourceKind<ApplicationSpec, ApplicationView> = {
     const skipped = members
       .filter(isServiceMember)
       .map(({ spec }) =>
-        warnOfLackingSites(state, withContents(contents, spec, namespaceOf(name))),
+        warnOfLackingSites(state, previewContents(contents, spec, namespaceOf(name))),
       );
     const warnings = new Set([...skipped, declaration.spec.warning]);
     return [...warnings].filter(Boolean).join('; ') || null;

@@ -3,9 +3,11 @@
  * services.
  */
 
+import { limits } from '../../../core/base/limits/limits.ts';
 import { DEFAULT_NAMESPACE, namespaceOf } from '../../../core/base/namespaces.ts';
 import type { ConfigSpec } from '../../../core/kinds/config/schema.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
+import { jsonSizeOf } from '../../../core/model/messages/json-size.ts';
 import {
   type BlobReference,
   contentsOf,
@@ -26,7 +28,7 @@ import type {
 } from '../../../core/model/spec/service.ts';
 import { mayUse, type Shared } from '../../../core/model/spec/sharing.ts';
 import { PATCH_INPUT, type SiteTable } from '../../../core/model/spec/site-table-schema.ts';
-import { siteInputsOf } from '../../../core/model/spec/templates.ts';
+import { countTemplates, siteInputsOf } from '../../../core/model/spec/templates.ts';
 import type { Variant } from '../../../core/model/spec/variant-schema.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import { bootArtifactsOf, WITHOUT_BOOT_FILES } from '../../../core/model/spec/vm.ts';
@@ -138,18 +140,8 @@ export function withContents(all: Contents, declared: ServiceSpec, namespace: st
   if (spec.siteTable) return spec;
   if (!sitePatches && resourcesUsedBy(spec).length + siteInputsOf(spec).length === 0) return spec;
   const state = contentsFor(all, namespace);
-  const env: Record<string, string> = {};
-  const files = new Map<string, InstanceFile>();
-  for (const { name, folder, onChange } of spec.configs) {
-    const { data } = (state.resource('Config', name)?.spec ?? { data: {} }) as ConfigSpec;
-    for (const [key, text] of Object.entries(data)) {
-      if (folder !== undefined)
-        files.set(`${folder}/${key}`, { path: `${folder}/${key}`, text, onChange });
-      else if (VARIABLE_PATTERN.test(key)) env[key] = text;
-    }
-  }
-  for (const file of spec.files) files.set(file.path, file);
-  const siteTable = siteTableOf(state, declared, env, [...files.values()]);
+  const { env, files } = readConfigs(state, spec);
+  const siteTable = siteTableOf(state, declared, env, files);
   for (const { name, folder } of siteTable ? [] : spec.secrets)
     if (folder === undefined)
       for (const key of Object.keys(secretNamed(state, name)?.digests ?? {})) delete env[key];
@@ -157,7 +149,7 @@ export function withContents(all: Contents, declared: ServiceSpec, namespace: st
     configs: [],
     secrets: [],
     env: { ...env, ...spec.env },
-    files: [...files.values()],
+    files,
     ...(siteTable ? { siteTable } : { sealed: sealedSecretsOf(state, spec) }),
     artifacts: [],
     blobs: blobsOf(state, spec),
@@ -170,6 +162,66 @@ export function withContents(all: Contents, declared: ServiceSpec, namespace: st
   return spec.runtime === 'container'
     ? { ...spec, ...contents, imageLogin: undefined }
     : { ...spec, ...contents };
+}
+
+/** Like `withContents`, before admission. Omits the configs of a spec that is too large. */
+export function previewContents(
+  all: Contents,
+  declared: ServiceSpec,
+  namespace: string,
+): ServiceSpec {
+  const isOversized = explainOversized(all, declared, { namespace, user: '' }) !== null;
+  return withContents(all, isOversized ? { ...declared, configs: [] } : declared, namespace);
+}
+
+/** The variables from the spec's configs, and its files including those from configs. */
+function readConfigs(state: Contents, spec: Pick<ServiceSpec, 'configs' | 'files'>) {
+  const env: Record<string, string> = {};
+  const files = new Map<string, InstanceFile>();
+  for (const { name, folder, onChange } of spec.configs) {
+    const { data } = (state.resource('Config', name)?.spec ?? { data: {} }) as ConfigSpec;
+    for (const [key, text] of Object.entries(data)) {
+      if (folder !== undefined)
+        files.set(`${folder}/${key}`, { path: `${folder}/${key}`, text, onChange });
+      else if (VARIABLE_PATTERN.test(key)) env[key] = text;
+    }
+  }
+  for (const file of spec.files) files.set(file.path, file);
+  return { env, files: [...files.values()] };
+}
+
+/**
+ * Explains which limit `withContents` would exceed, or returns null. `user` is a phrase such as
+ * `service web`. Each config is small, but a spec can use one hundreds of times (ADR 0127).
+ */
+export function explainOversized(
+  all: Contents,
+  spec: Pick<ServiceSpec, 'configs' | 'env' | 'files' | 'secrets'>,
+  { namespace, user }: { readonly namespace: string; readonly user: string },
+): string | null {
+  const state = contentsFor(all, namespace);
+  const { env: fromConfigs, files } = readConfigs(state, spec);
+  const env = Object.entries({ ...fromConfigs, ...spec.env });
+  const explain = (amount: string, advice = 'put large or numerous files into an artifact') =>
+    `${user} would have more than ${amount}, including its configs; ${advice}`;
+  const asFiles = 'give a config a folder, so that its values become files';
+  const [long] = env.find(([, text]) => text.length > limits.envValueBytes) ?? [];
+  if (long) return explain(`${limits.envValueBytes} characters in the variable ${long}`, asFiles);
+  if (env.length > limits.envEntries) return explain(`${limits.envEntries} variables`, asFiles);
+  if (files.length > limits.instanceFiles) return explain(`${limits.instanceFiles} files`);
+
+  let bytes = jsonSizeOf({ ...spec, env: null, files: null, sitePatches: null });
+  for (const { name } of spec.secrets)
+    bytes += Math.max(0, ...providersOf(state, name).map((one) => one.spec.text.length));
+  let templates = 0;
+  for (const [name, text] of [...env, ...files.map(({ path, text }) => [path, text] as const)]) {
+    if (bytes > limits.completeSpecBytes) break;
+    bytes += jsonSizeOf([name, text]);
+    templates += countTemplates(text);
+  }
+  if (bytes > limits.completeSpecBytes)
+    return explain(`${limits.completeSpecBytes} bytes of settings and secrets`);
+  return templates > limits.specTemplates ? explain(`${limits.specTemplates} templates`) : null;
 }
 
 /**

@@ -38,6 +38,7 @@ import {
   applyService,
   deleteService,
   migrateInstance,
+  refuseOversized,
   replicasAfter,
   scaleService,
   wakeService,
@@ -53,7 +54,8 @@ export const SERVICE_REQUESTS = {
     since: ({ spec }) => sinceOfResource('Service', spec),
     needs,
     audit: ofService,
-    refuse: (state, { name, spec }) => refusePriority(state, name, spec),
+    refuse: (state, { name, spec }) =>
+      refusePriority(state, name, spec) ?? refuseOversized(state, { name, spec }),
     quota: (state, request) =>
       checkGrowth(state, namespaceOf(request.name), () => growthOfApply(state, request)),
     createsIn: ({ name }) => [namespaceOf(name)],

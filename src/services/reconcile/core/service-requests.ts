@@ -6,7 +6,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { fullName, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { ok } from '../../../core/base/result.ts';
 import { CANCELLED } from '../../../core/model/messages/live-migration.ts';
-import type { ServiceRequest } from '../../../core/model/requests.ts';
+import type { RequestRefusal, ServiceRequest } from '../../../core/model/requests.ts';
 import { findDependencyCycle, startDependenciesOf } from '../../../core/model/spec/lifecycle.ts';
 import {
   clampReplicas,
@@ -45,7 +45,7 @@ import { migrateWithData } from '../../volume-moves/core/queue.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { describeUnsharedVolume } from '../../volumes/core/shared-volumes.ts';
 import { stopDeletedInstances } from './apply-decision.ts';
-import { explainMissing, missingContents, resourcesUsedBy } from './contents.ts';
+import { explainMissing, explainOversized, missingContents, resourcesUsedBy } from './contents.ts';
 import {
   addService,
   changeService,
@@ -172,6 +172,18 @@ function checkService(
   if (missing.length > 0)
     return refuseRequest('conflict', explainMissing(`service ${name}`, missing));
   return null;
+}
+
+/** Call this before anything builds the complete spec, such as the check of a quota. */
+export function refuseOversized(
+  state: OrchestratorState,
+  { name, spec }: Pick<ServiceRequest, 'name' | 'spec'>,
+): RequestRefusal | null {
+  const what = explainOversized(state, spec, {
+    namespace: namespaceOf(name),
+    user: `service ${name}`,
+  });
+  return what ? { code: 'conflict', what, details: [] } : null;
 }
 
 export const deleteService: RequestHandler<'deleteService'> = (state, { name }, changes) => {

@@ -26,7 +26,11 @@ import type {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { withCurrentPriority } from '../../preemption/core/admission.ts';
 import { recountReplicas } from '../../reconcile/core/assignments.ts';
-import { missingContents, withoutUnshared } from '../../reconcile/core/contents.ts';
+import {
+  explainOversized,
+  missingContents,
+  withoutUnshared,
+} from '../../reconcile/core/contents.ts';
 import { findRevertedSources, withRowsForRollback } from '../../values/core/rollouts.ts';
 import { retainedGenerations } from '../../waves/core/records.ts';
 
@@ -147,14 +151,16 @@ export function returnTo(
   const spec = withSettings(allowed);
   if (service.owner === 'parent') service.rejected ??= { generation: service.generation, reason };
   else service.replicas = replicasAfterRollback(service, spec);
+  const namespace = namespaceOf(service.service);
+  const isUsable =
+    declared &&
+    missingContents(state, declared, namespace).length === 0 &&
+    !explainOversized(state, declared, { namespace, user: service.key });
   const version = {
     spec,
-    // If a config or secret has since been deleted, drop the references to them. The service keeps
-    // the contents that are already in its spec.
-    declared:
-      declared && missingContents(state, declared, namespaceOf(service.service)).length === 0
-        ? declared
-        : undefined,
+    // If a config or secret has since been deleted or has grown too large, drop the references to
+    // them. The service keeps the contents that are already in its spec.
+    declared: isUsable ? declared : undefined,
     cause,
     sameAs,
     atMs,

@@ -20,7 +20,11 @@ import {
   withPatch,
 } from '../../../core/model/spec/site-table-schema.ts';
 import { changeOf, type SpecChange } from '../../../core/model/spec/spec-change.ts';
-import { withSiteValues } from '../../../core/model/spec/templates.ts';
+import {
+  escapeTemplates,
+  growthBySiteValues,
+  withSiteValues,
+} from '../../../core/model/spec/templates.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { valueLimits } from './limits.ts';
 import { createPatch, EXCLUDED_PATCH, patchIn, withPatchIn } from './site-patches.ts';
@@ -167,7 +171,7 @@ export function problemsOfSites(spec: ServiceSpec): ReadonlyMap<string, string> 
     for (const [index, path] of table.paths.entries()) {
       const row = rowAt(table, index);
       if (patchIn(table, row) === EXCLUDED_PATCH) continue;
-      const tooLong = mayOverflow ? findTooLong(withValuesOf(spec, table, row)) : undefined;
+      const tooLong = mayOverflow ? findTooLongInRow(spec, table, row) : undefined;
       const problem =
         findProblemInRow(table, row) ?? (tooLong && `has values that make ${tooLong} too long`);
       if (problem) problems.set(path, problem);
@@ -196,14 +200,29 @@ function isNearSizeLimit(spec: ServiceSpec, { items }: SiteTable): boolean {
   let longest = 0;
   for (const item of items) if (typeof item === 'string') longest = Math.max(longest, item.length);
   // Escaping the templates in a value less than doubles its length.
-  return findTooLong(withSiteValues(spec, () => 'x'.repeat(2 * longest))) !== undefined;
+  return findTooLong(spec, () => 2 * longest) !== undefined;
 }
 
-/** A child cannot parse a message with a variable or a file above these limits. */
-function findTooLong({ env, files }: ServiceSpec): string | undefined {
+function findTooLongInRow(spec: ServiceSpec, table: SiteTable, row: SiteRow): string | undefined {
+  const lengths = row.map((item) => (typeof item === 'string' ? escapeTemplates(item).length : 0));
+  const patched = withPatch(spec, readPatch(patchIn(table, row) ?? '{}'));
+  return findTooLong(patched, (input) => lengths[table.inputs.indexOf(input)] ?? 0);
+}
+
+/** Calculates the lengths, because the expanded texts could take gigabytes. */
+function findTooLong(
+  { env, files }: ServiceSpec,
+  lengthOfInput: (input: string) => number,
+): string | undefined {
+  let total = 0;
+  const exceeds = (text: string, max: number) => {
+    const growth = growthBySiteValues(text, lengthOfInput);
+    total += growth;
+    return text.length + growth > max || total > limits.specValuesLength;
+  };
   return (
-    Object.keys(env).find((name) => (env[name]?.length ?? 0) > limits.envValueBytes) ??
-    files.find(({ text }) => text.length > limits.configBytes)?.path
+    Object.entries(env).find(([, text]) => exceeds(text, limits.envValueBytes))?.[0] ??
+    files.find(({ text }) => exceeds(text, limits.configBytes))?.path
   );
 }
 

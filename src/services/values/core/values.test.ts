@@ -461,13 +461,25 @@ describe('a site that lacks a value (values/skip-if-missing)', () => {
 
   it('includes every site if the service uses too many values', () => {
     const fleet = shops();
-    const text = Array.from({ length: 5_000 }, (_, at) => `\${site.values.V${at}}`).join('');
+    const text = Array.from({ length: 4_000 }, (_, at) => `\${site.values.V${at}}`).join('');
     fleet.apply('Config', 'many', { data: { all: text } });
     fleet.pos({ configs: [{ name: 'many', folder: 'etc' }] });
     expect(fleet.warning).toContain('ulm would need more than 100 values, labels and secrets');
     const { generation, specs } = must(fleet.root.core.state.services.get('pos'), 'pos');
     expect(specs.get(generation)?.siteTable?.inputs).toHaveLength(101);
   });
+
+  it.each([60, 1_000])(
+    'includes one whose values would add too much to its files (%i)',
+    (count) => {
+      const fleet = new Fleet('ulm');
+      fleet.apply('Site', 'ulm', { values: { VAT: 'x'.repeat(4_000) } });
+      fleet.apply('Config', 'many', { data: { all: '${site.values.VAT}'.repeat(count) } });
+      fleet.pos({ configs: ['a', 'b', 'c'].map((folder) => ({ name: 'many', folder })) });
+      expect(fleet.warning).toContain('/all too long');
+      expect(fleet.root.on('ulm')).toEqual([]);
+    },
+  );
 
   it('includes one whose values would exceed the size of a variable', () => {
     const fleet = new Fleet('ulm');

@@ -20,6 +20,7 @@ import type { OrchestratorState } from '../../../../core/orchestrator/state/stat
 import { quotaOf } from '../../../../core/quotas/namespace-use.ts';
 import {
   explainMissing,
+  explainOversized,
   missingContents,
   withContents,
 } from '../../../../services/reconcile/core/contents.ts';
@@ -168,6 +169,8 @@ function withCurrentContents(state: OrchestratorState, run: NewRun): Refusable<N
   const namespace = namespaceOfId(run.id);
   const missing = missingContents(state, program, namespace);
   if (missing.length > 0) return refuse('conflict', explainMissing(`run ${run.id}`, missing));
+  const oversized = explainOversized(state, program, { namespace, user: `run ${run.id}` });
+  if (oversized) return refuse('conflict', oversized);
   const complete = withContents(state, program, namespace);
   const { inputs } = run.work.rules;
   if (complete === program && inputs.length === 0) return ok(run);

@@ -1,7 +1,7 @@
 import { namespaceOf } from '../../../../../core/base/namespaces.ts';
 import { type ResourceKind, viewsFromRules } from '../../../../../core/kinds/kind.ts';
 import { sinceOfSpec } from '../../../../../core/model/protocol-version.ts';
-import { withContents } from '../../../../../services/reconcile/core/contents.ts';
+import { previewContents } from '../../../../../services/reconcile/core/contents.ts';
 import { warnOfLackingSites } from '../../../../../services/values/core/skipped-sites.ts';
 import type { DeclaredTask } from '../../task.ts';
 import { workOf } from '../../task.ts';
@@ -35,5 +35,5 @@ export const taskKind: ResourceKind<DeclaredTask, TaskView> = {
   ...viewsFromRules<TaskView>(KIND),
   impact: () => [],
   warning: ({ name, spec }, { state }) =>
-    warnOfLackingSites(state, withContents(state, workOf(spec).program, namespaceOf(name))),
+    warnOfLackingSites(state, previewContents(state, workOf(spec).program, namespaceOf(name))),
 };

@@ -8,6 +8,7 @@ import { findUnshared } from '../../../../../core/orchestrator/access/namespace-
 import type { OrchestratorState } from '../../../../../core/orchestrator/state/state.ts';
 import {
   explainMissing,
+  explainOversized,
   missingContents,
 } from '../../../../../services/reconcile/core/contents.ts';
 import { taskLimits } from '../../limits.ts';
@@ -54,6 +55,8 @@ function findProblem(
     ...findUnshared(state, KIND, spec, namespace),
   ];
   if (missing.length > 0) return explainMissing(`task ${name}`, missing);
+  const oversized = explainOversized(state, spec, { namespace, user: `task ${name}` });
+  if (oversized) return oversized;
   const circle = circleOf(state, name, spec);
   return circle && `these tasks would trigger each other in a cycle: ${circle.join(' after ')}`;
 }
