@@ -1,6 +1,5 @@
 /** tls/screen-certificates, for the servers that Tendril dials. */
 import { once } from 'node:events';
-import { limits } from '../core/base/limits/limits.ts';
 import { type AddressInfo, connect } from 'node:net';
 import { duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
@@ -14,6 +13,7 @@ import {
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Certificates } from '../../test/rig/certificates.ts';
 import { forgeLongKeyUsage, SLOW_CERTIFICATE } from '../../test/rig/forged-certificates.ts';
+import { limits } from '../core/base/limits/limits.ts';
 import { hasSafeProfile, splitCertificates } from '../formats/public-keys.ts';
 import { dial, startTls } from './dial.ts';
 

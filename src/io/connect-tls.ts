@@ -5,7 +5,10 @@ import { SCREEN_OPTIONS, screenHandshake } from './certificate-screen.ts';
 
 /** Overrides `ciphers` and `secureOptions`. Outside this folder, use `dial` or `startTls`. */
 export function connectTls(options: ConnectionOptions): TLSSocket {
-  assert(!options.secureContext, 'a client has no context of its own, which would lack the options');
+  assert(
+    !options.secureContext,
+    'a client has no context of its own, which would lack the options',
+  );
   // With DHE in TLS 1.2, the server can choose a group that is slow to compute in.
   const ciphers = `${DEFAULT_CIPHERS}:!kDHE`;
   const socket = connect({ ...options, ciphers, secureOptions: SCREEN_OPTIONS });

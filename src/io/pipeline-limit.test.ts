@@ -23,7 +23,9 @@ test.each([
 ])('%s behind an unanswered one close the connection', async (_, headers) => {
   const served: unknown[] = [];
   const flood = `GET / HTTP/1.1\r\n${headers}\r\n`.repeat(100);
-  const { closed } = await send(`GET / HTTP/1.1\r\nHost: a\r\n\r\n${flood}`, (request) => served.push(request));
+  const { closed } = await send(`GET / HTTP/1.1\r\nHost: a\r\n\r\n${flood}`, (request) =>
+    served.push(request),
+  );
   expect(closed).toHaveLength(1);
   expect(served).toHaveLength(1);
 });
