@@ -38,10 +38,12 @@ export function resolveSpec<T extends { readonly spec?: unknown }>(
   const spec = withFullNames(kind, holder.spec, namespace);
   const findings = [...checkBorders(kind, spec, namespace), ...checkNodes(spec, namespace)];
   if (findings.length > 0) return refused(findings);
-  if (spec === holder.spec && namespace === DEFAULT_NAMESPACE) return ok(holder);
+  // An application has renamed the references of its programs since they were validated.
+  const isProgram = kind === 'Service' || kind === 'Task';
+  if (spec === holder.spec && namespace === DEFAULT_NAMESPACE && !isProgram) return ok(holder);
   // Validate both the stored form and the displayed form again, because different names such as
   // `db` and `db.shop` may have resolved to the same one.
-  for (const form of [spec, withRelativeNames(kind, spec, namespace)]) {
+  for (const form of new Set([spec, withRelativeNames(kind, spec, namespace)])) {
     const checked = validate(schema, { ...holder, spec: form });
     if (!checked.ok) return checked;
   }

@@ -77,6 +77,7 @@ describe('names', () => {
     [{ db: {}, 'shop-db': {} }, 'already called shop-db'],
     [{ 'db.other': {} }, "application's namespace"],
     [{ ['a'.repeat(60)]: {} }, 'too long'],
+    [{ db: {}, web: { uses: [{ service: 'db', names: ['shop-db'] }] } }, 'duplicate name'],
     [{ 'Secret/pay': { site: 'ulm', data: { KEY: 'k' } } }, 'whole fleet'],
   ])('refuses %j', (members, message) => {
     expect(resolve(members)).toMatchObject({
