@@ -388,3 +388,12 @@ it('keeps reading from a child whose link is full (broker/paced-input)', async (
   send(...Array(limits.uplinkUnreadPackets).fill({ cmd: 'pingreq' }));
   await warnings.until(1, (warning) => warning.includes('not reading'));
 });
+
+it('delivers a burst that is larger than one WebSocket message', async () => {
+  const own = await node(n1, 'n1');
+  own.uplink.send(hello('s1'));
+  await parent.until(1);
+  const many = Array.from({ length: 30_000 }, (_, at) => `instance-with-a-long-name-${at}`);
+  for (let sent = 0; sent < 7; sent += 1) broker.send('n1', desired('s1', sent, many));
+  await own.heard.until(7, (event) => event === 'desired');
+});

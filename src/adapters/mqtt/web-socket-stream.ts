@@ -6,11 +6,18 @@
 import type { Duplex, DuplexOptions } from 'node:stream';
 import { createWebSocketStream, WebSocket } from 'ws';
 
+/** Several packets together can exceed the largest message that the other end accepts. */
+const MESSAGE_BYTES = 1024 * 1024;
+
 export function streamOf(webSocket: WebSocket, options?: DuplexOptions): Duplex {
   const send = (bytes: Buffer, done: (error?: Error) => void): void => {
     if (webSocket.readyState === WebSocket.CONNECTING)
       webSocket.once('open', () => send(bytes, done));
-    else webSocket.send(bytes, done);
+    else if (bytes.length <= MESSAGE_BYTES) webSocket.send(bytes, done);
+    else
+      webSocket.send(bytes.subarray(0, MESSAGE_BYTES), (error) =>
+        error ? done(error) : send(bytes.subarray(MESSAGE_BYTES), done),
+      );
   };
   return createWebSocketStream(webSocket, {
     ...options,
