@@ -14,8 +14,8 @@ export const configLimits = {
   configBytes: 256 * 1024,
   /** Size of a spec with its configs and secrets, as JSON. Protects the limit of a message. */
   completeSpecBytes: 2 * 1024 * 1024,
-  /** Characters that a site's values add to a spec. Protects the limit of a message. */
-  specValuesLength: 512 * 1024,
+  /** Size that a site's values add to a spec, as JSON. Protects the limit of a message. */
+  specValuesBytes: 512 * 1024,
   /** Expressions like templates in a spec and its configs. Protects the CPU. */
   specTemplates: 4_096,
   /**

@@ -9,6 +9,7 @@
 
 import { limits } from '../../../core/base/limits/limits.ts';
 import { listNames } from '../../../core/base/list-names.ts';
+import { jsonSizeOf } from '../../../core/model/messages/json-size.ts';
 import { isForProgram, keysInTemplates, type SecretUse } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {
@@ -198,13 +199,16 @@ function findProblemInRow(table: SiteTable, row: SiteRow): string | undefined {
 
 function isNearSizeLimit(spec: ServiceSpec, { items }: SiteTable): boolean {
   let longest = 0;
-  for (const item of items) if (typeof item === 'string') longest = Math.max(longest, item.length);
+  for (const item of items)
+    if (typeof item === 'string') longest = Math.max(longest, jsonSizeOf(item));
   // Escaping the templates in a value less than doubles its length.
   return findTooLong(spec, () => 2 * longest) !== undefined;
 }
 
 function findTooLongInRow(spec: ServiceSpec, table: SiteTable, row: SiteRow): string | undefined {
-  const lengths = row.map((item) => (typeof item === 'string' ? escapeTemplates(item).length : 0));
+  const lengths = row.map((item) =>
+    typeof item === 'string' ? jsonSizeOf(escapeTemplates(item)) : 0,
+  );
   const patched = withPatch(spec, readPatch(patchIn(table, row) ?? '{}'));
   return findTooLong(patched, (input) => lengths[table.inputs.indexOf(input)] ?? 0);
 }
@@ -218,7 +222,7 @@ function findTooLong(
   const exceeds = (text: string, max: number) => {
     const growth = growthBySiteValues(text, lengthOfInput);
     total += growth;
-    return text.length + growth > max || total > limits.specValuesLength;
+    return text.length + growth > max || total > limits.specValuesBytes;
   };
   return (
     Object.entries(env).find(([, text]) => exceeds(text, limits.envValueBytes))?.[0] ??
