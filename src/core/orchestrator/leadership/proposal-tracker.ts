@@ -15,7 +15,8 @@ import type { FeatureController } from '../feature.ts';
 import type { ParentSession } from '../parent/parent-session.ts';
 import { sinceOfRequest } from '../requests/requests.ts';
 import type { RequestResult } from '../state/changes.ts';
-import { type Command, encodeCommand } from '../state/commands.ts';
+import { type Command, decodeCommand, encodeCommand } from '../state/commands.ts';
+import { PART_LENGTH, splitEntry } from '../state/entry-parts.ts';
 
 type ReceivedRequest = Extract<OrchestratorInput, { type: 'requestReceived' }>;
 
@@ -45,8 +46,23 @@ export class ProposalTracker {
   }
 
   propose(command: Command): number {
+    return this.#proposeEncoded(this.#encode(command));
+  }
+
+  #encode(command: Command): string {
+    return encodeCommand({ atMs: this.#context.nowMs, command });
+  }
+
+  #proposeInParts(command: Command): readonly number[] {
+    const data = this.#encode(command);
+    if (data.length <= PART_LENGTH) return [this.#proposeEncoded(data)];
+    return splitEntry(`${this.#context.nowMs}/${this.#next}`, data).map((part) =>
+      this.propose(part),
+    );
+  }
+
+  #proposeEncoded(data: string): number {
     const proposal = this.#next++;
-    const data = encodeCommand({ atMs: this.#context.nowMs, command });
     this.#context.emit({ type: 'propose', proposal, data });
     return proposal;
   }
@@ -72,7 +88,13 @@ export class ProposalTracker {
     }
     const [actor, audit] = [sender?.name, this.#auditFactsOf(sender ?? senderOfJoin(request))];
     const command = { type: 'request', request, idempotencyKey, actor, audit } as const;
-    this.#tickets.set(this.propose(command), ticket);
+    const data = this.#encode(command);
+    if (isReadable(data)) this.#tickets.set(this.#proposeEncoded(data), ticket);
+    else {
+      const what = 'it is not valid once its names and defaults are filled in';
+      const error = { code: 'invalid_manifest', what, details: [] } as const;
+      this.#context.emit({ type: 'answer', ticket, answer: { ok: false, error } });
+    }
   }
 
   /** Proposes the desired state that the parent has sent. */
@@ -92,7 +114,8 @@ export class ProposalTracker {
     for (const command of features.flatMap((one) => one.takeCommandForSettings?.() ?? []))
       this.#fromParent.add(this.propose(command));
     for (const update of parent.takeDesiredUpdates())
-      this.#fromParent.add(this.propose({ type: 'parentDesired', ...update }));
+      for (const proposal of this.#proposeInParts({ type: 'parentDesired', ...update }))
+        this.#fromParent.add(proposal);
     const messages = parent.takeFeatureOrders();
     if (messages.length === 0) return;
     for (const feature of features) {
@@ -150,5 +173,15 @@ export class ProposalTracker {
   #refuse(ticket: number, what: string): void {
     const error = { code: 'unavailable', what, details: [] } as const;
     this.#context.emit({ type: 'answer', ticket, answer: { ok: false, error } });
+  }
+}
+
+/** A committed entry that cannot be decoded would stop every replica, again at each start. */
+function isReadable(data: string): boolean {
+  try {
+    decodeCommand(data);
+    return true;
+  } catch {
+    return false;
   }
 }

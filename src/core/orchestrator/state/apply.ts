@@ -25,7 +25,8 @@ import type { CommandHandler, CommandHandlers } from '../feature.ts';
 import { applyRequest } from '../requests/requests.ts';
 import { applyRecovery, foundGroup } from './apply-replicas.ts';
 import { type AppliedChanges, Changes, type RequestResult } from './changes.ts';
-import { type Command, isVersionDecision, type LoggedCommand } from './commands.ts';
+import { type Command, decodeCommand, isVersionDecision, type LoggedCommand } from './commands.ts';
+import { collectPart, type EntryPart } from './entry-parts.ts';
 import { followTraces, passTracesOn } from './open-traces.ts';
 import type { OrchestratorState } from './state.ts';
 import { stampVersions } from './version-stamps.ts';
@@ -36,6 +37,12 @@ const FEATURE_HANDLERS: CommandHandlers<FeatureCommand> = Object.assign(
 );
 
 export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand): AppliedChanges {
+  if (command.type === 'entryPart') {
+    const whole = collectPart(state, command);
+    return whole === undefined
+      ? new Changes(undefined, undefined)
+      : apply(state, decodeCommand(whole));
+  }
   const request = command.type === 'request' ? command : undefined;
   const changes = new Changes(request?.actor, request?.audit?.sender.trace);
   if (!request) noteDate(state, atMs); // a repeated request has to change nothing
@@ -58,7 +65,7 @@ function noteDate(state: OrchestratorState, atMs: number): void {
 
 function applyCommand(
   state: OrchestratorState,
-  command: Command,
+  command: Exclude<Command, EntryPart>,
   atMs: number,
   changes: Changes,
 ): void {

@@ -25,6 +25,7 @@ import type { AuditFacts } from '../audit/apply-audited.ts';
 import type { CleanupStep } from '../children/cleanup.ts';
 import type { ConvertSpec } from '../requests/definition.ts';
 import { definitionOf } from '../requests/requests.ts';
+import type { EntryPart } from './entry-parts.ts';
 import type { Addition, MigrationTarget, StopReason } from './records.ts';
 
 /** One decision of the leader. `apply` checks again whether it still holds, and skips it if not. */
@@ -310,6 +311,7 @@ export type Command =
   | ({ readonly type: 'parentContents' } & ContentsOrders)
   /** Users and role bindings from above. `session` is the session in which the parent sent them. */
   | ({ readonly type: 'parentAccess'; readonly session: string } & AccessOrders)
+  | EntryPart
   /** The URLs of the parent's replicas, sorted. */
   | { readonly type: 'parentUrls'; readonly urls: readonly string[] }
   /** All ports that the parent wants opened here and in the clusters below. */

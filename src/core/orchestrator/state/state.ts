@@ -36,6 +36,7 @@ import type { ServiceSpec } from '../../model/spec/service.ts';
 import { readSpec, writeSpec } from '../../model/spec/stored-spec.ts';
 import type { ReplicaRecord } from '../../model/views/replicas.ts';
 import { AuditTrail, type StoredAudit } from '../audit/audit-trail.ts';
+import type { PartialEntry } from './entry-parts.ts';
 import type { Hash } from './hash-chain.ts';
 import type { OpenTrace } from './open-traces.ts';
 import type { StateQueries } from './queries.ts';
@@ -82,6 +83,7 @@ interface StoredState {
   nextNumber: number;
   upstream: ParentVersion | null;
   parentUrls: readonly string[];
+  partialEntry?: PartialEntry | undefined;
   parentImageRetentionMs: number | null;
   services: (Omit<ServiceRecord, 'specs' | 'declared' | 'versions' | 'assignments'> & {
     assignments?: AssignmentRecord[];
@@ -129,6 +131,7 @@ export class OrchestratorState {
    * over which they arrive, and any voter may have to open the next link.
    */
   parentUrls: readonly string[] = [];
+  partialEntry: PartialEntry | undefined;
   /** How long the parent wants nodes to keep unused images. Null means indefinitely. */
   parentImageRetentionMs: number | null = null;
   readonly services = new Map<string, ServiceRecord>();
@@ -403,6 +406,7 @@ export class OrchestratorState {
       nextNumber: this.nextNumber,
       upstream: this.upstream,
       parentUrls: this.parentUrls,
+      partialEntry: this.partialEntry,
       parentImageRetentionMs: this.parentImageRetentionMs,
       services: convertLazily(this.services.values(), (service) => ({
         ...service,
@@ -456,6 +460,7 @@ export class OrchestratorState {
     this.nextNumber = stored.nextNumber;
     this.upstream = stored.upstream;
     this.parentUrls = stored.parentUrls;
+    this.partialEntry = stored.partialEntry;
     this.parentImageRetentionMs = stored.parentImageRetentionMs;
     this.parentPublished = stored.parentPublished;
     for (const service of stored.services) {
