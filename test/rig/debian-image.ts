@@ -79,6 +79,8 @@ export async function buildDataRoot(images: readonly CachedImage[]): Promise<str
       for (const image of images) await loadImage(engine, image);
     } finally {
       await engine.stop();
+      // dockerd mounts its data root on itself, and leaves that mount if / is a bind mount.
+      await run('umount', [scratch]).catch(() => undefined);
     }
     await rm(join(scratch, 'network'), { recursive: true, force: true });
     await rename(scratch, dataRoot).catch((error: unknown) => {
