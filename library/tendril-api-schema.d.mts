@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 5ff065641221309c77790f099e315ad3b5b00a87a9f4a29d6f4755385e0c7e29
+// 609108a2784c31aa220332cee02a926b81477ab1c9171c55563e71498f56b4f9
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -7489,7 +7489,7 @@ export interface components {
         source?: string;
       })[];
     };
-    Shared_f166da3c: {
+    Shared_468d2df5: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -7775,7 +7775,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_c65450c4: {
+    Shared_446c0b8a: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -8062,7 +8062,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_d12e1d11: {
+    Shared_0269f6b7: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -8444,7 +8444,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_7c849ccf: {
+    Shared_213a2f4f: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -8733,7 +8733,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_92a63ec6: {
+    Shared_19f28f20: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -17038,7 +17038,7 @@ export interface operations {
                 id: string;
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 service: string;
-                spec: components["schemas"]["Shared_f166da3c"] | components["schemas"]["Shared_c65450c4"] | components["schemas"]["Shared_d12e1d11"] | components["schemas"]["Shared_7c849ccf"] | components["schemas"]["Shared_92a63ec6"] | {
+                spec: components["schemas"]["Shared_468d2df5"] | components["schemas"]["Shared_446c0b8a"] | components["schemas"]["Shared_0269f6b7"] | components["schemas"]["Shared_213a2f4f"] | components["schemas"]["Shared_19f28f20"] | {
                   runtime?: unknown;
                   variants: ({
                     runtime: string;
@@ -17572,7 +17572,7 @@ export interface operations {
               tasks?: {
                 works?: {
                   number: number;
-                  program: components["schemas"]["Shared_f166da3c"] | components["schemas"]["Shared_c65450c4"] | components["schemas"]["Shared_d12e1d11"] | components["schemas"]["Shared_7c849ccf"] | components["schemas"]["Shared_92a63ec6"];
+                  program: components["schemas"]["Shared_468d2df5"] | components["schemas"]["Shared_446c0b8a"] | components["schemas"]["Shared_0269f6b7"] | components["schemas"]["Shared_213a2f4f"] | components["schemas"]["Shared_19f28f20"];
                   rules: {
                     select?: string;
                     parallel?: number | (("per-node" | "per-site") | "per-cluster");
