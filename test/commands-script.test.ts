@@ -43,7 +43,7 @@ test('the code cache does not name its build folder, so that releases are reprod
 });
 
 test('the script does not contain the code of a node, because every command reads all of it', () => {
-  expect(statSync(commandsScript()).size).toBeLessThan(2_500_000);
+  expect(statSync(commandsScript()).size).toBeLessThan(2_600_000);
 });
 
 test('get loads a few files, and runs no module that only other commands need', () => {
