@@ -27,6 +27,7 @@ nft:nftables
 dnsmasq:dnsmasq-base
 faketime:faketime
 ip:iproute2
+sysctl:procps
 setpriv:util-linux
 losetup:mount
 mkfs.ext4:e2fsprogs
