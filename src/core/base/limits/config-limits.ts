@@ -14,6 +14,11 @@ export const configLimits = {
   configBytes: 256 * 1024,
   /** Size of a spec with its configs and secrets, as JSON. Protects the limit of a message. */
   completeSpecBytes: 2 * 1024 * 1024,
+  /**
+   * Size of the complete specs of one namespace's instances at one site, region or node. Protects
+   * the link and the memory of that child, which gets a copy of the spec for each instance.
+   */
+  childAssignmentBytes: 16 * 1024 * 1024,
   /** Size that a site's values add to a spec, as JSON. Protects the limit of a message. */
   specValuesBytes: 512 * 1024,
   /** Expressions like templates in a spec and its configs. Protects the CPU. */

@@ -3,8 +3,14 @@
  * it.
  */
 
-import { explainOversized, resourcesUsedBy } from '../../../services/reconcile/core/contents.ts';
+import { currentSpecOf } from '../../../services/applications/core/members.ts';
+import {
+  explainOversized,
+  resourcesUsedBy,
+  withContents,
+} from '../../../services/reconcile/core/contents.ts';
 import { changeService } from '../../../services/reconcile/core/services.ts';
+import { refuseGrowth, sizeOfSpec } from '../../../services/scheduling/core/assignment-sizes.ts';
 import { resourcesAfter } from '../../../services/values/core/resolver.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -20,6 +26,7 @@ import {
 import type { ResourceRecord, ServiceRecord } from '../../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import type { ResourceRules } from '../kind.ts';
+import type { SealedSecretSpec } from '../secret/schema.ts';
 import type { ConfigSpec } from './schema.ts';
 
 type ForNodes = Pick<ConfigSpec, 'nodes'>;
@@ -136,13 +143,24 @@ export function refuseOversizedUsers(
   if (kind !== 'Config' && kind !== 'Secret') return null;
   const after = resourcesAfter(state, { kind, name, record });
   const { provides = name } = record.spec as { readonly provides?: string };
-  for (const service of usersOf(state, `${kind}/${provides}`)) {
-    if (!service.declared || (application && service.application === application)) continue;
-    const [namespace, user] = [namespaceOf(service.service), `service ${service.key}`];
-    const what = explainOversized(after, service.declared, { namespace, user });
+  const resource = `${kind}/${provides}`;
+  const sizes = new Map<ServiceRecord, number>();
+  for (const service of usersOf(state, resource)) {
+    const { declared, key } = service;
+    if (!declared || (application && service.application === application)) continue;
+    const namespace = namespaceOf(service.service);
+    const what = explainOversized(after, declared, { namespace, user: `service ${key}` });
     if (what) return { code: 'conflict', what, details: [] };
+    if (kind === 'Config') sizes.set(service, sizeOfSpec(withContents(after, declared, namespace)));
+    else {
+      // Rebuilding the table of all sites for each site's secret would take quadratic time.
+      const uses = resourcesUsedBy(declared).filter((one) => one === resource).length;
+      const before = (state.resource(kind, name)?.spec as SealedSecretSpec | undefined)?.text ?? '';
+      const growth = (record.spec as SealedSecretSpec).text.length - before.length;
+      sizes.set(service, sizeOfSpec(currentSpecOf(service)) + uses * growth);
+    }
   }
-  return null;
+  return refuseGrowth(state, sizes);
 }
 
 function countForNodes(state: OrchestratorState): number {

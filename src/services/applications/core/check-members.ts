@@ -58,7 +58,7 @@ export function checkMembers(
       findFirst(resources, (resource) => refuseOversizedUsers(state, resource, name)) ??
       checkRemovals(state, name, members) ??
       findFirst(services, (one) => refusePriority(state, one.name, one.spec)) ??
-      findFirst(services, (one) => refuseOversized(state, one)) ??
+      refuseOversized(state, services) ??
       refuseMixedPriorities(services) ??
       checkRollouts(services) ??
       checkHostPorts(services) ??

@@ -32,6 +32,7 @@ import {
 } from '../../rollouts/core/release-requests.ts';
 import { startService, stopService } from '../../rollouts/core/stop-requests.ts';
 import { replicasAfterRollback, specOf } from '../../rollouts/core/versions.ts';
+import { refuseGrowth, sizeOfSpec } from '../../scheduling/core/assignment-sizes.ts';
 import { withoutPatches } from '../../values/core/site-patches.ts';
 import { withContents } from './contents.ts';
 import {
@@ -55,7 +56,7 @@ export const SERVICE_REQUESTS = {
     needs,
     audit: ofService,
     refuse: (state, { name, spec }) =>
-      refusePriority(state, name, spec) ?? refuseOversized(state, { name, spec }),
+      refusePriority(state, name, spec) ?? refuseOversized(state, [{ name, spec }]),
     quota: (state, request) =>
       checkGrowth(state, namespaceOf(request.name), () => growthOfApply(state, request)),
     createsIn: ({ name }) => [namespaceOf(name)],
@@ -95,7 +96,12 @@ export const SERVICE_REQUESTS = {
       // A site keeps the priority that its parent has admitted (`returnTo`).
       const service = findOwnService(state, name);
       const target = service && rollbackTarget(state, service, to);
-      return target ? refusePriority(state, name, specOf(service, target)) : null;
+      if (!target) return null;
+      const spec = specOf(service, target);
+      return (
+        refusePriority(state, name, spec) ??
+        refuseGrowth(state, new Map([[service, sizeOfSpec(spec)]]))
+      );
     },
     quota: (state, request) =>
       checkGrowth(state, namespaceOf(request.name), () => growthOfRollback(state, request)),

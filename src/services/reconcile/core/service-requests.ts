@@ -41,11 +41,18 @@ import {
   liveMoveObstacle,
 } from '../../live-migration/core/live-move-requests.ts';
 import { noteVersion } from '../../rollouts/core/versions.ts';
+import { refuseGrowth, sizeOfSpec } from '../../scheduling/core/assignment-sizes.ts';
 import { migrateWithData } from '../../volume-moves/core/queue.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { describeUnsharedVolume } from '../../volumes/core/shared-volumes.ts';
 import { stopDeletedInstances } from './apply-decision.ts';
-import { explainMissing, explainOversized, missingContents, resourcesUsedBy } from './contents.ts';
+import {
+  explainMissing,
+  explainOversized,
+  missingContents,
+  resourcesUsedBy,
+  withContents,
+} from './contents.ts';
 import {
   addService,
   changeService,
@@ -174,16 +181,23 @@ function checkService(
   return null;
 }
 
-/** Call this before anything builds the complete spec, such as the check of a quota. */
+/**
+ * Checks services that change together. Call this before anything builds their complete specs, such
+ * as the check of a quota.
+ */
 export function refuseOversized(
   state: OrchestratorState,
-  { name, spec }: Pick<ServiceRequest, 'name' | 'spec'>,
+  requests: readonly Pick<ServiceRequest, 'name' | 'spec'>[],
 ): RequestRefusal | null {
-  const what = explainOversized(state, spec, {
-    namespace: namespaceOf(name),
-    user: `service ${name}`,
-  });
-  return what ? { code: 'conflict', what, details: [] } : null;
+  const sizes = new Map<ServiceRecord, number>();
+  for (const { name, spec } of requests) {
+    const namespace = namespaceOf(name);
+    const what = explainOversized(state, spec, { namespace, user: `service ${name}` });
+    if (what) return { code: 'conflict', what, details: [] };
+    const service = findOwnService(state, name);
+    if (service) sizes.set(service, sizeOfSpec(withContents(state, spec, namespace)));
+  }
+  return refuseGrowth(state, sizes);
 }
 
 export const deleteService: RequestHandler<'deleteService'> = (state, { name }, changes) => {

@@ -94,7 +94,7 @@ export class RollbackCapacity {
 }
 
 /** The spec to which the service may roll back, or has rolled back. */
-function rollbackSpecOf(service: ServiceRecord): ServiceSpec | undefined {
+export function rollbackSpecOf(service: ServiceRecord): ServiceSpec | undefined {
   const current = currentVersion(service);
   const target = isFallback(current) ? current : isOnTrial(service) && lastWorking(service);
   const spec = target && !service.deleting ? specOf(service, target) : undefined;

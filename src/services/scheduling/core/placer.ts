@@ -54,6 +54,7 @@ import {
 import { excludeClosedChildren } from '../../volumes/core/closed-children.ts';
 import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
 import { VolumePlacer } from '../../volumes/core/volume-placer.ts';
+import { AssignmentSizes } from './assignment-sizes.ts';
 import { Candidates } from './candidates.ts';
 import { DemandCache, type PlacementDemand, waiveDisk } from './demands.ts';
 import { EXCLUDED_BY_MODULE, type ModulePlacer } from './module-placer.ts';
@@ -110,6 +111,7 @@ export class Placer {
   readonly #homes: ApplicationHomes;
   readonly #preemptor: Preemptor;
   readonly #rollbacks: RollbackCapacity;
+  readonly #sizes: AssignmentSizes;
   /** The last search, if it has failed. Its second pass has to use the same `near` place. */
   #failed: Search | null = null;
   /** The services and places for which preemption has found nothing in this round. */
@@ -138,6 +140,7 @@ export class Placer {
     this.#candidates = new Candidates(state, observed, this.#demands);
     this.#preemptor = new Preemptor(state, observed, this.#candidates);
     this.#rollbacks = new RollbackCapacity(state, this.#candidates);
+    this.#sizes = new AssignmentSizes(state);
     this.#rankings = new RankingCache(this.#candidates);
     this.#near = new NearPlaces(state, observed, this.#demands);
   }
@@ -184,6 +187,7 @@ export class Placer {
     this.#volumes.beginRound();
     this.#homes.beginRound();
     this.#rollbacks.beginRound();
+    this.#sizes.beginRound();
     this.module?.scores.beginRound();
     this.#near.beginRound(nowMs);
   }
@@ -292,6 +296,7 @@ export class Placer {
       found = this.#find(search, this.#fullChildrenFor(request, faulty));
     if (found.ok && this.#volumes.handles(spec, request))
       this.#volumes.notePlace(spec, request, found.value.child);
+    if (found.ok) this.#sizes.notePlace(request.service, found.value.child);
     return found;
   }
 
@@ -341,7 +346,12 @@ export class Placer {
     const allowed = this.#homes.restrict(request, lacking, all());
     if (!allowed.ok) return allowed;
     const open = excludeClosedChildren(this.#state, request.service, spec, allowed.value);
-    const exclude = this.#rollbacks.restrict(request.service, spec, open);
+    const fitting = this.#sizes.restrict(
+      request.service,
+      open,
+      this.#findPredecessorChild(request),
+    );
+    const exclude = this.#rollbacks.restrict(request.service, spec, fitting);
     const own = specForPlacement(spec, pathOfChild(this.#state, place));
     const demanded = this.#demands.of(own, request);
     const findOnce: FindAmong = (asked, excluded, among) => {
