@@ -18,12 +18,12 @@
 
 import { MqttClient } from 'mqtt';
 import type { Addresses, NextAddress } from '../../core/base/addresses.ts';
-import { limits } from '../../core/base/limits/limits.ts';
 import { UNACKNOWLEDGED_MS } from '../../core/model/messages/heartbeat.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { KeepaliveSearch } from '../../services/links/core/keepalive.ts';
 import { requestEcho } from './echo.ts';
 import { LinkKeepalive } from './link-keepalive.ts';
+import { SendBacklog } from './send-backlog.ts';
 import { type BrokerTransport, openTransport, parseAddress, type TlsOptions } from './transport.ts';
 
 /** A session that lasts this long counts as successful. */
@@ -81,6 +81,7 @@ interface Session {
   readonly host: string;
   readonly client: MqttClient;
   readonly transport: BrokerTransport;
+  readonly backlog: SendBacklog;
   openedAtMs: number | null;
   heardAtMs: number;
   /** The number of messages that the broker has not acknowledged. */
@@ -139,7 +140,7 @@ export class BrokerLink {
   publish(topic: string, payload: Buffer | string, retain = false): void {
     const session = this.#session;
     if (session === null || session.openedAtMs === null) return;
-    if (session.transport.stream.writableLength > limits.uplinkOutgoingBytes) {
+    if (!session.backlog.admits(payload.length, session.transport.stream.writableLength)) {
       this.reopen('the link is too slow for the outgoing messages');
       return;
     }
@@ -272,6 +273,7 @@ export class BrokerLink {
       host: url.host,
       client,
       transport,
+      backlog: new SendBacklog(),
       openedAtMs: null,
       heardAtMs: this.#components.clock.elapsedMs(),
       unacknowledged: 0,

@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { promisify } from 'node:util';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
@@ -396,4 +397,22 @@ it('delivers a burst that is larger than one WebSocket message', async () => {
   const many = Array.from({ length: 30_000 }, (_, at) => `instance-with-a-long-name-${at}`);
   for (let sent = 0; sent < 7; sent += 1) broker.send('n1', desired('s1', sent, many));
   await own.heard.until(7, (event) => event === 'desired');
+});
+
+it('broker/deliver-one-burst: a slow child gets a large burst, and the messages after it', async () => {
+  const proxy = await TcpProxy.open(() => port.number);
+  closers.push(() => proxy.close());
+  const own = await node(n1, 'n1', proxy.port);
+  own.uplink.send(hello('s1'));
+  await parent.until(1);
+  proxy.hold();
+  const many = Array.from({ length: 30_000 }, (_, at) => `instance-with-a-long-name-${at}`);
+  for (let sent = 0; sent < 24; sent += 1) broker.send('n1', desired('s1', sent, many));
+  // aedes writes in a later turn.
+  for (let turn = 0; turn < 4; turn += 1) await nextTurn();
+  broker.send('n1', desired('s1', 24));
+  await nextTurn();
+  expect(warnings.all).toEqual([]);
+  proxy.release();
+  await own.heard.until(25, (event) => event === 'desired');
 });

@@ -11,8 +11,8 @@
  *    node can replace another node's client.
  *  - broker/arrival-order: A child's messages are handled in order of arrival, before aedes passes
  *    them to watchers (uplink/ordered-delivery, uplink/authenticated-sender).
- *  - broker/disconnect-slow-reader: A client that does not read is disconnected
- *    (limits.uplinkOutgoingBytes), and does not delay others (see FanOut).
+ *  - broker/disconnect-slow-reader: A client that does not read is disconnected (see
+ *    SendBacklog), and does not delay others (see FanOut).
  *  - broker/no-retained-state: No state outlives a connection: no retained messages, no stored
  *    sessions, QoS 1 at most.
  *  - broker/close-superseded: If another certificate has taken over the name, an old connection is
@@ -43,6 +43,7 @@ import { serveEchoes } from './echo.ts';
 import { FanOut } from './fan-out.ts';
 import { pacedStreamOf } from './paced-stream.ts';
 import { decode, encode, newCounters, type UplinkCounters, type Warn } from './payload.ts';
+import { SendBacklog } from './send-backlog.ts';
 import { maySubscribe, parseUpTopic, topicOf } from './topics.ts';
 
 export interface EmbeddedBrokerComponents {
@@ -83,6 +84,7 @@ export class EmbeddedBroker implements Downlink {
   readonly #keepsName: EmbeddedBrokerComponents['keepsName'];
   #sockets = newSocketServer();
   readonly #peers = new WeakMap<Client, ChildPeer>();
+  readonly #backlogs = new WeakMap<Client, SendBacklog>();
   readonly #connections = new Map<string, number>();
   /** The links of the nodes, by name (broker/only-node-publishes). */
   readonly #links = new Map<string, Client>();
@@ -330,7 +332,9 @@ export class EmbeddedBroker implements Downlink {
       client.conn.destroy(new Error('its name belongs to another certificate'));
       return null;
     }
-    if (client.conn.writableLength <= limits.uplinkOutgoingBytes) return packet;
+    const backlog = this.#backlogs.get(client) ?? new SendBacklog();
+    this.#backlogs.set(client, backlog);
+    if (backlog.admits(packet.payload.length, client.conn.writableLength)) return packet;
     client.conn.destroy(new Error('the client is not reading its messages'));
     return null;
   }

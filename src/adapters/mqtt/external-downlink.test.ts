@@ -138,3 +138,12 @@ it('lets any MQTT client with the certificate of a node watch that node, and no 
   await watcher.endAsync();
   await other.endAsync();
 });
+
+it('broker/deliver-one-burst: a large burst to one child does not end the sessions of all', async () => {
+  const downlink = await startParent();
+  await parent.until(1);
+  const many = Array.from({ length: 30_000 }, (_, at) => `instance-with-a-long-name-${at}`);
+  for (let sent = 0; sent < 16; sent += 1) downlink.send('n1', desired('s1', sent, many));
+  await child.until(16, (event) => event === 'desired');
+  expect(parent.all).toEqual(['n1 hello s1']);
+});

@@ -6,8 +6,11 @@
 import type { Duplex, DuplexOptions } from 'node:stream';
 import { createWebSocketStream, WebSocket } from 'ws';
 
-/** Several packets together can exceed the largest message that the other end accepts. */
-const MESSAGE_BYTES = 1024 * 1024;
+/**
+ * The other end sees no data until a message is complete, and closes a link that seems silent for
+ * a few seconds. This is the size of a TLS record, so smaller messages would arrive no sooner.
+ */
+const MESSAGE_BYTES = 16 * 1024;
 
 export function streamOf(webSocket: WebSocket, options?: DuplexOptions): Duplex {
   const send = (bytes: Buffer, done: (error?: Error) => void): void => {

@@ -52,6 +52,18 @@ describe('the child of an uplink', () => {
     });
   });
 
+  it.each([0, 7])('sends heartbeats after an empty first part from version %i', (from) => {
+    const session = new UplinkSession('cluster', 'test');
+    const before = status({ epoch: 'e/stamp', version: 7 });
+    session.linkOpened('s', before, 0);
+    expect(session.desiredReceived(desired(from, from, { more: true })).kind).toBe('nothing');
+    expect(session.report(before, 5_000)).toMatchObject({ version: from });
+    expect(session.isUpToDate(from)).toBe(false);
+    const update = { all: from === 0, version: 9 };
+    expect(session.desiredReceived(desired(from, 9))).toMatchObject({ update });
+    expect(session.isUpToDate(9)).toBe(true);
+  });
+
   it('does not keep a new volume from its parent until a rare heartbeat', () => {
     const session = new UplinkSession('node', 'test');
     session.linkOpened('s', status(), 0);

@@ -109,6 +109,8 @@ export class UplinkSession {
   #session: string | null = null;
   /** Whether the parent has answered the hello. */
   #isAnswered = false;
+  /** Whether the last part of the desired state has announced another one. */
+  #expectsMore = false;
   #sequence = 0;
   #sentVersion = 0;
   #sentSummary: Summary | null = null;
@@ -159,7 +161,7 @@ export class UplinkSession {
 
   /** Whether the parent has responded, and has sent nothing beyond this version. */
   isUpToDate(version: number): boolean {
-    return this.#isAnswered && this.#partialState === null && this.#desiredVersion === version;
+    return this.#isAnswered && !this.#expectsMore && this.#desiredVersion === version;
   }
 
   isCurrent({ session }: Pick<DesiredMessage, 'session'>): boolean {
@@ -226,6 +228,7 @@ export class UplinkSession {
       return { kind: 'nothing' };
     this.#isAnswered = true;
     const { epoch, from, to, set, unset, withdrawn, unused, traces, more } = message;
+    this.#expectsMore = more;
     if (from === 0) {
       this.#partialState = [];
       this.#partialTraces = undefined;

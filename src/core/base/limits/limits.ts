@@ -222,10 +222,15 @@ export const limits = {
    */
   uplinkValueBytes: 16,
   /**
-   * Data buffered for a child, a parent or a watcher that reads too slowly. Protects the memory of
-   * the sender, which closes the link at this limit. Two messages of the maximum size fit.
+   * Data buffered for a child, a parent or a watcher that reads too slowly, in addition to the
+   * largest burst on its connection. Protects the memory of the sender, which then closes the link.
    */
   uplinkOutgoingBytes: 8 * 1024 * 1024,
+  /**
+   * Size above which the response to a hello begins with an empty part. Protects a child on a slow
+   * link, which sends no heartbeat before the first part and would count as offline.
+   */
+  helloResponseBytes: 32 * 1024,
   /** MQTT packets of one child in a turn of the event loop. Protects the other children. */
   uplinkTurnPackets: 8,
   /** Size of an MQTT packet other than PUBLISH. Protects the parent's CPU. */

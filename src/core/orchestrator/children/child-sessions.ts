@@ -30,7 +30,12 @@ import { addTraces } from '../state/open-traces.ts';
 import type { ChildState } from '../state/records.ts';
 import { isAhead, isKnownVersion } from '../state/version-stamps.ts';
 import { imageRetentionOf } from './cleanup.ts';
-import { type ChildSettingsUpdate, desiredSince, withoutChanges } from './desired.ts';
+import {
+  type ChildSettingsUpdate,
+  desiredSince,
+  openLargeResponse,
+  withoutChanges,
+} from './desired.ts';
 import { heartbeatMsFor, isLate, isSilent, offlineForMs } from './failure-detection.ts';
 import { HelloParts } from './hello-parts.ts';
 import { noteFailure, noteReport } from './instance-events.ts';
@@ -141,6 +146,7 @@ export class ChildSessions {
     observations.helloReceived(link, hello, isKnown, nowMs);
     this.#context.published.closedAt(name, hello.published ?? []);
     this.#context.published.addresses.noteReport(name, hello.publishedAt ?? []);
+    this.#openResponse(member, link, hello.session);
     this.#access.helloReceived(name, link, hello.access);
     this.contents.send(name); // first, because a new cluster waits for the answer
     this.#sendDesired(name, hello.session, link.version, { isGreeting: true });
@@ -152,6 +158,17 @@ export class ChildSessions {
     feed.childChanged(name);
     feed.sessionsChanged();
     this.#context.emit({ type: 'reportToLeader' });
+  }
+
+  #openResponse(member: ChildState, link: ObservedChild, session: string): void {
+    const { state } = this.#context;
+    const child = member.record.name;
+    // The response to a hello arrives before the first heartbeat, so it needs no confirmation.
+    link.heartbeatMs = link.sentHeartbeatMs = this.#heartbeatMsOf(member, link);
+    link.isMetered = isMetered(state, child);
+    const otherBytes = this.contents.sumUnsentBytes(link);
+    const message = openLargeResponse(state, member, { link, session, otherBytes });
+    if (message) this.#context.emit({ type: 'sendToChild', child, message });
   }
 
   #reportReceived(member: ChildState, link: ObservedChild, report: Report): void {
@@ -334,11 +351,7 @@ export class ChildSessions {
     const { observations, observingSinceMs, state } = this.#context;
     const member = must(state.children.get(child), `child ${child}`);
     const link = observations.getOrCreate(child, observingSinceMs);
-    if (isGreeting) {
-      // The response to a hello arrives before the first heartbeat, so it needs no confirmation.
-      link.heartbeatMs = link.sentHeartbeatMs = this.#heartbeatMsOf(member, link);
-      link.isMetered = isMetered(state, child);
-    } else {
+    if (!isGreeting) {
       if (known < member.version) link.watchedUntilMs = this.#context.nowMs + WATCH_MS;
       this.#updateHeartbeat(member, link, session);
     }

@@ -14,6 +14,7 @@ import {
   replacedInstances,
   versionOf,
 } from '../../../services/rollouts/core/versions.ts';
+import { sizeOfSpec } from '../../../services/scheduling/core/assignment-sizes.ts';
 import { closeLockOf } from '../../../services/update-locks/core/closings.ts';
 import { specForChild } from '../../../services/values/core/child-specs.ts';
 import { knownVolumesOf } from '../../../services/volumes/core/volume-ids.ts';
@@ -142,6 +143,30 @@ interface DesiredContext {
   readonly cluster: PlaceValues;
 }
 
+/** The version from which changes can be sent, or 0 if the child needs its whole desired state. */
+function startingVersion(member: ChildState, known: number): number {
+  return known >= member.forgottenVersion && known <= member.version ? known : 0;
+}
+
+/**
+ * Returns an empty first part for a large response to a hello, or null for a small response. The
+ * child then sends heartbeats while the rest arrives. `otherBytes` is what precedes the assignments.
+ */
+export function openLargeResponse(
+  state: OrchestratorState,
+  member: ChildState,
+  init: { readonly link: ObservedChild; readonly session: string; readonly otherBytes: number },
+): DesiredMessage | null {
+  const from = startingVersion(member, init.link.version);
+  let bytes = init.otherBytes;
+  for (const instance of state.instancesOn(member.record.name))
+    if (instance.leaving === null && assignedVersion(instance) > from)
+      bytes += sizeOfSpec(state.specOf(instance));
+  if (bytes <= limits.helloResponseBytes) return null;
+  const empty = withoutChanges(state, init.link, init.session);
+  return { ...empty, epoch: stampedEpoch(state, member, from), from, to: from, more: true };
+}
+
 /** The messages that a child at version `known` needs. */
 export function desiredSince(
   state: OrchestratorState,
@@ -149,7 +174,7 @@ export function desiredSince(
   known: number,
   context: DesiredContext,
 ): DesiredMessage[] {
-  const from = known >= member.forgottenVersion && known <= member.version ? known : 0;
+  const from = startingVersion(member, known);
   const { session } = context;
   // List the fields explicitly, because Node 20 takes microseconds to spread an object and add new
   // fields.

@@ -77,6 +77,15 @@ export class NodeContentsSender {
     this.#sendAll(name, link, { set: sent, unset });
   }
 
+  /** An upper bound of what `send` would send to the child now. */
+  sumUnsentBytes({ sentContents }: ObservedChild): number {
+    this.#refresh();
+    let bytes = 0;
+    for (const one of this.#all.values())
+      if (sentContents.get(one.id) !== one.digest) bytes += sizeOfContents(one);
+    return bytes;
+  }
+
   /** Tells a removed child to delete all the configs and secrets that it was sent. */
   withdraw(name: string, link: ObservedChild): void {
     this.#sendAll(name, link, { set: [], unset: [...link.sentContents.keys()] });
@@ -139,6 +148,10 @@ export function wantedContents(
   // while they are offline.
   const isKept = (id: string) => child.kind === 'cluster' && link.sentContents.has(id);
   return new Map([...all].filter(([id, one]) => isKept(id) || maySelect(selectorOf(one), child)));
+}
+
+function sizeOfContents({ data, sealed = [] }: NodeContents): number {
+  return [...Object.values(data), ...sealed].reduce((sum, text) => sum + text.length, 0);
 }
 
 /** Splits the orders into batches, because the size of a message is limited. */
