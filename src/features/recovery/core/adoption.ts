@@ -52,7 +52,8 @@ export function adoptInstances(
     if (!ids.has(instance.id) || instance.leaving !== null) discard(state, instance, changes, atMs);
   for (const one of kept) {
     const known = state.instances.get(one.id);
-    if (known?.child && known.child !== child) continue; // two children claim the same id
+    // Two children claim the same id, or one claims it for two services.
+    if (known?.child && (known.child !== child || known.service !== one.service)) continue;
     if (known?.child === null) discard(state, known, changes, atMs);
     const instance = known?.child ? known : addInstance(state, member, one, atMs);
     if (!instance) continue;
