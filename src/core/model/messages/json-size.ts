@@ -4,5 +4,10 @@
  */
 export function jsonSizeOf(value: unknown): number {
   const text = JSON.stringify(value);
-  return text.length + 2 * (text.match(/[^ -~]/g)?.length ?? 0);
+  let size = text.length;
+  // Collecting the matches of a regular expression would take a string for each such character.
+  const first = text.search(/[^ -~]/);
+  for (let at = first; first >= 0 && at < text.length; at += 1)
+    if (text.charCodeAt(at) > 0x7e) size += 2;
+  return size;
 }

@@ -21,6 +21,7 @@ import {
   type DesiredUpdate,
   UplinkSession,
 } from '../../uplink/uplink-session.ts';
+import { fitMessage } from './fit-message.ts';
 
 /** The duration of an election, including its back-off. */
 const UNKEPT_MS = 2_000;
@@ -99,7 +100,7 @@ export class ParentSession {
     this.#published = null;
     this.#urls = null;
     this.#imageRetentionMs = undefined;
-    return this.#session.linkOpened(session, status(), nowMs);
+    return fitMessage(this.#session.linkOpened(session, status(), nowMs));
   }
 
   /**
@@ -178,7 +179,8 @@ export class ParentSession {
 
   /** The report that is due now. Null if there is none. */
   report(status: () => ChildStatus, nowMs: number): Report | null {
-    return this.#session.open ? this.#session.report(status(), nowMs) : null;
+    const report = this.#session.open ? this.#session.report(status(), nowMs) : null;
+    return report && fitMessage(report);
   }
 
   /**
