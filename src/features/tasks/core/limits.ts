@@ -13,6 +13,11 @@ export const taskLimits = {
    * snapshots.
    */
   taskResults: 10_000,
+  /**
+   * Size of the results of those finished runs that take more than their share of it, as JSON. The
+   * oldest such runs are removed first. Bounds the size of an orchestrator's snapshots.
+   */
+  largeResultsBytes: 64 * 1024 * 1024,
   /** Parts of one run. Protects the size of its results. */
   taskParts: 10_000,
   /** Runs in one request. Protects the log, and other requests, which wait for it. */
@@ -24,10 +29,12 @@ export const taskLimits = {
   /** Attempts leased by one message or one log entry. Bounds the size of both. */
   taskLeases: 1_000,
   /**
-   * Characters of results in one message or log entry, both of which have their own size limit. The
+   * Size of the results in one message or log entry, both of which have their own size limit. The
    * remaining results go into the next one.
    */
   taskResultsLength: 512 * 1024,
+  /** Size of a cluster's report with the results of its nodes. Protects messages and the log. */
+  taskReportBytes: 2 * 1024 * 1024,
   /** The most recent finished tasks whose full output a node keeps. Protects the node's disk. */
   taskOutputs: 64,
 } as const;

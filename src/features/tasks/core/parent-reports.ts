@@ -3,9 +3,10 @@
  * attempts is a run here.
  */
 
+import { limits } from '../../../core/base/limits/limits.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import { isStalled, type PartEnd, type PartRecord, type TaskRun } from './records.ts';
-import { shortenOutputs } from './result-size.ts';
+import { limitReport, shortenOutputs } from './result-size.ts';
 import type { TaskReport } from './task-messages.ts';
 import type { TaskQueue } from './task-queue.ts';
 
@@ -43,7 +44,7 @@ export class ParentReports {
         ? { ...resultOf(first.end), id, revision, failures: first.failures }
         : { id, outcome: 'returned' };
     // Report all retries as used up, because the nodes have already retried the task.
-    return { ...summaryOfPlaces(parts), id, revision, failures: retries + 1 };
+    return limitReport({ ...summaryOfPlaces(parts), id, revision, failures: retries + 1 });
   }
 
   /**
@@ -59,7 +60,7 @@ export class ParentReports {
       reasons.length > 0 ? reportedReason([...new Set(reasons)].join('; ')) : undefined;
     if (last && (last.revision === revision || (reason ?? last.reason) === undefined)) return last;
     const places = hasPlaces ? shortenOutputs(resultsOfPlaces(parts)) : undefined;
-    return { id, outcome: 'pending', revision, reason, places };
+    return limitReport({ id, outcome: 'pending', revision, reason, places });
   }
 }
 
@@ -78,7 +79,7 @@ export function resultsOfPlaces(parts: readonly PartRecord[]): Result[] {
     const cluster = node.split('/', 1)[0] ?? '';
     return places.map((result) => ({
       ...result,
-      node: result.node ? `${cluster}/${result.node}` : cluster,
+      node: result.node ? `${cluster}/${result.node}`.slice(0, limits.nodePathLength) : cluster,
     }));
   });
 }

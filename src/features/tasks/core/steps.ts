@@ -278,6 +278,7 @@ function recordLate(context: TaskStepContext, one: PartOfRun, child: string, rep
   const state = STATE_OF_OUTCOME[outcome];
   const ended = endOf(context, state, child, { ...result, outcome, reason, places });
   context.queue.revise(one, ended, report.revision, context.changes);
+  context.queue.removeLargeRuns(context.changes);
 }
 
 function recordResult(

@@ -19,6 +19,7 @@ import { idPrefixOf } from '../../../core/base/namespaces.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { StatePart } from '../../../core/orchestrator/state/state.ts';
 import type { TaskChanges } from './changes.ts';
+import { LargeResults } from './large-results.ts';
 import { Leases } from './leases.ts';
 import { taskLimits } from './limits.ts';
 import { type QueueOrder, RANKS } from './orders.ts';
@@ -91,6 +92,7 @@ export class TaskQueue implements StatePart {
   readonly unplaced = new Set<TaskRun>();
   /** Finished runs, oldest first, excluding runs leased by the parent. */
   readonly #ended = new Set<TaskRun>();
+  #largeResults = new LargeResults();
   /** Reused, because a new iterator would scan the slots of all previously deleted entries. */
   #oldestEnded = this.#ended.values();
   /** The most recent run of each declared task. */
@@ -319,6 +321,7 @@ export class TaskQueue implements StatePart {
   revise(one: PartOfRun, end: PartEnd, revision: number | undefined, changes: TaskChanges): void {
     const { part, run } = one;
     assert(part.overdue !== undefined, `tasks/one-result: ${run.id}.${one.index} is overdue`);
+    this.#largeResults.replace(run, part.end, end);
     part.end = end;
     part.revision = revision;
     if (revision === undefined) {
@@ -406,6 +409,13 @@ export class TaskQueue implements StatePart {
     this.#ended.add(run);
     if (this.#ended.size > taskLimits.taskResults)
       this.remove(must(this.#oldestEnded.next().value, 'the oldest run'), changes);
+    // The caller still uses this run, so it is counted only afterwards.
+    this.removeLargeRuns(changes);
+    this.#largeResults.add(run);
+  }
+
+  removeLargeRuns(changes: TaskChanges): void {
+    for (const run of this.#largeResults.findSurplus(this.#ended)) this.remove(run, changes);
   }
 
   /** Cancels the unfinished and the overdue parts, which their children then stop. */
@@ -426,6 +436,7 @@ export class TaskQueue implements StatePart {
     assert(run.endedAtMs !== undefined, `tasks/no-lost-run: ${run.id} has ended`);
     for (const part of run.parts) this.overdue.delete(part);
     this.#ended.delete(run);
+    this.#largeResults.delete(run);
     this.runs.delete(run.id);
     this.#works.release(run.work);
     changes.runs.add(run.id);
@@ -488,6 +499,7 @@ export class TaskQueue implements StatePart {
     this.parked.clear();
     for (const all of [this.leases, this.waiting, this.unplaced, this.#ended]) all.clear();
     this.#oldestEnded = this.#ended.values();
+    this.#largeResults = new LargeResults();
     this.#works.restore(stored.works);
     this.triggers.restore(stored.triggers);
     this.#lastRuns.clear();
@@ -500,7 +512,9 @@ export class TaskQueue implements StatePart {
       const last = this.#lastRuns.get(run.name);
       if (run.isDeclared && (last?.number ?? 0) < run.number) this.#lastRuns.set(run.name, run);
       if (run.endedAtMs === undefined && run.parts.length === 0) this.unplaced.add(run);
-      if (run.endedAtMs !== undefined && !run.isOfParent) this.#ended.add(run);
+      if (run.endedAtMs === undefined || run.isOfParent) continue;
+      this.#ended.add(run);
+      this.#largeResults.add(run);
     }
   }
 

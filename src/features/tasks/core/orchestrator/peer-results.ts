@@ -1,10 +1,8 @@
 /** Fits the results of tasks into the report that a replica attaches to its vote (ADR 0013). */
-import { limits } from '../../../../core/base/limits/limits.ts';
 import type { FeatureFields } from '../../../../core/model/messages/feature-fields.ts';
 import type { PeerReport } from '../../../../core/model/messages/peer-report.ts';
 import type { ByteBudget } from '../../../../core/orchestrator/feature.ts';
-import { filesOf } from '../store-outputs.ts';
-import type { TaskReport } from '../task-messages.ts';
+import { shortenReport } from '../result-size.ts';
 
 type TaskResult = NonNullable<PeerReport['tasks']>[number];
 
@@ -33,7 +31,8 @@ function firstResults(results: readonly TaskResult[], budget: ByteBudget): TaskR
   const { maxBytes, sizeOf } = budget;
   const [first, ...others] = results;
   if (first === undefined) return [];
-  const fitting = [shortened(first, budget)];
+  const fits = (report: TaskResult['report']) => sizeOf([{ ...first, report }]) <= maxBytes;
+  const fitting = [{ ...first, report: shortenReport(first.report, fits) }];
   let bytes = sizeOf(fitting);
   for (const result of others) {
     bytes += sizeOf(result) + 1;
@@ -41,29 +40,4 @@ function firstResults(results: readonly TaskResult[], budget: ByteBudget): TaskR
     fitting.push(result);
   }
   return fitting;
-}
-
-/**
- * Shortens the strings of a result that is too large and, in the worst case, drops the results of
- * its nodes.
- */
-function shortened({ child, report }: TaskResult, { maxBytes, sizeOf }: ByteBudget): TaskResult {
-  for (let length: number = limits.taskOutputLength; length > 0; length = Math.floor(length / 2)) {
-    const places = report.places?.map((place) => withTexts(place, length));
-    const result = { child, report: { ...withTexts(report, length), places } };
-    if (sizeOf([result]) <= maxBytes) return result;
-  }
-  const { id, node, outcome, places = [], ranMs, revision } = report;
-  const reason = `the results of its ${places.length} nodes are too large for one report`;
-  const isLost = outcome === 'succeeded' && filesOf(report).length > 0;
-  const shown = isLost ? 'failed' : outcome;
-  return { child, report: { id, node, outcome: shown, reason, ranMs, revision } };
-}
-
-function withTexts<Result extends Pick<TaskReport, 'output' | 'reason'>>(
-  result: Result,
-  length: number,
-): Result {
-  const { output, reason } = result;
-  return { ...result, output: output?.slice(-length), reason: reason?.slice(0, length) };
 }

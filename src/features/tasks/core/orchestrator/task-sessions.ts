@@ -15,6 +15,7 @@ import { type OrdersForChild, TaskChanges } from '../changes.ts';
 import { taskLimits } from '../limits.ts';
 import { ParentReports } from '../parent-reports.ts';
 import { attemptId, type PartOfRun } from '../records.ts';
+import { limitReport } from '../result-size.ts';
 import { acknowledge, countsReport, isAwaited } from '../steps.ts';
 import { filesOf } from '../store-outputs.ts';
 import type { TaskOrders, TaskReport, TaskWork } from '../task-messages.ts';
@@ -74,7 +75,12 @@ export class TaskSessions {
     const tasks = this.#context.state.part(TaskQueue);
     const isNode = this.#context.state.children.get(child)?.record.kind === 'node';
     for (const { node, places, revision, ...own } of reports) {
-      const report = isNode ? own : { ...own, node, places, revision };
+      const run = isNode ? undefined : tasks.find(own.id)?.run;
+      // Each of many parts could otherwise add thousands of invented nodes to the state.
+      const hasPlaces = run && typeof tasks.workOf(run).rules.parallel !== 'number';
+      const report = isNode
+        ? own
+        : limitReport({ ...own, node, places: hasPlaces ? places : undefined, revision });
       if (countsReport(tasks, child, report)) {
         if (filesOf(report).length > 0)
           this.#context.emitForFeature({ type: 'fetchOutputs', child, report });
