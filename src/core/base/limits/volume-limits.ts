@@ -14,6 +14,11 @@ export const volumeLimits = {
   /** Characters in the host folders that one child reports. Protects its messages and the log. */
   reportedFoldersLength: 32_768,
   /**
+   * Size of the volume reports in one log entry, as JSON. Protects `logEntryBytes`. Only a hostile
+   * child exceeds it alone, and its reports are ignored.
+   */
+  volumeEntryBytes: 3 * 1024 * 1024,
+  /**
    * Volumes or instances listed in the error when a removal or a drain is refused. Protects the
    * size of the response.
    */

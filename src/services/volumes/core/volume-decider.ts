@@ -1,6 +1,8 @@
 /** The leader writes the children's volume reports to the log whenever they change. */
 
-import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { jsonSizeOf } from '../../../core/model/messages/json-size.ts';
+import { limitFolders, type VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import type { ObservedChild } from '../../../core/orchestrator/children/observed-child.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { Decider } from '../../../core/orchestrator/rounds.ts';
@@ -26,6 +28,8 @@ export class VolumeDecider implements Decider {
     { readonly reports: readonly VolumeReport[]; readonly records: readonly VolumeRecord[] }
   >();
   #isDue = false;
+  /** The next entry begins after this child, so that no child can fill every entry. */
+  #lastChild: string | undefined;
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
@@ -43,6 +47,7 @@ export class VolumeDecider implements Decider {
     if (!this.#isDue) return null;
     this.#isDue = false;
     const children = this.#findChanges();
+    this.#lastChild = children.at(-1)?.child;
     const referenceMs = this.#context.referenceClock.nowMs;
     return children.length > 0 ? { type: 'volumesReported', children, referenceMs } : null;
   }
@@ -55,7 +60,12 @@ export class VolumeDecider implements Decider {
     const { leadership, observations, state } = this.#context;
     const changes: ChildVolumes[] = [];
     let count = 0;
-    for (const [child, link] of observations.children) {
+    let bytes = 0;
+    const links = [...observations.children];
+    const start = links.findIndex(([child]) => child === this.#lastChild) + 1;
+    for (const [child, link] of start === 0
+      ? links
+      : [...links.slice(start), ...links.slice(0, start)]) {
       const hasLeft = claimOn(state, child)?.isMember === true;
       if ((link.session === null || link.isRecovering) && !hasLeft) continue;
       // A replica's report from an earlier term may lack a volume that the log already has.
@@ -65,8 +75,12 @@ export class VolumeDecider implements Decider {
       const records = state.volumes.ids.of(child);
       const agreed = this.#agreed.get(link);
       if (agreed?.reports === reports && agreed.records === records) continue;
-      if (isNews(state, child, reports)) {
-        changes.push({ child, reports });
+      const limited = isNews(state, child, reports) ? limitFolders(reports) : null;
+      const size = limited ? jsonSizeOf(limited) : 0;
+      if (limited && size <= limits.volumeEntryBytes) {
+        bytes += size;
+        if (bytes > limits.volumeEntryBytes) break;
+        changes.push({ child, reports: limited });
         count += 1 + reports.length;
       } else this.#agreed.set(link, { reports, records });
       if (count >= REPORTS_PER_ENTRY) break;
