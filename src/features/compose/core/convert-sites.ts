@@ -14,6 +14,7 @@ import { formatLabels, type Resource } from '../../../core/kinds/kind.ts';
 import { resolveNames } from '../../../core/kinds/resolve-names.ts';
 import type { MemberRequest, StoreSitePatches } from '../../../core/model/application-requests.ts';
 import type { ErrorDetail } from '../../../core/model/errors.ts';
+import { jsonSizeOf } from '../../../core/model/messages/json-size.ts';
 import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
 import { API_VERSION } from '../../../core/model/spec/service.ts';
 import type { SitePatch } from '../../../core/model/spec/site-table-schema.ts';
@@ -187,14 +188,14 @@ class SiteConverter {
     if (!patches.ok) return patches;
     if (this.#reserve(patches.value)) return ok({ patches: patches.value, unset: site.unset });
     return refuseWith(
-      `the sites differ in more than ${applicationLimits.projectPatchesLength} characters; use fewer variables in large files`,
+      `the sites differ in more than ${applicationLimits.projectPatchesLength} bytes; use fewer variables in large files`,
     );
   }
 
   /** Counts the patches against their limit, unless they would exceed it. */
   #reserve(patches: ReadonlyMap<string, string>): boolean {
     const added = [...patches].map((one) => one.join(' ')).filter((one) => !this.#stored.has(one));
-    const length = added.reduce((sum, one) => sum + one.length, this.#storedLength);
+    const length = added.reduce((sum, one) => sum + jsonSizeOf(one), this.#storedLength);
     if (length > applicationLimits.projectPatchesLength) return false;
     for (const one of added) this.#stored.add(one);
     this.#storedLength = length;

@@ -10,7 +10,7 @@ export const applicationLimits = {
   applicationVersionsBytes: 4 * 1024 * 1024,
   /** The source of a per-site project as JSON. Protects the size of log entries and snapshots. */
   projectSourceLength: 768 * 1024,
-  /** Characters in the distinct patches of a per-site project. Protects the size of a log entry. */
+  /** Size of the distinct patches of a per-site project as JSON. Protects entries and messages. */
   projectPatchesLength: 1024 * 1024,
   /** The author or the subject of a commit. Protects the size of snapshots. */
   commitTextLength: 200,

@@ -61,20 +61,41 @@ export function specForChild<Spec extends ServiceSpec>(spec: Spec, path: string)
   const own = rows.get('') ?? [];
   const isUniform = [...rows.values()].every((row) => isSameRow(row, own));
   if (isUniform && problemAtSite(spec, path) === null) return withRow(spec, siteTable, own);
-  const isTooLarge = lengthOf(rows) > valueLimits.regionLength;
-  const sent = isTooLarge ? new Map([['', own.map(() => null)]]) : rows;
-  return withOwnBase(spec, siteTable, sent);
+  const sent = explainTooLarge(spec, path, rows) === null && withOwnBase(spec, siteTable, rows);
+  const missing = new Map([['', own.map(() => null)]]);
+  return sent || { ...spec, siteTable: createTable(siteTable, missing) };
+}
+
+const fittingRegions = new WeakMap<ServiceSpec, Map<string, boolean>>();
+
+/** Why the child at `path` cannot be sent its rows in one message, or null if it can. */
+function explainTooLarge(
+  spec: ServiceSpec,
+  path: string,
+  rows: ReadonlyMap<string, SiteRow>,
+): string | null {
+  const { regionLength, regionSpecBytes } = valueLimits;
+  if (lengthOf(rows) > regionLength)
+    return `has sites whose values and secrets exceed ${regionLength} characters`;
+  if (rows.size === 1 || !spec.siteTable) return null;
+  const known = fittingRegions.get(spec) ?? new Map<string, boolean>();
+  if (!known.has(path)) {
+    const sent = withOwnBase(spec, spec.siteTable, rows);
+    fittingRegions.set(spec, known.set(path, sent !== null && jsonSizeOf(sent) <= regionSpecBytes));
+  }
+  return known.get(path) ? null : `has sites whose settings exceed ${regionSpecBytes} bytes`;
 }
 
 /**
  * Gives the spec a table with these rows. The base spec of a per-site project may have the values
  * of a site elsewhere, so the result of one of these rows replaces it (values/own-rows-only).
+ * Each new patch can be as large as the spec, so this returns null if their total is too large.
  */
 function withOwnBase<Spec extends ServiceSpec>(
   spec: Spec,
   table: SiteTable,
   rows: ReadonlyMap<string, SiteRow>,
-): Spec {
+): Spec | null {
   const resultOf = (row: SiteRow) => {
     const text = patchIn(table, row);
     const patch = text === undefined ? undefined : readPatch(text);
@@ -84,11 +105,19 @@ function withOwnBase<Spec extends ServiceSpec>(
   const results = [...rows].map(([path, row]) => ({ path, row, result: resultOf(row) }));
   const base = results.find(({ result }) => result)?.result;
   if (!base) return { ...spec, siteTable: createTable(table, rows) };
-  const rebased = results.map(({ path, result, row }): [string, SiteRow] => [
-    path,
-    result ? withPatchIn(table, row, createPatch(base, result)) : row,
-  ]);
-  return { ...base, siteTable: createTable(base.siteTable, new Map(rebased)) };
+  const rebased = new Map(rows);
+  const patches = new Map<string | undefined, string>();
+  let length = 0;
+  for (const { path, result, row } of results) {
+    if (!result) continue;
+    const before = patchIn(table, row);
+    const patch = patches.get(before) ?? createPatch(base, result);
+    if (!patches.has(before)) length += patch.length;
+    if (length > valueLimits.regionSpecBytes) return null;
+    patches.set(before, patch);
+    rebased.set(path, withPatchIn(table, row, patch));
+  }
+  return { ...base, siteTable: createTable(base.siteTable, rebased) };
 }
 
 function withRow<Spec extends ServiceSpec>(spec: Spec, table: SiteTable, row: SiteRow): Spec {
@@ -244,8 +273,8 @@ export function problemAtSite(spec: ServiceSpec, path: string): string | null {
 export function problemAtChild(spec: ServiceSpec, path: string): string | null {
   if (!spec.siteTable) return null;
   const rows = rowsFor(spec.siteTable, path);
-  if (rows.size > 1 && lengthOf(rows) > valueLimits.regionLength)
-    return `has sites whose values and secrets exceed ${valueLimits.regionLength} characters`;
+  const tooLarge = rows.size > 1 ? explainTooLarge(spec, path, rows) : null;
+  if (tooLarge !== null) return tooLarge;
   for (const below of rows.keys())
     if (below !== '' && problemAtSite(spec, `${path}/${below}`) === null) return null;
   const own = problemAtSite(spec, path);

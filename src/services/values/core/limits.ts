@@ -11,6 +11,11 @@ export const valueLimits = {
    * Protects `limits.uplinkMessageBytes`.
    */
   regionLength: 1024 * 1024,
+  /**
+   * Size of the spec for a region as JSON, with the rows of its sites. Protects
+   * `limits.uplinkMessageBytes`.
+   */
+  regionSpecBytes: 3.5 * 1024 * 1024,
   /** Sites that a warning names. Protects its readers. */
   namedSites: 3,
 } as const;
