@@ -1,6 +1,5 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
 import { promisify } from 'node:util';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
@@ -408,10 +407,11 @@ it('broker/deliver-one-burst: a slow child gets a large burst, and the messages 
   proxy.hold();
   const many = Array.from({ length: 30_000 }, (_, at) => `instance-with-a-long-name-${at}`);
   for (let sent = 0; sent < 24; sent += 1) broker.send('n1', desired('s1', sent, many));
-  // aedes writes in a later turn.
-  for (let turn = 0; turn < 4; turn += 1) await nextTurn();
+  // By the time another child has connected, the burst is in the buffer.
+  const other = await node(n2, 'n2');
   broker.send('n1', desired('s1', 24));
-  await nextTurn();
+  other.uplink.send(hello('s2'));
+  await parent.until(2);
   expect(warnings.all).toEqual([]);
   proxy.release();
   await own.heard.until(25, (event) => event === 'desired');

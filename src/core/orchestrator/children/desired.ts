@@ -150,7 +150,7 @@ function startingVersion(member: ChildState, known: number): number {
 
 /**
  * Returns an empty first part for a large response to a hello, or null for a small response. The
- * child then sends heartbeats while the rest arrives. `otherBytes` is what precedes the assignments.
+ * child then sends heartbeats while the rest arrives. `otherBytes` precede the assignments.
  */
 export function openLargeResponse(
   state: OrchestratorState,
