@@ -64,6 +64,10 @@ export class ActivationMonitor {
     return versions;
   }
 
+  get #isWindowOpen(): boolean {
+    return Math.floor(this.#world.clock.nowMs() / 60_000) % this.periodMinutes === 0;
+  }
+
   /** `released` is what the operator currently allows at this shop. */
   tick(released: ShopRelease | undefined): void {
     const { clock, network, root } = this.#world;
@@ -74,7 +78,6 @@ export class ActivationMonitor {
     if (!offline.some((one) => one.startsWith(`${name}/`))) this.#workingMs += MONITOR_TICK_MS;
     if (released && !this.#releases.has(released))
       this.#releases.set(released, { withdrawnMs: 0, releasedAtMs: 0, allowedAtMs: -Infinity });
-    const isOpen = Math.floor(clock.nowMs() / 60_000) % this.periodMinutes === 0;
     const hasBooted = clock.nowMs() - this.#downAtMs < BOOT_WAIT_MS;
     for (const [release, known] of this.#releases) {
       if (release === released) known.withdrawnMs = 0;
@@ -84,7 +87,7 @@ export class ActivationMonitor {
       const isInDoubt = hasBooted && !known.isConfirmed;
       if (release !== released && (isInDoubt || known.withdrawnMs >= NEWS_MS)) continue;
       known.releasedAtMs = this.#workingMs;
-      if (isOpen) known.allowedAtMs = this.#workingMs;
+      if (this.#isWindowOpen) known.allowedAtMs = this.#workingMs;
     }
     this.#checkWhole();
   }
@@ -95,13 +98,14 @@ export class ActivationMonitor {
     if (this.#started.has(program)) return;
     this.#started.add(program);
     if (this.#releases.size === 0) return;
-    const isRecent = (time: 'releasedAtMs' | 'allowedAtMs') =>
+    const isRecent = (time: 'releasedAtMs' | 'allowedAtMs', withinMs = SWITCH_MS) =>
       [...this.#releases].some(
         ([release, known]) =>
-          release[service] === version && this.#workingMs - known[time] <= SWITCH_MS,
+          release[service] === version && this.#workingMs - known[time] <= withinMs,
       );
     this.counts.activations += 1;
-    if (isRecent('allowedAtMs')) return;
+    // The window may have opened since the last tick.
+    if (isRecent('allowedAtMs') || (this.#isWindowOpen && isRecent('releasedAtMs', 0))) return;
     const violation = isRecent('releasedAtMs') ? 'outsideWindow' : 'unreleased';
     this.counts[violation] += 1;
     this.site.note(`shops/activate-when-allowed: ${program} is ${violation}`);
