@@ -1,8 +1,13 @@
 /** The ways in which a version fails at one instance. */
 
 import { listNames } from '../../../core/base/list-names.ts';
-import { type InstanceRecord, sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
+import {
+  type InstanceRecord,
+  type ServiceRecord,
+  sentGenerationOf,
+} from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { siblingInstancesOn } from '../../applications/core/members.ts';
 import { findExcuse, isSuspect } from '../../conditions/core/excuses.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isHeldAtSite, isJudgedByWaves } from '../../waves/core/held-sites.ts';
@@ -93,6 +98,22 @@ export function reportedRollback(
 ) {
   const { rolledBack } = observations.reportOf(instance) ?? {};
   return rolledBack?.version === sentGenerationOf(instance) ? rolledBack : undefined;
+}
+
+/**
+ * Whether the site has yet to confirm another member's new version, with which it retries this
+ * member too. Until then, its report of a rollback is about the previous attempt.
+ */
+export function isRetryUnconfirmed(
+  { observations, state }: Pick<ViewContext, 'observations' | 'state'>,
+  service: ServiceRecord,
+  { child, orders }: InstanceRecord,
+): boolean {
+  if (child === null || !orders?.waves) return false;
+  const { version = 0 } = observations.children.get(child) ?? {};
+  return siblingInstancesOn(state, service, child).some(
+    (one) => one.leaving === null && one.since > version,
+  );
 }
 
 /** Why the instance's site has rolled back the current version, or null if it has not. */

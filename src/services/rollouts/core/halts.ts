@@ -36,7 +36,13 @@ import {
 import { isInWaves } from '../../waves/core/orders.ts';
 import { rolloutOf } from '../../waves/core/records.ts';
 import { describeRollback } from './describe-rollback.ts';
-import { explainCausedFaults, failureOf, reportedRollback, rollbackAtSite } from './failures.ts';
+import {
+  explainCausedFaults,
+  failureOf,
+  isRetryUnconfirmed,
+  reportedRollback,
+  rollbackAtSite,
+} from './failures.ts';
 import { isUpdatingCopies } from './site-progress.ts';
 import { isJudgedAtSite, ownRollbackOf } from './site-versions.ts';
 import { currentVersion, isFallback, isOnTrial, isRollbackManual, versionOf } from './versions.ts';
@@ -83,7 +89,8 @@ function findHaltReason(plan: ServicePlan, instance: InstanceRecord): string | u
       context.observations.isProven(instance, spec.update.provenAfter);
     return hasRecovered ? undefined : instance.haltReason;
   }
-  if (rollback !== null) return rollback;
+  if (rollback !== null)
+    return isRetryUnconfirmed(context, service, instance) ? undefined : rollback;
   if (isSuspect(context, instance)) return explainCausedFaults(plan) ?? undefined;
   if (isJudgedByWaves(plan, instance))
     return (instance.child && plan.isUpdatable(instance) && failureOf(plan, instance)) || undefined;

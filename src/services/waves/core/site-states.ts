@@ -25,7 +25,7 @@ import {
 } from '../../applications/core/members.ts';
 import { explainSkipped } from '../../reconcile/core/service-phase.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
-import { reportedRollback } from '../../rollouts/core/failures.ts';
+import { isRetryUnconfirmed, reportedRollback } from '../../rollouts/core/failures.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { ownRollbackOf } from '../../rollouts/core/site-versions.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
@@ -197,7 +197,9 @@ function assessInstance(
   const { observations, state } = context;
   const cluster = clusterOfInstance(state, instance);
   const isCurrent = instance.generation === service.generation;
-  const rollback = reportedRollback(context, instance);
+  const reported = reportedRollback(context, instance);
+  const rollback =
+    reported && !isRetryUnconfirmed(context, service, instance) ? reported : undefined;
   const isProven = observations.isProven(instance, currentSpecOf(service).update.provenAfter);
   const stored = isProven ? undefined : instance.haltReason;
   const failure = rollback ? `rolled back: ${rollback.reason}` : stored;
