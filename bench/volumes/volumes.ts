@@ -13,6 +13,8 @@ import { BenchShop, BOUND_MS, SITE } from './shop.ts';
 const UPLINK_MEGABITS = 100;
 const ADDED_MB = 10;
 const SAMPLE_MS = 50;
+/** restic's exit code if a file has vanished. Postgres recycles its WAL files during a backup. */
+const RESTIC_INCOMPLETE = 3;
 /** A process below this size is a shell or a wrapper, whose forks may have children. */
 const SHELL_MB = 20;
 
@@ -65,7 +67,10 @@ async function measureBackups(
   };
   const restic = await startRestic(shop);
   const snapshot = () => shop.tendril('volume snapshot db');
-  const backUp = () => restic('backup', shop.volumeAt(SITE));
+  const backUp = () =>
+    restic('backup', shop.volumeAt(SITE)).catch((error: { readonly code?: unknown }) => {
+      if (error.code !== RESTIC_INCOMPLETE) throw error;
+    });
   const sizeMb = Number(await shop.query("select pg_database_size('postgres')")) / 1e6;
 
   const first = await measure('first snapshot', snapshot);
