@@ -100,12 +100,14 @@ export class TimedSite {
 
   #report(node: ReportingNode, fields: Partial<Report>): void {
     node.sequence += 1;
-    const { name, sequence, version } = node;
+    const { heartbeatMs, name, sequence, version } = node;
     const message: Report = {
       type: 'report',
       session: name,
       sequence,
       version,
+      // Until a node confirms its interval, the orchestrator waits for the longer initial one.
+      heartbeatMs,
       changed: [],
       gone: [],
       ...fields,
@@ -116,6 +118,7 @@ export class TimedSite {
   #desiredReceived(node: ReportingNode, { heartbeatMs, set, to, unset }: DesiredMessage): void {
     node.version = to;
     node.heartbeatMs = heartbeatMs;
+    node.heartbeatAtMs = Math.min(node.heartbeatAtMs, this.#nowMs + heartbeatMs);
     if (set.length + unset.length === 0) return;
     for (const { id } of set) node.instances.add(id);
     for (const id of unset) node.instances.delete(id);
