@@ -4,8 +4,9 @@
  * attack.
  */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { constants, getPriority, setPriority } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   Authority,
   type AuthorityDocuments,
@@ -174,6 +175,11 @@ describe('unauthenticated clients', () => {
 
   test('idle connections block neither an administrator nor a node that reconnects', async () => {
     const node = site.node('root-2');
+    // The port fills only if the root accepts connections faster than they time out, which is about
+    // 200 a second. Beside other test files, the root needs a higher priority to keep up.
+    const priority = getPriority(site.root.pid);
+    setPriority(site.root.pid, constants.priority.PRIORITY_HIGH);
+    onTestFinished(() => setPriority(site.root.pid, priority));
     await attack('idle connections', 2_400, async () => {
       await site.until(
         'the port is full',
