@@ -92,12 +92,13 @@ export class Gateways {
     );
     const decisions = computeDecisionTimes(await this.#takeTraces());
     assert(decisions.length === services.length, 'every request was traced');
-    await Promise.all(services.map((service) => site.api('root').deleteService(service)));
-    await site.until(
-      'no service is left',
-      async () => (await site.api('root').services()).length === 0,
-      TIMEOUT_MS,
-    );
+    // A slow machine cannot answer a hundred deletions within the client's timeout, so they repeat.
+    const deleteRemaining = async () => {
+      const remaining = await site.api('root').services();
+      await Promise.all(remaining.map(({ name }) => site.api('root').deleteService(name)));
+      return remaining.length === 0;
+    };
+    await site.until('no service is left', deleteRemaining, TIMEOUT_MS);
     return decisions;
   }
 
