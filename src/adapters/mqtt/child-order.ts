@@ -23,6 +23,8 @@ export class ChildOrder {
       return 'begins';
     }
     if (current?.session !== message.session) return 'broken';
+    // The parent requests each part of an inventory, and checks their order itself.
+    if (message.inventory) return 'follows';
     if (message.sequence <= current.sequence) return 'duplicate';
     if (message.sequence > current.sequence + 1) return 'broken';
     current.sequence = message.sequence;

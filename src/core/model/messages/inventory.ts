@@ -29,7 +29,10 @@ export const inventoryPartSchema = z.strictObject({
   isLast: z.boolean(),
 });
 
-/** The response to `inventoryFrom`. It does not count in the sequence of the session's reports. */
+/**
+ * The response to `inventoryFrom`. It does not count in the sequence of the session's reports: its
+ * `sequence` is the position of its first item, counted from 1.
+ */
 export function reportInventory(
   { inventoryFrom = 0, session }: DesiredMessage,
   all: readonly InventoryItem[],
@@ -43,7 +46,8 @@ export function reportInventory(
     items.push(stored);
   }
   const inventory = { items, isLast: inventoryFrom + items.length >= all.length };
-  return { type: 'report', session, sequence: 1, version: 0, changed: [], gone: [], inventory };
+  const sequence = inventoryFrom + 1;
+  return { type: 'report', session, sequence, version: 0, changed: [], gone: [], inventory };
 }
 
 export function withoutCiphertexts(spec: ServiceSpec): ServiceSpec {

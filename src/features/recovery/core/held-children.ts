@@ -71,10 +71,12 @@ export class HeldChildren {
     this.#requestPart(child, message.session, 0);
   }
 
-  #partReceived(member: ChildState, { inventory: part, revocations = [], session }: Report): void {
+  #partReceived(member: ChildState, report: Report): void {
+    const { inventory: part, revocations = [], sequence, session } = report;
     const child = member.record.name;
     const inventory = this.#arriving.get(child);
     if (!part || inventory?.hello.session !== session) return;
+    if (sequence !== inventory.items.length + 1) return; // the broker has repeated a part
     inventory.length += JSON.stringify(part).length;
     inventory.revocations = revocations;
     for (const item of part.items) {
