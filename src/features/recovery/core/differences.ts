@@ -28,6 +28,7 @@ import { pathOfChild, problemAtChild } from '../../../services/values/core/child
 import { mergeReports, type VolumeRecord } from '../../../services/volumes/core/volume-id-table.ts';
 import { type KeptInstance, newRecord } from './adoption.ts';
 import type { Inventory } from './held-children.ts';
+import { recoveryLimits } from './limits.ts';
 
 export interface ChildComparison {
   readonly differences: string[];
@@ -43,7 +44,17 @@ interface ComparedChild {
 export function compareChild(child: ComparedChild): ChildComparison {
   const { context, inventory, member } = child;
   const result: ChildComparison = { differences: [], kept: [] };
-  for (const item of inventory.items) compareInstance(child, item, result);
+  const counts = new Map<ServiceRecord, number>();
+  for (const item of inventory.items) {
+    const service = findService(context.state, member.record.name, item);
+    const count = service ? (counts.get(service) ?? 0) + 1 : 0;
+    if (service) counts.set(service, count);
+    if (service && count > maxInstancesOf(service))
+      result.differences.push(
+        `service ${item.service} stops all but ${maxInstancesOf(service)} of its instances`,
+      );
+    else compareInstance(child, item, service, result);
+  }
   const present = new Set(result.kept.map(({ service }) => service));
   for (const service of context.state.services.values()) {
     const spec = wantedSpec(service);
@@ -61,8 +72,23 @@ export function compareChild(child: ComparedChild): ChildComparison {
     others.push('users, their tokens or their roles change');
   return {
     kept: withWholeApplications(context.state, result.kept),
-    differences: [...new Set([...result.differences, ...others])],
+    differences: truncate([...new Set([...result.differences, ...others])]),
   };
+}
+
+/**
+ * How many instances of a service one child may keep. Adopting them takes quadratic time, so a
+ * hostile child must not choose the number. Each may have a successor.
+ */
+function maxInstancesOf(service: ServiceRecord): number {
+  const { autoscale, selfOrganising } = wantedSpec(service);
+  const wanted = Math.max(service.replicas, autoscale?.max ?? 0, selfOrganising?.max ?? 0);
+  return 2 * wanted + recoveryLimits.surplusInstances;
+}
+
+function truncate(differences: string[]): string[] {
+  const more = differences.length - recoveryLimits.childDifferences;
+  return more > 0 ? [...differences.slice(0, -more), `and ${more} more differences`] : differences;
 }
 
 /** If one member gets its wanted version at once, so must the rest of its application. */
@@ -78,11 +104,15 @@ function withWholeApplications(state: OrchestratorState, kept: ChildComparison['
   );
 }
 
-function compareInstance(child: ComparedChild, item: InventoryItem, result: ChildComparison): void {
+function compareInstance(
+  child: ComparedChild,
+  item: InventoryItem,
+  service: ServiceRecord | null,
+  result: ChildComparison,
+): void {
   const { state } = child.context;
   const { name } = child.member.record;
   const note = (text: string) => result.differences.push(`service ${item.service} ${text}`);
-  const service = findService(state, name, item);
   if (!service || !isSelected(child, service)) {
     if (!isAbsent(item.spec)) note(service ? 'stops, because it may not be placed here' : 'stops');
     return;
