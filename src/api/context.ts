@@ -113,7 +113,7 @@ export type ApiLimits = Pick<
   | 'unauthenticatedBodyBytes'
   | 'requestTimeoutMs'
   | 'openStreams'
-  | 'openStreamsPerToken'
+  | 'openStreamsPerUser'
   | 'streamRightsMs'
   | 'watchBacklog'
   | 'streamHeartbeatMs'

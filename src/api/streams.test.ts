@@ -1,6 +1,7 @@
 import { PassThrough, Readable } from 'node:stream';
 import { afterEach, describe, expect, test } from 'vitest';
 import { VirtualClock } from '../adapters/memory/clock.ts';
+import { principalOfRole } from '../core/access/principal.ts';
 import {
   type ApiRig,
   begin,
@@ -164,15 +165,28 @@ describe('watch', () => {
 });
 
 test('the open streams of one token do not block others', async () => {
-  await start({ limits: { openStreamsPerToken: 2 } });
+  await start({ limits: { openStreamsPerUser: 2 } });
   for (let i = 0; i < 2; i++) expect((await stream('/v1/watch')).incoming.statusCode).toBe(200);
   expect((await call(rig, '/v1/watch')).json.error).toMatchObject({
     code: 'unavailable',
-    message: expect.stringContaining('2 streams are open with this token'),
+    message: expect.stringContaining('2 streams are open for this user or token'),
   });
   const other = begin(rig, '/v1/watch', { token: VIEWER });
   other.end();
   expect((await response(other)).statusCode).toBe(200);
+});
+
+test('a user gets no further streams by creating more tokens', async () => {
+  const { backend } = await start({ limits: { openStreamsPerUser: 2 } });
+  const statuses = [];
+  for (const [at, name] of ['eve', 'eve', 'eve', 'ada'].entries()) {
+    const principal = { ...principalOfRole(name, 'viewer'), identity: { name, level: 0 } };
+    backend.principals.set(`token-${at}`, principal);
+    const outgoing = begin(rig, '/v1/watch', { token: `token-${at}` });
+    outgoing.end();
+    statuses.push((await response(outgoing)).statusCode);
+  }
+  expect(statuses).toEqual([200, 200, 503, 200]);
 });
 
 describe('events', () => {

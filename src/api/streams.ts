@@ -13,7 +13,7 @@ import { bearerToken } from './access/authentication.ts';
 
 export interface StreamLimits {
   readonly openStreams: number;
-  readonly openStreamsPerToken: number;
+  readonly openStreamsPerUser: number;
   readonly streamRightsMs: number;
 }
 
@@ -39,7 +39,7 @@ export interface OpenStreamsComponents {
 export class OpenStreams {
   readonly #components: OpenStreamsComponents;
   readonly #limits: StreamLimits;
-  /** The open streams, each with its user's token. */
+  /** The open streams, each with its `ownerOf`. */
   readonly #open = new Map<AbortController, string | undefined>();
 
   constructor(components: OpenStreamsComponents, limits: StreamLimits) {
@@ -53,21 +53,20 @@ export class OpenStreams {
 
   /**
    * Returns a signal that aborts when the stream has to end. Throws `unavailable` if too many
-   * streams are open, in total or for one token. The parent presents no token, because it counts
-   * the streams of its own users.
+   * streams are open, in total or for one user.
    */
   enter(reply: FastifyReply): AbortSignal {
-    const { openStreams, openStreamsPerToken } = this.#limits;
-    const token = bearerToken(reply.request.headers.authorization);
+    const { openStreams, openStreamsPerUser } = this.#limits;
+    const owner = ownerOf(reply.request);
     if (this.#open.size >= openStreams)
       throw new CodedError('unavailable', `${openStreams} streams are open, which is the limit`);
-    if (token !== undefined && this.#countOf(token) >= openStreamsPerToken)
+    if (owner !== undefined && this.#countOf(owner) >= openStreamsPerUser)
       throw new CodedError(
         'unavailable',
-        `${openStreamsPerToken} streams are open with this token, which is the limit`,
+        `${openStreamsPerUser} streams are open for this user or token, which is the limit`,
       );
     const controller = new AbortController();
-    this.#open.set(controller, token);
+    this.#open.set(controller, owner);
     let cancelTimer = () => {};
     const checkLater = () => {
       cancelTimer = this.#components.clock.startTimer(this.#limits.streamRightsMs, () => {
@@ -93,13 +92,22 @@ export class OpenStreams {
     }
   }
 
-  #countOf(token: string): number {
-    return [...this.#open.values()].filter((other) => other === token).length;
+  #countOf(owner: string): number {
+    return [...this.#open.values()].filter((other) => other === owner).length;
   }
 
   closeAll(): void {
     for (const controller of this.#open.keys()) controller.abort();
   }
+}
+
+/**
+ * Whose share a stream counts against. Users can create tokens for themselves, so theirs count
+ * together. The parent presents no token, because it counts the streams of its own users.
+ */
+function ownerOf({ headers, principal: { identity } }: FastifyRequest): string | undefined {
+  const token = bearerToken(headers.authorization);
+  return token !== undefined && identity ? `user ${identity.level} ${identity.name}` : token;
 }
 
 /**

@@ -15,7 +15,7 @@ import { isClusterPath } from './context/cluster-path.ts';
 
 /**
  * How many clusters are queried concurrently. Each takes two requests, and one token may have only
- * `limits.openStreamsPerToken` open.
+ * `limits.openStreamsPerUser` open.
  */
 const CLUSTERS_AT_ONCE = 24;
 /** The default, unless the user gives `--request-timeout`. */

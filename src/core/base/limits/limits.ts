@@ -471,8 +471,11 @@ export const limits = {
   connections: 32_768,
   /** Open watch and log streams at one API. Protects its memory. */
   openStreams: 256,
-  /** Open watch and log streams of one token. Protects the streams of other tokens. */
-  openStreamsPerToken: 64,
+  /**
+   * Open watch and log streams of one user, or of one token without a user. Protects the streams of
+   * other users.
+   */
+  openStreamsPerUser: 64,
   /**
    * Interval at which the permissions of a stream's user are checked again. Protects data from a
    * user who has lost a role.
