@@ -19,6 +19,13 @@ export const configLimits = {
    * the link and the memory of that child, which gets a copy of the spec for each instance.
    */
   childAssignmentBytes: 16 * 1024 * 1024,
+  /**
+   * Size of one namespace's resources and of all versions of its services, with their configs.
+   * Protects the other namespaces' share of `storedBytes`.
+   */
+  namespaceStoredBytes: 96 * 1024 * 1024,
+  /** The same for all namespaces together. Protects the orchestrator's memory and snapshots. */
+  storedBytes: 256 * 1024 * 1024,
   /** Size that a site's values add to a spec, as JSON. Protects the limit of a message. */
   specValuesBytes: 512 * 1024,
   /** Expressions like templates in a spec and its configs. Protects the CPU. */

@@ -325,6 +325,11 @@ export const limits = {
    */
   logBytesPerSnapshot: 8 * 1024 * 1024,
   /**
+   * Characters of a snapshot. Protects the next start, which reads the snapshot as one string. A
+   * larger state keeps its log instead.
+   */
+  snapshotLength: 500 * 1024 * 1024,
+  /**
    * Size of one log entry. Protects the memory of the replicas. It leaves room for the largest
    * request body plus the data that the orchestrator adds.
    */

@@ -25,7 +25,13 @@ import {
 } from '../../orchestrator/state/queries.ts';
 import type { ResourceRecord, ServiceRecord } from '../../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../orchestrator/state/state.ts';
+import {
+  type StorageBudget,
+  storedSizeOfResource,
+  storedSizeOfSpec,
+} from '../../quotas/storage-budget.ts';
 import type { ResourceRules } from '../kind.ts';
+import { REFERENCE_FIELDS } from '../references.ts';
 import type { SealedSecretSpec } from '../secret/schema.ts';
 import type { ConfigSpec } from './schema.ts';
 
@@ -131,16 +137,22 @@ export function contentsRules<Spec extends ForNodes>({
 }
 
 /**
- * Refuses a config or a secret that would make one of its services too large. The members of
- * `application` are skipped, because the caller replaces and checks them.
+ * Refuses a resource that exceeds the budget, or that would make one of its services too large. The
+ * members of `application` are skipped, because the caller replaces and checks them.
  */
 export function refuseOversizedUsers(
   state: OrchestratorState,
   record: Pick<ResourceRecord, 'kind' | 'labels' | 'name' | 'spec'>,
+  budget: StorageBudget,
   application?: string,
 ): RequestRefusal | null {
-  const { kind, name } = record;
-  if (kind !== 'Config' && kind !== 'Secret') return null;
+  const { kind, labels, name, spec } = record;
+  if (!(kind in REFERENCE_FIELDS)) return null;
+  const present = state.resource(kind, name);
+  // The caller has stored an application's resources temporarily, so they always seem unchanged.
+  if (!application && isEqual([labels, spec], [present?.labels, present?.spec])) return null;
+  const overBudget = budget.reserve(storedSizeOfResource(record));
+  if (overBudget || !['Artifact', 'Config', 'Secret'].includes(kind)) return overBudget;
   const after = resourcesAfter(state, { kind, name, record });
   const { provides = name } = record.spec as { readonly provides?: string };
   const resource = `${kind}/${provides}`;
@@ -151,16 +163,21 @@ export function refuseOversizedUsers(
     const namespace = namespaceOf(service.service);
     const what = explainOversized(after, declared, { namespace, user: `service ${key}` });
     if (what) return { code: 'conflict', what, details: [] };
-    if (kind === 'Config') sizes.set(service, sizeOfSpec(withContents(after, declared, namespace)));
-    else {
-      // Rebuilding the table of all sites for each site's secret would take quadratic time.
-      const uses = resourcesUsedBy(declared).filter((one) => one === resource).length;
-      const before = (state.resource(kind, name)?.spec as SealedSecretSpec | undefined)?.text ?? '';
-      const growth = (record.spec as SealedSecretSpec).text.length - before.length;
-      sizes.set(service, sizeOfSpec(currentSpecOf(service)) + uses * growth);
-    }
+    const isConfig = kind === 'Config';
+    // Rebuilding the table of all sites for each site's secret would take quadratic time.
+    const next = isConfig ? withContents(after, declared, namespace) : currentSpecOf(service);
+    const uses = resourcesUsedBy(declared).filter((one) => one === resource).length;
+    const growth =
+      kind === 'Secret' ? uses * (lengthOfSecret(record) - lengthOfSecret(present)) : 0;
+    sizes.set(service, sizeOfSpec(next) + growth);
+    const refusal = budget.reserve(storedSizeOfSpec(next) + growth + storedSizeOfSpec(declared));
+    if (refusal) return refusal;
   }
   return refuseGrowth(state, sizes);
+}
+
+function lengthOfSecret(record: Pick<ResourceRecord, 'spec'> | undefined): number {
+  return (record?.spec as SealedSecretSpec | undefined)?.text.length ?? 0;
 }
 
 function countForNodes(state: OrchestratorState): number {

@@ -10,6 +10,7 @@ import { RULES } from '../../kinds/rules.ts';
 import type { SealedSecretSpec } from '../../kinds/secret/schema.ts';
 import { scopeOfSecret } from '../../kinds/secret/seal.ts';
 import type { ClientRequest } from '../../model/requests.ts';
+import { StorageBudget } from '../../quotas/storage-budget.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import type { AuditedAction, RequestDefinitions, RequiredPermission } from './definition.ts';
 import { auditAs } from './definition.ts';
@@ -22,7 +23,8 @@ export const RESOURCE_REQUESTS = {
     refuseSender: (state, sender, { kind, name, spec }) =>
       RULES.get(kind)?.refuseSender?.(state, sender, name, spec) ?? null,
     audit: ({ kind, name }) => auditResource(kind, name),
-    refuse: refuseOversizedUsers,
+    refuse: (state, request) =>
+      refuseOversizedUsers(state, request, new StorageBudget(state, request.name)),
     quota: (state, request) => RULES.get(request.kind)?.quota?.(state, request) ?? null,
     createsIn: ({ kind, name }) => (kind in REFERENCE_FIELDS ? [namespaceOf(name)] : []),
     apply: (state, request, changes, atMs) =>

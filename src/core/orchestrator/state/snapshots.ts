@@ -5,10 +5,14 @@
  * Invariants:
  *  - snapshot/state-at-index: A snapshot is the state at its index. Only an entry changes the
  *    state, and the snapshot is completed before the next entry is applied.
+ *  - snapshot/readable: The log is never replaced by a snapshot that is too large to read.
  */
 import { jsonTexts } from '../../base/json-texts.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { OrchestratorContext } from '../context.ts';
+
+const TOO_LARGE =
+  'the state is too large for a snapshot, so the log keeps growing; delete unused services and runs';
 
 export class Snapshots {
   readonly #context: OrchestratorContext;
@@ -76,8 +80,11 @@ export class Snapshots {
     parts.push(part.join(''));
     if (length >= snapshotPartLength) return;
     this.#unfinished = null;
-    this.#snapshotTaken(parts.reduce((sum, one) => sum + one.length, 0));
-    this.#context.emit({ type: 'compact', parts, index: this.#index });
+    const total = parts.reduce((sum, one) => sum + one.length, 0);
+    this.#snapshotTaken(total);
+    if (total <= (this.#context.init.snapshotLength ?? limits.snapshotLength))
+      this.#context.emit({ type: 'compact', parts, index: this.#index });
+    else this.#context.addEvent({ level: 'warning', subject: 'orchestrator', message: TOO_LARGE });
   }
 
   #snapshotTaken(length: number): void {

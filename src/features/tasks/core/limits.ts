@@ -18,6 +18,13 @@ export const taskLimits = {
    * oldest such runs are removed first. Bounds the size of an orchestrator's snapshots.
    */
   largeResultsBytes: 64 * 1024 * 1024,
+  /**
+   * Size of the distinct specs of one namespace's runs, with their configs and parameters. The
+   * oldest finished runs are removed first. Protects the children, which may be leased all of them.
+   */
+  namespaceRunsBytes: 32 * 1024 * 1024,
+  /** The same for all namespaces together. Protects the orchestrator's memory and snapshots. */
+  runsBytes: 96 * 1024 * 1024,
   /** Parts of one run. Protects the size of its results. */
   taskParts: 10_000,
   /** Runs in one request. Protects the log, and other requests, which wait for it. */

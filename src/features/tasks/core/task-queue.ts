@@ -38,7 +38,7 @@ import {
 import type { TaskReport, TaskWork } from './task-messages.ts';
 import { type StoredTrigger, TaskTriggers } from './triggers.ts';
 import { demandOf, type TaskDemand, type WaitingPart, WaitingParts } from './waiting-parts.ts';
-import { type StoredWorks, type WorkRecord, Works } from './works.ts';
+import { type StoredWorks, sizeOfVariables, type WorkRecord, Works } from './works.ts';
 
 export interface NewRun {
   readonly id: string;
@@ -93,6 +93,7 @@ export class TaskQueue implements StatePart {
   /** Finished runs, oldest first, excluding runs leased by the parent. */
   readonly #ended = new Set<TaskRun>();
   #largeResults = new LargeResults();
+  #variablesBytes = 0;
   /** Reused, because a new iterator would scan the slots of all previously deleted entries. */
   #oldestEnded = this.#ended.values();
   /** The most recent run of each declared task. */
@@ -105,6 +106,15 @@ export class TaskQueue implements StatePart {
 
   workOf(run: TaskRun): WorkRecord {
     return this.#works.get(run.work);
+  }
+
+  findWork(work: TaskWork): WorkRecord | undefined {
+    return this.#works.find(work);
+  }
+
+  /** The size of the works and variables of all runs. */
+  get storedBytes(): number {
+    return this.#works.bytes + this.#variablesBytes;
   }
 
   works(): Iterable<WorkRecord> {
@@ -168,6 +178,7 @@ export class TaskQueue implements StatePart {
       open: 0,
     };
     this.runs.set(id, run);
+    this.#variablesBytes += sizeOfVariables(env);
     if (isDeclared) this.#lastRuns.set(name, run);
     changes.runs.add(id);
     if (trace) changes.traced.push({ run, hasEnded: false });
@@ -439,6 +450,7 @@ export class TaskQueue implements StatePart {
     this.#largeResults.delete(run);
     this.runs.delete(run.id);
     this.#works.release(run.work);
+    this.#variablesBytes -= sizeOfVariables(run.env);
     changes.runs.add(run.id);
   }
 
@@ -501,6 +513,7 @@ export class TaskQueue implements StatePart {
     this.#oldestEnded = this.#ended.values();
     this.#largeResults = new LargeResults();
     this.#works.restore(stored.works);
+    this.#variablesBytes = stored.runs.reduce((sum, { env }) => sum + sizeOfVariables(env), 0);
     this.triggers.restore(stored.triggers);
     this.#lastRuns.clear();
     this.#orders.clear();

@@ -21,6 +21,12 @@ export class Works {
   readonly #works = new Map<number, WorkRecord>();
   readonly #numbers = new Map<string, number>();
   #next = 1;
+  #bytes = 0;
+
+  /** The total of `sizeOfWork`. */
+  get bytes(): number {
+    return this.#bytes;
+  }
 
   get(number: number): WorkRecord {
     return must(this.#works.get(number), `work ${number}`);
@@ -30,19 +36,29 @@ export class Works {
     return this.#works.values();
   }
 
+  /** The record with the same program and rules, if there is one. */
+  find(work: TaskWork): WorkRecord | undefined {
+    return this.#works.get(this.#numbers.get(textOf(work)) ?? 0);
+  }
+
   /** Adds a reference to this work. */
   keep(work: TaskWork): WorkRecord {
-    const text = textOf(work);
-    const known = this.#works.get(this.#numbers.get(text) ?? 0);
+    const known = this.find(work);
     if (known) {
       known.runs += 1;
       return known;
     }
     const { program, rules } = work;
     const record = { number: this.#next++, program, rules, runs: 1 };
-    this.#works.set(record.number, record);
-    this.#numbers.set(text, record.number);
+    texts.set(record, textOf(work));
+    this.#add(record);
     return record;
+  }
+
+  #add(record: WorkRecord): void {
+    this.#works.set(record.number, record);
+    this.#numbers.set(textOf(record), record.number);
+    this.#bytes += sizeOfWork(record);
   }
 
   /** Removes a reference to the work. */
@@ -52,6 +68,7 @@ export class Works {
     if (work.runs > 0) return;
     this.#works.delete(number);
     this.#numbers.delete(textOf(work));
+    this.#bytes -= sizeOfWork(work);
   }
 
   toJSON(): StoredWorks {
@@ -66,12 +83,20 @@ export class Works {
     this.#works.clear();
     this.#numbers.clear();
     this.#next = stored.next;
-    for (const { number, program, rules, runs } of stored.works) {
-      const work = { number, program: readPlainSpec(program), rules, runs };
-      this.#works.set(number, work);
-      this.#numbers.set(textOf(work), number);
-    }
+    this.#bytes = 0;
+    for (const { number, program, rules, runs } of stored.works)
+      this.#add({ number, program: readPlainSpec(program), rules, runs });
   }
+}
+
+/** The characters that the work takes in a snapshot. */
+export function sizeOfWork(work: TaskWork): number {
+  return textOf(work).length;
+}
+
+/** The same for the variables of a run, which are not shared. */
+export function sizeOfVariables(env: Readonly<Record<string, string>> | undefined): number {
+  return env ? JSON.stringify(env).length : 0;
 }
 
 const texts = new WeakMap<TaskWork, string>();

@@ -31,9 +31,10 @@ import {
   isResourceMember,
   isServiceMember,
 } from './member-requests.ts';
+import { StorageBudget, storedSizeOfResource } from '../../../core/quotas/storage-budget.ts';
 import { isColocated } from './members.ts';
 import { refuseForeignMember } from './ownership.ts';
-import { APPLICATION_KIND, historyOf, readMembers } from './records.ts';
+import { APPLICATION_KIND, historyOf, readMembers, writeMember } from './records.ts';
 
 /** Returns why the application cannot have exactly these members, or null if it can. */
 export function checkMembers(
@@ -49,16 +50,19 @@ export function checkMembers(
   if (foreign) return foreign;
   const resources = members.filter(isResourceMember);
   const services = members.filter(isServiceMember);
+  const budget = new StorageBudget(state, name);
   return withTemporaryResources(
     state,
     resources,
     () =>
       findFirst(resources, (resource) => storeForCheck(state, resource)) ??
       findFirst(resources, (resource) => checkResource(state, resource)) ??
-      findFirst(resources, (resource) => refuseOversizedUsers(state, resource, name)) ??
+      findFirst(resources, (resource) => refuseOversizedUsers(state, resource, budget, name)) ??
       checkRemovals(state, name, members) ??
       findFirst(services, (one) => refusePriority(state, one.name, one.spec)) ??
-      refuseOversized(state, services) ??
+      refuseOversized(state, services, budget) ??
+      // The application's history has another copy of each member.
+      findFirst(members, (one) => budget.reserve(storedSizeOfResource(writeMember(one)))) ??
       refuseMixedPriorities(services) ??
       checkRollouts(services) ??
       checkHostPorts(services) ??

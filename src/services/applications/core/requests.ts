@@ -22,6 +22,7 @@ import { RESOURCE_REQUESTS } from '../../../core/orchestrator/requests/resources
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { SERVICE_REQUESTS } from '../../reconcile/core/requests.ts';
+import { refuseIfOverBudget } from '../../../core/quotas/storage-budget.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import {
   applyApplication,
@@ -85,7 +86,12 @@ export const APPLICATION_REQUESTS = {
     audit: notAudited,
     apply: storeSitePatches,
   },
-  restartApplication: { ...common, audit: auditAs('application', 'restart'), apply: applyToAll },
+  restartApplication: {
+    ...common,
+    audit: auditAs('application', 'restart'),
+    refuse: refuseIfOverBudget,
+    apply: applyToAll,
+  },
   stopApplication: { ...common, audit: auditAs('application', 'stop'), apply: applyToAll },
   startApplication: { ...common, audit: auditAs('application', 'start'), apply: applyToAll },
 } satisfies RequestDefinitions<ApplicationRequest>;

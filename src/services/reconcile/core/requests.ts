@@ -32,6 +32,7 @@ import {
 } from '../../rollouts/core/release-requests.ts';
 import { startService, stopService } from '../../rollouts/core/stop-requests.ts';
 import { replicasAfterRollback, specOf } from '../../rollouts/core/versions.ts';
+import { refuseIfOverBudget, StorageBudget } from '../../../core/quotas/storage-budget.ts';
 import { refuseGrowth, sizeOfSpec } from '../../scheduling/core/assignment-sizes.ts';
 import { withoutPatches } from '../../values/core/site-patches.ts';
 import { withContents } from './contents.ts';
@@ -55,8 +56,9 @@ export const SERVICE_REQUESTS = {
     since: ({ spec }) => sinceOfResource('Service', spec),
     needs,
     audit: ofService,
-    refuse: (state, { name, spec }) =>
-      refusePriority(state, name, spec) ?? refuseOversized(state, [{ name, spec }]),
+    refuse: (state, request) =>
+      refusePriority(state, request.name, request.spec) ??
+      refuseOversized(state, [request], new StorageBudget(state, request.name)),
     quota: (state, request) =>
       checkGrowth(state, namespaceOf(request.name), () => growthOfApply(state, request)),
     createsIn: ({ name }) => [namespaceOf(name)],
@@ -100,7 +102,8 @@ export const SERVICE_REQUESTS = {
       const spec = specOf(service, target);
       return (
         refusePriority(state, name, spec) ??
-        refuseGrowth(state, new Map([[service, sizeOfSpec(spec)]]))
+        refuseGrowth(state, new Map([[service, sizeOfSpec(spec)]])) ??
+        refuseIfOverBudget(state, { name })
       );
     },
     quota: (state, request) =>
@@ -112,6 +115,7 @@ export const SERVICE_REQUESTS = {
     since: 1,
     needs,
     audit: auditAs('service', 'restart'),
+    refuse: refuseIfOverBudget,
     quota: null,
     createsIn: null,
     apply: restartService,

@@ -33,7 +33,12 @@ import {
   type ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { isColocated, siblingsOf } from '../../applications/core/members.ts';
+import {
+  type StorageBudget,
+  storedSizeOfResource,
+  storedSizeOfSpec,
+} from '../../../core/quotas/storage-budget.ts';
+import { currentSpecOf, isColocated, siblingsOf } from '../../applications/core/members.ts';
 import { retainVolumes, takeVolumes } from '../../applications/core/ownership.ts';
 import {
   cancelTransfer,
@@ -187,15 +192,30 @@ function checkService(
  */
 export function refuseOversized(
   state: OrchestratorState,
-  requests: readonly Pick<ServiceRequest, 'name' | 'spec'>[],
+  requests: readonly ServiceRequest[],
+  budget: StorageBudget,
 ): RequestRefusal | null {
   const sizes = new Map<ServiceRecord, number>();
-  for (const { name, spec } of requests) {
+  for (const { labels, name, spec } of requests) {
     const namespace = namespaceOf(name);
     const what = explainOversized(state, spec, { namespace, user: `service ${name}` });
     if (what) return { code: 'conflict', what, details: [] };
     const service = findOwnService(state, name);
-    if (service) sizes.set(service, sizeOfSpec(withContents(state, spec, namespace)));
+    const complete = withContents(state, spec, namespace);
+    if (service) sizes.set(service, sizeOfSpec(complete));
+    const isUnchanged =
+      service &&
+      isEqual(
+        [labels, spec, complete],
+        [service.labels, service.declared ?? currentSpecOf(service), currentSpecOf(service)],
+      );
+    if (isUnchanged) continue;
+    // The service and its new version each store the declared spec, unless it is already complete.
+    const declaredBytes = complete === spec ? 0 : 2 * storedSizeOfSpec(spec);
+    const refusal = budget.reserve(
+      storedSizeOfResource({ labels, spec: null }) + storedSizeOfSpec(complete) + declaredBytes,
+    );
+    if (refusal) return refusal;
   }
   return refuseGrowth(state, sizes);
 }

@@ -28,6 +28,7 @@ import { ObjectTable } from '../../../artifacts/core/object-table.ts';
 import { TaskChanges } from '../changes.ts';
 import { taskLimits } from '../limits.ts';
 import type { TaskRun } from '../records.ts';
+import { findDisplacedRuns, RunSizes } from '../run-sizes.ts';
 import { type DeclaredTask, workOf } from '../task.ts';
 import type { TaskWork } from '../task-messages.ts';
 import { type NewRun, TaskQueue } from '../task-queue.ts';
@@ -35,6 +36,8 @@ import type { RunRequest } from './requests.ts';
 import { traceRuns } from './run-traces.ts';
 
 type Refusable<T> = Result<T, RequestRefusal>;
+/** Lets the runs of one request share a work, instead of each getting a copy of its configs. */
+type CompleteWorks = Map<string, TaskWork>;
 
 export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works }, changes, atMs) => {
   const tasks = state.part(TaskQueue);
@@ -47,21 +50,41 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
       `an orchestrator can have at most ${taskLimits.taskRuns} unfinished runs; there are already ${tasks.open}`,
     );
   const prepared: NewRun[] = [];
+  const completeWorks: CompleteWorks = new Map();
+  const sizes = new RunSizes();
   let parts = tasks.waiting.size + tasks.parked.size;
   for (const request of added) {
-    const run = prepareRun(state, request, works);
+    const run = prepareRun(state, request, works, completeWorks);
     if (!run.ok) return run;
+    // Stop early, because preparing a thousand large runs would take seconds.
+    const tooLarge = sizes.add(request.id, run.value.work, run.value.env);
+    if (tooLarge) return refused(tooLarge);
     prepared.push(changes.trace ? { ...run.value, trace: changes.trace } : run.value);
     const { parallel } = run.value.work.rules;
     parts += typeof parallel === 'number' ? parallel : 1;
   }
   if (parts > taskLimits.taskRuns)
     return refuseRequest('limit_reached', `at most ${taskLimits.taskRuns} run parts can be queued`);
-  for (const run of prepared) tasks.add(run, atMs, changes.part(TaskChanges));
+  const refusal = addRuns(tasks, prepared, changes, atMs);
+  if (refusal) return refused(refusal);
   noteTasks(prepared, changes);
   traceRuns(state, changes);
   return ok({ effect: 'created', name });
 };
+
+/** Adds all of the runs, or none of them (tasks/bounded-works). */
+function addRuns(
+  tasks: TaskQueue,
+  runs: readonly NewRun[],
+  changes: Changes,
+  atMs: number,
+): RequestRefusal | null {
+  const displaced = findDisplacedRuns(tasks, runs);
+  if (!displaced.ok) return displaced.error;
+  for (const run of displaced.value) tasks.remove(run, changes.part(TaskChanges));
+  for (const run of runs) tasks.add(run, atMs, changes.part(TaskChanges));
+  return null;
+}
 
 /** Stops the run's processes without undoing what they have done so far. */
 export const cancelRun: RequestHandler<'cancelRun'> = (state, { id }, changes, atMs) => {
@@ -122,11 +145,12 @@ function startDeclared(
 ): void {
   const request = { id: state.part(TaskQueue).newRunId(task), name: task };
   const refusal = findQueueRefusal(state, { type: 'submitRuns', runs: [request], works: [] });
-  const run = refusal ? refused(refusal) : prepareRun(state, request, []);
-  if (run.ok && state.part(TaskQueue).open < taskLimits.taskRuns)
-    state.part(TaskQueue).add({ ...run.value, series }, atMs, changes.part(TaskChanges));
-  else
-    changes.event(`task/${task}`, `not started: ${run.ok ? 'limit' : run.error.what}`, 'warning');
+  const run = refusal ? refused(refusal) : prepareRun(state, request, [], new Map());
+  const tasks = state.part(TaskQueue);
+  let problem = run.ok ? 'limit' : run.error.what;
+  if (run.ok && tasks.open < taskLimits.taskRuns)
+    problem = addRuns(tasks, [{ ...run.value, series }], changes, atMs)?.what ?? '';
+  if (problem !== '') changes.event(`task/${task}`, `not started: ${problem}`, 'warning');
   changes.changedResources.add(`Task/${task}`);
 }
 
@@ -134,12 +158,19 @@ function prepareRun(
   state: OrchestratorState,
   request: RunRequest,
   works: readonly TaskWork[],
+  completeWorks: CompleteWorks,
 ): Refusable<NewRun> {
   const { id, name, parameters = {} } = request;
-  if (request.work !== undefined) {
-    const work = must(works[request.work], 'a work');
-    return withCurrentContents(state, { id, name, work });
-  }
+  const complete = (run: NewRun): Refusable<NewRun> => {
+    const key = `${namespaceOfId(id)}/${request.work ?? `task ${name}`}`;
+    const known = completeWorks.get(key);
+    if (known) return ok({ ...run, work: known });
+    const result = withCurrentContents(state, run);
+    if (result.ok) completeWorks.set(key, result.value.work);
+    return result;
+  };
+  if (request.work !== undefined)
+    return complete({ id, name, work: must(works[request.work], 'a work') });
   const record = state.resource('Task', name);
   if (!record) return refuse('not_found', `task ${name}`);
   const spec = record.spec as DeclaredTask;
@@ -151,7 +182,7 @@ function prepareRun(
     if (value === null) return refuse('conflict', `task ${name} needs the parameter ${key}`);
     env[key] = value;
   }
-  return withCurrentContents(state, { id, name, isDeclared: true, work: workOfTask(record), env });
+  return complete({ id, name, isDeclared: true, work: workOfTask(record), env });
 }
 
 const declaredWorks = new WeakMap<ResourceRecord, TaskWork>();

@@ -1,0 +1,103 @@
+/**
+ * Limits the total size of what users have declared. Each resource has a limit of its own, but one
+ * config is copied into every version of every service that uses it (ADR 0130).
+ *
+ * Invariant:
+ *  - state/bounded-declarations: A request may not take the stored specs of a namespace beyond
+ *    `limits.namespaceStoredBytes`, or those of all namespaces beyond `limits.storedBytes`.
+ */
+import { limits } from '../base/limits/limits.ts';
+import { namespaceOf } from '../base/namespaces.ts';
+import { REFERENCE_FIELDS } from '../kinds/references.ts';
+import { jsonSizeOf } from '../model/messages/json-size.ts';
+import type { RequestRefusal } from '../model/requests.ts';
+import type { ServiceSpec } from '../model/spec/service.ts';
+import { writeSpec } from '../model/spec/stored-spec.ts';
+import type { ResourceRecord, ServiceRecord } from '../orchestrator/state/records.ts';
+import type { OrchestratorState } from '../orchestrator/state/state.ts';
+
+/**
+ * Adds up what one request would store. The state is measured for each request instead of keeping
+ * a running total, because all replicas must get the same result, whichever snapshot they began at.
+ */
+export class StorageBudget {
+  readonly #state: OrchestratorState;
+  readonly #namespace: string;
+  #used: { own: number; total: number } | undefined;
+
+  /** `name` is the full name of the resource that the request changes. */
+  constructor(state: OrchestratorState, name: string) {
+    this.#state = state;
+    this.#namespace = namespaceOf(name);
+  }
+
+  /** Returns a refusal if these bytes do not fit, together with those of the earlier calls. */
+  reserve(bytes: number): RequestRefusal | null {
+    this.#used ??= this.#measure();
+    this.#used.own += bytes;
+    this.#used.total += bytes;
+    if (this.#used.own > limits.namespaceStoredBytes)
+      return refuse(`the namespace ${this.#namespace}`, limits.namespaceStoredBytes);
+    return this.#used.total > limits.storedBytes
+      ? refuse('all namespaces together', limits.storedBytes)
+      : null;
+  }
+
+  #measure(): { own: number; total: number } {
+    const used = { own: 0, total: 0 };
+    const count = (name: string, bytes: number) => {
+      used.total += bytes;
+      if (namespaceOf(name) === this.#namespace) used.own += bytes;
+    };
+    for (const service of this.#state.services.values())
+      count(service.service, storedSizeOfService(service));
+    for (const kind of Object.keys(REFERENCE_FIELDS))
+      for (const record of this.#state.resourcesOf(kind))
+        count(record.name, storedSizeOfResource(record));
+    return used;
+  }
+}
+
+/**
+ * For a restart or a rollback, which adds a version with a spec that is already stored. The first
+ * one beyond the limit is allowed, so that a full namespace can still undo a bad release.
+ */
+export function refuseIfOverBudget(
+  state: OrchestratorState,
+  { name }: { readonly name: string },
+): RequestRefusal | null {
+  return new StorageBudget(state, name).reserve(0);
+}
+
+function refuse(owner: string, limitBytes: number): RequestRefusal {
+  const what = `${owner} can store at most ${limitBytes / 2 ** 20} MiB of specs, in which each version of a service has a copy of its configs; delete unused services, or put large files into an artifact`;
+  return { code: 'limit_reached', what, details: [] };
+}
+
+/** The bytes that a spec takes in a snapshot. */
+export function storedSizeOfSpec(spec: ServiceSpec | undefined): number {
+  return spec ? sizeOf(writeSpec(spec)) : 0;
+}
+
+export function storedSizeOfResource({ labels, spec }: Pick<ResourceRecord, 'labels' | 'spec'>) {
+  return sizeOf(labels) + sizeOf(spec);
+}
+
+function storedSizeOfService({ declared, labels, specs, versions = [] }: ServiceRecord): number {
+  let bytes = sizeOf(labels) + storedSizeOfSpec(declared);
+  for (const spec of specs.values()) bytes += storedSizeOfSpec(spec);
+  for (const version of versions) bytes += storedSizeOfSpec(version.declared);
+  return bytes;
+}
+
+const knownSizes = new WeakMap<object, number>();
+
+function sizeOf(value: unknown): number {
+  if (typeof value !== 'object' || value === null) return 0;
+  let bytes = knownSizes.get(value);
+  if (bytes === undefined) {
+    bytes = jsonSizeOf(value);
+    knownSizes.set(value, bytes);
+  }
+  return bytes;
+}
