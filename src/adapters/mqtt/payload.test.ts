@@ -113,3 +113,13 @@ it('compresses on a metered link, and refuses what is damaged or inflates too fa
   expect(read(deflateSync(report('[]').padEnd(limits.uplinkInflatedBytes + 1)))).toBeNull();
   expect(problems).toEqual(Array(2).fill('it is compressed, and damaged or too large'));
 });
+
+it('pads a valid message that is too dense for its receiver', () => {
+  const item = { id: 'a-1', service: 'a', spec: Array(20_000).fill([]), isStopped: false };
+  const inventory = { items: [item], isLast: true };
+  const message = upMessageSchema.parse({ ...JSON.parse(report('[]')), inventory });
+  for (const isMetered of [false, true]) {
+    const payload = must(encode(message, newCounters(), isMetered), 'a payload');
+    expect(decode(upMessageSchema, 'report', payload, newCounters(), () => {})).toEqual(message);
+  }
+});

@@ -7,7 +7,7 @@ import {
   encodeMessage,
   type UpMessage,
 } from '../../core/model/messages/messages.ts';
-import { isTooDense } from '../../formats/json-density.ts';
+import { isTooDense, padIfDense } from '../../formats/json-density.ts';
 
 /** Totals since the start, for metrics. Byte counts cover only the payloads. */
 export interface UplinkCounters {
@@ -102,7 +102,7 @@ export function encode(
   counters: UplinkCounters,
   isMetered = message.type === 'desired' && message.isMetered === true,
 ): Buffer | null {
-  const text = Buffer.from(encodeMessage(message));
+  const text = padIfDense(Buffer.from(encodeMessage(message)));
   const payload = isMetered ? compress(text) : text;
   if (payload.length > limits.uplinkMessageBytes) {
     counters.droppedInvalid += 1;
