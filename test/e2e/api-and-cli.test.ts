@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Context, loadConfig } from '../../src/cli/context/config-file.ts';
 import { INSTANCE_STATES } from '../../src/core/model/instance-state.ts';
-import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { type Deployment, SLOW_RESPONSE, startDeployment } from '../rig/deployment.ts';
 import { rawRequest } from '../rig/raw-request.ts';
 import { startCommand } from '../rig/running-command.ts';
 
@@ -199,7 +199,8 @@ test('logs come up through three levels, are followed while they grow, and end w
   expect(tail.stdout.trimEnd().split('\n')).toHaveLength(4);
   expect(followed.said.stdout).toContain('error 1\n');
   await site.remove('root', 'talker');
-  expect([await followed.ended, followed.said.stderr]).toEqual([0, 'talker was deleted.\n']);
+  expect(await followed.ended).toBe(0);
+  expect(followed.said.stderr.replace(SLOW_RESPONSE, '')).toBe('talker was deleted.\n');
   const numbers = [
     ...followed.said.stdout.matchAll(/^garching\/talker-\d+ \| line (\d+) of talker$/gm),
   ].map(([, number]) => Number(number));

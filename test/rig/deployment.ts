@@ -52,7 +52,7 @@ import { until } from './until.ts';
 const NOWHERE = 'https://127.0.0.1:9';
 
 /** On a busy machine, any command may print this. */
-const SLOW_RESPONSE = /^waiting: \S+ has not responded yet\n/gm;
+export const SLOW_RESPONSE = /^waiting: \S+ has not responded yet\n/gm;
 
 export interface DeploymentOptions {
   /** Nodes by cluster: `{garching: 3}` has the nodes garching-1 to garching-3. */

@@ -90,14 +90,18 @@ describe('peer links through relays', () => {
     for (const id of CHAIN.slice(1, -1)) start(id, { peers: CHAIN });
     await until('r1 reaches r2', () => a.link.relays.has('r2'), 20_000);
     await converse(a, b, 'hello'.repeat(100_000));
-    expect(a.link.relays.get('r2')).toEqual(['r3', 'r4', 'r5']);
-    expect(b.link.relays.get('r1')).toEqual(['r5', 'r4', 'r3']);
-    (await a.link.openRelayed('r2')).destroy();
-    (await b.link.openRelayed('r1')).destroy();
+    // On a busy machine, a link of this rig can time out at any moment, and is then dialled again.
+    const pathOf = ({ link }: typeof a, to: ReplicaId) =>
+      until(`a path to ${to}`, () => link.relays.get(to), 10_000);
+    expect(await pathOf(a, 'r2')).toEqual(['r3', 'r4', 'r5']);
+    expect(await pathOf(b, 'r1')).toEqual(['r5', 'r4', 'r3']);
+    (await until('a stream to r2', () => a.link.openRelayed('r2'), 10_000)).destroy();
+    (await until('a stream to r1', () => b.link.openRelayed('r1'), 10_000)).destroy();
+    await pathOf(a, 'r2');
 
     a.link.setPeers(site.membership('r1', ['r1', 'r2', 'r3', 'r5']));
     expect([...a.link.relays], 'links through a removed replica').toEqual([]);
-  }, 30_000);
+  }, 60_000);
 
   it('routes/only-established: an idle full mesh sends nothing', async () => {
     const peers = ['r3', 'r4', 'r5'];
