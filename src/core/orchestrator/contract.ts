@@ -141,8 +141,8 @@ export interface OrchestratorInit extends FeatureInit {
   readonly entriesPerSnapshot: number;
   /** Overrides `limits.snapshotPartLength` for simulations, whose states are small. */
   readonly snapshotPartLength?: number | undefined;
-  /** Overrides `limits.snapshotLength` in tests. */
-  readonly snapshotLength?: number | undefined;
+  /** Overrides `limits.snapshotBytes` in tests. */
+  readonly snapshotBytes?: number | undefined;
   /** Overrides `limits.recordsPerStep` for simulations, whose states are small. */
   readonly recordsPerStep?: number | undefined;
   /** For a rehearsal: the features whose controllers run. By default, all of them. */

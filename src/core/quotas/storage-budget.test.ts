@@ -104,3 +104,14 @@ function measureExcess(state: OrchestratorState): number {
   while (budget.reserve(-1)) bytes += 1;
   return bytes;
 }
+
+test('a refusal that names many services is remembered in short', () => {
+  const root = createRoot();
+  root.request(config('prices', 0));
+  for (let at = 0; at < 100; at += 1) root.request(service(`s${at}`.padEnd(60, 'x')));
+  const remove = () =>
+    root.request({ type: 'deleteResource', kind: 'Config', name: 'prices' }, 'k');
+  const used = { error: { code: 'conflict', what: expect.stringContaining('is used by s0') } };
+  expect([remove(), remove()]).toMatchObject([used, used]);
+  expect(JSON.stringify([...root.core.state.remembered]).length).toBeLessThan(1_200);
+});

@@ -218,7 +218,7 @@ export const limits = {
   uplinkMessageValues: 4_096,
   /**
    * Message bytes needed for each additional array or object. Protects the memory of the receiver,
-   * as `uplinkMessageValues` does. The densest legitimate value, an endpoint, takes 40 bytes.
+   * as `uplinkMessageValues` does. A sender pads a denser message with spaces.
    */
   uplinkValueBytes: 16,
   /**
@@ -314,6 +314,8 @@ export const limits = {
    * response. Protects its memory and the size of its snapshots.
    */
   rememberedRequests: 4_096,
+  /** Characters of a remembered refusal. Protects the same. A retry gets the shortened text. */
+  rememberedRefusalLength: 1_024,
   /**
    * Log entries between two snapshots. Protects the startup time, because they are replayed at
    * startup.
@@ -325,10 +327,10 @@ export const limits = {
    */
   logBytesPerSnapshot: 8 * 1024 * 1024,
   /**
-   * Characters of a snapshot. Protects the next start, which reads the snapshot as one string. A
+   * Size of a snapshot. Protects the next start, which reads the snapshot as one string. A
    * larger state keeps its log instead.
    */
-  snapshotLength: 500 * 1024 * 1024,
+  snapshotBytes: 500 * 1024 * 1024,
   /**
    * Size of one log entry. Protects the memory of the replicas. It leaves room for the largest
    * request body plus the data that the orchestrator adds.

@@ -3,7 +3,11 @@
  * three bytes.
  */
 export function jsonSizeOf(value: unknown): number {
-  const text = JSON.stringify(value);
+  return textSizeOf(JSON.stringify(value));
+}
+
+/** The same for a text that is JSON already. */
+export function textSizeOf(text: string): number {
   let size = text.length;
   // Collecting the matches of a regular expression would take a string for each such character.
   const first = text.search(/[^ -~]/);

@@ -17,7 +17,8 @@ import { followRollouts } from '../../../services/waves/core/follow-versions.ts'
 import { keepBehind } from '../../../services/waves/core/site-assignments.ts';
 import { isClockSet } from '../../base/clock-history.ts';
 import { limits } from '../../base/limits/limits.ts';
-import type { ClientRequest } from '../../model/requests.ts';
+import { refused } from '../../base/result.ts';
+import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
 import { recordExpiries } from '../access/token-expiry.ts';
 import { applyAudited } from '../audit/apply-audited.ts';
 import type { CleanupStep } from '../children/cleanup.ts';
@@ -189,7 +190,7 @@ function answerOnce(
   const before = state.remembered.get(key);
   if (before) return before;
   const answer = run();
-  state.remembered.set(key, answer);
+  state.remembered.set(key, answer.ok ? answer : refused(shortenRefusal(answer.error)));
   if (state.remembered.size > limits.rememberedRequests) {
     for (const oldest of state.remembered.keys()) {
       state.remembered.delete(oldest);
@@ -197,4 +198,12 @@ function answerOnce(
     }
   }
   return answer;
+}
+
+/** A refusal can name thousands of resources, and thousands of refusals are remembered. */
+function shortenRefusal(refusal: RequestRefusal): RequestRefusal {
+  if (JSON.stringify(refusal).length <= limits.rememberedRefusalLength) return refusal;
+  // Joining copies the characters. A plain slice would keep the whole string in memory.
+  const what = [...refusal.what.slice(0, limits.rememberedRefusalLength)].join('');
+  return { code: refusal.code, what, details: [] };
 }

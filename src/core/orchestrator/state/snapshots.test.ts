@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { TestOrchestrator, web } from '../testing/site.ts';
 
 test('snapshot/readable: a state that is too large keeps its log, until it has shrunk', () => {
-  const root = new TestOrchestrator({ entriesPerSnapshot: 1, snapshotLength: 100_000 });
+  const root = new TestOrchestrator({ entriesPerSnapshot: 1, snapshotBytes: 100_000 });
   root.request(web({ replicas: 0 }, 'small'));
-  root.request(web({ replicas: 0, files: [{ path: 'a', text: 'x'.repeat(100_000) }] }, 'large'));
+  root.request(web({ replicas: 0, files: [{ path: 'a', text: '€'.repeat(40_000) }] }, 'large'));
   expect(root.snapshot).toContain('small');
   expect(root.snapshot).not.toContain('large');
   expect(root.core.eventsAfter(0).at(-1)?.message).toContain('too large for a snapshot');

@@ -9,6 +9,7 @@
  */
 import { jsonTexts } from '../../base/json-texts.ts';
 import { limits } from '../../base/limits/limits.ts';
+import { textSizeOf } from '../../model/messages/json-size.ts';
 import type { OrchestratorContext } from '../context.ts';
 
 const TOO_LARGE =
@@ -20,7 +21,11 @@ export class Snapshots {
   #snapshotIndex = 0;
   #snapshotLength = 0;
   #lengthSinceSnapshot = 0;
-  #unfinished: { readonly texts: Iterator<string, void>; readonly parts: string[] } | null = null;
+  #unfinished: {
+    readonly texts: Iterator<string, void>;
+    readonly parts: string[];
+    bytes: number;
+  } | null = null;
 
   constructor(context: OrchestratorContext) {
     this.#context = context;
@@ -48,7 +53,7 @@ export class Snapshots {
     const isLarge =
       this.#lengthSinceSnapshot >= Math.max(limits.logBytesPerSnapshot, this.#snapshotLength);
     if (index - this.#snapshotIndex < this.#context.init.entriesPerSnapshot && !isLarge) return;
-    this.#unfinished = { texts: jsonTexts(this.#context.state), parts: [] };
+    this.#unfinished = { texts: jsonTexts(this.#context.state), parts: [], bytes: 0 };
     this.#context.emit({ type: 'continueSnapshot' });
   }
 
@@ -77,12 +82,14 @@ export class Snapshots {
       part.push(value);
       length += value.length;
     }
-    parts.push(part.join(''));
+    const text = part.join('');
+    parts.push(text);
+    this.#unfinished.bytes += textSizeOf(text);
+    const { bytes } = this.#unfinished;
     if (length >= snapshotPartLength) return;
     this.#unfinished = null;
-    const total = parts.reduce((sum, one) => sum + one.length, 0);
-    this.#snapshotTaken(total);
-    if (total <= (this.#context.init.snapshotLength ?? limits.snapshotLength))
+    this.#snapshotTaken(parts.reduce((sum, one) => sum + one.length, 0));
+    if (bytes <= (this.#context.init.snapshotBytes ?? limits.snapshotBytes))
       this.#context.emit({ type: 'compact', parts, index: this.#index });
     else this.#context.addEvent({ level: 'warning', subject: 'orchestrator', message: TOO_LARGE });
   }

@@ -19,8 +19,8 @@ export const taskLimits = {
    */
   largeResultsBytes: 64 * 1024 * 1024,
   /**
-   * Size of the distinct specs of one namespace's runs, with their configs and parameters. The
-   * oldest finished runs are removed first. Protects the children, which may be leased all of them.
+   * Size of the distinct specs of one namespace's runs, with their configs, parameters and parts.
+   * The oldest finished runs are removed first. Protects the children, which may get all of them.
    */
   namespaceRunsBytes: 32 * 1024 * 1024,
   /** The same for all namespaces together. Protects the orchestrator's memory and snapshots. */

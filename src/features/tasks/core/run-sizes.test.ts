@@ -77,3 +77,33 @@ test('the default parameters of a task count for each run', () => {
   const runs = numbered('r', 1_000).map((id) => ({ id, name: 'dump' }));
   expect(root.request({ type: 'submitRuns', runs, works: [] })).toMatchObject(FULL);
 }, 60_000);
+
+test('the parts that a rolling run holds back count until the run ends', () => {
+  const { queue, root } = createRoot();
+  const works = [workOf(parseTask({ parallel: 10_000, rolling: 1 }).spec)];
+  const submit = (id: string) =>
+    root.request({ type: 'submitRuns', runs: [{ id, name: 'dump', work: 0 }], works });
+  expect(numbered('a', 27).map(submit).slice(-2)).toMatchObject([{ ok: true }, FULL]);
+  root.request({ type: 'cancelRun', id: 'a0' });
+  expect(queue.openParts).toBe(250_000);
+  expect(submit('b')).toMatchObject({ ok: true });
+
+  const { state } = root.core;
+  const restored = OrchestratorState.fromJSON(JSON.parse(JSON.stringify(state)), state.hash);
+  expect(restored.part(TaskQueue).openParts).toBe(queue.openParts);
+}, 60_000);
+
+test('runs for every site count with all their parts, and all of them are placed', () => {
+  const { queue, root } = createRoot();
+  const sites = numbered('s', 300);
+  for (const site of sites) root.cluster(site, ['box']);
+  root.pass(20_000, ...sites);
+  const works = [workOf(parseTask({ parallel: 'per-site', rolling: 1 }).spec)];
+  const submit = (count: number) => {
+    const runs = numbered('r', count).map((id) => ({ id, name: 'dump', work: 0 }));
+    return root.request({ type: 'submitRuns', runs, works });
+  };
+  expect(submit(1_000)).toMatchObject(FULL);
+  expect(submit(100)).toMatchObject({ ok: true });
+  expect(queue.openParts).toBe(30_000);
+}, 60_000);

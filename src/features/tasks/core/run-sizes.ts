@@ -1,42 +1,55 @@
 /**
- * Limits the total size of the works and variables of runs. Each run gets the configs of its
- * moment, so a small request could otherwise store hundreds of megabytes (ADR 0130).
+ * Limits the total size of runs. Each run gets the configs of its moment and can have thousands of
+ * parts, so a small request could otherwise store hundreds of megabytes (ADR 0130).
  *
  * Invariant:
- *  - tasks/bounded-works: The runs of one namespace have at most `namespaceRunsBytes` of works and
- *    variables, and all runs `runsBytes`. Finished runs make room for new ones, oldest first.
+ *  - tasks/bounded-works: The runs of one namespace have at most `namespaceRunsBytes` of works,
+ *    variables and unfinished parts, and all runs `runsBytes`. Finished runs make room for new
+ *    ones, oldest first.
  */
 import { namespaceOfId } from '../../../core/base/namespaces.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { RequestRefusal } from '../../../core/model/requests.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { taskLimits } from './limits.ts';
 import type { TaskRun } from './records.ts';
 import type { TaskWork } from './task-messages.ts';
-import type { NewRun, TaskQueue } from './task-queue.ts';
+import { type NewRun, TaskQueue } from './task-queue.ts';
 import { sizeOfVariables, sizeOfWork } from './works.ts';
+
+/** About what a part takes in memory. Once its run has ended, `LargeResults` counts the part. */
+const PART_BYTES = 128;
 
 /**
  * Returns the finished runs to remove so that `added` fit, or a refusal if the unfinished runs
  * leave no room. Runs that the parent has leased are exempt, because the parent has admitted them.
  */
 export function findDisplacedRuns(
-  queue: TaskQueue,
+  state: OrchestratorState,
   added: readonly NewRun[],
 ): Result<TaskRun[], RequestRefusal> {
+  const queue = state.part(TaskQueue);
+  // A run with one part per place gets its parts later, and counts with the most that it can get.
+  const places = state.children.size + 1;
   const sizes = new RunSizes();
-  for (const { env, id, work } of added) {
-    const refusal = sizes.add(id, queue.findWork(work) ?? work, env);
+  for (const run of added) {
+    const { parallel } = run.work.rules;
+    const parts = typeof parallel === 'number' ? parallel : places;
+    const refusal = sizes.add(run, queue.findWork(run.work) ?? run.work, parts);
     if (refusal) return refused(refusal);
   }
-  if (queue.storedBytes + sizes.total <= taskLimits.namespaceRunsBytes) return ok([]);
+  const partsBytes = (queue.openParts + queue.unplaced.size * places) * PART_BYTES;
+  if (queue.storedBytes + partsBytes + sizes.total <= taskLimits.namespaceRunsBytes) return ok([]);
 
   const own = [...queue.runs.values()].filter(({ isOfParent }) => !isOfParent);
-  const add = (run: TaskRun) => sizes.add(run.id, queue.workOf(run), run.env);
   for (const run of own) {
-    const refusal = run.endedAtMs === undefined ? add(run) : null;
+    if (run.endedAtMs !== undefined) continue;
+    const parts = queue.unplaced.has(run) ? places : run.parts.length;
+    const refusal = sizes.add(run, queue.workOf(run), parts);
     if (refusal) return refused(refusal);
   }
-  return ok(own.toReversed().filter((run) => run.endedAtMs !== undefined && add(run) !== null));
+  const finished = own.filter(({ endedAtMs }) => endedAtMs !== undefined);
+  return ok(finished.toReversed().filter((run) => sizes.add(run, queue.workOf(run)) !== null));
 }
 
 /** A running total of runs, in which each work object counts once. */
@@ -46,9 +59,14 @@ export class RunSizes {
   total = 0;
 
   /** Counts the run unless it would exceed a limit. */
-  add(id: string, work: TaskWork, env: TaskRun['env']): RequestRefusal | null {
+  add(
+    { env, id }: Pick<NewRun, 'env' | 'id'>,
+    work: TaskWork,
+    openParts = 0,
+  ): RequestRefusal | null {
     const namespace = namespaceOfId(id);
-    const bytes = sizeOfVariables(env) + (this.#works.has(work) ? 0 : sizeOfWork(work));
+    const workBytes = this.#works.has(work) ? 0 : sizeOfWork(work);
+    const bytes = workBytes + sizeOfVariables(env) + openParts * PART_BYTES;
     const own = (this.#byNamespace.get(namespace) ?? 0) + bytes;
     if (own > taskLimits.namespaceRunsBytes)
       return refuse(`the namespace ${namespace}`, taskLimits.namespaceRunsBytes);
@@ -62,6 +80,6 @@ export class RunSizes {
 }
 
 function refuse(owner: string, limitBytes: number): RequestRefusal {
-  const what = `the unfinished runs of ${owner} can have at most ${limitBytes / 2 ** 20} MiB of specs, configs and parameters; wait for some of them, or put large files into an artifact`;
+  const what = `the unfinished runs of ${owner} can have at most ${limitBytes / 2 ** 20} MiB of specs, configs, parameters and parts; wait for some of them, or put large files into an artifact`;
   return { code: 'limit_reached', what, details: [] };
 }

@@ -94,6 +94,7 @@ export class TaskQueue implements StatePart {
   readonly #ended = new Set<TaskRun>();
   #largeResults = new LargeResults();
   #variablesBytes = 0;
+  #openParts = 0;
   /** Reused, because a new iterator would scan the slots of all previously deleted entries. */
   #oldestEnded = this.#ended.values();
   /** The most recent run of each declared task. */
@@ -115,6 +116,11 @@ export class TaskQueue implements StatePart {
   /** The size of the works and variables of all runs. */
   get storedBytes(): number {
     return this.#works.bytes + this.#variablesBytes;
+  }
+
+  /** The parts of all unfinished runs, whatever their state. */
+  get openParts(): number {
+    return this.#openParts;
   }
 
   works(): Iterable<WorkRecord> {
@@ -216,6 +222,7 @@ export class TaskQueue implements StatePart {
       const part: PartRecord = { attempt: 0, place };
       if (place !== undefined && tentative?.includes(place)) part.isTentative = true;
       run.parts.push(part);
+      this.#openParts += 1;
       run.open += 1;
       if (rolling === undefined) this.#queue({ run, index, part });
       else part.isHeld = true;
@@ -356,6 +363,12 @@ export class TaskQueue implements StatePart {
    * finished the part or is overdue.
    */
   end(one: PartOfRun, end: PartEnd, changes: TaskChanges, kept?: KeptAttempt): void {
+    this.#endAlone(one, end, changes, kept);
+    if (one.run.open > 0) this.#roll(one, end, changes);
+  }
+
+  /** Skips `#roll`, which visits every part, for callers that end thousands of parts. */
+  #endAlone(one: PartOfRun, end: PartEnd, changes: TaskChanges, kept?: KeptAttempt): void {
     const { part, run } = one;
     assert(part.end === undefined, `tasks/one-result: ${run.id}.${one.index} ends once`);
     this.#unqueue(one);
@@ -379,7 +392,6 @@ export class TaskQueue implements StatePart {
     run.open -= 1;
     noteChange(run, changes);
     if (run.open === 0) this.#runEnded(run, end.atMs, changes);
-    else this.#roll(one, end, changes);
   }
 
   /**
@@ -404,10 +416,11 @@ export class TaskQueue implements StatePart {
     const what = end.state === 'MISSED' ? 'has not reported a result' : 'failed';
     const reason = `not run, because ${end.node ?? 'another part'} ${what}`;
     const cancelled = { state: 'CANCELLED', outcome: 'returned', atMs: end.atMs, reason } as const;
-    for (const one of held) this.end(one, { ...cancelled, node: one.part.place }, changes);
+    for (const one of held) this.#endAlone(one, { ...cancelled, node: one.part.place }, changes);
   }
 
   #runEnded(run: TaskRun, atMs: number, changes: TaskChanges): void {
+    if (run.endedAtMs === undefined) this.#openParts -= run.parts.length;
     run.endedAtMs = atMs;
     if (run.trace) changes.traced.push({ run, hasEnded: true });
     this.unplaced.delete(run);
@@ -432,9 +445,12 @@ export class TaskQueue implements StatePart {
   /** Cancels the unfinished and the overdue parts, which their children then stop. */
   cancel(run: TaskRun, atMs: number, changes: TaskChanges): void {
     if (run.open === 0 && run.endedAtMs === undefined) this.#runEnded(run, atMs, changes);
+    // The end of the first part also ends all held parts.
+    const first = run.parts.find(({ end }) => end === undefined);
     for (const [index, part] of run.parts.entries()) {
       const one = { run, index, part };
-      if (part.end === undefined) this.end(one, { state: 'CANCELLED', atMs }, changes);
+      if (part === first) this.end(one, { state: 'CANCELLED', atMs }, changes);
+      else if (part.end === undefined) this.#endAlone(one, { state: 'CANCELLED', atMs }, changes);
       else if (part.overdue !== undefined) {
         changes.ordersFor(part.overdue).stop.push(attemptId(one));
         this.revise(one, { ...part.end, state: 'CANCELLED' }, undefined, changes);
@@ -512,6 +528,7 @@ export class TaskQueue implements StatePart {
     for (const all of [this.leases, this.waiting, this.unplaced, this.#ended]) all.clear();
     this.#oldestEnded = this.#ended.values();
     this.#largeResults = new LargeResults();
+    this.#openParts = 0;
     this.#works.restore(stored.works);
     this.#variablesBytes = stored.runs.reduce((sum, { env }) => sum + sizeOfVariables(env), 0);
     this.triggers.restore(stored.triggers);
@@ -524,6 +541,7 @@ export class TaskQueue implements StatePart {
       for (const [index, part] of run.parts.entries()) this.#restorePart({ run, index, part });
       const last = this.#lastRuns.get(run.name);
       if (run.isDeclared && (last?.number ?? 0) < run.number) this.#lastRuns.set(run.name, run);
+      if (run.endedAtMs === undefined) this.#openParts += run.parts.length;
       if (run.endedAtMs === undefined && run.parts.length === 0) this.unplaced.add(run);
       if (run.endedAtMs === undefined || run.isOfParent) continue;
       this.#ended.add(run);

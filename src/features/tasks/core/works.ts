@@ -3,6 +3,7 @@
  * including in snapshots and messages.
  */
 import { must } from '../../../core/base/assert.ts';
+import { jsonSizeOf, textSizeOf } from '../../../core/model/messages/json-size.ts';
 import { readPlainSpec, writeSpec } from '../../../core/model/spec/stored-spec.ts';
 import type { TaskWork } from './task-messages.ts';
 
@@ -89,14 +90,18 @@ export class Works {
   }
 }
 
-/** The characters that the work takes in a snapshot. */
+const sizes = new WeakMap<TaskWork, number>();
+
+/** The bytes that the work takes in a snapshot. */
 export function sizeOfWork(work: TaskWork): number {
-  return textOf(work).length;
+  const size = sizes.get(work) ?? textSizeOf(textOf(work));
+  sizes.set(work, size);
+  return size;
 }
 
 /** The same for the variables of a run, which are not shared. */
 export function sizeOfVariables(env: Readonly<Record<string, string>> | undefined): number {
-  return env ? JSON.stringify(env).length : 0;
+  return env ? jsonSizeOf(env) : 0;
 }
 
 const texts = new WeakMap<TaskWork, string>();

@@ -20,6 +20,7 @@ import type {
 } from '../../../core/model/requests.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { checkGrowth } from '../../../core/quotas/check-growth.ts';
+import { StorageBudget, storedSizeOfResource } from '../../../core/quotas/storage-budget.ts';
 import { refuseMixedPriorities, refusePriority } from '../../preemption/core/admission.ts';
 import { providersOf, resourcesUsedBy } from '../../reconcile/core/contents.ts';
 import { growthOfApply } from '../../reconcile/core/requests.ts';
@@ -31,7 +32,6 @@ import {
   isResourceMember,
   isServiceMember,
 } from './member-requests.ts';
-import { StorageBudget, storedSizeOfResource } from '../../../core/quotas/storage-budget.ts';
 import { isColocated } from './members.ts';
 import { refuseForeignMember } from './ownership.ts';
 import { APPLICATION_KIND, historyOf, readMembers, writeMember } from './records.ts';

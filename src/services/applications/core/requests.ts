@@ -21,8 +21,8 @@ import { refuseRequest } from '../../../core/orchestrator/requests/request-handl
 import { RESOURCE_REQUESTS } from '../../../core/orchestrator/requests/resources.ts';
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { SERVICE_REQUESTS } from '../../reconcile/core/requests.ts';
 import { refuseIfOverBudget } from '../../../core/quotas/storage-budget.ts';
+import { SERVICE_REQUESTS } from '../../reconcile/core/requests.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import {
   applyApplication,

@@ -24,6 +24,7 @@ import {
   useOfService,
   useOfSpecs,
 } from '../../../core/quotas/namespace-use.ts';
+import { refuseIfOverBudget, StorageBudget } from '../../../core/quotas/storage-budget.ts';
 import { refusePriority } from '../../preemption/core/admission.ts';
 import {
   restartService,
@@ -32,7 +33,6 @@ import {
 } from '../../rollouts/core/release-requests.ts';
 import { startService, stopService } from '../../rollouts/core/stop-requests.ts';
 import { replicasAfterRollback, specOf } from '../../rollouts/core/versions.ts';
-import { refuseIfOverBudget, StorageBudget } from '../../../core/quotas/storage-budget.ts';
 import { refuseGrowth, sizeOfSpec } from '../../scheduling/core/assignment-sizes.ts';
 import { withoutPatches } from '../../values/core/site-patches.ts';
 import { withContents } from './contents.ts';

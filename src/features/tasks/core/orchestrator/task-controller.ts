@@ -196,7 +196,9 @@ export class TaskController implements FeatureController {
     const isKnown =
       this.#context.areChildrenKnown &&
       !known.some(({ isConnected, summary }) => isConnected && summary.isIncomplete);
-    const runs = isKnown ? [...state.part(TaskQueue).unplaced] : [];
+    // Each step lists its places, and one log entry has to hold all steps.
+    const most = Math.max(1, Math.floor(taskLimits.taskParts / (known.length + 1)));
+    const runs = isKnown ? [...state.part(TaskQueue).unplaced].slice(0, most) : [];
     return runs.map((run) => ({
       do: 'place',
       run: run.id,

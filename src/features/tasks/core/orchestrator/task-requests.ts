@@ -57,7 +57,7 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
     const run = prepareRun(state, request, works, completeWorks);
     if (!run.ok) return run;
     // Stop early, because preparing a thousand large runs would take seconds.
-    const tooLarge = sizes.add(request.id, run.value.work, run.value.env);
+    const tooLarge = sizes.add(run.value, run.value.work);
     if (tooLarge) return refused(tooLarge);
     prepared.push(changes.trace ? { ...run.value, trace: changes.trace } : run.value);
     const { parallel } = run.value.work.rules;
@@ -65,7 +65,7 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
   }
   if (parts > taskLimits.taskRuns)
     return refuseRequest('limit_reached', `at most ${taskLimits.taskRuns} run parts can be queued`);
-  const refusal = addRuns(tasks, prepared, changes, atMs);
+  const refusal = addRuns(state, prepared, changes, atMs);
   if (refusal) return refused(refusal);
   noteTasks(prepared, changes);
   traceRuns(state, changes);
@@ -74,12 +74,13 @@ export const submitRuns: RequestHandler<'submitRuns'> = (state, { runs, works },
 
 /** Adds all of the runs, or none of them (tasks/bounded-works). */
 function addRuns(
-  tasks: TaskQueue,
+  state: OrchestratorState,
   runs: readonly NewRun[],
   changes: Changes,
   atMs: number,
 ): RequestRefusal | null {
-  const displaced = findDisplacedRuns(tasks, runs);
+  const tasks = state.part(TaskQueue);
+  const displaced = findDisplacedRuns(state, runs);
   if (!displaced.ok) return displaced.error;
   for (const run of displaced.value) tasks.remove(run, changes.part(TaskChanges));
   for (const run of runs) tasks.add(run, atMs, changes.part(TaskChanges));
@@ -149,7 +150,7 @@ function startDeclared(
   const tasks = state.part(TaskQueue);
   let problem = run.ok ? 'limit' : run.error.what;
   if (run.ok && tasks.open < taskLimits.taskRuns)
-    problem = addRuns(tasks, [{ ...run.value, series }], changes, atMs)?.what ?? '';
+    problem = addRuns(state, [{ ...run.value, series }], changes, atMs)?.what ?? '';
   if (problem !== '') changes.event(`task/${task}`, `not started: ${problem}`, 'warning');
   changes.changedResources.add(`Task/${task}`);
 }
