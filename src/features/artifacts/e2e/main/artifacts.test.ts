@@ -105,7 +105,8 @@ test('a task finds its artifacts, and missing contents are refused', async () =>
   expect(await tendril('task', 'submit', 'read', '--follow')).toEqual({
     exitCode: 0,
     stdout: 'settings 2\n',
-    stderr: '',
+    // On a busy machine, the command may have to retry a request, and says so.
+    stderr: expect.stringMatching(/^(waiting: .*\n)*$/),
   });
   const lost = await apply('Artifact', 'lost', { sha256: 'ab'.repeat(32), bytes: 1 });
   expect(lost.stderr).toContain('The orchestrator does not have the contents of the artifact');
