@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { TestOrchestrator, web } from '../testing/site.ts';
 
-test('snapshot/readable: a state that is too large keeps its log, until it has shrunk', () => {
+test('snapshot/stays-readable: a state that is too large keeps its log, until it has shrunk', () => {
   const root = new TestOrchestrator({ entriesPerSnapshot: 1, snapshotBytes: 100_000 });
   root.request(web({ replicas: 0 }, 'small'));
   root.request(web({ replicas: 0, files: [{ path: 'a', text: '€'.repeat(40_000) }] }, 'large'));

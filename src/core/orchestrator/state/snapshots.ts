@@ -5,7 +5,7 @@
  * Invariants:
  *  - snapshot/state-at-index: A snapshot is the state at its index. Only an entry changes the
  *    state, and the snapshot is completed before the next entry is applied.
- *  - snapshot/readable: The log is never replaced by a snapshot that is too large to read.
+ *  - snapshot/stays-readable: The log is never replaced by a snapshot that is too large to read.
  */
 import { jsonTexts } from '../../base/json-texts.ts';
 import { limits } from '../../base/limits/limits.ts';

@@ -174,3 +174,13 @@ export function parseAttemptId(
 export function queueOf({ isOfParent }: TaskRun, { rules: { queue } }: TaskWork): string {
   return isOfParent && namespaceOf(queue) !== DEFAULT_NAMESPACE ? `${queue}.1` : queue;
 }
+
+export function isParked({ child, wait }: PartRecord): boolean {
+  return wait !== undefined && child === undefined;
+}
+
+/** How many parts have begun and not ended (tasks/rolling-limit). */
+export function countBegun({ parts }: TaskRun, rolling: number): number {
+  const begun = parts.filter((part) => !part.end && !part.isHeld && !isParked(part));
+  return begun.reduce((sum, { isCluster }) => sum + (isCluster ? rolling : 1), 0);
+}

@@ -18,6 +18,7 @@ import { assert, must } from '../../../core/base/assert.ts';
 import { idPrefixOf } from '../../../core/base/namespaces.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { StatePart } from '../../../core/orchestrator/state/state.ts';
+import { assertTasks } from './assert-tasks.ts';
 import type { TaskChanges } from './changes.ts';
 import { LargeResults } from './large-results.ts';
 import { Leases } from './leases.ts';
@@ -25,7 +26,9 @@ import { taskLimits } from './limits.ts';
 import { type QueueOrder, RANKS } from './orders.ts';
 import {
   attemptId,
+  countBegun,
   isOutstanding,
+  isParked,
   OWN_NODES,
   type PartEnd,
   type PartOfRun,
@@ -564,10 +567,6 @@ export function attemptsOf({ attempt, overdue, child = overdue, earlier = [] }: 
   return child === undefined ? earlier : [...earlier, { attempt, child }];
 }
 
-function isParked({ child, wait }: PartRecord): boolean {
-  return wait !== undefined && child === undefined;
-}
-
 function noteChange(run: TaskRun, changes: TaskChanges): void {
   if (run.revision !== undefined) run.revision += 1;
   changes.runs.add(run.id);
@@ -576,44 +575,4 @@ function noteChange(run: TaskRun, changes: TaskChanges): void {
 function noteSuccess({ isDeclared, name, parts }: TaskRun, changes: TaskChanges): void {
   if (isDeclared && parts.every(({ end }) => end?.state === 'SUCCEEDED'))
     changes.succeeded.push(name);
-}
-
-/** How many parts have begun and not ended (tasks/rolling-limit). */
-function countBegun({ parts }: TaskRun, rolling: number): number {
-  const begun = parts.filter((part) => !part.end && !part.isHeld && !isParked(part));
-  return begun.reduce((sum, { isCluster }) => sum + (isCluster ? rolling : 1), 0);
-}
-
-/**
- * Checks tasks/one-result, tasks/one-state-per-part, tasks/unique-attempts and tasks/rolling-limit,
- * for simulation and tests.
- */
-function assertTasks(queue: TaskQueue): void {
-  let waiting = 0;
-  for (const run of queue.runs.values()) {
-    const { rolling } = queue.workOf(run).rules;
-    assert(
-      rolling === undefined || countBegun(run, rolling) <= rolling,
-      `tasks/rolling-limit: ${run.id}`,
-    );
-    const open = run.parts.filter(({ end }) => end === undefined).length;
-    assert(run.open === open, `tasks/one-result: ${run.id} has ${open} open parts`);
-    assert(open === 0 || run.endedAtMs === undefined, `tasks/one-result: the end of ${run.id}`);
-    for (const [index, part] of run.parts.entries()) {
-      const one = { run, index, part };
-      const isLeased = part.child !== undefined;
-      const places = [part.end, part.isHeld, isLeased, queue.paused.has(part)].filter(Boolean);
-      assert(places.length <= 1, `tasks/one-state-per-part: ${run.id}.${index} is in one place`);
-      if (places.length === 0) waiting += 1;
-      const leased = queue.leases.of(part.child ?? '').parts.get(attemptId(one));
-      assert(
-        !isLeased || leased?.part === part,
-        `tasks/one-state-per-part: the lease of ${attemptId(one)}`,
-      );
-    }
-  }
-  assert(
-    queue.waiting.size + queue.parked.size === waiting,
-    'tasks/one-state-per-part: every part that waits is in the queue',
-  );
 }
