@@ -4,7 +4,7 @@
  *
  * Invariant:
  *  - state/bounded-declarations: A request may not take the stored specs of a namespace beyond
- *    `limits.namespaceStoredBytes`, or those of all namespaces beyond `limits.storedBytes`.
+ *    `limits.namespaceStoredBytes`, or the total of all namespaces beyond `limits.storedBytes`.
  */
 import { limits } from '../base/limits/limits.ts';
 import { namespaceOf } from '../base/namespaces.ts';
@@ -31,7 +31,7 @@ export class StorageBudget {
     this.#namespace = namespaceOf(name);
   }
 
-  /** Returns a refusal if these bytes do not fit, together with those of the earlier calls. */
+  /** Adds `bytes` to the request's total, and returns a refusal if a limit is exceeded. */
   reserve(bytes: number): RequestRefusal | null {
     this.#used ??= this.#measure();
     this.#used.own += bytes;
@@ -59,8 +59,8 @@ export class StorageBudget {
 }
 
 /**
- * For a restart or a rollback, which adds a version with a spec that is already stored. The first
- * one beyond the limit is allowed, so that a full namespace can still undo a bad release.
+ * For a restart or a rollback, which adds a version with a spec that is already stored. The request
+ * that crosses the limit is allowed, so that a full namespace can still roll back a service.
  */
 export function refuseIfOverBudget(
   state: OrchestratorState,

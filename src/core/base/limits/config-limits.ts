@@ -24,7 +24,7 @@ export const configLimits = {
    * Protects the other namespaces' share of `storedBytes`.
    */
   namespaceStoredBytes: 96 * 1024 * 1024,
-  /** The same for all namespaces together. Protects the orchestrator's memory and snapshots. */
+  /** Stored specs of all namespaces together. Protects the orchestrator's memory and snapshots. */
   storedBytes: 256 * 1024 * 1024,
   /** Size that a site's values add to a spec, as JSON. Protects the limit of a message. */
   specValuesBytes: 512 * 1024,

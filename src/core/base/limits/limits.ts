@@ -314,7 +314,7 @@ export const limits = {
    * response. Protects its memory and the size of its snapshots.
    */
   rememberedRequests: 4_096,
-  /** Characters of a remembered refusal. Protects the same. A retry gets the shortened text. */
+  /** Characters of a remembered refusal. Protects memory. A retry gets the truncated message. */
   rememberedRefusalLength: 1_024,
   /**
    * Log entries between two snapshots. Protects the startup time, because they are replayed at

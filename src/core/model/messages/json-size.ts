@@ -6,7 +6,7 @@ export function jsonSizeOf(value: unknown): number {
   return textSizeOf(JSON.stringify(value));
 }
 
-/** The same for a text that is JSON already. */
+/** Like `jsonSizeOf`, for a string that is already JSON. */
 export function textSizeOf(text: string): number {
   let size = text.length;
   // Collecting the matches of a regular expression would take a string for each such character.

@@ -78,7 +78,7 @@ export function compareChild(child: ComparedChild): ChildComparison {
 
 /**
  * How many instances of a service one child may keep. Adopting them takes quadratic time, so a
- * hostile child must not choose the number. Each may have a successor.
+ * hostile child must not choose the number. Each instance may have a successor.
  */
 function maxInstancesOf(service: ServiceRecord): number {
   const { autoscale, selfOrganising } = wantedSpec(service);

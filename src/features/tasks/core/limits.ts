@@ -23,7 +23,7 @@ export const taskLimits = {
    * The oldest finished runs are removed first. Protects the children, which may get all of them.
    */
   namespaceRunsBytes: 32 * 1024 * 1024,
-  /** The same for all namespaces together. Protects the orchestrator's memory and snapshots. */
+  /** Size of the runs of all namespaces. Protects the orchestrator's memory and snapshots. */
   runsBytes: 96 * 1024 * 1024,
   /** Parts of one run. Protects the size of its results. */
   taskParts: 10_000,

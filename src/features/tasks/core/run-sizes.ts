@@ -1,5 +1,5 @@
 /**
- * Limits the total size of runs. Each run gets the configs of its moment and can have thousands of
+ * Limits the total size of runs. Each run has a copy of its configs and can have thousands of
  * parts, so a small request could otherwise store hundreds of megabytes (ADR 0130).
  *
  * Invariant:

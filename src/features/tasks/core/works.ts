@@ -99,7 +99,7 @@ export function sizeOfWork(work: TaskWork): number {
   return size;
 }
 
-/** The same for the variables of a run, which are not shared. */
+/** The bytes that a run's variables take in a snapshot. Runs do not share them. */
 export function sizeOfVariables(env: Readonly<Record<string, string>> | undefined): number {
   return env ? jsonSizeOf(env) : 0;
 }
