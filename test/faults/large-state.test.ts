@@ -68,7 +68,8 @@ test('a developer cannot store so much that the root no longer starts', async ()
   let outcome = 'created';
   for (let at = 0; at < 60 && outcome === 'created'; at += 1)
     outcome = await team.apply('Service', `s${at}`, { ...specOf(at), replicas: 0 });
-  expect(outcome).toContain('at most 96 MiB');
+  expect(outcome).toContain('more than 72 MiB');
+  expect(await team.apply('Config', 'prices', { data: { list: 'x' } })).toBe('changed');
 
   await edge.root.powerCut();
   await edge.root.start();

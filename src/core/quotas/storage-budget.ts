@@ -5,6 +5,8 @@
  * Invariant:
  *  - state/bounded-declarations: A request may not take the stored specs of a namespace beyond
  *    `limits.namespaceStoredBytes`, or the total of all namespaces beyond `limits.storedBytes`.
+ *  - state/room-for-repairs: Only rollbacks, and changes that do not enlarge what they replace, may
+ *    use the last quarter of these limits (ADR 0131).
  */
 import { limits } from '../base/limits/limits.ts';
 import { namespaceOf } from '../base/namespaces.ts';
@@ -16,6 +18,10 @@ import { writeSpec } from '../model/spec/stored-spec.ts';
 import type { ResourceRecord, ServiceRecord } from '../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../orchestrator/state/state.ts';
 
+const SHARE_FOR_GROWTH = 0.75;
+/** A longer image tag, password or list of variables does not count as growth. */
+const TOLERATED_GROWTH_BYTES = 4096;
+
 /**
  * Adds up what one request would store. The state is measured for each request instead of keeping
  * a running total, because all replicas must get the same result, whichever snapshot they began at.
@@ -23,23 +29,31 @@ import type { OrchestratorState } from '../orchestrator/state/state.ts';
 export class StorageBudget {
   readonly #state: OrchestratorState;
   readonly #namespace: string;
+  readonly #isRollback: boolean;
   #used: { own: number; total: number } | undefined;
 
   /** `name` is the full name of the resource that the request changes. */
-  constructor(state: OrchestratorState, name: string) {
+  constructor(state: OrchestratorState, name: string, { isRollback = false } = {}) {
     this.#state = state;
     this.#namespace = namespaceOf(name);
+    this.#isRollback = isRollback;
   }
 
-  /** Adds `bytes` to the request's total, and returns a refusal if a limit is exceeded. */
-  reserve(bytes: number): RequestRefusal | null {
+  /**
+   * Adds `bytes` to the request's total, and returns a refusal if a limit is exceeded.
+   * `replacedBytes` is the size of the previous version, if there is one. It is not subtracted,
+   * because earlier versions stay in the history.
+   */
+  reserve(bytes: number, replacedBytes?: number): RequestRefusal | null {
     this.#used ??= this.#measure();
     this.#used.own += bytes;
     this.#used.total += bytes;
-    if (this.#used.own > limits.namespaceStoredBytes)
-      return refuse(`the namespace ${this.#namespace}`, limits.namespaceStoredBytes);
-    return this.#used.total > limits.storedBytes
-      ? refuse('all namespaces together', limits.storedBytes)
+    const grows = replacedBytes === undefined || bytes > replacedBytes + TOLERATED_GROWTH_BYTES;
+    const share = grows && !this.#isRollback ? SHARE_FOR_GROWTH : 1;
+    if (this.#used.own > share * limits.namespaceStoredBytes)
+      return refuse(`the namespace ${this.#namespace}`, share * limits.namespaceStoredBytes);
+    return this.#used.total > share * limits.storedBytes
+      ? refuse('all namespaces together', share * limits.storedBytes)
       : null;
   }
 
@@ -66,21 +80,27 @@ export function refuseIfOverBudget(
   state: OrchestratorState,
   { name }: { readonly name: string },
 ): RequestRefusal | null {
-  return new StorageBudget(state, name).reserve(0);
+  return new StorageBudget(state, name).reserve(0, 0);
 }
 
 function refuse(owner: string, limitBytes: number): RequestRefusal {
-  const what = `${owner} can store at most ${limitBytes / 2 ** 20} MiB of specs, in which each version of a service has a copy of its configs; delete unused services, or put large files into an artifact`;
+  const what = `${owner} would store more than ${limitBytes / 2 ** 20} MiB of specs, in which each version of a service has a copy of its configs; delete unused services, or put large files into an artifact`;
   return { code: 'limit_reached', what, details: [] };
 }
 
 /** The bytes that a spec takes in a snapshot. */
-export function storedSizeOfSpec(spec: ServiceSpec | undefined): number {
+function storedSizeOfSpec(spec: ServiceSpec | undefined): number {
   return spec ? sizeOf(writeSpec(spec)) : 0;
 }
 
 export function storedSizeOfResource({ labels, spec }: Pick<ResourceRecord, 'labels' | 'spec'>) {
   return sizeOf(labels) + sizeOf(spec);
+}
+
+/** What one version of a service takes, given its spec with and without the contents. */
+export function storedSizeOfVersion(complete: ServiceSpec, declared = complete): number {
+  // The service and its version each store the declared spec, unless it is already complete.
+  return storedSizeOfSpec(complete) + (complete === declared ? 0 : 2 * storedSizeOfSpec(declared));
 }
 
 function storedSizeOfService({ declared, labels, specs, versions = [] }: ServiceRecord): number {

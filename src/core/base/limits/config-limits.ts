@@ -21,7 +21,7 @@ export const configLimits = {
   childAssignmentBytes: 16 * 1024 * 1024,
   /**
    * Size of one namespace's resources and of all versions of its services, with their configs.
-   * Protects the other namespaces' share of `storedBytes`.
+   * Protects the other namespaces' share of `storedBytes`. Additions stop at 75 % of each limit.
    */
   namespaceStoredBytes: 96 * 1024 * 1024,
   /** Stored specs of all namespaces together. Protects the orchestrator's memory and snapshots. */

@@ -28,7 +28,7 @@ import type { OrchestratorState } from '../../orchestrator/state/state.ts';
 import {
   type StorageBudget,
   storedSizeOfResource,
-  storedSizeOfSpec,
+  storedSizeOfVersion,
 } from '../../quotas/storage-budget.ts';
 import type { ResourceRules } from '../kind.ts';
 import { REFERENCE_FIELDS } from '../references.ts';
@@ -138,20 +138,20 @@ export function contentsRules<Spec extends ForNodes>({
 
 /**
  * Refuses a resource that exceeds the budget, or that would make one of its services too large. The
- * members of `application` are skipped, because the caller replaces and checks them.
+ * members of `application` are skipped, because the caller replaces and checks them. `present` is
+ * the record that the request replaces, which the caller may already have overwritten in `state`.
  */
 export function refuseOversizedUsers(
   state: OrchestratorState,
   record: Pick<ResourceRecord, 'kind' | 'labels' | 'name' | 'spec'>,
   budget: StorageBudget,
-  application?: string,
+  { application, present }: { application?: string; present: ResourceRecord | undefined },
 ): RequestRefusal | null {
   const { kind, labels, name, spec } = record;
   if (!(kind in REFERENCE_FIELDS)) return null;
-  const present = state.resource(kind, name);
-  // The caller has stored an application's resources temporarily, so they always seem unchanged.
-  if (!application && isEqual([labels, spec], [present?.labels, present?.spec])) return null;
-  const overBudget = budget.reserve(storedSizeOfResource(record));
+  if (isEqual([labels, spec], [present?.labels, present?.spec])) return null;
+  const replacedBytes = present && storedSizeOfResource(present);
+  const overBudget = budget.reserve(storedSizeOfResource(record), replacedBytes);
   if (overBudget || !['Artifact', 'Config', 'Secret'].includes(kind)) return overBudget;
   const after = resourcesAfter(state, { kind, name, record });
   const { provides = name } = record.spec as { readonly provides?: string };
@@ -170,7 +170,10 @@ export function refuseOversizedUsers(
     const growth =
       kind === 'Secret' ? uses * (lengthOfSecret(record) - lengthOfSecret(present)) : 0;
     sizes.set(service, sizeOfSpec(next) + growth);
-    const refusal = budget.reserve(storedSizeOfSpec(next) + growth + storedSizeOfSpec(declared));
+    const refusal = budget.reserve(
+      storedSizeOfVersion(next, declared) + growth,
+      storedSizeOfVersion(currentSpecOf(service), declared),
+    );
     if (refusal) return refusal;
   }
   return refuseGrowth(state, sizes);

@@ -24,7 +24,9 @@ export const RESOURCE_REQUESTS = {
       RULES.get(kind)?.refuseSender?.(state, sender, name, spec) ?? null,
     audit: ({ kind, name }) => auditResource(kind, name),
     refuse: (state, request) =>
-      refuseOversizedUsers(state, request, new StorageBudget(state, request.name)),
+      refuseOversizedUsers(state, request, new StorageBudget(state, request.name), {
+        present: state.resource(request.kind, request.name),
+      }),
     quota: (state, request) => RULES.get(request.kind)?.quota?.(state, request) ?? null,
     createsIn: ({ kind, name }) => (kind in REFERENCE_FIELDS ? [namespaceOf(name)] : []),
     apply: (state, request, changes, atMs) =>

@@ -57,7 +57,7 @@ export const rollbackApplication: RequestHandler<'rollbackApplication'> = (
   const members = restoreMembers(state, target);
   const [{ labels }, { isSpread, project }] = [record, target];
   const restored = { type: 'applyApplication', name, labels, isSpread, members, project } as const;
-  const refusal = checkMembers(state, name, members);
+  const refusal = checkMembers(state, name, members, { isRollback: true });
   if (refusal) return refused(refusal);
   const origin = {
     cause: 'rollback',

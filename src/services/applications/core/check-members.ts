@@ -34,13 +34,21 @@ import {
 } from './member-requests.ts';
 import { isColocated } from './members.ts';
 import { refuseForeignMember } from './ownership.ts';
-import { APPLICATION_KIND, historyOf, readMembers, writeMember } from './records.ts';
+import {
+  APPLICATION_KIND,
+  historyOf,
+  isSameResource,
+  readMembers,
+  type StoredMember,
+  writeMember,
+} from './records.ts';
 
 /** Returns why the application cannot have exactly these members, or null if it can. */
 export function checkMembers(
   state: OrchestratorState,
   name: string,
   members: readonly MemberRequest[],
+  { isRollback = false } = {},
 ): RequestRefusal | null {
   const { applications } = applicationLimits;
   const isNew = !state.resource(APPLICATION_KIND, name);
@@ -50,19 +58,23 @@ export function checkMembers(
   if (foreign) return foreign;
   const resources = members.filter(isResourceMember);
   const services = members.filter(isServiceMember);
-  const budget = new StorageBudget(state, name);
+  const budget = new StorageBudget(state, name, { isRollback });
+  const changed = resources
+    .map((resource) => ({ resource, present: state.resource(resource.kind, resource.name) }))
+    .filter(({ present, resource }) => !isSameResource(resource, present));
   return withTemporaryResources(
     state,
     resources,
     () =>
       findFirst(resources, (resource) => storeForCheck(state, resource)) ??
       findFirst(resources, (resource) => checkResource(state, resource)) ??
-      findFirst(resources, (resource) => refuseOversizedUsers(state, resource, budget, name)) ??
+      findFirst(changed, ({ present, resource }) =>
+        refuseOversizedUsers(state, resource, budget, { application: name, present }),
+      ) ??
       checkRemovals(state, name, members) ??
       findFirst(services, (one) => refusePriority(state, one.name, one.spec)) ??
       refuseOversized(state, services, budget) ??
-      // The application's history has another copy of each member.
-      findFirst(members, (one) => budget.reserve(storedSizeOfResource(writeMember(one)))) ??
+      reserveVersion(state, name, members, budget) ??
       refuseMixedPriorities(services) ??
       checkRollouts(services) ??
       checkHostPorts(services) ??
@@ -115,6 +127,22 @@ function findFirst<Item>(
     if (refusal) return refusal;
   }
   return null;
+}
+
+/** A new version in the application's history has another copy of each member. */
+function reserveVersion(
+  state: OrchestratorState,
+  name: string,
+  members: readonly MemberRequest[],
+  budget: StorageBudget,
+): RequestRefusal | null {
+  const [present, next] = [historyOf(state, name).at(-1)?.members, members.map(writeMember)];
+  const isSame = next.every((member, at) => isSameResource(member, present?.[at]));
+  // A deletion has no members, and must always succeed.
+  if (next.length === 0 || (isSame && next.length === present?.length)) return null;
+  const sizeOf = (all: readonly StoredMember[]) =>
+    all.reduce((sum, member) => sum + storedSizeOfResource(member), 0);
+  return budget.reserve(sizeOf(next), present && sizeOf(present));
 }
 
 function storeForCheck(state: OrchestratorState, resource: ResourceRequest): RequestRefusal | null {

@@ -36,7 +36,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import {
   type StorageBudget,
   storedSizeOfResource,
-  storedSizeOfSpec,
+  storedSizeOfVersion,
 } from '../../../core/quotas/storage-budget.ts';
 import { currentSpecOf, isColocated, siblingsOf } from '../../applications/core/members.ts';
 import { retainVolumes, takeVolumes } from '../../applications/core/ownership.ts';
@@ -210,10 +210,12 @@ export function refuseOversized(
         [service.labels, service.declared ?? currentSpecOf(service), currentSpecOf(service)],
       );
     if (isUnchanged) continue;
-    // The service and its new version each store the declared spec, unless it is already complete.
-    const declaredBytes = complete === spec ? 0 : 2 * storedSizeOfSpec(spec);
+    const labelBytes = storedSizeOfResource({ labels, spec: null });
     const refusal = budget.reserve(
-      storedSizeOfResource({ labels, spec: null }) + storedSizeOfSpec(complete) + declaredBytes,
+      labelBytes + storedSizeOfVersion(complete, spec),
+      service &&
+        storedSizeOfResource({ labels: service.labels, spec: null }) +
+          storedSizeOfVersion(currentSpecOf(service), service.declared),
     );
     if (refusal) return refusal;
   }
