@@ -4,7 +4,7 @@
  * views have `owner`.
  */
 import { splitLevel } from './ids.ts';
-import { FULL_NAME_SOURCE } from './namespaces.ts';
+import { FULL_NAME_SOURCE, namespaceOf } from './namespaces.ts';
 
 const PREFIX = 'parent:';
 
@@ -21,6 +21,11 @@ export function splitServiceKey(key: string): { readonly name: string; readonly 
   if (!key.startsWith(PREFIX)) return { name: key, level: 0 };
   const { level, name } = splitLevel(key.slice(PREFIX.length));
   return { name, level: Math.max(level, 1) };
+}
+
+/** Unlike `namespaceOf`, this does not mistake the level of a parent key for a namespace. */
+export function namespaceOfService(key: string): string {
+  return namespaceOf(splitServiceKey(key).name);
 }
 
 /** The regular expression source for a parent key, for embedding in larger patterns. */

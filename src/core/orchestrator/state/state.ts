@@ -28,6 +28,7 @@ import { AccessTable } from '../../access/access-table.ts';
 import { assert, must } from '../../base/assert.ts';
 import { assignmentIdOf } from '../../base/ids.ts';
 import { convertLazily } from '../../base/json-texts.ts';
+import { namespaceOfService } from '../../base/parent-key.ts';
 import type { AccessEntry } from '../../model/access.ts';
 import type { TokenRecord } from '../../model/messages/membership.ts';
 import type { NodeContents } from '../../model/messages/node-contents.ts';
@@ -174,6 +175,7 @@ export class OrchestratorState {
   readonly #byApplication = new Map<string, readonly ServiceRecord[]>();
   readonly #successors = new Map<string, Set<string>>();
   readonly #byChild = new Map<string, Set<InstanceRecord>>();
+  readonly #countByNamespace = new Map<string, number>();
 
   constructor(hash: Hash) {
     this.hash = hash;
@@ -293,6 +295,16 @@ export class OrchestratorState {
     return this.#byChild.get(child)?.size ?? 0;
   }
 
+  /** The number of instances in the namespace of the service. */
+  countInNamespaceOf(serviceKey: string): number {
+    return this.#countByNamespace.get(namespaceOfService(serviceKey)) ?? 0;
+  }
+
+  #countInstance({ service }: InstanceRecord, change: 1 | -1): void {
+    const namespace = namespaceOfService(service);
+    this.#countByNamespace.set(namespace, (this.#countByNamespace.get(namespace) ?? 0) + change);
+  }
+
   addService(service: ServiceRecord): void {
     const replaced = this.services.get(service.key);
     if (replaced) this.setApplication(replaced, undefined);
@@ -337,6 +349,7 @@ export class OrchestratorState {
     assert(!this.instances.has(instance.id), `instance ${instance.id} is there already`);
     this.instances.set(instance.id, instance);
     addTo(this.#byService, instance.service, instance);
+    this.#countInstance(instance, 1);
     const assignment = assignmentIdOf(instance.id);
     if (assignment !== undefined) addTo(this.#byAssignment, assignment, instance);
     if (instance.replaces !== null) addTo(this.#successors, instance.replaces, instance.id);
@@ -366,7 +379,7 @@ export class OrchestratorState {
   removeInstance(instance: InstanceRecord): void {
     this.assign(instance, null);
     this.#moving.delete(instance);
-    this.instances.delete(instance.id);
+    if (this.instances.delete(instance.id)) this.#countInstance(instance, -1);
     this.#byService.get(instance.service)?.delete(instance);
     this.#byAssignment.get(assignmentIdOf(instance.id) ?? '')?.delete(instance);
     this.#successors.delete(instance.id);
@@ -504,6 +517,7 @@ export class OrchestratorState {
     const indexes = [this.#byService, this.#byNameWithOwner, this.#successors, this.#byChild];
     for (const map of [...maps, ...indexes, this.remembered, this.#resources]) map.clear();
     this.#byAssignment.clear();
+    this.#countByNamespace.clear();
     this.#byApplication.clear();
     this.#serviceOfAssignment.clear();
     this.#moving.clear();

@@ -53,6 +53,8 @@ export interface ReconcileContext extends Pick<OrchestratorContext, 'clock' | 'l
   readonly refusalsOf: (instance: InstanceRecord) => readonly RefusalView[];
   /** For a service with one instance per place, the places that need an instance. */
   readonly placesOf: (spec: ServiceSpec, sibling?: string) => Places;
+  /** Whether the namespace may have another instance. If not, the service is retried later. */
+  readonly mayAddInstance: () => boolean;
   /** Records that these places cannot get an instance until the quota allows it. */
   readonly waitForQuota: (places: readonly string[]) => void;
   /** What is known about the users of self-organising services. */

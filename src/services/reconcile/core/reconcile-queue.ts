@@ -18,6 +18,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import { stateOf } from '../../../core/orchestrator/views/views.ts';
 import { waitingPlacesKey } from '../../../core/quotas/allowed-copies.ts';
+import { isNamespaceFull } from '../../../core/quotas/instance-limit.ts';
 import type { Autoscaler } from '../../autoscaling/core/autoscaler.ts';
 import { keepInGroup } from '../../autoscaling/core/scaling-groups.ts';
 import { findHold } from '../../maintenance/core/holds.ts';
@@ -211,11 +212,12 @@ export class ReconcileQueue {
         continue;
       }
       if (service.application !== undefined) begun.add(service.application);
-      budget.spend(this.#state.countOf(key));
       this.#waiting.delete(key);
       if (isForEachPlace(must(service.specs.get(service.generation), 'present spec')))
         this.#forEachPlace.add(key);
       else this.#forEachPlace.delete(key);
+      const places = this.#forEachPlace.has(key) ? this.#state.children.size : 0;
+      budget.spend(Math.max(this.#state.countOf(key), places));
       const round = { nowMs, unseenLostAfterMs, placementBudget, nextNumber: () => number++ };
       const steps = reconcileService(service, this.#contextFor(key, round));
       // The other members would decide on outdated facts, so they wait for the next round.
@@ -256,6 +258,7 @@ export class ReconcileQueue {
       tryPlaceOf: (...pair) => this.#tryPlaceOf(...pair),
       isAwaitingScores: () => this.#isAwaitingScores(key),
       placesOf: (spec, service = key) => this.#placer.placesOf(service, spec),
+      mayAddInstance: () => this.#mayAddInstance(key),
       waitForQuota: (places) => this.#waitForQuota(key, places),
       refusalsOf: ({ id }) => this.#refusals.get(id) ?? [],
       problemOf: (instance) => stateOf(instance, viewed).reason,
@@ -363,6 +366,12 @@ export class ReconcileQueue {
     if (this.#sameRefusals(refusals, this.#refusals.get(instance))) return;
     this.#refusals.set(instance, refusals);
     this.#feed.refusalsChanged(service, instance);
+  }
+
+  #mayAddInstance(service: string): boolean {
+    if (!isNamespaceFull(this.#state, service)) return true;
+    this.#waiting.add(service);
+    return false;
   }
 
   #waitForQuota(service: string, places: readonly string[]): void {

@@ -424,6 +424,7 @@ export class ServicePlan {
     lost: InstanceRecord | null,
     options: Pick<NewInstance, 'addition' | 'place'>,
   ): void {
+    if (!lost && !this.context.mayAddInstance()) return;
     const generation = this.awaitsSwitch ? undefined : findResumedGeneration(this);
     if (generation === undefined || !this.tryCreate(lost, generation, { place: options.place }))
       this.create(lost, options);
@@ -431,6 +432,7 @@ export class ServicePlan {
 
   /** Creates an instance only if it has a place right now, and returns whether it has. */
   tryCreate(old: InstanceRecord | null, generation: number, how: PlaceOptions): boolean {
+    if (!old && how.isOptional && !this.context.mayAddInstance()) return false;
     const { key: service, specs } = this.service;
     const { id, number } = this.#nextInstance(old);
     const avoid = old && this.isHere(old) ? old.child : null;
@@ -456,6 +458,7 @@ export class ServicePlan {
    * location.
    */
   add(addition: Addition, avoid: string | null): boolean {
+    if (!this.context.mayAddInstance()) return false;
     const { key, specs } = this.service;
     const generation = this.#generationFor(null);
     const { id, number } = this.#nextInstance(null);

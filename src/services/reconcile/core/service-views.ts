@@ -16,6 +16,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { explainWaitingCopies } from '../../../core/quotas/allowed-copies.ts';
+import { explainFullNamespace } from '../../../core/quotas/instance-limit.ts';
 import { isRemoved } from '../../applications/core/members.ts';
 import { scalingView } from '../../autoscaling/core/scaling-views.ts';
 import { parentVersionOf } from '../../rollouts/core/site-versions.ts';
@@ -52,6 +53,7 @@ export function serviceView(service: ServiceRecord, context: ViewContext): Servi
     generation: service.generation,
     phase,
     reason:
+      explainFullNamespace(context.state, service) ||
       reason ||
       explainWaitingCopies(service, context) ||
       explainSkippedSites(context.state, service) ||
