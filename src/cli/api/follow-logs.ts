@@ -26,6 +26,8 @@ const REMEMBERED_BYTES = 64 * 1024;
  * seconds. If they are not enough, all stored output is read.
  */
 const TAIL_LINES = 1_000;
+/** More than a node stores of an instance. Protects the client from a node that never stops. */
+const BUFFERED_BYTES = 16 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
 export async function* followLogs(
@@ -103,7 +105,7 @@ async function* after(
     const from: number | null = count < lines ? null : shown.endIn(head);
     // If this many lines have no match, the shown lines are no longer stored, and everything is
     // new.
-    if (from === null && count < lines + TAIL_LINES) continue;
+    if (from === null && count < lines + TAIL_LINES && head.length < BUFFERED_BYTES) continue;
     yield head.subarray(from ?? 0);
     head = null;
   }
@@ -143,9 +145,17 @@ class LastShownBytes {
   }
 }
 
+/** Returns at least the last `BUFFERED_BYTES` of the stream. */
 async function readAll(stream: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const pieces: Uint8Array[] = [];
-  for await (const piece of stream) pieces.push(piece);
+  let pieces: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const piece of stream) {
+    pieces.push(piece);
+    bytes += piece.length;
+    if (bytes < 2 * BUFFERED_BYTES) continue;
+    pieces = [Buffer.concat(pieces).subarray(-BUFFERED_BYTES)];
+    bytes = BUFFERED_BYTES;
+  }
   return Buffer.concat(pieces);
 }
 
