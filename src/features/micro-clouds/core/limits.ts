@@ -13,6 +13,11 @@ export const formationLimits = {
    * from typos.
    */
   scalingWindowMs: 86_400_000,
+  /**
+   * How far one report of a formed cluster can advance the numbers of formations after a restore.
+   * Protects them from overflowing.
+   */
+  formationNumberJump: 100_000,
   /** Finished operations that an orchestrator keeps. Bounds the size of its snapshots. */
   operations: 200,
   /** Steps recorded per operation. Bounds the size of snapshots. */

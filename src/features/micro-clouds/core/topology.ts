@@ -105,6 +105,11 @@ export const topologySpecSchema = z
       .check(z.refine(hasAny, 'a topology needs a region')),
   })
   .check((context) => {
+    if (countNodes(context.value) > limits.children) {
+      const message = `a topology can have at most ${limits.children} nodes`;
+      context.issues.push({ code: 'custom', path: ['regions'], message, input: context.value });
+      return;
+    }
     for (const { path, message } of findRepeatedNodes(context.value))
       context.issues.push({ code: 'custom', path, message, input: context.value });
   });
@@ -120,6 +125,13 @@ export interface PlacedCluster {
 export function clustersOf({ regions }: Pick<TopologySpec, 'regions'>): PlacedCluster[] {
   return Object.entries(regions).flatMap(([region, clusters]) =>
     Object.entries(clusters).map(([cluster, spec]) => ({ region, cluster, spec })),
+  );
+}
+
+function countNodes(topology: Pick<TopologySpec, 'regions'>): number {
+  return clustersOf(topology).reduce(
+    (sum, { spec }) => sum + Object.keys(spec.nodes).length + (spec.count ?? 0),
+    0,
   );
 }
 

@@ -98,7 +98,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
     const formations = context.state.part(Formations);
     const before = formations.clusters.get(name);
     if (!before || !areFreeFor(context.state, name, members)) return;
-    formations.nextNumber = Math.max(formations.nextNumber, seenNumber + 1);
+    formations.catchUpWith(seenNumber);
     const { meetingPoint } = before.formation;
     const isRededicated = dedicatedTo !== before.formation.dedicatedTo;
     if (isRededicated || before.formation.closed)
@@ -126,7 +126,7 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
     const formations = context.state.part(Formations);
     const cluster = formations.clusters.get(name);
     if (!cluster) return;
-    formations.nextNumber = Math.max(formations.nextNumber, seenNumber + 1);
+    formations.catchUpWith(seenNumber);
     const formation = { ...cluster.formation, closed, number: formations.takeNumber() };
     formations.putCluster({
       ...cluster,

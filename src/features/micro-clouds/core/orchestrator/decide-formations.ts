@@ -10,6 +10,7 @@ import { must } from '../../../../core/base/assert.ts';
 import { backOffMs } from '../../../../core/base/back-off.ts';
 import type { ClockHistory } from '../../../../core/base/clock-history.ts';
 import { isEqual } from '../../../../core/base/equal.ts';
+import { reportedReason } from '../../../../core/model/messages/messages.ts';
 import {
   type Formation,
   type FormationMember,
@@ -105,7 +106,9 @@ function planTogether(
     const planned = planOperation({ ...context, taken }, operation);
     // Give up only once all children are known, because the missing nodes may still connect.
     if (!planned.ok)
-      return context.areChildrenKnown ? giveUp(context, group, planned.error.join('; ')) : [];
+      return context.areChildrenKnown
+        ? giveUp(context, group, reportedReason(planned.error.join('; ')))
+        : [];
     steps.push({ do: 'reserve', operation: operation.id, ...planned.value });
     const nodes = planned.value.clusters.flatMap((cluster) => nodesOf(context, cluster));
     const { topology } = operation;

@@ -147,6 +147,27 @@ test('a node that is removed from the home gets a successor at once', () => {
   expect(formed().formation.members.map((member) => member.node)).toEqual(['a', 'c']);
 });
 
+test('a cluster can advance the shared numbers after a restore, but not exhaust them', () => {
+  const { confirm, formed, site } = siteWithCluster('a', 'b', 'c');
+  confirm({ number: 5_000 });
+  expect(formed().formation.number).toBe(5_001);
+  confirm({ number: Number.MAX_SAFE_INTEGER });
+  apply(site, 'rome', 'c');
+  expect(site.core.state.part(Formations).nextNumber).toBeLessThan(1_000_000);
+});
+
+test('ended operations keep neither long reasons nor earlier specs', () => {
+  const { site } = siteWithCluster('a', 'b', 'c');
+  const namesOf = (length: number) => Array.from({ length }, (_, at) => `missing-${at}`);
+  const sizeOf = () => JSON.stringify(site.core.state.part(Formations)).length;
+  site.pass(15_000, 'a', 'b', 'c');
+  const before = sizeOf();
+  apply(site, 'milan', ...namesOf(200));
+  expect(operationsOf(site).at(-1)).toMatchObject({ state: 'FAILED' });
+  expect(sizeOf() - before).toBeLessThan(2_600);
+  expect(() => apply(site, 'milan', ...namesOf(10_001))).toThrow('at most 10000 nodes');
+});
+
 test('a closed node is not released while a container is starting on it', () => {
   const { confirm, formed, site } = siteWithCluster('a', 'b', 'c');
   site.request({ type: 'removeChild', child: 'b' });

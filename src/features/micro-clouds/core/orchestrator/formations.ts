@@ -83,6 +83,15 @@ export class Formations implements StatePart {
     return this.nextNumber++;
   }
 
+  /**
+   * Moves towards a number that a cluster has seen, which is ahead after a restore of the home. All
+   * topologies share the counter, so a stolen cluster must not be able to exhaust it.
+   */
+  catchUpWith(seenNumber: number): void {
+    const gap = Math.max(0, seenNumber + 1 - this.nextNumber);
+    this.nextNumber += Math.min(gap, formationLimits.formationNumberJump);
+  }
+
   clustersOf(topology: string): FormedCluster[] {
     return [...this.#clusters.values()].filter((cluster) => cluster.topology === topology);
   }

@@ -1,6 +1,7 @@
 /** Begins and ends the operations on topologies, and records their steps (ADR 0025). */
 
 import { must } from '../../../../core/base/assert.ts';
+import { reportedReason } from '../../../../core/model/messages/messages.ts';
 import type { Changes } from '../../../../core/orchestrator/state/changes.ts';
 import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
@@ -54,7 +55,7 @@ export function beginOperation(
   changes.changedResources.add(`Topology/${topology}`);
 }
 
-/** Records the operation's outcome. */
+/** Records the operation's outcome, and drops the topology that a failure would have restored. */
 export function endOperation(
   context: ChangeContext,
   operation: OperationRecord,
@@ -66,7 +67,8 @@ export function endOperation(
   const message = hasFailed ? `has failed: ${outcome.reason}` : 'is complete';
   note(context, topology, `operation/${id}`, message, hasFailed ? 'warning' : 'info');
   const noted = must(formations.operations.get(id), id);
-  formations.putOperation({ ...noted, ...outcome, endedAtMs: context.atMs });
+  const reason = reportedReason(outcome.reason);
+  formations.putOperation({ ...noted, ...outcome, reason, endedAtMs: context.atMs, before: null });
 }
 
 /** Adds an event, and a step to the open operation of the topology. */
@@ -74,10 +76,11 @@ export function note(
   { atMs, changes, state }: ChangeContext,
   topology: string,
   subject: string,
-  message: string,
+  text: string,
   level: 'info' | 'warning' = 'info',
 ): void {
   const formations = state.part(Formations);
+  const message = reportedReason(text); // it may list every node of the topology
   changes.event(subject, message, level, `topology/${topology}`);
   changes.changedResources.add(`Topology/${topology}`);
   const operation = formations.operationOf(topology);
