@@ -68,9 +68,22 @@ test('the name of a node leads no request out of its cluster', async () => {
   const name = '../../../../../tokens';
   const view = { ...(await site.api('newer').child('node', 'newer-1')), name };
   await report(page, [{ kind: 'child', name, view }]);
-  const sent = page.waitForRequest(/tokens/);
+  const sent: string[] = [];
+  page.on('request', (request) => sent.push(request.url()));
   await goTo(page, `#/@newer/nodes/${encodeURIComponent(name)}`);
-  expect((await sent).url()).toContain('/v1/clusters/newer/api/readings/nodes/');
+  await page.getByText('The request was not sent').first().waitFor();
+  expect(sent.filter((url) => url.includes('tokens'))).toEqual([]);
+});
+
+test('the id of a waiting machine cannot turn its approval into a revocation', async () => {
+  const page = await openPage();
+  const id = '5be1c0d6a3f2/../../../../../clusters/newer/revocation#';
+  const items = [{ id, member: 'ulm', serial: 's1', macAddresses: [], address: '', reason: '' }];
+  await page.route(/\/api\/enrolments$/, (route) => route.fulfill({ json: { items } }));
+  await goTo(page, '#/@newer/sites');
+  const dialog = await openDialog(page, 'Approve');
+  await dialog.getByRole('button', { name: 'Approve' }).click();
+  await dialog.getByText('The request was not sent').waitFor();
 });
 
 test('a view that fails at a malformed answer says so, and the others work', async () => {

@@ -42,7 +42,7 @@ export function approveSite(machine: string, name: string): Action {
   return {
     command: ['node', 'approve', machine.slice(0, 12), '--role', 'site', '--name', name],
     method: 'PUT',
-    path: `/v1/enrolments/${machine}/approval`,
+    path: `/v1/enrolments/${encodeURIComponent(machine)}/approval`,
     body: { name, role: 'site' },
   };
 }

@@ -2,9 +2,10 @@
  * Calls the API of the orchestrator that the page shows. Paths are those of the OpenAPI document,
  * such as `/v1/services`. A cluster is reached through its parents.
  */
+import { findClusterRoute } from '../../../src/core/base/cluster-route.ts';
 import { observeServerTime } from '../state/clock.ts';
 import { clusterPath } from '../state/router.ts';
-import { readError, toRequestError } from './error.ts';
+import { RequestError, readError, toRequestError } from './error.ts';
 import { credential, signOut } from './session.ts';
 
 interface RequestOptions {
@@ -87,6 +88,12 @@ async function send(path: string, options: RequestOptions): Promise<Response> {
  * page under a prefix.
  */
 function addressOf(path: string, clusters: readonly string[]): string {
-  const through = clusters.map((name) => `clusters/${encodeURIComponent(name)}/api/`);
-  return path.replace('/v1/', `v1/${through.join('')}`);
+  const route = findClusterRoute(clusters, path);
+  if (route !== null) return route.slice('/'.length);
+  throw new RequestError({
+    code: 'invalid_request',
+    message: 'The request was not sent, because a name in its path is . or ..',
+    hint: 'If a site has reported this name, the site may be compromised.',
+    details: [],
+  });
 }
