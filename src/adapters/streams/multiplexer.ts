@@ -51,7 +51,7 @@ export class Multiplexer implements StreamHost {
   /** The values of `receivedBytes` at which the next ping and the next count are due. */
   #nextPingBytes = 0;
   #nextUnreadCheckBytes = 0;
-  #maxStreamBytes: number = limits.tunnelWindowBytes;
+  #isFull = false;
 
   /** `handshakeReceived` gets the frames `open`, `accept` and `refuse`. */
   constructor(connection: Duplex, handshakeReceived: (frame: TunnelFrame) => void) {
@@ -200,10 +200,9 @@ export class Multiplexer implements StreamHost {
     this.#acknowledge();
     if (this.receivedBytes >= this.#nextUnreadCheckBytes) {
       this.#nextUnreadCheckBytes = this.receivedBytes + UNREAD_CHECK_BYTES;
-      const isFull = this.#countUnreadBytes() > MAX_UNREAD_BYTES;
-      this.#maxStreamBytes = isFull ? SMALLEST_WINDOW_BYTES : limits.tunnelWindowBytes;
+      this.#isFull = this.#countUnreadBytes() > MAX_UNREAD_BYTES;
     }
-    this.#streams.get(id)?.dataReceived(piece, this.#maxStreamBytes);
+    this.#streams.get(id)?.dataReceived(piece, this.#isFull);
   }
 
   #acknowledge(): void {

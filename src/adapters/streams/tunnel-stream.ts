@@ -1,5 +1,7 @@
 /** One stream of a tunnel, which behaves like a TCP connection with half-close. */
 import { Duplex } from 'node:stream';
+import { limits } from '../../core/base/limits/limits.ts';
+import { SMALLEST_WINDOW_BYTES } from '../../services/connections/core/receive-windows.ts';
 import { encodeHeader, FRAME, type FrameType, type TunnelFrame } from './frames.ts';
 import { StreamBypass, type TunnelBypasses } from './stream-bypass.ts';
 
@@ -14,6 +16,9 @@ export interface StreamHost {
   schedule(stream: TunnelStream): void;
   forget(stream: TunnelStream): void;
 }
+
+/** About what V8 needs for each buffer, besides its contents. */
+const PIECE_OVERHEAD_BYTES = 128;
 
 interface PendingWrite {
   readonly chunks: Buffer[];
@@ -31,6 +36,8 @@ export class TunnelStream extends Duplex {
   #sentBytes = 0;
   /** Bytes that this end has not acknowledged. */
   #receivedBytes = 0;
+  /** At least the number of unread pieces that are smaller than their overhead. */
+  #smallPieces = 0;
   #isReaderBehind = false;
   #hasSentEnd = false;
   #hasReceivedEnd = false;
@@ -56,9 +63,14 @@ export class TunnelStream extends Duplex {
     this.on('error', () => undefined);
   }
 
-  /** The bytes that have arrived, and that the reader has not taken. */
+  /** The memory for the bytes that have arrived, and that the reader has not taken. */
   get unreadBytes(): number {
-    return this.readableLength + (this.#bypass?.isHolding ? this.#receivedBytes : 0);
+    const heldBytes = this.#bypass?.isHolding ? this.#receivedBytes : 0;
+    return this.readableLength + this.#overheadBytes + heldBytes;
+  }
+
+  get #overheadBytes(): number {
+    return Math.min(this.#smallPieces, this.readableLength) * PIECE_OVERHEAD_BYTES;
   }
 
   /** Adds a `data` frame to `output` if the stream has data and its window allows it. */
@@ -89,10 +101,15 @@ export class TunnelStream extends Duplex {
     if (this.#pending?.chunks.length === 0) this.#takePending()?.done();
   }
 
-  /** `maxBytes` is the most that an honest sender can have left unacknowledged. */
-  dataReceived(piece: Buffer, maxBytes: number): void {
+  /** `isTunnelFull` means that all streams together hold more than an honest sender can cause. */
+  dataReceived(piece: Buffer, isTunnelFull: boolean): void {
     this.#receivedBytes += piece.length;
-    if (this.#hasReceivedEnd || this.#receivedBytes > maxBytes) {
+    this.#smallPieces = Math.min(this.#smallPieces, this.readableLength);
+    if (piece.length < PIECE_OVERHEAD_BYTES) this.#smallPieces += 1;
+    const isExcessive = isTunnelFull
+      ? this.#receivedBytes + this.#overheadBytes > SMALLEST_WINDOW_BYTES
+      : this.#receivedBytes > limits.tunnelWindowBytes;
+    if (this.#hasReceivedEnd || isExcessive) {
       this.destroy(new Error('the other end has sent more data than allowed'));
       return;
     }

@@ -207,6 +207,18 @@ test('a client that ignores the windows cannot fill the memory', async () => {
   far.destroy();
 });
 
+test('a client cannot fill the memory with frames of one byte', async () => {
+  const [near, far] = duplexPair();
+  const streams: Duplex[] = [];
+  serveTunnel(far, (request) => streams.push(request.accept()));
+  near.resume().write(frame(FRAME.open, 1, '{}'));
+  const frames = Buffer.concat(Array(10_000).fill(frame(FRAME.data, 1, 'x')));
+  for (let sent = 0; sent < 70; sent += 1) near.write(frames);
+  await new Promise((resolve) => near.write(frame(FRAME.ping, 0), resolve));
+  expect(streams).toMatchObject([{ destroyed: true }]);
+  far.destroy();
+});
+
 test('a client that resets its requests cannot exceed the limit on streams', async () => {
   const [near, far] = duplexPair();
   let requests = 0;
