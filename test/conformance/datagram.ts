@@ -95,6 +95,16 @@ export function describeDatagramLink(
       await Promise.all(members.splice(0).map(({ link }) => link.close()));
     });
 
+    it.each([0, 99_999])('skips a member whose address has the port %i', async (port) => {
+      const { a, b } = await startPair();
+      const members = [
+        { name: 'a', address: world.addressOf('a') },
+        { name: 'b', address: `127.0.0.1:${port}` },
+      ];
+      a.link.setMembers(new MemberList(members));
+      expect(() => a.send(b, 'hello')).not.toThrow();
+    });
+
     it('datagram/at-most-once: carries datagrams unchanged, up to the largest, and each once', async () => {
       const { a, b } = await startPair();
       await a.say(b, 'x'.repeat(limits.datagramContentBytes));

@@ -70,7 +70,9 @@ export class UdpLink implements DatagramLink {
     assert(content.length <= limits.datagramContentBytes, `a datagram of ${content.length} bytes`);
     const [, host = '', port] =
       /^\[?(.+?)\]?:(\d+)$/.exec(this.#members?.addressOf(to) ?? '') ?? [];
-    const datagram = port === undefined ? null : this.#seal.seal(to, content);
+    // Members choose their own addresses, and `send` throws for a port that does not exist.
+    const isPort = Number(port) >= 1 && Number(port) <= 65_535;
+    const datagram = isPort ? this.#seal.seal(to, content) : null;
     if (datagram === null) return;
     // A socket for IPv6 reaches IPv4 addresses in this form (RFC 4291, section 2.5.5.2).
     const address = this.#isIpv6 && isIPv4(host) ? `::ffff:${host}` : host;
