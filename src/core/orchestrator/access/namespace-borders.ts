@@ -5,6 +5,7 @@
 
 import { nameOfSite, sitesOf } from '../../../services/connections/core/declared-ports.ts';
 import { declaredSites } from '../../../services/sites/core/declared-sites.ts';
+import { isEqual } from '../../base/equal.ts';
 import { namespaceOf, namespaceOfKey, relativeKey } from '../../base/namespaces.ts';
 import { foreignReferences } from '../../kinds/references.ts';
 import { matchesPattern } from '../../model/object.ts';
@@ -55,7 +56,7 @@ export function findUnshared(
 /**
  * Finds the first host, or port at the same place, that a service of another namespace already
  * publishes. Without this check, one team could capture the users of another, or get a certificate
- * for its host (https/one-namespace-per-host).
+ * for its host (https/one-namespace-per-host). Every namespace of a parent counts as another one.
  */
 export function findTakenPort(
   state: OrchestratorState,
@@ -71,20 +72,24 @@ export function findTakenPort(
       .flatMap(({ specs }) => [...specs.values()].flatMap((spec) => spec.publish));
   const others = entriesOf(false);
   // A site that joins later can make two admitted hosts collide, which must not block releases.
-  const admitted = new Set(entriesOf(true).map(({ host }) => host));
+  const own = entriesOf(true);
+  const admitted = new Set(own.map(({ host }) => host));
   const sites = listSitePaths(state).map((path) => nameOfSite(state, path));
   const hostsOf = ({ host }: PublishEntry) =>
     host && hasSiteName(host)
       ? [host, ...sites.map((site) => hostAtSite(host, site))]
       : (host ?? []);
-  const hostsFromAbove = state.parentPublished.flatMap(({ host, service }) =>
-    host && namespaceOf(service.slice(service.lastIndexOf('/') + 1)) !== namespace ? host : [],
-  );
+  const hostsFromAbove = state.parentPublished.flatMap(({ host }) => host ?? []);
   const takenHosts = new Set([...others.flatMap(hostsOf), ...hostsFromAbove]);
   for (const entry of publish) {
     const host = [hostsOf(entry)].flat().find((one) => takenHosts.has(one));
     if (host !== undefined && !admitted.has(entry.host)) return `${host}:${portOf(entry)}`;
     const rivals = others.filter((other) => sharePlace(state, entry, other)).flatMap(listenersOf);
+    // The parent does not know the ports here, and may publish one of them later.
+    const isNew = !own.some((one) =>
+      isEqual([one.at, listenersOf(one)], [entry.at, listenersOf(entry)]),
+    );
+    if (isNew) rivals.push(...listenersFromAbove(state, entry));
     const taken = listenersOf(entry).find(({ port, protocol }) =>
       rivals.some((one) => one.port === port && (protocol === 'tcp' || one.protocol !== protocol)),
     );
@@ -135,13 +140,31 @@ export function describeDisplacedSite(
 }
 
 /** Hosts can share a port with TLS, or a port with plain HTTP. */
-function listenersOf(entry: PublishEntry): { port: number; protocol: 'tcp' | 'tls' | 'http' }[] {
+interface Listener {
+  readonly port: number;
+  readonly protocol: 'tcp' | 'tls' | 'http';
+}
+
+function listenersFromAbove(state: OrchestratorState, entry: PublishEntry): Listener[] {
+  return state.parentPublished
+    .filter(({ at }) => sharePlace(state, entry, { at: at === '' ? [] : [at] }))
+    .map(({ host, port, redirectTo }) => ({
+      port,
+      protocol: redirectTo ? 'http' : host ? 'tls' : 'tcp',
+    }));
+}
+
+function listenersOf(entry: PublishEntry): Listener[] {
   const main = { port: portOf(entry), protocol: entry.host ? 'tls' : 'tcp' } as const;
   const port = httpPortOf(entry);
   return port === null ? [main] : [main, { port, protocol: 'http' }];
 }
 
-function sharePlace({ name }: OrchestratorState, one: PublishEntry, other: PublishEntry): boolean {
+function sharePlace(
+  { name }: OrchestratorState,
+  one: PublishEntry,
+  other: Pick<PublishEntry, 'at'>,
+): boolean {
   if (one.at === PER_SITE || other.at === PER_SITE) return true;
   const [own, others] = [one.at, other.at].map((at) => (at.length === 0 ? [name] : at));
   return own?.some((place) => others?.includes(place)) === true;

@@ -94,6 +94,20 @@ test("https/one-namespace-per-host: a team at a site cannot take a host of the p
   expect(JSON.stringify(response)).toContain('another namespace publishes ulm.example.org');
 });
 
+test("a team at a site cannot take a port of the parent's, even with the same namespace", () => {
+  const cluster = clusterWith([known('', 8080, '../shop'), { ...ROUTE, service: '../shop' }]);
+  const claim = (entry: object, more = {}) =>
+    JSON.stringify(cluster.request(web({ publish: [entry], ...more }, 'blog')));
+  expect(claim({ port: 8080 })).toContain('publishes port 8080');
+  expect(claim({ port: 443 })).toContain('publishes port 443');
+  expect(claim({ host: ROUTE.host, tls: 'auto' })).toContain('publishes ulm.example.org');
+  expect(claim({ host: 'blog.example.org', tls: 'auto' })).toContain('created');
+
+  expect(claim({ port: 8081 })).toContain('changed');
+  tell(cluster, [known('', 8081, '../late')]);
+  expect(claim({ port: 8081 }, { env: { VERSION: '2' } })).toContain('changed');
+});
+
 test('a cluster connects users only with what it publishes (connections/published-only)', () => {
   const root = rootWithClusters();
   root.request(web({ publish: [{ at: ['milan'], port: 81 }] }, 'shop'));
