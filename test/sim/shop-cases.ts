@@ -120,7 +120,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
         replace: '!one.lost',
       },
       {
-        file: 'src/services/volumes/core/volumes.ts',
+        file: 'src/services/volumes/core/volume-table.ts',
         find: 'hasAnyAt(child: string): boolean {',
         replace: 'hasAnyAt(child: string): boolean { return false;',
       },

@@ -6,25 +6,28 @@
  *  - state/bounded-instances: A namespace with `limits.instances` instances only gets instances
  *    that replace others. The round that reaches the limit may exceed it.
  */
+import { explainNoRoomForVolumes } from '../../services/volumes/core/volume-counts.ts';
 import { limits } from '../base/limits/limits.ts';
 import { namespaceOfService } from '../base/parent-key.ts';
 import { isForEachPlace } from '../model/spec/replica-count.ts';
 import type { ServiceRecord } from '../orchestrator/state/records.ts';
 import type { OrchestratorState } from '../orchestrator/state/state.ts';
 
-/** The limit applies to each namespace, so that one team cannot stop the updates of another. */
-export function isNamespaceFull(state: OrchestratorState, serviceKey: string): boolean {
-  return state.countInNamespaceOf(serviceKey) >= limits.instances;
+/**
+ * Says why the service may not get another instance, or returns null if it may. The limits apply to
+ * each namespace, so that one team cannot stop the updates of another.
+ */
+export function explainNoRoom(state: OrchestratorState, service: ServiceRecord): string | null {
+  return state.countInNamespaceOf(service.key) >= limits.instances
+    ? `the namespace ${namespaceOfService(service.key)} has reached the limit of ${limits.instances} instances; delete unused services`
+    : explainNoRoomForVolumes(state, service);
 }
 
-/** Returns an empty string unless the limit may be withholding instances from the service. */
+/** Returns an empty string unless a limit may be withholding instances from the service. */
 export function explainFullNamespace(state: OrchestratorState, service: ServiceRecord): string {
   const { deleting, generation, key, specs } = service;
-  if (deleting || !isNamespaceFull(state, key)) return '';
   const spec = specs.get(generation);
   const isWithheld =
     spec && isForEachPlace(spec) ? state.countOf(key) === 0 : state.missingOf(key) > 0;
-  return isWithheld
-    ? `the namespace ${namespaceOfService(key)} has reached the limit of ${limits.instances} instances; delete unused services`
-    : '';
+  return isWithheld && !deleting ? (explainNoRoom(state, service) ?? '') : '';
 }

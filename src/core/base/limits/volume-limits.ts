@@ -7,6 +7,10 @@ export const volumeLimits = {
    * Protects the orchestrator's memory and snapshots.
    */
   volumeSets: 10_000,
+  /** Volumes of one service at one child, including earlier ones. Protects the snapshots. */
+  ownedVolumes: 128,
+  /** Volumes of all instances in one namespace. Protects the orchestrator's memory and snapshots. */
+  namespaceVolumes: 100_000,
   /** Services that a shared volume remembers as its users. Protects the size of snapshots. */
   volumeUsers: 64,
   /** Volumes that one node or cluster reports. Protects the memory and the log of its parent. */

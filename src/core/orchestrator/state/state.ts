@@ -23,7 +23,8 @@ import {
   type StoredChain,
 } from '../../../services/scheduling/core/decision-chain.ts';
 import type { StoredVolumeIds } from '../../../services/volumes/core/volume-id-table.ts';
-import { assertVolumes, VolumeTable } from '../../../services/volumes/core/volumes.ts';
+import { VolumeTable } from '../../../services/volumes/core/volume-table.ts';
+import { assertVolumes } from '../../../services/volumes/core/volumes.ts';
 import { AccessTable } from '../../access/access-table.ts';
 import { assert, must } from '../../base/assert.ts';
 import { assignmentIdOf } from '../../base/ids.ts';

@@ -18,7 +18,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import { stateOf } from '../../../core/orchestrator/views/views.ts';
 import { waitingPlacesKey } from '../../../core/quotas/allowed-copies.ts';
-import { isNamespaceFull } from '../../../core/quotas/instance-limit.ts';
+import { explainNoRoom } from '../../../core/quotas/instance-limit.ts';
 import type { Autoscaler } from '../../autoscaling/core/autoscaler.ts';
 import { keepInGroup } from '../../autoscaling/core/scaling-groups.ts';
 import { findHold } from '../../maintenance/core/holds.ts';
@@ -235,6 +235,7 @@ export class ReconcileQueue {
     const { nowMs } = round;
     const [state, observations] = [this.#state, this.#observed];
     const viewed = { state, observations, nowMs, refusals: this.#refusals };
+    let hasRoom: boolean | undefined;
     return {
       state,
       observations,
@@ -258,7 +259,7 @@ export class ReconcileQueue {
       tryPlaceOf: (...pair) => this.#tryPlaceOf(...pair),
       isAwaitingScores: () => this.#isAwaitingScores(key),
       placesOf: (spec, service = key) => this.#placer.placesOf(service, spec),
-      mayAddInstance: () => this.#mayAddInstance(key),
+      mayAddInstance: () => (hasRoom ??= this.#mayAddInstance(key)),
       waitForQuota: (places) => this.#waitForQuota(key, places),
       refusalsOf: ({ id }) => this.#refusals.get(id) ?? [],
       problemOf: (instance) => stateOf(instance, viewed).reason,
@@ -368,9 +369,10 @@ export class ReconcileQueue {
     this.#feed.refusalsChanged(service, instance);
   }
 
-  #mayAddInstance(service: string): boolean {
-    if (!isNamespaceFull(this.#state, service)) return true;
-    this.#waiting.add(service);
+  #mayAddInstance(key: string): boolean {
+    const service = must(this.#state.services.get(key), 'a service');
+    if (explainNoRoom(this.#state, service) === null) return true;
+    this.#waiting.add(key);
     return false;
   }
 

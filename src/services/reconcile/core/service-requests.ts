@@ -14,7 +14,6 @@ import {
   replicasOf,
 } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { hasState } from '../../../core/model/spec/volume.ts';
 import {
   describeDisplacedSite,
   findTakenPort,
@@ -50,6 +49,7 @@ import { refuseGrowth, sizeOfSpec } from '../../scheduling/core/assignment-sizes
 import { migrateWithData } from '../../volume-moves/core/queue.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { describeUnsharedVolume } from '../../volumes/core/shared-volumes.ts';
+import { explainTooManyVolumes } from '../../volumes/core/volume-counts.ts';
 import { stopDeletedInstances } from './apply-decision.ts';
 import {
   explainMissing,
@@ -137,6 +137,8 @@ export function checkServices(
       'limit_reached',
       `an orchestrator can have at most ${limits.services} services`,
     );
+  const tooManyVolumes = explainTooManyVolumes(state, requests);
+  if (tooManyVolumes !== null) return refuseRequest('limit_reached', tooManyVolumes);
   const specs = new Map(requests.map(({ name, spec }) => [name, spec]));
   for (const request of requests) {
     const refusal = checkService(state, request, specs);
@@ -151,11 +153,6 @@ function checkService(
   { name, spec }: ServiceRequest,
   pending: ReadonlyMap<string, ServiceSpec>,
 ): RequestResult | null {
-  if (hasState(spec) && state.volumes.size >= limits.volumeSets)
-    return refuseRequest(
-      'limit_reached',
-      `an orchestrator can keep the volumes of at most ${limits.volumeSets} instances`,
-    );
   const unshared = describeUnsharedVolume(state, name, spec);
   if (unshared !== null) return refuseRequest('conflict', unshared);
   const namespace = namespaceOf(name);

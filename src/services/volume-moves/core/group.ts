@@ -37,7 +37,7 @@ export function findMoveGroup(state: OrchestratorState, first: InstanceRecord): 
     owner: ownerOf(state, instance),
     spec: state.specOf(instance),
   });
-  const setsHere = state.volumes.all().filter((set) => set.child === child);
+  const setsHere = state.volumes.allAt(child);
   const isStaying = (one: InstanceRecord) => one !== first && one.leaving === null;
   const others = new Set(state.instancesOn(child).filter(isStaying).map(toMember));
   const members = [toMember(first)];

@@ -47,8 +47,8 @@ export function claimSharedVolume(
   const [owner, { name }] = [ownerOfVolume(service, volume), volume];
   const added = { owner, child, names: [name], users: [] };
   // Split the volume off a set that a child has reported, or that a service of this name has used.
-  for (const set of setsWith(state, service, volume)) {
-    if (set.users || set.child !== child) continue;
+  for (const set of state.volumes.privateAt(owner, child)) {
+    if (!set.names.includes(name)) continue;
     const { createdAtMs, isUsed } = set;
     const deleting = set.deleting?.includes(name) ? [name] : undefined;
     state.volumes.put({ ...added, createdAtMs, isUsed, deleting });

@@ -133,6 +133,7 @@ export function mergeReports(
   const keyOf = ({ id, name }: VolumeRecord) => `${name} ${id}`;
   const unseen = new Map(limitFolders(reports).map((report) => [keyOf(report), report]));
   const remembered = new Set(reports.flatMap(({ name, state }) => (state === 'found' ? [] : name)));
+  let missingFoldersLength = 0;
   const kept = records.flatMap((record): VolumeRecord[] => {
     const report = unseen.get(keyOf(record));
     unseen.delete(keyOf(record));
@@ -147,7 +148,12 @@ export function mergeReports(
     // node can prove that they are back only by restoring them.
     if (isHostFolders(record.name) && !record.backup) return [];
     const wasUsed = record.state === 'present' || record.state === 'missing';
-    return wasUsed && !remembered.has(record.name) ? [{ ...record, state: 'missing' }] : [];
+    if (!wasUsed || remembered.has(record.name)) return [];
+    // Each report can name other folders, so those of earlier reports need a limit of their own.
+    const { folders, ...rest } = record;
+    missingFoldersLength += folders ? JSON.stringify(folders).length : 0;
+    const fits = missingFoldersLength <= limits.reportedFoldersLength;
+    return [{ ...(fits ? record : rest), state: 'missing' }];
   });
   const missing = new Set(kept.flatMap(({ name, state }) => (state === 'missing' ? name : [])));
   // Ignore new data under the name of a missing volume until the loss has been accepted.

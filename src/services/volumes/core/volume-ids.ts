@@ -163,11 +163,12 @@ export function recordVolumes(
   }
   // Only take folders from the report when the child may be bringing its own data. At other times,
   // its assignments already list them (volumes/adopt-only-on-join).
-  for (const { folders, name, state: now } of mayBringData ? records : [])
+  for (const { folders, name, state: now } of mayBringData && hasRoomForFolders(state, child)
+    ? records
+    : [])
     if (folders && now !== 'deleted') addFolders(state, name.split('/')[0] ?? '', child, folders);
   const recorded = new Set(records.map(({ name }) => name));
-  for (const set of state.volumes.all()) {
-    if (set.child !== child) continue;
+  for (const set of state.volumes.allAt(child)) {
     const names = set.names.filter((name) => recorded.has(`${set.owner}/${name}`));
     set.isUsed ||= names.length > 0;
     if (set.isUnknown) set.names = names;
@@ -176,10 +177,16 @@ export function recordVolumes(
   changes.capacityFreed = true; // instances may have waited for this report
 }
 
+/** Each report can name other folders, and the sets would keep them all. */
+function hasRoomForFolders(state: OrchestratorState, child: string): boolean {
+  const folders = state.volumes.allAt(child).flatMap((set) => set.folders ?? []);
+  return folders.reduce((sum, { length }) => sum + length, 0) <= 2 * limits.reportedFoldersLength;
+}
+
 function wasAssigned(state: OrchestratorState, owner: string, child: string): boolean {
   return (
     state.children.get(child)?.expectedVolumes?.some((name) => name.startsWith(`${owner}/`)) ||
-    state.volumes.confirmedOf(owner).some((set) => set.child === child) ||
+    state.volumes.privateAt(owner, child).some(({ isUnconfirmed }) => !isUnconfirmed) ||
     state.instancesOn(child).some((instance) => ownerOf(state, instance) === owner)
   );
 }
@@ -207,15 +214,20 @@ function claimImageVolumes(
 
 /**
  * Whether a reported volume should be added to the volume table. Reported volumes may fill at most
- * half of the table, so that a hostile child cannot block new services.
+ * half of the table and half of a set, so that a hostile child cannot block new services.
  */
 function isAdoptable(state: OrchestratorState, child: string, record: VolumeRecord): boolean {
   const [owner = '', name = ''] = record.name.split('/');
-  const sets = state.volumes.of(owner).filter((set) => set.child === child);
+  const sets = state.volumes.at(owner, child);
   // An instance may have been placed at an unconfirmed volume, and use it as its image's `VOLUME`.
   const isSettled = (set: VolumeSet) => !set.isUnconfirmed || !wasAssigned(state, owner, child);
+  const hasRoom = ({ names }: VolumeSet) =>
+    names.length < limits.ownedVolumes / 2 ||
+    names.includes(name) ||
+    [HOST_FOLDERS, IMAGE_VOLUMES].includes(name);
   return (
     record.state !== 'deleted' &&
+    sets.every(hasRoom) &&
     !sets.some((set) => set.names.includes(name) && isSettled(set)) &&
     !isInvalidCopy(state, child, record.name) &&
     state.volumes.size < limits.volumeSets / 2

@@ -36,107 +36,8 @@ import type {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { replacedInstances } from '../../rollouts/core/versions.ts';
 import { claimSharedVolume, sharedSetsAt } from './shared-sets.ts';
-import { VolumeIdTable } from './volume-id-table.ts';
 
 const FOLDERS_MAX = limits.mounts * limits.variants;
-
-interface ReportedVolume extends Pick<VolumeSet, 'child' | 'isUnconfirmed' | 'owner'> {
-  readonly name: string;
-  readonly atMs: number;
-}
-
-export class VolumeTable {
-  /** Keyed by owner. The most recently released set comes last. */
-  readonly #sets = new Map<string, readonly VolumeSet[]>();
-  /** An index of each list in `#sets`, because a per-site service has a set at every site. */
-  readonly #byChild = new WeakMap<readonly VolumeSet[], Map<string | null, VolumeSet[]>>();
-  #size = 0;
-  readonly ids = new VolumeIdTable();
-
-  get size(): number {
-    return this.#size;
-  }
-
-  all(): readonly VolumeSet[] {
-    return [...this.#sets.values()].flat();
-  }
-
-  of(owner: string): readonly VolumeSet[] {
-    return this.#sets.get(owner) ?? [];
-  }
-
-  /** The owner's volume sets at one child, both private and shared. */
-  at(owner: string, child: string | null): readonly VolumeSet[] {
-    const sets = this.#sets.get(owner);
-    if (!sets) return [];
-    let index = this.#byChild.get(sets);
-    if (!index) {
-      index = new Map();
-      for (const set of sets) index.set(set.child, [...(index.get(set.child) ?? []), set]);
-      this.#byChild.set(sets, index);
-    }
-    return index.get(child) ?? [];
-  }
-
-  /** The owner's volume sets that are not shared. */
-  privateOf(owner: string): readonly VolumeSet[] {
-    return this.of(owner).filter(({ users }) => !users);
-  }
-
-  /** The sets that decide where the owner's instances run (volumes/adopt-only-on-join). */
-  confirmedOf(owner: string): readonly VolumeSet[] {
-    return this.privateOf(owner).filter(({ isUnconfirmed }) => !isUnconfirmed);
-  }
-
-  /** Returns the owner's most recent volume set on this child. */
-  findAt(owner: string, child: string): VolumeSet | undefined {
-    return this.privateOf(owner).findLast((set) => set.child === child);
-  }
-
-  isDeleting(owner: string, name: string, child: string): boolean {
-    return this.of(owner).some((set) => set.child === child && set.deleting?.includes(name));
-  }
-
-  /** Adds the volume set, or moves it to the end of its owner's list as the most recent one. */
-  put(set: VolumeSet): void {
-    this.remove(set);
-    this.#sets.set(set.owner, [...this.of(set.owner), set]);
-    this.#size += 1;
-  }
-
-  /** Whether the child has a volume of any service, including deleted ones. */
-  hasAnyAt(child: string): boolean {
-    return this.all().some((set) => set.child === child);
-  }
-
-  /** Adds a volume that a child has reported. Sets that instances have used take precedence. */
-  adopt({ atMs, child, isUnconfirmed, name, owner }: ReportedVolume): void {
-    const sets = this.privateOf(owner).filter((set) => set.child === child);
-    for (const set of sets) set.names = [...new Set([...set.names, name])];
-    if (!isUnconfirmed) for (const set of sets) set.isUnconfirmed = undefined;
-    if (sets.length > 0) return;
-    const set = { owner, child, names: [name], createdAtMs: atMs, isUsed: true, isUnknown: true };
-    this.#sets.set(owner, [isUnconfirmed ? { ...set, isUnconfirmed } : set, ...this.of(owner)]);
-    this.#size += 1;
-  }
-
-  remove(set: VolumeSet): void {
-    const others = this.of(set.owner).filter((one) => one !== set);
-    this.#size -= this.of(set.owner).length - others.length;
-    if (others.length > 0) this.#sets.set(set.owner, others);
-    else this.#sets.delete(set.owner);
-  }
-
-  restore(stored: readonly VolumeSet[]): void {
-    this.#sets.clear();
-    this.#size = 0;
-    for (const set of stored) this.put(set);
-  }
-
-  toJSON(): readonly VolumeSet[] {
-    return this.all();
-  }
-}
 
 export function hasVolumes(state: OrchestratorState, instance: InstanceRecord): boolean {
   return isStateful(state, instance.service, state.specOf(instance));
@@ -261,7 +162,7 @@ export function claimVolumes(
     claimSharedVolume(state, { service: owner, volume, child, copies, atMs });
   const names = [...new Set(volumes.flatMap((one) => (shared.includes(one) ? [] : one.name)))];
   if (names.length === 0) return;
-  const sets = state.volumes.privateOf(owner).filter((set) => set.child === child);
+  const sets = state.volumes.privateAt(owner, child);
   for (const set of sets) set.names = [...new Set([...set.names, ...names])];
   for (const set of sets) [set.isUnknown, set.isUnconfirmed] = [undefined, undefined];
   if (copies > sets.length)
@@ -280,9 +181,8 @@ export function addFolders(
   folders: readonly string[],
 ): void {
   if (folders.length === 0) return;
-  for (const set of state.volumes.privateOf(owner))
-    if (set.child === child)
-      set.folders = [...new Set([...folders, ...(set.folders ?? [])])].slice(0, FOLDERS_MAX);
+  for (const set of state.volumes.privateAt(owner, child))
+    set.folders = [...new Set([...folders, ...(set.folders ?? [])])].slice(0, FOLDERS_MAX);
 }
 
 /**
@@ -335,7 +235,7 @@ export function unusedVolumes(
   const shared = state
     .specOf(instance)
     .volumes.flatMap((volume) => sharedSetsAt(state, service, volume, instance.child));
-  const own = state.volumes.at(service, instance.child).filter(({ users }) => !users);
+  const own = state.volumes.privateAt(service, instance.child);
   return [...own, ...shared].filter(({ isUsed }) => !isUsed);
 }
 
