@@ -299,6 +299,8 @@ export function excludeLackingChildren(
 }
 
 interface Comparison {
+  /** The known changes at sites with a single row, by the index of that row in both tables. */
+  readonly changeByRows: Map<string, SpecChange>;
   readonly change: SpecChange;
   /** Whether the specs differ only in the rows of their tables. */
   readonly isOnlyRows: boolean;
@@ -316,7 +318,7 @@ function compare(before: ServiceSpec, after: ServiceSpec): Comparison {
     siteTable: spec.siteTable && { ...spec.siteTable, paths: [], cells: [], items: [] },
   });
   const isOnlyRows = changeOf(withoutRows(before), withoutRows(after)) === 'none';
-  const comparison = { isOnlyRows, change: changeOf(before, after) };
+  const comparison = { isOnlyRows, change: changeOf(before, after), changeByRows: new Map() };
   ofAfter.set(before, comparison);
   return comparison;
 }
@@ -338,15 +340,23 @@ export function differsOnlyInRows(before: ServiceSpec, after: ServiceSpec): bool
 
 /** Like `changeOf`, for what the child at `path` is sent. */
 export function changeAtChild(before: ServiceSpec, after: ServiceSpec, path: string): SpecChange {
-  if (!before.siteTable && !after.siteTable) return changeOf(before, after);
   // This runs for every site in every round of a rollout, so avoid building specs if possible.
+  if (!before.siteTable && !after.siteTable) return compare(before, after).change;
   if (before.siteTable && after.siteTable && compare(before, after).isOnlyRows) {
     const [old, rows] = [rowsFor(before.siteTable, path), rowsFor(after.siteTable, path)];
     const isSame = [...rows].every(([below, row]) => isSameRow(row, old.get(below)));
     if (isSame && old.size === rows.size) return 'none';
     if (old.size === 1 && rows.size === 1 && restartsOnEveryChange(after)) return 'instances';
   }
-  return changeOf(specForChild(before, path), specForChild(after, path));
+  const compute = () => changeOf(specForChild(before, path), specForChild(after, path));
+  const tables = [before.siteTable, after.siteTable];
+  if (tables.some((table) => table && rowsFor(table, path).size > 1)) return compute();
+  // A child can report thousands of undeclared sites, which all use the same row.
+  const key = tables.map((table) => table && indexOfSite(table, path)).join();
+  const { changeByRows } = compare(before, after);
+  const change = changeByRows.get(key) ?? compute();
+  changeByRows.set(key, change);
+  return change;
 }
 
 function restartsOnEveryChange({ files, siteTable }: ServiceSpec): boolean {

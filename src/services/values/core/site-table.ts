@@ -46,7 +46,10 @@ export function parentPath(path: string): string {
 /** The index of the site's row. An undeclared site counts as part of the nearest site above it. */
 export function indexOfSite(table: SiteTable, path: string): number {
   const index = findFirstFrom(table.paths, path);
-  return path === '' || table.paths[index] === path ? index : indexOfSite(table, parentPath(path));
+  if (path === '' || table.paths[index] === path) return index;
+  // The preceding path begins with that of any row above, so the deeper levels need no search.
+  const { length } = table.paths[index - 1] ?? '';
+  return indexOfSite(table, parentPath(path.slice(0, length + 1)));
 }
 
 export function rowOfSite(table: SiteTable, path: string): SiteRow {
