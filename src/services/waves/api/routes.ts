@@ -1,8 +1,9 @@
 /** Shows and steers the rollouts of the applications and services that were declared here. */
 import type { FastifyRequest } from 'fastify';
 import * as z from 'zod/mini';
-import { type Api, submit } from '../../../api/context.ts';
+import { type Api, type RouteContext, submit } from '../../../api/context.ts';
 import type { ApiFeature } from '../../../api/feature.ts';
+import { sendList } from '../../../api/lists.ts';
 import { outcomeSchema, readParamsSchema } from '../../../api/schemas.ts';
 import type { Permission } from '../../../core/access/permissions.ts';
 import { scopeOfName } from '../../../core/access/scopes.ts';
@@ -46,8 +47,8 @@ interface NamedRequest extends Pick<FastifyRequest, 'backend'> {
 
 export function createRolloutApi(components: RolloutApiComponents): ApiFeature {
   return {
-    addRoutes(api) {
-      readRoutes(api, components);
+    addRoutes(api, context) {
+      readRoutes(api, context, components);
       actionRoutes(api, components);
       pinRoutes(api, components);
     },
@@ -65,7 +66,15 @@ function requireRollout(
   return rollout;
 }
 
-function readRoutes(api: Api, components: RolloutApiComponents): void {
+/** Each view visits all sites, so it is built only when the response has reached it. */
+function* viewsOf({ find, view }: RolloutApiComponents, targets: readonly RolloutTarget[]) {
+  for (const { kind, name } of targets) {
+    const current = find(name, kind);
+    if (current) yield view(current);
+  }
+}
+
+function readRoutes(api: Api, context: RouteContext, components: RolloutApiComponents): void {
   const { list, view } = components;
   api.get(
     '/v1/rollouts',
@@ -78,9 +87,10 @@ function readRoutes(api: Api, components: RolloutApiComponents): void {
       },
       config: { permission: 'services.read' },
     },
-    ({ backend }) => ({
-      items: backend.filter('services.read', list(), ({ name }) => scopeOfName(name)).map(view),
-    }),
+    ({ backend }, reply) => {
+      const readable = backend.filter('services.read', list(), ({ name }) => scopeOfName(name));
+      return sendList(context, reply, viewsOf(components, readable), {});
+    },
   );
   api.get(
     '/v1/rollouts/:name',
