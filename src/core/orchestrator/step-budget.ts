@@ -14,6 +14,10 @@ export class StepBudget {
     this.records = records;
   }
 
+  get spent(): number {
+    return this.#spent;
+  }
+
   get isSpent(): boolean {
     return this.#spent >= this.records;
   }

@@ -1,9 +1,10 @@
 import { once } from 'node:events';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { painter } from '../../../src/cli/output/painter.ts';
 import { type Principal, principalOfRole } from '../../../src/core/access/principal.ts';
 import { CodedError } from '../../../src/core/model/errors.ts';
 import type { ClientRequest } from '../../../src/core/model/requests.ts';
+import { setLimits } from '../../../src/core/raft/testing/small-limits.ts';
 import { formatPlan, hasProblem } from '../../../src/features/plans/cli/format-plan.ts';
 import { planLimits } from '../../../src/features/plans/core/limits.ts';
 import { applicationRequest } from '../../../src/services/applications/core/testing/manifests.ts';
@@ -138,6 +139,18 @@ test('says that a rollout would wait at a wave without sites', async () => {
   const rollout = { waves: [{ name: 'pilot', sites: 'tier=tset' }] };
   expect((await fleet.plan([till('200Mi', { rollout })])).failures).toMatchObject([
     { outcome: 'waits' },
+  ]);
+});
+
+test('reaches a rollout that has to wait for its turn (waves/bounded-tick)', async () => {
+  const fleet = await start({ a: [512] });
+  const rollout = { waves: [{ name: 'pilot', sites: 'tier=tset' }] };
+  for (let at = 0; at < 12; at += 1)
+    for (const memory of ['1Mi', '2Mi']) await fleet.apply(till(memory, { rollout }, `idle${at}`));
+  await fleet.world.run(15_000);
+  onTestFinished(setLimits({ rolloutRecordsPerTick: 1 }));
+  expect((await fleet.plan([till('200Mi', { rollout })])).failures).toMatchObject([
+    { name: 'till', outcome: 'waits' },
   ]);
 });
 

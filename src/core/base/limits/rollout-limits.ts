@@ -1,6 +1,21 @@
 export const rolloutLimits = {
   /** Waves of one rollout. Protects the size of specs. */
   waves: 16,
+  /**
+   * Characters in the selectors of all waves of one rollout. Protects the CPU, because each check
+   * of the rollout matches them against every site.
+   */
+  waveSelectorsLength: 4_096,
+  /**
+   * Sites and instances that the checks of rollouts examine in one tick; the other rollouts follow
+   * in later ticks. Protects heartbeats and requests, which wait for the tick.
+   */
+  rolloutRecordsPerTick: 10_000,
+  /**
+   * Size of the paths of one child's undeclared sites in each list that a rollout stores. Protects
+   * the log and snapshots from a child that invents sites. About 500 ordinary paths fit.
+   */
+  undeclaredPathBytes: 8 * 1024,
   /** The largest `update.maxLock`. Protects updates from a lock that is never released. */
   maxLockMs: 24 * 3_600_000,
   /**

@@ -29,6 +29,10 @@ const waveSchema = z.strictObject({
 });
 export type Wave = z.output<typeof waveSchema>;
 
+export function lengthOfSelectors(waves: readonly Wave[]): number {
+  return waves.reduce((sum, { sites = '' }) => sum + sites.length, 0);
+}
+
 export const rolloutPolicySchema = z.strictObject({
   waves: z.array(waveSchema).check(
     z.minLength(1),
@@ -36,6 +40,10 @@ export const rolloutPolicySchema = z.strictObject({
     z.refine(
       (waves) => new Set(waves.map(({ name }) => name)).size === waves.length,
       'contains a name twice',
+    ),
+    z.refine(
+      (waves) => lengthOfSelectors(waves) <= limits.waveSelectorsLength,
+      `has more than ${limits.waveSelectorsLength} characters of selectors in total; give the sites a label instead of listing them`,
     ),
   ),
   /** After too many failures: whether the sites that run the version keep it or roll back. */

@@ -30,3 +30,10 @@ export function splitSitePath(path: string): readonly [child: string, below: str
 export function regionOfSite(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf('/')));
 }
+
+/** The number of names in a path. Unlike `split`, this allocates nothing for a deep path. */
+export function depthOfSite(path: string): number {
+  let depth = 1;
+  for (let at = 0; at < path.length; at += 1) if (path[at] === '/') depth += 1;
+  return depth;
+}

@@ -14,6 +14,7 @@ import type { OrchestratorContext } from '../../../core/orchestrator/context.ts'
 import type { OrchestratorEffect, OrchestratorInput } from '../../../core/orchestrator/contract.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import type { RequestResult } from '../../../core/orchestrator/state/changes.ts';
+import { RolloutQueue } from '../../../services/waves/core/rollout-queue.ts';
 import { contextOf } from './fork.ts';
 import { planLimits } from './limits.ts';
 import { addReport, ModelledCluster, PLAN_SESSION } from './modelled-cluster.ts';
@@ -39,6 +40,8 @@ export class Rehearsal {
   readonly #dueNodes = new Set<ModelledNode>();
   readonly #dueClusters = new Set<string>();
   #progressAtMs: number;
+  /** The last tick of the rollouts before the latest jump in time. */
+  #rolloutTick = -1;
   #index = 0;
   #result: RequestResult | undefined;
 
@@ -163,6 +166,7 @@ export class Rehearsal {
     for (const [name, link] of context.observations.children)
       if (link.session !== null || this.clusters.get(name)?.failure)
         link.lastHeardMs = link.confirmedMs = context.nowMs;
+    this.#rolloutTick = context.local(RolloutQueue).tick;
     this.#inputs.push({ type: 'timePassed' });
     return true;
   }
@@ -179,6 +183,9 @@ export class Rehearsal {
         this.#dueNodes.delete(node);
         yield this.#report(node.name, node.takeReport());
       }
+      // The next jump skips the ticks in which the other rollouts would have had their turn.
+      if (this.context.local(RolloutQueue).isBehind(this.#rolloutTick))
+        this.#inputs.push({ type: 'timePassed' });
     }
   }
 

@@ -7,7 +7,7 @@ import { listNames } from '../../../core/base/list-names.ts';
 import type { Labels } from '../../../core/model/labels.ts';
 import type { MachineHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { RolloutPolicy, Wave } from '../../../core/model/rollouts/policy.ts';
-import type { PlannedWave } from '../../waves/core/progress.ts';
+import type { PlannedWave } from '../../waves/core/waves.ts';
 import { assignWaves, judgeWave } from '../../waves/core/waves.ts';
 
 export type SiteAttempt =
@@ -51,10 +51,10 @@ export function divideTargets(
   labelsBySite: ReadonlyMap<string, Labels>,
   targets: readonly string[],
 ): PlannedWave[] {
-  return assignWaves(policy, labelsBySite).map(({ sites, wave }) => ({
+  return assignWaves(policy, labelsBySite).map(({ selectsNone = false, sites, wave }) => ({
     wave,
     sites: sites.filter((site) => targets.includes(site)),
-    selectsNone: assignWaves({ ...policy, waves: [wave] }, labelsBySite)[0]?.sites.length === 0,
+    selectsNone,
   }));
 }
 

@@ -20,7 +20,7 @@ import {
 import { validate } from '../../../core/model/validation.ts';
 import { parseYamlDocuments } from '../../../formats/yaml-documents.ts';
 import { type SiteView, siteViewSchema } from '../../sites/core/schema.ts';
-import type { PlannedWave } from '../../waves/core/progress.ts';
+import type { PlannedWave } from '../../waves/core/waves.ts';
 import { divideTargets, runWaves, type WavePass, type WavesHalt } from './command-waves.ts';
 
 export interface MaintenanceFlags {

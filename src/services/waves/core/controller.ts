@@ -8,11 +8,13 @@
  */
 
 import { isEqual } from '../../../core/base/equal.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { FeatureController, OrchestratorFeature } from '../../../core/orchestrator/feature.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { isInWaves } from './orders.ts';
 import { decideProgress, findStoredHalt } from './progress.ts';
@@ -24,6 +26,7 @@ import {
   subjectOfRollout,
   wavePolicyOf,
 } from './records.ts';
+import { RolloutQueue, type WatchedRollout } from './rollout-queue.ts';
 
 export interface AdvanceRollout {
   readonly type: 'advanceRollout';
@@ -58,19 +61,23 @@ function advanceRollout(
   if (progress.isComplete && !before.isComplete) changes.event(subject, 'has passed all waves');
 }
 
+/** The fixed cost of a check. It also limits the log entries that one tick can propose. */
+const RECORDS_PER_CHECK = 50;
+
 class RolloutController implements FeatureController {
   readonly #context: OrchestratorContext;
   readonly #views: () => ViewContext;
-  /** The services that have changed, or whose rollout may depend on the time. */
-  readonly #watched = new Set<string>();
-  readonly #due = new Map<string, AdvanceRollout>();
+  /** The rollouts whose services have changed, or that may depend on the time. */
+  readonly #watched: RolloutQueue;
+  readonly #due = new Map<WatchedRollout, AdvanceRollout>();
   /** The steady time at which this replica first saw each stored soak. */
   readonly #soaksSeenAtMs = new WeakMap<object, number>();
 
   constructor(context: OrchestratorContext, views: () => ViewContext) {
     this.#context = context;
     this.#views = views;
-    context.feed.subscribe({ serviceChanged: (key) => this.#watched.add(key) });
+    this.#watched = context.local(RolloutQueue);
+    context.feed.subscribe({ serviceChanged: (key) => this.#watch(key) });
   }
 
   get isAnyDue(): boolean {
@@ -78,39 +85,62 @@ class RolloutController implements FeatureController {
   }
 
   decide(): AdvanceRollout | null {
-    const [first] = this.#due.values();
-    if (first) this.#due.delete(first.subject);
-    return first ?? null;
+    const [first] = this.#due;
+    if (first) this.#due.delete(first[0]);
+    return first?.[1] ?? null;
   }
 
   /** Reports arrive far more often than this is called, and each check visits all sites. */
   recheck(): void {
-    const { areChildrenKnown, feed, state } = this.#context;
+    // These must not lose their turn, for example to the election that they have caused.
+    const unproposed = [...this.#due.keys()];
     this.#due.clear();
+    this.#watched.beginTick();
     // Sites that have yet to reconnect would count as offline, and no wave waits for those.
-    if (!areChildrenKnown) return;
-    const checked = new Set<RolloutRecord>();
-    for (const key of this.#watched) {
-      const service = state.services.get(key);
-      const rollout = service && rolloutOf(state, service);
-      // A region's own nodes prove a version through time alone, which refreshes no report.
-      if (service?.parentOrders?.waves === 'running' && isInWaves(state, service))
-        feed.serviceDue(key);
-      else if (!rollout || checked.has(rollout) || !this.#check(rollout)) this.#watched.delete(key);
-      if (rollout) checked.add(rollout);
-    }
+    if (!this.#context.areChildrenKnown) return;
+    // The step's own budget would continue at once, and so leave no time between two ticks.
+    const budget = new StepBudget(limits.rolloutRecordsPerTick);
+    const { bySubject } = this.#context.state.part(RolloutTable);
+    this.#watched.checkInTurn(unproposed, budget, (id) => {
+      const rollout = bySubject.get(id);
+      budget.spend(1);
+      return rollout ? this.#check(rollout, budget) : this.#checkOfParent(id, budget);
+    });
+  }
+
+  #watch(key: string): void {
+    const { state } = this.#context;
+    const service = state.services.get(key);
+    const rollout = service && rolloutOf(state, service);
+    if (service?.parentOrders?.waves === 'running') this.#watched.add({ id: key, name: key });
+    else if (rollout) this.#watched.add({ id: subjectOfRollout(rollout), name: rollout.name });
+  }
+
+  /** A region's own nodes prove a version through time alone, which refreshes no report. */
+  #checkOfParent(key: string, budget: StepBudget): boolean {
+    const { feed, state } = this.#context;
+    const service = state.services.get(key);
+    if (service?.parentOrders?.waves !== 'running' || !isInWaves(state, service)) return false;
+    budget.spend(state.countOf(key));
+    feed.serviceDue(key);
+    return true;
   }
 
   /** Returns whether the rollout needs another check even if no site reports a change. */
-  #check(rollout: RolloutRecord): boolean {
-    const { isPaused, progress: before, revision } = rollout;
+  #check(rollout: RolloutRecord, budget: StepBudget): boolean {
+    const { state } = this.#context;
+    const { isPaused, name, progress: before, revision } = rollout;
     const hasWaves = wavePolicyOf(rollout) !== undefined;
     const isHeld = isPaused === true || before.halt !== undefined;
-    if (!hasWaves && !isHeld && !findStoredHalt(this.#context.state, rollout)) return false;
-    const progress = decideProgress(rollout, this.#views(), this.#measureSoak(before));
+    if (!hasWaves && !isHeld) {
+      for (const { key } of rollout.members) budget.spend(state.countOf(key));
+      if (!findStoredHalt(state, rollout)) return false;
+    }
+    budget.spend(RECORDS_PER_CHECK + rollout.members.length + rollout.pins.length);
+    const progress = decideProgress(rollout, this.#views(), this.#measureSoak(before), budget);
     if (isEqual(progress, before)) return isHeld || (hasWaves && !before.isComplete);
     const subject = subjectOfRollout(rollout);
-    this.#due.set(subject, { type: 'advanceRollout', subject, revision, progress });
+    this.#due.set({ id: subject, name }, { type: 'advanceRollout', subject, revision, progress });
     return true;
   }
 

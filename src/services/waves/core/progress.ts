@@ -11,8 +11,9 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import type { Labels } from '../../../core/model/labels.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { RolloutPolicy } from '../../../core/model/rollouts/policy.ts';
-import { REMAINING_WAVE } from '../../../core/model/rollouts/policy.ts';
+import { lengthOfSelectors, REMAINING_WAVE } from '../../../core/model/rollouts/policy.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { storedHaltOf } from '../../rollouts/core/halts.ts';
 import { declaredSite } from '../../sites/core/declared-sites.ts';
@@ -21,15 +22,11 @@ import type { RolloutProgress, RolloutRecord } from './records.ts';
 import { NO_SOAK, servicesOfRollout, wavePolicyOf } from './records.ts';
 import type { RolloutSite } from './site-states.ts';
 import { assessSites } from './site-states.ts';
-import type { WaveTally, WaveWithSites } from './waves.ts';
+import { limitUndeclared } from './undeclared-sites.ts';
+import type { PlannedWave, WaveTally } from './waves.ts';
 import { assignWaves, judgeWave, REMAINING } from './waves.ts';
 
 type RolloutSites = ReadonlyMap<string, RolloutSite>;
-
-export interface PlannedWave extends WaveWithSites {
-  /** The wave would have no site even if no earlier wave had taken any. */
-  readonly selectsNone?: boolean;
-}
 
 /** The released waves with their current settings, followed by the waves to come. */
 export function planWaves(
@@ -39,11 +36,11 @@ export function planWaves(
   sites: RolloutSites,
 ): PlannedWave[] {
   const affected = [...sites].flatMap(([path, { isAffected }]) => (isAffected ? path : []));
-  const labels = new Map<string, Labels>();
+  const labels = new Map<string, Labels | undefined>();
   for (const path of affected) {
     const declared = declaredSite(state, path);
     // A child can invent sites below itself, which must not fill a wave and vouch for a version.
-    if (declared || !path.includes('/')) labels.set(path, declared?.labels ?? {});
+    if (declared || !path.includes('/')) labels.set(path, declared?.labels);
   }
   const fixed = released
     .filter(({ wave }) => wave.name !== REMAINING_WAVE)
@@ -56,13 +53,7 @@ export function planWaves(
     ({ name }) => !isAllReleased && !isComplete && !fixed.some(({ wave }) => wave.name === name),
   );
   const taken = new Set(fixed.flatMap((one) => one.sites));
-  const coming = assignWaves({ ...policy, waves }, labels, taken)
-    .slice(0, waves.length)
-    .map((one) => {
-      const alone =
-        one.sites[0] ?? assignWaves({ ...policy, waves: [one.wave] }, labels)[0]?.sites[0];
-      return { ...one, selectsNone: alone === undefined };
-    });
+  const coming = assignWaves({ ...policy, waves }, labels, taken).slice(0, waves.length);
   for (const path of coming.flatMap((one) => one.sites)) taken.add(path);
   const rest = affected.filter((path) => !taken.has(path)).sort();
   const last = rest.length > 0 || isAllReleased ? [{ wave: REMAINING, sites: rest }] : [];
@@ -87,6 +78,7 @@ export function tallyWave(
 }
 
 interface RolloutFacts {
+  readonly state: OrchestratorState;
   readonly rollout: RolloutRecord;
   readonly sites: RolloutSites;
   readonly waves: readonly PlannedWave[];
@@ -99,13 +91,16 @@ export function decideProgress(
   rollout: RolloutRecord,
   context: ViewContext,
   soakedMs: number,
+  budget: StepBudget,
 ): RolloutProgress {
+  const { nowMs, state } = context;
   const { isPaused, progress } = rollout;
   const policy = wavePolicyOf(rollout);
-  const sites = assessSites(rollout, context);
-  const waves = policy ? planWaves(context.state, policy, progress, sites) : [];
-  const facts = { rollout, sites, waves, soakedMs, nowMs: context.nowMs };
-  const halt = policy ? (progress.halt ?? findFailedWave(facts)) : findPlainHalt(facts, context);
+  const sites = assessSites(rollout, context, budget);
+  if (policy) budget.spend(recordsForPlanning(policy, sites.size));
+  const waves = policy ? planWaves(state, policy, progress, sites) : [];
+  const facts = { state, rollout, sites, waves, soakedMs, nowMs };
+  const halt = policy ? (progress.halt ?? findFailedWave(facts)) : findPlainHalt(facts);
   if (!halt && !isPaused) {
     const next = policy && !progress.isComplete ? advanceWaves(facts) : progress;
     return { ...next, halt: undefined, switched: undefined };
@@ -113,11 +108,24 @@ export function decideProgress(
   const failed = sitesIn(sites, ['failed']);
   // Without waves, a failed site retries as soon as its values have been corrected.
   const done = [...sitesIn(sites, ['active']), ...(policy ? [] : failed)];
-  const switched = [...new Set([...(progress.switched ?? []), ...done])].filter((path) =>
-    sites.has(path),
+  const all = [...new Set([...(progress.switched ?? []), ...done])];
+  // A site that is left out stays held, like one that has switched while it was offline.
+  const switched = limitUndeclared(
+    state,
+    all.filter((path) => sites.has(path)),
   );
   if (!halt) return { ...progress, ...suspendSoak(facts), halt, switched };
-  return { ...progress, halt: { ...halt, sites: failed }, switched, ...NO_SOAK };
+  // A failure that is left out halts the resumed rollout again, and is listed then.
+  const listed = limitUndeclared(state, failed, new Set(rollout.accepted));
+  return { ...progress, halt: { ...halt, sites: listed }, switched, ...NO_SOAK };
+}
+
+/**
+ * Matching 256 characters of selectors takes about as long as examining one record, and parsing
+ * them takes as long as matching them against 16 sites. A wave itself counts as 32 characters.
+ */
+function recordsForPlanning({ waves }: RolloutPolicy, sites: number): number {
+  return ((lengthOfSelectors(waves) + 32 * waves.length) * (sites + 16)) / 256;
 }
 
 function sitesIn(sites: RolloutSites, states: readonly RolloutSite['state'][]): string[] {
@@ -133,7 +141,8 @@ function findFailedWave({ rollout, sites, waves }: RolloutFacts): { reason: stri
     const tally = tallyWave(rollout, paths, sites);
     if (judgeWave(wave, tally) !== 'failed') continue;
     const failed = paths.filter((path) => sites.get(path)?.state === 'failed');
-    const first = failed.find((path) => !rollout.accepted.includes(path)) ?? '';
+    const accepted = new Set(rollout.accepted);
+    const first = failed.find((path) => !accepted.has(path)) ?? '';
     const count = `${failed.length} of ${paths.length} failed in wave ${wave.name}`;
     return { reason: reportedReason(`${first}: ${sites.get(first)?.reason} (${count})`) };
   }
@@ -141,7 +150,7 @@ function findFailedWave({ rollout, sites, waves }: RolloutFacts): { reason: stri
 }
 
 /** halts.ts stops sending the version, and this holds it at the sites that already have it. */
-function findPlainHalt({ rollout, sites }: RolloutFacts, { state }: ViewContext) {
+function findPlainHalt({ rollout, sites, state }: RolloutFacts) {
   const reason = findStoredHalt(state, rollout);
   const waiting = sitesIn(sites, ['staging', 'staged', 'offline']);
   return reason && (rollout.progress.halt || waiting.length > 0) ? { reason } : undefined;
@@ -155,14 +164,14 @@ export function findStoredHalt(state: OrchestratorState, rollout: RolloutRecord)
 }
 
 function advanceWaves(facts: RolloutFacts): RolloutProgress {
-  const { rollout, sites, waves } = facts;
+  const { rollout, sites, state, waves } = facts;
   const progress = { ...rollout.progress, awaited: undefined };
   const { passed, released } = progress;
   const next = waves[passed];
   if (next && passed < released.length) return { ...progress, ...watchWave(facts, next) };
   const affected = [...sites.values()].filter(({ isAffected }) => isAffected);
   if (!next) {
-    const hasRun = affected.some(({ state }) => state === 'active');
+    const hasRun = affected.some((one) => one.state === 'active');
     const isDone = hasRun || (affected.length === 0 && rollout.cause === 'values');
     return isDone ? { ...progress, isComplete: true } : progress;
   }
@@ -175,7 +184,8 @@ function advanceWaves(facts: RolloutFacts): RolloutProgress {
   }
   if (!isExempt && wave.approval === 'manual')
     return { ...progress, awaited: `wave ${wave.name} needs approval` };
-  const added = [...released, { wave, sites: paths }];
+  // Only the last wave has undeclared sites, and it releases all sites, whatever its list says.
+  const added = [...released, { wave, sites: limitUndeclared(state, paths) }];
   return { ...progress, released: added, passed: passed + Number(paths.length === 0) };
 }
 

@@ -10,11 +10,17 @@ import type { UpdateHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { SiteOutcome } from '../../../core/model/rollouts/orders.ts';
 import type { RolloutSiteView } from '../../../core/model/rollouts/view-schema.ts';
 import type { OverviewService, SiteStatus } from '../../../core/model/sites/overview.ts';
-import { isSitePath, joinSitePath, regionOfSite } from '../../../core/model/sites/site-path.ts';
+import {
+  depthOfSite,
+  isSitePath,
+  joinSitePath,
+  regionOfSite,
+} from '../../../core/model/sites/site-path.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { stateOf } from '../../../core/orchestrator/views/views.ts';
 import {
@@ -69,19 +75,24 @@ function worstOf<One extends SiteProgress>(one: One | undefined, other: One): On
 }
 
 /** The sites that run any member, by path. The own nodes have the orchestrator's name. */
-export function assessSites(rollout: RolloutRecord, context: ViewContext) {
+export function assessSites(
+  rollout: RolloutRecord,
+  context: ViewContext,
+  budget = new StepBudget(),
+) {
   const { state } = context;
   const sites = new Map<string, RolloutSite>();
   const unaffected = new Set<string>();
   const services = servicesOfRollout(state, rollout);
+  const sitesOf = listSitesOnce(context);
   for (const service of services) {
     const isAffected = testAffected(state, rollout, service);
     const untested = findUntested(rollout, service);
-    for (const [path, progress] of assessService(service, context)) {
+    for (const [path, progress] of assessService(service, context, sitesOf, budget)) {
       const name = path || state.name;
       if (!untested && !isAffected(path)) unaffected.add(name);
       else
-        sites.set(name, worstOf(sites.get(name), { ...progress, ...untested, isAffected: true }));
+        sites.set(name, worstOf(sites.get(name), { isAffected: true, ...progress, ...untested }));
     }
   }
   // An added member has no instance yet at a site that is offline, or that no round has reached.
@@ -93,8 +104,10 @@ export function assessSites(rollout: RolloutRecord, context: ViewContext) {
       : { ...ACTIVE, isAffected: false };
   for (const name of unaffected) if (!sites.has(name)) sites.set(name, rest);
   const pins = new Map(rollout.pins.map(({ site, version }) => [site, version]));
+  const longest = Math.max(0, ...[...pins.keys()].map(({ length }) => length));
   for (const name of new Set([...sites.keys(), ...pins.keys()])) {
-    let path = name;
+    // A child chooses how deep its paths are, so skip the levels that no pin reaches.
+    let path = name.length > longest ? regionOfSite(name.slice(0, longest + 1)) : name;
     while (path !== '' && !pins.has(path)) path = regionOfSite(path);
     const reason = `pinned to version ${pins.get(path)}`;
     if (path !== '') sites.set(name, { state: 'pinned', reason, isAffected: false });
@@ -122,17 +135,53 @@ function testAffected(state: OrchestratorState, { cause }: RolloutRecord, servic
   };
 }
 
+interface ReportedSite {
+  readonly below: string;
+  readonly path: string;
+  readonly depth: number;
+  readonly isRegion: boolean;
+  readonly status: SiteStatus;
+}
+
+/** Lists a child and the sites below it, or nothing if it has none. All members share the lists. */
+function listSitesOnce({ local }: ViewContext): (cluster: string) => readonly ReportedSite[] {
+  const known = new Map<string, readonly ReportedSite[]>();
+  const list = (cluster: string) => {
+    const statuses = local(SiteIndex).statusesOf(cluster);
+    const regions = new Set([...statuses.keys()].filter(Boolean).map(regionOfSite));
+    if (regions.size === 0) return [];
+    return [...statuses].map(([below, status]) => {
+      const path = joinSitePath(cluster, below);
+      return { below, path, depth: depthOfSite(path), isRegion: regions.has(below), status };
+    });
+  };
+  return (cluster) => {
+    const sites = known.get(cluster) ?? list(cluster);
+    known.set(cluster, sites);
+    return sites;
+  };
+}
+
 function* assessService(
   service: ServiceRecord,
   context: ViewContext,
+  sitesOf: (cluster: string) => readonly ReportedSite[],
+  budget: StepBudget,
 ): Iterable<readonly [path: string, progress: SiteProgress]> {
   const { observations, state } = context;
+  // A site no longer lists a removed member once it has stopped it.
+  const siblings = new Set(
+    isRemoved(service) ? siblingsOf(state, service).map(({ key }) => key) : [],
+  );
+  const hasSibling = ({ depth, status }: ReportedSite) =>
+    siblings.size > 0 &&
+    status.overview.services.some(({ level, name }) => level === depth && siblings.has(name));
   for (const instance of state.instancesOf(service.key)) {
     if (instance.leaving !== null || (instance.lost && state.successorOf(instance.id))) continue;
     const cluster = clusterOfInstance(state, instance);
-    const statuses = context.local(SiteIndex).statusesOf(cluster);
-    const regions = new Set([...statuses.keys()].filter(Boolean).map(regionOfSite));
-    if (regions.size === 0 || !isForEachPlace(currentSpecOf(service))) {
+    const sites = isForEachPlace(currentSpecOf(service)) ? sitesOf(cluster) : [];
+    budget.spend(1 + sites.length);
+    if (sites.length === 0) {
       yield [cluster, assessInstance(service, instance, context)];
       continue;
     }
@@ -141,10 +190,10 @@ function* assessService(
     const reported = new Map(outcomes.map(({ site, ...progress }) => [site, progress]));
     const deselected =
       instance.stays === 'deselected' && assessInstance(service, instance, context);
-    for (const [below, status] of statuses) {
-      const path = joinSitePath(cluster, below);
-      const entry = findOverviewEntry(status, path, service);
-      const isListed = !regions.has(below) && (entry || hasSiblingAt(state, status, path, service));
+    for (const site of sites) {
+      const { below, depth, isRegion, path, status } = site;
+      const entry = findOverviewEntry(status, depth, service);
+      const isListed = !isRegion && (entry || hasSibling(site));
       const own =
         reported.get(below) ?? (isListed && (deselected || assessOverview(service, path, entry)));
       if (!own) continue;
@@ -154,19 +203,11 @@ function* assessService(
   }
 }
 
-/** A site no longer lists a removed member once it has stopped it. */
-function hasSiblingAt(
-  state: OrchestratorState,
-  status: SiteStatus,
-  path: string,
+export function findOverviewEntry(
+  status: SiteStatus | null,
+  depth: number,
   service: ServiceRecord,
-): boolean {
-  const siblings = isRemoved(service) ? siblingsOf(state, service) : [];
-  return siblings.some((one) => findOverviewEntry(status, path, one));
-}
-
-export function findOverviewEntry(status: SiteStatus | null, path: string, service: ServiceRecord) {
-  const depth = path.split('/').length;
+) {
   return status?.overview.services.find((one) => one.name === service.key && one.level === depth);
 }
 

@@ -4,6 +4,7 @@ import { must } from '../../../core/base/assert.ts';
 import type { Wave } from '../../../core/model/rollouts/policy.ts';
 import type { RolloutSiteView, RolloutView } from '../../../core/model/rollouts/view-schema.ts';
 import { NOT_UPDATED } from '../../../core/model/rollouts/view-schema.ts';
+import { depthOfSite } from '../../../core/model/sites/site-path.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { ApplicationVersion } from '../../applications/core/records.ts';
@@ -107,6 +108,7 @@ function describeRollout(
 function findRunningVersion(rollout: RolloutRecord, path: string, context: ViewContext) {
   const { state } = context;
   const status = context.local(SiteIndex).statusOf(path);
+  const depth = depthOfSite(path);
   const isServing = (one: InstanceRecord) =>
     one.child !== null &&
     clusterOfInstance(state, one) === '' &&
@@ -116,7 +118,7 @@ function findRunningVersion(rollout: RolloutRecord, path: string, context: ViewC
     const generation =
       path === state.name
         ? state.instancesOf(service.key).find(isServing)?.generation
-        : findOverviewEntry(status, path, service)?.version;
+        : findOverviewEntry(status, depth, service)?.version;
     return generation === undefined ? [] : { key: service.key, generation };
   });
   if (running.every(({ generation }) => generation === null)) return null;

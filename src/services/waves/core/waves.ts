@@ -5,12 +5,35 @@ import {
   type RolloutPolicy,
   type Wave,
 } from '../../../core/model/rollouts/policy.ts';
-import { matches, parseSelector } from '../../../core/model/selector.ts';
+import {
+  matchesParsed,
+  type ParsedLabels,
+  parseLabels,
+  parseSelector,
+} from '../../../core/model/selector.ts';
 
 export interface WaveWithSites {
   readonly wave: Wave;
   /** The paths of the sites, sorted. */
   readonly sites: readonly string[];
+}
+
+export interface PlannedWave extends WaveWithSites {
+  /** The wave would have no site even if no earlier wave had taken any. */
+  readonly selectsNone?: boolean;
+}
+
+/** Selectors are not cached, because a parsed one is far larger than its text. */
+const parsedLabels = new WeakMap<Labels, ParsedLabels>();
+const NO_LABELS: ParsedLabels = new Map();
+
+function parseOnce(labels: Labels | undefined): ParsedLabels {
+  if (!labels) return NO_LABELS;
+  const known = parsedLabels.get(labels);
+  if (known) return known;
+  const parsed = parseLabels(labels);
+  parsedLabels.set(labels, parsed);
+  return parsed;
 }
 
 /**
@@ -20,20 +43,20 @@ export interface WaveWithSites {
  */
 export function assignWaves(
   { waves }: RolloutPolicy,
-  labelsBySite: ReadonlyMap<string, Labels>,
+  labelsBySite: ReadonlyMap<string, Labels | undefined>,
   taken: ReadonlySet<string> = new Set(),
-): WaveWithSites[] {
+): PlannedWave[] {
   const all = [...labelsBySite.keys()].sort();
   const free = new Set(all.filter((path) => !taken.has(path)));
   const assigned = waves.map((wave) => {
     const selector = parseSelector(wave.sites ?? '');
     const selected = all.filter(
-      (path) => selector.ok && matches(selector.value, labelsBySite.get(path) ?? {}),
+      (path) => selector.ok && matchesParsed(selector.value, parseOnce(labelsBySite.get(path))),
     );
     const size = Math.ceil((selected.length * (wave.share ?? 100)) / 100);
     const sites = selected.filter((path) => free.has(path)).slice(0, size);
     for (const path of sites) free.delete(path);
-    return { wave, sites };
+    return { wave, sites, selectsNone: selected.length === 0 };
   });
   return free.size > 0 ? [...assigned, { wave: REMAINING, sites: [...free] }] : assigned;
 }
