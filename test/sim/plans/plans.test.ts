@@ -147,10 +147,11 @@ test('reaches a rollout that has to wait for its turn (waves/bounded-tick)', asy
   const rollout = { waves: [{ name: 'pilot', sites: 'tier=tset' }] };
   for (let at = 0; at < 12; at += 1)
     for (const memory of ['1Mi', '2Mi']) await fleet.apply(till(memory, { rollout }, `idle${at}`));
+  await fleet.apply(till('1Mi', {}, 'last'));
   await fleet.world.run(15_000);
   onTestFinished(setLimits({ rolloutRecordsPerTick: 1 }));
-  expect((await fleet.plan([till('200Mi', { rollout })])).failures).toMatchObject([
-    { name: 'till', outcome: 'waits' },
+  expect((await fleet.plan([till('2Mi', { rollout }, 'last')])).failures).toMatchObject([
+    { name: 'last', outcome: 'waits' },
   ]);
 });
 
