@@ -150,12 +150,12 @@ export class AcmeJobs {
     return { text: this.#cipher.seal(text), generation };
   }
 
-  #seal({ chain, key, leaf }: NewCertificate) {
+  #seal({ chain, key, leaf, notAfterMs, notBeforeMs }: NewCertificate) {
     const values = JSON.stringify([{ certificate: chain, key }]);
     return {
       serial: leaf.serialNumber.toLowerCase(),
-      notBeforeMs: Date.parse(leaf.validFrom),
-      notAfterMs: Date.parse(leaf.validTo),
+      notBeforeMs,
+      notAfterMs,
       sealed: { digest: this.#cipher.digest(values), text: this.#cipher.seal(values) },
       proof: this.#sealKey(JSON.stringify({ leaf: leaf.toString(), key })),
     };

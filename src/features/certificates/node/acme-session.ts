@@ -43,6 +43,8 @@ export interface NewCertificate {
   readonly chain: string;
   readonly key: string;
   readonly leaf: X509Certificate;
+  readonly notBeforeMs: number;
+  readonly notAfterMs: number;
 }
 
 export interface AcmeSessionInit {
@@ -161,12 +163,16 @@ function failureOf({ error, status }: Order): AcmeFailure {
 }
 
 /** An unusable certificate must not replace the one that is in use. */
-function checkChain(chain: unknown, key: string, host: string): NewCertificate {
+export function checkChain(chain: unknown, key: string, host: string): NewCertificate {
   if (typeof chain !== 'string' || chain.length > limits.pemBytes)
     throw new AcmeFailure('refused', 'the CA has not sent a certificate chain of a usable size');
   const certificates = splitCertificates(chain).map((der) => new X509Certificate(toSafePem(der)));
   const [leaf] = certificates;
   if (!leaf?.checkHost(host) || !leaf.checkPrivateKey(createPrivateKey(key)))
     throw new AcmeFailure('refused', 'the CA has sent a certificate for another host or key');
-  return { chain: certificates.join(''), key, leaf };
+  const [notBeforeMs, notAfterMs] = [Date.parse(leaf.validFrom), Date.parse(leaf.validTo)];
+  // The dates are not compared with this machine's clock, which may be wrong.
+  if (!Number.isFinite(notAfterMs - notBeforeMs) || notAfterMs <= notBeforeMs)
+    throw new AcmeFailure('refused', 'the CA has sent a certificate with invalid dates');
+  return { chain: certificates.join(''), key, leaf, notBeforeMs, notAfterMs };
 }
