@@ -15,3 +15,13 @@ export function textSizeOf(text: string): number {
     if (text.charCodeAt(at) > 0x7e) size += 2;
   return size;
 }
+
+/** The first items that fit into `maxBytes` as JSON. Takes at least one, so that a queue drains. */
+export function takeWithinBytes<Item>(items: readonly Item[], maxBytes: number): Item[] {
+  let bytes = 0;
+  const end = items.findIndex((item, index) => {
+    bytes += jsonSizeOf(item) + 1;
+    return index > 0 && bytes > maxBytes;
+  });
+  return items.slice(0, end < 0 ? items.length : end);
+}

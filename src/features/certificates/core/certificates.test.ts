@@ -1,8 +1,9 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { Changes } from '../../../core/orchestrator/state/changes.ts';
 import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { applyHostStep } from './hosts.ts';
 import { JobQueue, listJobs } from './job-queue.ts';
+import { certificateLimits } from './limits.ts';
 import { DAY_MS, renewalTimeOf } from './renewal.ts';
 import type { OrderStep } from './requests.ts';
 import { DEFAULT_ISSUER, ISSUER } from './schema.ts';
@@ -97,6 +98,50 @@ test('certificates/hosts-per-namespace: an unused host counts until it is forgot
   root.pass(1_000);
   expect(root.due()).toEqual(['new.example.org']);
   expect(root.core.state.part(CertificateTable).records.has(HOST)).toBe(false);
+});
+
+test('certificates/bounded-records: hosts above the limits cost neither records nor scans', () => {
+  const real = { ...certificateLimits };
+  onTestFinished(() => void Object.assign(certificateLimits, real));
+  Object.assign(certificateLimits, { hostEntryBytes: 8_000 });
+  const root = new Root();
+  const declare = (name: string) => {
+    const hosts = Array.from({ length: 16 }, (_, index) => `h${index}.${name}.example.org`);
+    return web({ replicas: 0, publish: hosts.map((host) => ({ host, tls: 'auto' })) }, name);
+  };
+  root.publish([HOST]);
+  root.issue('1');
+  const { state } = root.core;
+  // These services are as old as `web`, so their hosts come before its host.
+  for (let index = 0; index < 20; index += 1) root.request(declare(`s${index}`));
+  root.request({ type: 'applyResource', kind: 'Namespace', name: 'blog', labels: {}, spec: {} });
+  root.request(declare('web.blog'));
+  const table = state.part(CertificateTable);
+  expect(table.records.size).toBe(40 + certificateLimits.namespaceWaitingHosts + 16);
+  expect(table.records.get(HOST)).toMatchObject({ isAdmitted: true, issued: { serial: '1' } });
+  expect(root.due().filter((host) => host.includes('.blog.'))).toHaveLength(16);
+  expect(table.records.has('h0.s9.example.org')).toBe(false);
+  const { published } = root.core.viewContext(root.nowMs);
+  expect(published.problemOf('s9')).toContain('limit of hosts (40)');
+
+  let scans = 0;
+  const values = table.records.values.bind(table.records);
+  table.records.values = () => {
+    scans += 1;
+    return values();
+  };
+  certificateViews(state, root.nowMs);
+  certificateQueries.failedCertificates?.(state, root.nowMs);
+  expect(scans).toBe(2);
+
+  // The counts survive a snapshot, and a higher limit admits the rest in small entries.
+  table.restore(JSON.parse(JSON.stringify(table)));
+  expect([table.admitted.of('default'), table.admitted.total]).toEqual([40, 56]);
+  const spec = { ...DEFAULT_ISSUER, hostsPerNamespace: 400 };
+  root.request({ type: 'applyResource', kind: ISSUER, name: 'default', labels: {}, spec });
+  expect(root.due()).toHaveLength(21 * 16);
+  const entries = root.entries.filter((entry) => entry.includes('updateCertificateHosts'));
+  expect(Math.max(...entries.map(({ length }) => length))).toBeLessThan(8_200);
 });
 
 test('certificates/lost-key-replaced: a shared certificate is revoked after it is replaced', () => {

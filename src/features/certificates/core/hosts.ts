@@ -1,11 +1,14 @@
 /**
- * Keeps one record for each host with `tls: auto`.
+ * Keeps the records of the hosts with `tls: auto`.
  *
  *  - certificates/hosts-per-namespace: A host counts against its namespace until its certificate
  *    is forgotten, so replacing hosts does not get a team more certificates.
+ *  - certificates/bounded-records: Only a limited number of the hosts that are not admitted have a
+ *    record, and an admitted host never loses its place to another one (ADR 0134).
  */
 import type { ClockHistory } from '../../../core/base/clock-history.ts';
 import { isEqual } from '../../../core/base/equal.ts';
+import { takeWithinBytes } from '../../../core/model/messages/json-size.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { AutomaticHost } from '../../../services/connections/core/declared-ports.ts';
@@ -14,6 +17,7 @@ import { DAY_MS, holderNamed, isExposed } from './renewal.ts';
 import {
   type CertificateRecord,
   CertificateTable,
+  HostCounts,
   type HostUsage,
   issuerOf,
   type KeyHolder,
@@ -49,21 +53,39 @@ export function decideHosts(
     if (unusedSinceMs === undefined) steps.push({ do: 'release', host });
     else if (clock.hasOutlived(unusedSinceMs, GRACE_MS)) steps.push({ do: 'forget', host });
   }
-  const hasCapacity = capacityOf(state);
+  if (retired.some(({ notAfterMs }) => notAfterMs < nowMs))
+    steps.push({ do: 'prune', beforeMs: nowMs });
+  return takeWithinBytes([...steps, ...decideUses(state, hosts)], certificateLimits.hostEntryBytes);
+}
+
+function decideUses(state: OrchestratorState, hosts: readonly AutomaticHost[]): HostStep[] {
+  const table = state.part(CertificateTable);
+  const admitted = new HostCounts(table.admitted);
+  const waiting = new HostCounts();
+  const steps: HostStep[] = [];
   for (const one of hosts) {
     const { host, namespace } = one;
+    const known = table.records.get(host);
+    const record = known?.namespace === namespace ? known : undefined;
+    const isAdmittedNow = !record?.isAdmitted && hasCapacity(state, namespace, admitted);
+    if (isAdmittedNow) admitted.add(namespace, 1);
+    else if (!record?.isAdmitted && !record?.issued) {
+      const { namespaceWaitingHosts, waitingHosts } = certificateLimits;
+      if (waiting.total >= waitingHosts || waiting.of(namespace) >= namespaceWaitingHosts) {
+        if (known) steps.push({ do: 'forget', host });
+        continue;
+      }
+      waiting.add(namespace, 1);
+    }
     const usage = usageOf(one);
-    const record = records.get(host);
     const isCurrent =
-      record?.namespace === namespace &&
+      record !== undefined &&
+      !isAdmittedNow &&
       record.unusedSinceMs === undefined &&
       isEqual(record.usage, usage) &&
-      (record.isAdmitted || !hasCapacity(namespace)) &&
       newHoldersOf(state, record).length === 0;
     if (!isCurrent) steps.push({ do: 'use', host, namespace, usage });
   }
-  if (retired.some(({ notAfterMs }) => notAfterMs < nowMs))
-    steps.push({ do: 'prune', beforeMs: nowMs });
   return steps;
 }
 
@@ -89,7 +111,7 @@ export function applyHostStep(
     record.pending = undefined;
   } else {
     retire(state, record);
-    table.records.delete(step.host);
+    table.delete(step.host);
   }
 }
 
@@ -109,25 +131,30 @@ export function newHoldersOf(
   { issued, usage }: CertificateRecord,
 ): KeyHolder[] {
   if (!issued) return [];
+  const keyOf = ({ joinedAtMs, name }: KeyHolder) => `${name} ${joinedAtMs}`;
+  const known = new Set(issued.holders.map(keyOf));
   return usage.children
     .flatMap((name) => holderNamed(state, name) ?? [])
-    .filter((holder) => !issued.holders.some((known) => isEqual(known, holder)));
+    .filter((holder) => !known.has(keyOf(holder)));
 }
 
 function useHost(
   state: OrchestratorState,
   { host, namespace, usage }: Extract<HostStep, { do: 'use' }>,
 ): void {
-  const { records } = state.part(CertificateTable);
-  const known = records.get(host);
+  const table = state.part(CertificateTable);
+  const known = table.records.get(host);
   // Another team has to prove that it controls the host, and gets its own key.
   if (known && known.namespace !== namespace) retire(state, known);
-  const record: CertificateRecord =
+  let record: CertificateRecord =
     known?.namespace === namespace
       ? known
       : { host, namespace, usage, isAdmitted: false, attempts: 0 };
-  records.set(host, record);
-  record.isAdmitted ||= capacityOf(state)(namespace);
+  table.put(record);
+  if (!record.isAdmitted && hasCapacity(state, namespace)) {
+    record = { ...record, isAdmitted: true };
+    table.put(record);
+  }
   // The new way to reach the host may work.
   if (record.problem?.kind === 'validation' && record.usage.http !== usage.http)
     record.wait = undefined;
@@ -137,18 +164,16 @@ function useHost(
     record.issued.holders = [...record.issued.holders, ...newHoldersOf(state, record)];
 }
 
-/** Returns a function that tells whether a namespace may have another host. */
-function capacityOf(state: OrchestratorState): (namespace: string) => boolean {
-  const counts = new Map<string, number>();
-  let total = 0;
-  for (const { isAdmitted, namespace } of state.part(CertificateTable).records.values()) {
-    if (!isAdmitted) continue;
-    counts.set(namespace, (counts.get(namespace) ?? 0) + 1);
-    total += 1;
-  }
-  const { hostsPerNamespace } = issuerOf(state);
-  return (namespace) =>
-    total < certificateLimits.certificateHosts && (counts.get(namespace) ?? 0) < hostsPerNamespace;
+/** Whether another host of the namespace can be admitted. */
+export function hasCapacity(
+  state: OrchestratorState,
+  namespace: string,
+  admitted = state.part(CertificateTable).admitted,
+): boolean {
+  return (
+    admitted.total < certificateLimits.certificateHosts &&
+    admitted.of(namespace) < issuerOf(state).hostsPerNamespace
+  );
 }
 
 function usageOf({ places, services }: AutomaticHost): HostUsage {

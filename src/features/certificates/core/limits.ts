@@ -2,6 +2,15 @@
 export const certificateLimits = {
   /** Hosts for which an orchestrator orders certificates. Protects the size of snapshots. */
   certificateHosts: 1_000,
+  /**
+   * Hosts above the limits that are still listed and raise an alert. Protects snapshots. For the
+   * others, only their service shows the reason.
+   */
+  waitingHosts: 1_000,
+  /** Like `waitingHosts`, for one namespace. Protects the other namespaces. */
+  namespaceWaitingHosts: 100,
+  /** Size of the changes to hosts in one log entry. Protects other requests. */
+  hostEntryBytes: 256 * 1024,
   /** Replaced certificates that are kept so that they can be revoked. Protects snapshots. */
   retiredCertificates: 3_000,
   /** Certificates that are ordered at once; a namespace gets half. Protects the CA. */

@@ -76,12 +76,12 @@ export interface HostUsage {
 
 export interface CertificateRecord extends RetryState {
   readonly host: string;
-  namespace: string;
+  readonly namespace: string;
   usage: HostUsage;
   /** Set while no route has the host. */
   unusedSinceMs?: number | undefined;
   /** Whether the host counts against its namespace's limit. Only then is it ordered. */
-  isAdmitted: boolean;
+  readonly isAdmitted: boolean;
   issued?: IssuedCertificate | undefined;
   pending?: PendingChallenge | undefined;
   isRenewalRequested?: true | undefined;
@@ -94,12 +94,56 @@ export interface RetiredCertificate extends RevocableCertificate, RetryState {
   readonly service: string;
 }
 
+/** Counts hosts, for each namespace and in total. */
+export class HostCounts {
+  readonly #byNamespace: Map<string, number>;
+  total: number;
+
+  constructor(original?: HostCounts) {
+    this.#byNamespace = new Map(original ? original.#byNamespace : []);
+    this.total = original?.total ?? 0;
+  }
+
+  of(namespace: string): number {
+    return this.#byNamespace.get(namespace) ?? 0;
+  }
+
+  add(namespace: string, change: 1 | -1): void {
+    const count = this.of(namespace) + change;
+    if (count > 0) this.#byNamespace.set(namespace, count);
+    else this.#byNamespace.delete(namespace);
+    this.total += change;
+  }
+}
+
 export class CertificateTable implements StatePart {
   /** The key of the ACME account. */
   account: SealedKey | undefined;
-  records = new Map<string, CertificateRecord>();
+  readonly #records = new Map<string, CertificateRecord>();
+  /** Only `put` and `delete` change the records, so every replica has the same counts. */
+  admitted = new HostCounts();
   /** Certificates that are out of use but still valid, oldest first. */
   retired: RetiredCertificate[] = [];
+
+  get records(): ReadonlyMap<string, CertificateRecord> {
+    return this.#records;
+  }
+
+  put(record: CertificateRecord): void {
+    this.#uncount(record.host);
+    this.#records.set(record.host, record);
+    if (record.isAdmitted) this.admitted.add(record.namespace, 1);
+  }
+
+  delete(host: string): void {
+    this.#uncount(host);
+    this.#records.delete(host);
+  }
+
+  #uncount(host: string): void {
+    const record = this.#records.get(host);
+    if (record?.isAdmitted) this.admitted.add(record.namespace, -1);
+  }
 
   toJSON() {
     return { account: this.account, records: [...this.records.values()], retired: this.retired };
@@ -108,7 +152,9 @@ export class CertificateTable implements StatePart {
   restore(stored: unknown): void {
     const table = stored as ReturnType<CertificateTable['toJSON']> | undefined;
     this.account = table?.account;
-    this.records = new Map(table?.records.map((record) => [record.host, record]));
+    this.#records.clear();
+    this.admitted = new HostCounts();
+    for (const record of table?.records ?? []) this.put(record);
     this.retired = table?.retired ?? [];
   }
 }

@@ -1,6 +1,7 @@
 /** What users and the kernel learn about automatic certificates. */
 import type { StateQueries } from '../../../core/orchestrator/state/queries.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { hasCapacity } from './hosts.ts';
 import { certificateLimits } from './limits.ts';
 import { DAY_MS, isExposed, lifetimeOf, orderTimeOf, renewalTimeOf } from './renewal.ts';
 import type { CertificateView } from './schema.ts';
@@ -9,7 +10,11 @@ import { type CertificateRecord, CertificateTable, isManaged, issuerOf } from '.
 export const certificateQueries: StateQueries = {
   automaticCertificate(state, host, namespace) {
     const record = state.part(CertificateTable).records.get(host);
-    if (record?.namespace !== namespace) return undefined;
+    // Most hosts above the limits have no record (certificates/bounded-records).
+    if (record?.namespace !== namespace)
+      return hasCapacity(state, namespace)
+        ? undefined
+        : { problem: `certificate not issued: ${explainLimit(state, namespace)}` };
     const { issued, pending } = record;
     return {
       certificate: issued?.sealed,
@@ -48,17 +53,14 @@ export function explainProblem(state: OrchestratorState, record: CertificateReco
 }
 
 function explainCause(state: OrchestratorState, record: CertificateRecord): string {
-  const { isAdmitted, otherReason, problem } = record;
-  const reasons = isAdmitted ? [problem?.reason, otherReason] : [explainLimit(state, record)];
+  const { isAdmitted, namespace, otherReason, problem } = record;
+  const reasons = isAdmitted ? [problem?.reason, otherReason] : [explainLimit(state, namespace)];
   return reasons.filter(Boolean).join('. ');
 }
 
-function explainLimit(state: OrchestratorState, { namespace }: CertificateRecord): string {
+function explainLimit(state: OrchestratorState, namespace: string): string {
   const max = issuerOf(state).hostsPerNamespace;
-  const own = [...state.part(CertificateTable).records.values()].filter(
-    (one) => one.isAdmitted && one.namespace === namespace,
-  );
-  return own.length >= max
+  return state.part(CertificateTable).admitted.of(namespace) >= max
     ? `namespace ${namespace} has reached its limit of hosts (${max}); raise hostsPerNamespace in the CertificateIssuer`
     : `an orchestrator orders certificates for at most ${certificateLimits.certificateHosts} hosts`;
 }
