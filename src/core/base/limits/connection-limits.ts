@@ -57,6 +57,13 @@ export const connectionLimits = {
    */
   publishedPorts: 1_000,
   /**
+   * Entries of `publish` in all services, counted once for each place, including those beyond
+   * `publishedPorts`. Protects the CPU of every replica, which visits them all after each change.
+   */
+  declaredPorts: 20_000,
+  /** Like `declaredPorts`, for one namespace. Protects the other namespaces. */
+  namespaceDeclaredPorts: 5_000,
+  /**
    * Addresses of replicas that open published ports, in the report of a cluster. Protects the
    * report's size.
    */

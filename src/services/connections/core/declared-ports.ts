@@ -8,6 +8,7 @@
  */
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { PublishedPort } from '../../../core/model/messages/publication.ts';
+import { regionOfSite } from '../../../core/model/sites/site-path.ts';
 import {
   hasSiteName,
   hostAtSite,
@@ -77,14 +78,17 @@ export function dependsOnSites({ at, host }: PublishEntry): boolean {
  */
 export function sitesOf(state: OrchestratorState, children: Iterable<string>): string[] {
   const below = new Map<string, string[]>();
+  const regions = new Set<string>();
   for (const { name } of declaredSites(state)) {
+    for (let above = regionOfSite(name); above !== ''; above = regionOfSite(above))
+      regions.add(above);
     const [child = '', ...rest] = name.split('/');
     if (rest.length > 0 && !below.get(child)?.push(name)) below.set(child, [name]);
   }
   const paths = [...children].flatMap((child) => {
     if (isNode(state, child)) return '';
     const declared = below.get(child) ?? [child];
-    return declared.filter((path) => !declared.some((other) => other.startsWith(`${path}/`)));
+    return declared.filter((path) => !regions.has(path));
   });
   return [...new Set(paths)].sort();
 }
@@ -152,11 +156,10 @@ function openingsOf(
     const { at: places, host, scope } = entry;
     const staysInSite = isForEachPlace(spec) && scope !== 'anywhere';
     const named = places === PER_SITE ? sites : places.map((at) => (at === state.name ? '' : at));
-    return (places.length === 0 ? [''] : named).flatMap((at): Opening[] => {
+    return (places.length === 0 ? [''] : [...new Set(named)]).flatMap((at): Opening[] => {
       if (!host || !hasSiteName(host)) return [{ service, entry, at, host, staysInSite }];
-      const isServed = (site: string) =>
-        site === at || (places !== PER_SITE && (at === '' || site.startsWith(`${at}/`)));
-      return sites.filter(isServed).map((site) => {
+      const isServed = (site: string) => site === at || at === '' || site.startsWith(`${at}/`);
+      return (places === PER_SITE ? [at] : sites.filter(isServed)).map((site) => {
         const own = hostAtSite(host, nameOfSite(state, site));
         return { service, entry, at, host: own, site, staysInSite };
       });
@@ -213,18 +216,17 @@ function portAt({ at, entry, host, service, site, staysInSite }: Opening): Publi
 }
 
 function automaticHostsOf(openings: readonly Opening[]): AutomaticHost[] {
-  const hosts = new Map<string, AutomaticHost>();
-  for (const { at, entry, host, service } of openings) {
-    if (entry.tls === undefined || host === undefined) continue;
-    const { places = [], services = [] } = hosts.get(host) ?? {};
-    const httpPort = httpPortOf(entry);
-    const isKnown = places.some((one) => one.at === at && one.httpPort === httpPort);
-    hosts.set(host, {
+  const byHost = new Map<string, [Opening, ...Opening[]]>();
+  for (const one of openings)
+    if (one.entry.tls && one.host !== undefined && !byHost.get(one.host)?.push(one))
+      byHost.set(one.host, [one]);
+  return [...byHost].map(([host, own]) => {
+    const places = own.map(({ at, entry }) => ({ at, httpPort: httpPortOf(entry) }));
+    return {
       host,
-      namespace: namespaceOf(service),
-      services: services.includes(service) ? services : [...services, service],
-      places: isKnown ? places : [...places, { at, httpPort }],
-    });
-  }
-  return [...hosts.values()];
+      namespace: namespaceOf(own[0].service),
+      services: [...new Set(own.map(({ service }) => service))],
+      places: [...new Map(places.map((one) => [`${one.at} ${one.httpPort}`, one])).values()],
+    };
+  });
 }

@@ -72,8 +72,11 @@ export function withServingPorts(
 ): PublishedPort[] {
   const isSame = (a: PublishedPort, b: PublishedPort) =>
     compete(a, b) && isRepeated(a, b) && a.proxyProtocol === b.proxyProtocol;
+  const byService = new Map<string, PublishedPort[]>();
+  for (const one of listed)
+    if (one.at === '' && !byService.get(one.service)?.push(one)) byService.set(one.service, [one]);
   const kept = serving
-    .filter((one) => !listed.some((other) => isSame(one, other)))
+    .filter((one) => !byService.get(one.service)?.some((other) => isSame(one, other)))
     .flatMap((one) => {
       if (!one.path) return one;
       const { certificate } =

@@ -39,6 +39,7 @@ import {
 } from '../../../core/quotas/storage-budget.ts';
 import { currentSpecOf, isColocated, siblingsOf } from '../../applications/core/members.ts';
 import { retainVolumes, takeVolumes } from '../../applications/core/ownership.ts';
+import { explainExcessPorts } from '../../connections/core/port-admission.ts';
 import {
   cancelTransfer,
   endLiveMove,
@@ -140,6 +141,8 @@ export function checkServices(
   const tooManyVolumes = explainTooManyVolumes(state, requests);
   if (tooManyVolumes !== null) return refuseRequest('limit_reached', tooManyVolumes);
   const specs = new Map(requests.map(({ name, spec }) => [name, spec]));
+  const excess = explainExcessPorts(state, specs);
+  if (excess !== undefined) return refuseRequest('limit_reached', excess);
   for (const request of requests) {
     const refusal = checkService(state, request, specs);
     if (refusal) return refusal;
