@@ -1,5 +1,6 @@
 /** Checks the conditions of alerts every few seconds, and proposes what has changed. */
 import * as z from 'zod/mini';
+import { takeWithinBytes } from '../../../core/model/messages/json-size.ts';
 import type { Report } from '../../../core/model/messages/messages.ts';
 import type { PeerReport } from '../../../core/model/messages/peer-report.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
@@ -11,6 +12,7 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { AlertWebhooks } from './alert-webhooks.ts';
 import type { AlertStep } from './alerts.ts';
 import { type AlertContext, alertsByUse, decideAlerts, type NodeAlerts } from './decide-alerts.ts';
+import { alertLimits } from './limits.ts';
 import { ProblemTracker } from './problem-tracker.ts';
 
 const CHECK_MS = 5_000;
@@ -58,8 +60,12 @@ export class AlertController implements FeatureController {
     // Check again, because with leadership on demand the votes have brought newer observations.
     const ofProblems = this.#hasProblemSteps ? this.#problems.check() : [];
     this.#hasProblemSteps = false;
-    this.#problems.proposed(ofProblems);
-    const steps = [...this.#changes, ...ofProblems, ...this.#webhooks.deliveries()];
+    // The next check finds the rest again.
+    const steps = takeWithinBytes(
+      [...this.#webhooks.deliveries(), ...this.#changes, ...ofProblems],
+      alertLimits.alertEntryBytes,
+    );
+    this.#problems.proposed(steps);
     if (steps.length === 0) return null;
     this.#changes = [];
     return { type: 'alert', steps };

@@ -22,6 +22,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import type { NodeUses } from '../../../core/orchestrator/views/node-uses.ts';
 import { type AlertStep, AlertTable, isHealthAlert, type WatchedNode } from './alerts.ts';
 import { DEFAULT_WINDOW_MS } from './condition.ts';
+import { alertLimits } from './limits.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
 /**
@@ -70,6 +71,8 @@ export function decideAlerts(context: AlertContext): AlertStep[] {
       const { name } = child.record;
       if (isFiring !== judge.isFiring(name)) (isFiring ? firing : resolved).push({ name, value });
     }
+    // The log would ignore the others, and they would be proposed again after every check.
+    firing.splice(judge.freeNodes);
     const { name: alert } = resource;
     return [
       ...(firing.length > 0
@@ -121,6 +124,11 @@ class AlertJudge {
         .records.get(name)
         ?.firing.map((node) => node.name),
     );
+  }
+
+  /** For how many more nodes the alert can fire. */
+  get freeNodes(): number {
+    return Math.max(0, alertLimits.firingNodes - this.#firing.size);
   }
 
   isFiring(node: string): boolean {

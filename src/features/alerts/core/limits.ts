@@ -17,14 +17,24 @@ export const alertLimits = {
    * Changes in one message to a webhook; the rest follow in later messages. Protects the receiver.
    */
   webhookChanges: 100,
-  /** Default alerts that fire at the same time. Protects the size of snapshots. */
+  /**
+   * Default alerts that fire at the same time. Protects the size of snapshots. Those that sites
+   * report may take half, and one site or region only a part of that.
+   */
   problems: 4_000,
   /** Sites that one default alert names. Protects the size of snapshots. */
   problemSources: 1_000,
+  /**
+   * Size of the paths of the sites that all default alerts name. Protects the size of snapshots.
+   * One site or region may take about half of what the others have left.
+   */
+  problemSourceBytes: 2 * 1024 * 1024,
   /** Sites that a change names while it waits for a webhook. Protects the size of snapshots. */
   waitingSites: 50,
   /** Default alerts that one log entry raises or resolves. Protects other requests. */
   problemSteps: 200,
+  /** Size of the changes to alerts in one log entry. Protects other requests. */
+  alertEntryBytes: 512 * 1024,
   /** Time for a webhook to respond. Protects the leader from servers that hang. */
   webhookTimeoutMs: 10_000,
 } as const;

@@ -3,7 +3,7 @@
  * restart or a flapping link raises no alert and resolves none.
  *
  *  - alerts/unknown-is-not-resolved: An alert keeps firing for a site that is offline, and while a
- *    new leader waits for its children to report.
+ *    new leader waits for its children to report. A revoked child will not report again.
  */
 
 import { isEqual } from '../../../core/base/equal.ts';
@@ -13,6 +13,7 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { SiteIndex } from '../../../services/sites/core/site-index.ts';
 import { type AlertStep, AlertTable } from './alerts.ts';
 import { alertLimits } from './limits.ts';
+import { childOf, ProblemBudget } from './problem-budget.ts';
 import {
   idOf,
   isInVolumeRecords,
@@ -80,8 +81,11 @@ export class ProblemTracker {
     for (const problem of problems.values())
       for (const source of problem.sources) this.#sightingOf(problem, source);
     const steps: AlertStep[] = [];
-    for (const [id, tracked] of this.#tracked) {
-      const step = this.#decide(tracked, present.get(id) ?? new Map(), problems.get(id));
+    const budget = new ProblemBudget(problems);
+    // An entry has a limited size, so alerts that keep changing must not always come first.
+    const queue = [...this.#tracked].sort(([, a], [, b]) => a.changedMs - b.changedMs);
+    for (const [id, tracked] of queue) {
+      const step = this.#decide(tracked, present.get(id) ?? new Map(), problems.get(id), budget);
       if (step && steps.length < alertLimits.problemSteps) steps.push(step);
       if (tracked.bySource.size === 0 && !problems.has(id)) this.#tracked.delete(id);
     }
@@ -117,7 +121,11 @@ export class ProblemTracker {
   #sightingOf({ level, name, type }: ProblemSubject, source: string): Sighting {
     const subject = { type, name, level };
     const id = idOf(subject);
-    const tracked = this.#tracked.get(id) ?? { subject, bySource: new Map(), changedMs: -Infinity };
+    const tracked = this.#tracked.get(id) ?? {
+      subject,
+      bySource: new Map(),
+      changedMs: -UPDATE_MS,
+    };
     const sighting = tracked.bySource.get(source) ?? {
       delayMs: Infinity,
       firstMs: this.#observedMs,
@@ -132,6 +140,7 @@ export class ProblemTracker {
     { bySource, changedMs, subject }: TrackedProblem,
     present: ReadonlyMap<string, Symptom>,
     firing: Problem | undefined,
+    budget: ProblemBudget,
   ): AlertStep | null {
     const before = new Set(firing?.sources);
     const sources: string[] = [];
@@ -149,11 +158,10 @@ export class ProblemTracker {
     }
     if (this.#isGone(subject)) bySource.clear();
     if (sinceMs === undefined) return null;
-    if (sources.length === 0) return { do: 'clear', problem: idOf(subject) };
-    const kept = sources.sort().slice(0, alertLimits.problemSources);
-    if (firing && (isEqual(kept, firing.sources) || this.#observedMs - changedMs < UPDATE_MS))
-      return null;
-    if (!firing && !this.#hasCapacityFor(kept)) return null;
+    if (firing && sources.length > 0 && this.#observedMs - changedMs < UPDATE_MS) return null;
+    const kept = budget.admit(subject, sources, before);
+    if (kept.length === 0) return firing ? { do: 'clear', problem: idOf(subject) } : null;
+    if (isEqual(kept, firing?.sources)) return null;
     const [first = OWN_SOURCE] = kept;
     const earlier = firing?.sources[0] === first ? firing.reason : '';
     const reason = reportedReason(present.get(first)?.reason || earlier);
@@ -175,16 +183,11 @@ export class ProblemTracker {
     const healthyMs = this.#observedMs - lastMs;
     if (isInVolumeRecords({ level, type })) return healthyMs >= RECOVERY_MS;
     if (source !== OWN_SOURCE) {
+      if (this.#context.state.children.get(childOf(source))?.record.isRevoked) return true;
       const contact = this.#context.local(SiteIndex).statusOf(source)?.contact ?? 'online';
       return !(isFiring && contact !== 'online') && healthyMs >= REPORTED_RECOVERY_MS;
     }
     if (type === 'TaskFailed' || type === 'Declared') return true; // these rest on the log alone
     return healthyMs >= RECOVERY_MS && !(isFiring && this.#observedMs < WARM_UP_MS);
-  }
-
-  /** A cluster could invent alerts, so the reported ones may fill only half of the table. */
-  #hasCapacityFor([first]: readonly string[]): boolean {
-    const { size } = this.#context.state.part(AlertTable).problems;
-    return size < alertLimits.problems / (first === OWN_SOURCE ? 1 : 2);
   }
 }

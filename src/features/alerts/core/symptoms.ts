@@ -6,6 +6,7 @@
  */
 
 import { scopeOfName } from '../../../core/access/scopes.ts';
+import { parentKey } from '../../../core/base/parent-key.ts';
 import { findFault, problemsIn } from '../../../core/model/conditions.ts';
 import { joinSitePath } from '../../../core/model/sites/site-path.ts';
 import { ALERT_TYPES } from '../../../core/model/views/active-alert.ts';
@@ -31,14 +32,7 @@ import { AlertTable } from './alerts.ts';
 import { findBackupSymptoms } from './backup-symptoms.ts';
 import { describeCondition, describeNodes, writtenAlert } from './condition.ts';
 import { CrashCounter } from './crash-counter.ts';
-import {
-  BELOW,
-  idOf,
-  isInVolumeRecords,
-  isMachine,
-  OWN_SOURCE,
-  type ProblemSubject,
-} from './problems.ts';
+import { BELOW, idOf, isMachine, OWN_SOURCE, type ProblemSubject } from './problems.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
 const MINUTE_MS = 60_000;
@@ -242,9 +236,18 @@ function findAtMachines({ machines, record: { kind, name } }: ChildState): Sympt
   });
 }
 
-/** The alerts that the child, and the clusters below it, report while they are online. */
+/**
+ * The alerts that the child, and the clusters below it, report while they are online. Of what was
+ * declared here or above, a child may report only the services that it has been assigned.
+ */
 function findReported(child: string, { local, state }: ViewContext): Symptom[] {
-  if (state.children.get(child)?.record.kind !== 'cluster') return [];
+  const record = state.children.get(child)?.record;
+  if (record?.kind !== 'cluster' || record.isRevoked) return [];
+  let assigned: ReadonlySet<string> | undefined;
+  const isAssigned = (name: string, level: number) => {
+    assigned ??= new Set(state.instancesOn(child).map(({ service }) => service));
+    return assigned.has(level === 0 ? name : parentKey(name, level));
+  };
   return [...local(SiteIndex).statusesOf(child)].flatMap(([below, { contact, overview }]) => {
     if (contact !== 'online' || !overview.alerts) return [];
     const source = joinSitePath(child, below);
@@ -252,8 +255,9 @@ function findReported(child: string, { local, state }: ViewContext): Symptom[] {
     return overview.alerts.flatMap(({ level, name, reason, type: reported }) => {
       const type = ALERT_TYPES.find((one) => one === reported);
       if (!type) return []; // from a newer version
-      if (isInVolumeRecords({ level: level - depth, type })) return [];
       const isOfSite = isMachine(type) || level < depth;
+      const isOfService = type === 'ServiceDown' || type === 'UpdateFailed';
+      if (!isOfSite && !(isOfService && isAssigned(name, level - depth))) return [];
       return {
         type,
         name: isMachine(type) ? `${source}/${name}` : name,

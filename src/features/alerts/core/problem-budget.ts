@@ -1,0 +1,109 @@
+/**
+ * Shares the replicated table of problems among the children, any of which could invent alerts and
+ * sites. A child may add something only while it holds less than what is still free, so one child
+ * gets at most about half, and many small ones can use nearly everything (ADR 0134).
+ *
+ *  - alerts/bounded-per-child: What one child reports leaves capacity for the alerts of the others,
+ *    and the sources of all problems stay within `alertLimits.problemSourceBytes`.
+ */
+import { splitSitePath } from '../../../core/model/sites/site-path.ts';
+import { alertLimits } from './limits.ts';
+import { BELOW, OWN_SOURCE, type Problem, type ProblemSubject } from './problems.ts';
+
+/** The quotes and the comma around a path in JSON. Paths are ASCII. */
+const SOURCE_OVERHEAD_BYTES = 3;
+
+interface ChildUse {
+  problems: number;
+  bytes: number;
+}
+
+/** Lasts for one check. What a step frees becomes available once that step is in the log. */
+export class ProblemBudget {
+  readonly #byChild = new Map<string, ChildUse>();
+  #freeProblems: number;
+  /** For the problems that only children report. */
+  #freeReported = alertLimits.problems / 2;
+  #freeBytes: number = alertLimits.problemSourceBytes;
+
+  constructor(problems: ReadonlyMap<string, Problem>) {
+    this.#freeProblems = alertLimits.problems - problems.size;
+    for (const { sources } of problems.values()) {
+      if (sources[0] !== OWN_SOURCE) this.#freeReported -= 1;
+      const named = new Set<string>();
+      for (const source of sources) if (source !== OWN_SOURCE) this.#charge(source, named);
+    }
+  }
+
+  /** Returns the sources that the problem may have, sorted. `before` has its stored sources. */
+  admit(
+    subject: ProblemSubject,
+    sources: readonly string[],
+    before: ReadonlySet<string>,
+  ): string[] {
+    if (before.size === 0 && this.#freeProblems <= 0) return [];
+    const stored = sources.filter((source) => before.has(source));
+    const added = sources.filter((source) => !before.has(source));
+    const named = new Set(stored.map(childOf));
+    const kept: string[] = [];
+    for (const source of inTurns([...stored, ...added.sort()])) {
+      if (kept.length >= alertLimits.problemSources) break;
+      if (source !== OWN_SOURCE && !before.has(source)) {
+        if (!this.#hasCapacity(subject, source, named)) continue;
+        this.#charge(source, named);
+      }
+      kept.push(source);
+    }
+    if (before.size === 0 && kept.length > 0) {
+      this.#freeProblems -= 1;
+      if (!kept.includes(OWN_SOURCE)) this.#freeReported -= 1;
+    }
+    return kept.sort();
+  }
+
+  /** `named` has the children that already have a source in the problem. */
+  #hasCapacity({ level }: ProblemSubject, source: string, named: ReadonlySet<string>): boolean {
+    const child = childOf(source);
+    const { bytes, problems } = this.#useOf(child);
+    const freeBytes = this.#freeBytes - source.length - SOURCE_OVERHEAD_BYTES;
+    if (named.has(child)) return bytes < freeBytes;
+    // A region that has used up its share still raises alerts, which then name only one site. The
+    // larger share keeps its node alerts from silencing the alerts for its assigned services.
+    return freeBytes >= 0 && problems < this.#freeReported * (level === BELOW ? 1 : 2);
+  }
+
+  #charge(source: string, named: Set<string>): void {
+    const child = childOf(source);
+    const use = this.#useOf(child);
+    if (!named.has(child)) use.problems += 1;
+    named.add(child);
+    use.bytes += source.length + SOURCE_OVERHEAD_BYTES;
+    this.#freeBytes -= source.length + SOURCE_OVERHEAD_BYTES;
+  }
+
+  #useOf(child: string): ChildUse {
+    const use = this.#byChild.get(child) ?? { problems: 0, bytes: 0 };
+    this.#byChild.set(child, use);
+    return use;
+  }
+}
+
+export function childOf(source: string): string {
+  return splitSitePath(source)[0];
+}
+
+/**
+ * Orders the sources so that each child has one before any has a second. The own source comes
+ * first, because the parent only learns of the problems that have it.
+ */
+function inTurns(sources: readonly string[]): string[] {
+  const counts = new Map<string, number>();
+  const turns: string[][] = [[]];
+  for (const source of sources) {
+    const child = childOf(source);
+    const turn = source === OWN_SOURCE ? 0 : (counts.get(child) ?? 0) + 1;
+    counts.set(child, turn);
+    if (!turns[turn]?.push(source)) turns[turn] = [source];
+  }
+  return turns.flat();
+}
