@@ -97,6 +97,30 @@ describe('an agent', () => {
     expect(node.effectsOf('startInstance')).toMatchObject([{}, { assignment: { id: 'web-2' } }]);
   });
 
+  it('waits for a stopping instance that hands over its fixed port', () => {
+    const node = new TestNode();
+    const ports = [{ hostPort: 80 }];
+    node.connect();
+    node.want([assignment('web-1', { ports })]);
+    node.started('web-1');
+    node.want([{ ...assignment('web-2', { ports }), isStaging: true, replaces: 'web-1' }]);
+    const [staging] = node.effects.filter((effect) => effect.type === 'stageInstance');
+    if (staging) node.step({ ...staging, type: 'instanceStaged', id: 'web-2', failure: null });
+    node.clearEffects();
+    node.want([assignment('web-2', { ports })], ['web-1']);
+    expect(node.effectsOf('startInstance')).toEqual([]);
+    node.step({ type: 'instanceRemoved', id: 'web-1' });
+    expect(node.effectsOf('startInstance')).toMatchObject([{ assignment: { id: 'web-2' } }]);
+  });
+
+  it('does not name the instance of another namespace that has a fixed port', () => {
+    const node = new TestNode();
+    node.connect();
+    node.want(['bank_db-1', 'evil_x-2'].map((id) => assignment(id, { ports: [{ hostPort: 80 }] })));
+    const { reason } = node.core.reports.get('evil_x-2') ?? {};
+    expect(reason).toBe('host port tcp/80 is used by another service');
+  });
+
   it('shares a volume only between different services that declare its owner (agent/exclusive-volumes)', () => {
     const node = new TestNode(null, [], new Set(), { runtimes: ['container'] });
     const user = (id: string, more: object = { owner: 'db' }) => {

@@ -238,13 +238,19 @@ export class InstanceLifecycle {
     });
   }
 
-  /** Whether an instance that is being removed still holds this instance's address or subnet. */
+  /** Whether an instance that is being removed holds this instance's address, subnet or port. */
   #areAddressesInUse({ assignment: { spec } }: InstanceOnNode): boolean {
-    if (!choosesAddresses(spec)) return false;
-    return [...this.#instances.values()].some(
-      ({ isWanted, runtimeAssignment: other }) =>
-        !isWanted && other !== null && competesForAddresses(spec, other.spec),
-    );
+    const hasAddresses = choosesAddresses(spec);
+    const fixed = spec.ports.filter(({ hostPort }) => hostPort !== undefined);
+    if (!hasAddresses && fixed.length === 0) return false;
+    return [...this.#instances.values()].some(({ isWanted, runtimeAssignment: other }) => {
+      if (isWanted || other === null) return false;
+      if (hasAddresses && competesForAddresses(spec, other.spec)) return true;
+      // A start would fail (agent/one-owner-per-port), which counts towards a rollback.
+      return other.spec.ports.some(({ hostPort, protocol }) =>
+        fixed.some((own) => own.hostPort === hostPort && own.protocol === protocol),
+      );
+    });
   }
 
   /** The next time at which an instance changes without any input. */

@@ -167,7 +167,10 @@ export class NodeResources {
       return `needs ${need.memoryBytes} bytes of memory and ${need.diskBytes} of disk, ${free.memoryBytes} and ${free.diskBytes} are free`;
     for (const port of spec.ports) {
       const user = port.hostPort === undefined ? undefined : this.#userOfHostPort(port, assignment);
-      if (user) return `host port ${port.protocol}/${port.hostPort} is used by ${user.id}`;
+      if (!user) continue;
+      const isVisible = isEqual(scopeOfInstance(user.id), scopeOfInstance(assignment.id));
+      const name = isVisible ? user.id : 'another service';
+      return `host port ${port.protocol}/${port.hostPort} is used by ${name}`;
     }
     return null;
   }
