@@ -46,6 +46,7 @@ export function testDriver(
   more: Partial<AgentDriverComponents>,
 ): AgentDriver {
   const saved = { epoch: 'e', version: 1, assignments, refused: [], leaving: [] };
+  let lastPort = 0;
   return new AgentDriver(
     {
       clock: systemClock,
@@ -80,7 +81,7 @@ export function testDriver(
         abort: nothing,
       },
       networkRules: withoutRules('in a test'),
-      hostPorts: { pick: async () => 1 },
+      hostPorts: { pick: async () => ++lastPort, isBound: async () => false },
       secrets: noSecrets,
       volumes: noVolumeFolders,
       devices: noDevices,

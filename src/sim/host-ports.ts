@@ -18,4 +18,9 @@ export class SimulatedHostPorts implements HostPorts {
     while (taken.has(this.#next));
     return this.#next;
   }
+
+  /** A simulated machine runs no other programs. */
+  async isBound(): Promise<boolean> {
+    return false;
+  }
 }

@@ -12,8 +12,8 @@ import { sleep } from '../../async/sleep.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { DISCOVERY_PORT } from './discovery-port.ts';
 
-export const DISCOVERY_PORT = 7442;
 /** Every host belongs to these groups without joining them (RFC 1112 and RFC 4291). */
 const ALL_HOSTS = { udp4: '224.0.0.1', udp6: 'ff02::1' } as const;
 const RESPONSE_WINDOW_MS = 1_000;

@@ -1,7 +1,7 @@
 import type { AgentEffect, AgentInput } from '../../core/agent/contract.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { MachineDevices } from '../../ports/devices.ts';
-import type { HostPorts } from '../../ports/host-ports.ts';
+import type { HostPorts, ReservedPort } from '../../ports/host-ports.ts';
 import type { HttpProbe } from '../../ports/http-probe.ts';
 import type { LatencyProbe } from '../../ports/latency-probe.ts';
 import type { Logger } from '../../ports/logger.ts';
@@ -47,6 +47,7 @@ export interface AgentDriverComponents {
   readonly removedOutputs: RemovedOutputs;
   readonly secrets: SecretOpenerComponents;
   readonly hostPorts: HostPorts;
+  readonly reservedPorts?: () => readonly ReservedPort[];
   readonly httpProbe: HttpProbe;
   readonly parent: ParentLinkComponents;
   readonly featureHooks: readonly InstanceHook[];

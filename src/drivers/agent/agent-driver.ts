@@ -56,6 +56,7 @@ import { NodeLabels } from './node-labels.ts';
 import { NodeReadings } from './node-readings.ts';
 import { NodeRuntimes } from './node-runtimes.ts';
 import { OutputReader } from './output-reader.ts';
+import { PortTable } from './port-table.ts';
 import { StartTracker } from './start-tracker.ts';
 import type { WorkloadDriver } from './workload-driver.ts';
 
@@ -85,6 +86,7 @@ export class AgentDriver {
   readonly workloads: WorkloadDriver | undefined;
   readonly #contents: NodeContentsDriver;
   readonly networks: InstanceNetworks;
+  readonly #ports: PortTable;
   readonly #hooks: InstanceHooks;
   readonly #devices: NodeDevices;
   readonly volumes: NodeVolumes;
@@ -146,6 +148,7 @@ export class AgentDriver {
     );
     this.#labels = new NodeLabels(documents, init);
     this.networks = this.#createNetworks();
+    this.#ports = new PortTable(components, this);
     this.#devices = this.#createDevices();
     this.volumes = this.#createVolumes();
     this.holds = this.#createHolds();
@@ -324,6 +327,7 @@ export class AgentDriver {
       ...this.#components,
       ...this.#components.services,
       rules: this.#components.networkRules,
+      pickPort: () => this.#ports.pickForListener(),
       running: () => this.core.running,
       socketOwner: ({ id, spec }) => this.runtime(spec.runtime).socketOwner?.(id) ?? null,
       hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
@@ -367,21 +371,18 @@ export class AgentDriver {
   }
 
   #createRunner(output: OutputReader, address: () => string): InstanceRunner {
-    const { clock, hostPorts, logger, removedOutputs } = this.#components;
     return new InstanceRunner({
+      ...this.#components,
       networks: this.networks,
       hooks: this.#hooks,
       isParentConnected: () => this.parentConnected,
-      clock,
-      logger,
-      hostPorts,
+      ports: this.#ports,
       address,
       runtimes: this.#runtimes,
       starts: this.#starts,
       retries: this.#retries,
       complete: this.complete,
       output,
-      removedOutputs,
     });
   }
 

@@ -8,10 +8,8 @@ import type { AgentEffect, AgentInput, StagingFailure } from '../../core/agent/c
 import { CodedError, type ErrorCode } from '../../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
 import { pathOfNul } from '../../core/model/spec/declared-spec.ts';
-import type { PortSpec } from '../../core/model/spec/service.ts';
 import { formatPath } from '../../core/model/validation.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { HostPorts } from '../../ports/host-ports.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { RemovedOutputs } from '../../ports/removed-outputs.ts';
 import type { StartRequest } from '../../ports/runtime.ts';
@@ -22,12 +20,13 @@ import type { CompleteAssignment, CompletedAssignment } from './complete-assignm
 import type { InstanceHooks, OnProgress } from './instance-hooks.ts';
 import type { NodeRuntimes } from './node-runtimes.ts';
 import type { OutputReader } from './output-reader.ts';
+import type { PortTable } from './port-table.ts';
 import type { StartTracker } from './start-tracker.ts';
 
 export interface InstanceRunnerComponents {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly hostPorts: HostPorts;
+  readonly ports: PortTable;
   readonly runtimes: NodeRuntimes;
   readonly starts: StartTracker;
   readonly retries: Retries;
@@ -177,6 +176,7 @@ export class InstanceRunner {
     await retries.untilDone(`removing ${id}`, () => runtimes.get(runtime).remove(id));
     starts.forget(id);
     await hooks.release(id, 'removed');
+    this.#components.ports.release(id);
     logger.info({ instance: id }, 'stopped and removed');
     retries.retryNow(); // the instance may have filled the disk
     return { type: 'instanceRemoved', id };
@@ -195,8 +195,8 @@ export class InstanceRunner {
     const nulPath = pathOfNul(spec);
     if (nulPath)
       throw new CodedError('invalid_manifest', `spec.${formatPath(nulPath)} has a NUL character`);
-    const hostPorts = await this.#chooseHostPorts(spec.ports, before);
-    const { address, hooks, runtimes } = this.#components;
+    const { address, hooks, ports, runtimes } = this.#components;
+    const hostPorts = await ports.claim(declared, before);
     const warnings: string[] = [];
     const onWarning = (text: string) => warnings.push(text);
     const endpoints = await hooks.start(
@@ -212,22 +212,6 @@ export class InstanceRunner {
       (request) => runtimes.get(spec.runtime).start(request),
     );
     return { endpoints, warning: warnings.join('; ') || undefined };
-  }
-
-  /**
-   * Chooses the instance's host ports. A restarted instance keeps its previous ports if they are
-   * free, because clients may still be using them.
-   */
-  async #chooseHostPorts(
-    ports: readonly PortSpec[],
-    before: readonly Endpoint[],
-  ): Promise<Record<string, number>> {
-    const chosen: Record<string, number> = {};
-    for (const { name, protocol, hostPort } of ports) {
-      const previous = before.find((endpoint) => endpoint.name === name)?.port;
-      chosen[name] = hostPort ?? (await this.#components.hostPorts.pick(protocol, previous));
-    }
-    return chosen;
   }
 
   async #stop({ id, runtime, graceMs }: Effect<'stopInstance' | 'removeInstance'>): Promise<void> {

@@ -70,6 +70,7 @@ import {
 } from './container-runtimes.ts';
 import type { NodeFeatures } from './node-feature.ts';
 import { NodeLogs } from './node-logs.ts';
+import { listReservedPorts } from './reserved-ports.ts';
 
 export interface RunningAgent {
   /** All runtimes that this program supports, including those that this machine lacks. */
@@ -107,6 +108,8 @@ export interface AgentSettings extends ContainerBackendSettings {
   readonly keyPem: () => string;
   /** Called whenever the node's address is checked, because the parent may move. */
   readonly parentHost: () => string;
+  /** Only on an orchestrator: the ports that it publishes on this machine. */
+  readonly publishedPorts?: () => readonly { readonly port: number }[];
   readonly onStreamRequest: (id: string) => void;
   readonly onFailure: (error: Error) => void;
 }
@@ -274,6 +277,7 @@ async function createDriver(
       startNotes: new FileStartNotes(join(directory, 'starts.json'), software),
       leases: createLeaseFile(quietLogger(logger, clock), machine.uid),
       hostPorts: new OsHostPorts(),
+      reservedPorts: () => listReservedPorts(profile, settings.publishedPorts?.() ?? []),
       secrets: {
         open: (sealed) => openText(keyPem(), sealed),
         files: new TmpfsSecretFiles(machine.uid),

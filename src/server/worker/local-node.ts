@@ -10,6 +10,7 @@ import { MqttUplink } from '../../adapters/mqtt/uplink.ts';
 import { publicKeyOf } from '../../adapters/tls/child-sealer.ts';
 import { dialOptions } from '../../adapters/tls/dial.ts';
 import { Addresses } from '../../core/base/addresses.ts';
+import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { closeAll } from '../../drivers/close-all.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { parentOfLocalNode } from '../../drivers/replica/local-parent.ts';
@@ -35,6 +36,7 @@ import { NodeFeatures } from './node-feature.ts';
 
 export interface LocalNodeComponents extends FirstStartComponents {
   readonly clock: Clock;
+  readonly core: Pick<Orchestrator, 'leads' | 'state' | 'viewContext'>;
   readonly logger: Logger;
   readonly identity: ReplicaIdentity;
   readonly group: ReplicatedGroup;
@@ -122,6 +124,7 @@ export class LocalNode implements Subsystem {
         ...this.#init,
         keyPem,
         parentHost: () => parentHostOf(this.#init.profile),
+        publishedPorts: () => core.viewContext(clock.nowMs()).published.here,
         onStreamRequest: (id) => void this.#dialBack(id),
       },
     );

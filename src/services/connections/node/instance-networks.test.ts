@@ -52,7 +52,7 @@ async function startNode(
     },
     join: () => undefined,
     abort: () => undefined,
-    hostPorts: { pick: async () => port++ },
+    pickPort: async () => port++,
     logger: silentLogger,
     rules: {
       ...(local && {

@@ -21,9 +21,8 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { ConnectionView } from '../../../core/model/messages/connections.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { hasOwnNetwork } from '../../../core/model/spec/container.ts';
-import type { PlainSpec, RuntimeName } from '../../../core/model/spec/service.ts';
+import type { PlainSpec, PortProtocol, RuntimeName } from '../../../core/model/spec/service.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { HostPorts } from '../../../ports/host-ports.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type {
   Client,
@@ -80,7 +79,8 @@ export interface InstanceNetworksComponents
     DockerRulesCheckComponents,
     KernelRoutesComponents {
   readonly clock: Clock;
-  readonly hostPorts: HostPorts;
+  /** Returns a port for a listener, which no instance has. */
+  readonly pickPort: () => Promise<number>;
   readonly logger: Logger;
   readonly rules: NetworkRules;
   readonly store: Store;
@@ -167,6 +167,19 @@ export class InstanceNetworks {
   withdraw(id: string): Promise<void> | undefined {
     this.followInstances();
     return this.#hasUnknownRoutes || this.#routes.isTarget(id) ? this.#queue.settled() : undefined;
+  }
+
+  /** Whether the firewall closes this host port for the instance, which may not be running. */
+  hasClosed(id: string, protocol: PortProtocol, port: number): boolean {
+    const { closed = [] } = this.#instances.get(id) ?? {};
+    return closed.some((one) => one.protocol === protocol && one.port === port);
+  }
+
+  /** Whether the listener for a used service has this port, or is waiting to get it back. */
+  hasListenerOn(port: number): boolean {
+    return this.#services.clients.some((id) =>
+      [...this.#services.listenersOf(id).values()].some(({ place }) => place.port === port),
+    );
   }
 
   /** See `KernelRoutes`. */
@@ -429,8 +442,8 @@ export class InstanceNetworks {
   }
 
   async #choosePlace(spec: PlainSpec, hasRules: boolean): Promise<ServicePlace> {
-    const { hostAddress, hostPorts } = this.#components;
-    const port = await hostPorts.pick('tcp');
+    const { hostAddress, pickPort } = this.#components;
+    const port = await pickPort();
     const end = `${port >> 8}.${port & 255}`;
     const host = hasOwnNetwork(spec) ? await hostAddress(spec.runtime) : null;
     if (host !== null) return { address: hasRules ? `198.18.${end}` : host, host, port };

@@ -11,7 +11,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import type { PeerAddress } from '../core/message-fields.ts';
 
-const DEFAULT_PORT = 7444;
+export const DEFAULT_PEER_PORT = 7444;
 const LAST_DEFAULT_PORT = 7475;
 
 export interface PeerPortComponents {
@@ -64,7 +64,7 @@ export class PeerPort {
   /** Takes the following ports if the default is in use, as it is with two nodes on a machine. */
   async #listen(host: string | undefined): Promise<Listener> {
     const { peerPort } = this.#settings;
-    for (let port = peerPort ?? DEFAULT_PORT; ; port += 1)
+    for (let port = peerPort ?? DEFAULT_PEER_PORT; ; port += 1)
       try {
         return await listenToPeers({ host, port }, this.#components.accept);
       } catch (error) {
