@@ -114,3 +114,18 @@ test('a node is sent its directory after a change, after a hello, and once a day
   site.nowMs += limits.ticketRenewalMs;
   expect(takeSent()).toHaveLength(2);
 });
+
+test('the instances of a service are visited once, however many services use it', () => {
+  const site = createSite();
+  site.request(web(db, 'db'));
+  for (const name of ['a', 'b', 'c']) site.request(web({ ...shop, resources: { cpu: 0.1 } }, name));
+  const { state } = site.core;
+  const instancesOf = state.instancesOf.bind(state);
+  const visited: string[] = [];
+  state.instancesOf = (key) => {
+    visited.push(key);
+    return instancesOf(key);
+  };
+  expect(listDirectories(state, () => undefined).get('n2')?.entries).toHaveLength(3);
+  expect(visited.filter((key) => key === 'db')).toHaveLength(1);
+});

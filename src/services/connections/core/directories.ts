@@ -46,6 +46,16 @@ export function listDirectories(
 ): ReadonlyMap<string, Directory> {
   const all = new Map<string, Directory>();
   const ticketed = new Set<string>();
+  // Many services may use the same one, whose instances are then visited only once.
+  const targetsByService = new Map<string, readonly PlacedInstance[]>();
+  const findTargets = ({ child, id }: PlacedInstance, service: string) =>
+    findServicesHere(state, { child, instance: id, service })
+      .flatMap(({ key }) => {
+        const targets = targetsByService.get(key) ?? listTargets(state, key);
+        targetsByService.set(key, targets);
+        return targets;
+      })
+      .slice(0, limits.directTargets);
   const add = (client: PlacedInstance, service: string, target: PlacedInstance): void => {
     const isFull = (all.get(target.child)?.tickets.length ?? 0) >= limits.directoryEntries;
     if (isFull || (all.get(client.child)?.entries.length ?? 0) >= limits.directoryEntries) return;
@@ -64,7 +74,7 @@ export function listDirectories(
       const client = placeOf(state, instance);
       if (!client) continue;
       for (const { service } of state.specOf(instance).uses) {
-        const targets = targetsByUse.get(service) ?? findTargets(state, client, service);
+        const targets = targetsByUse.get(service) ?? findTargets(client, service);
         targetsByUse.set(service, targets);
         for (const target of targets)
           if (target.child !== client.child) add(client, service, target);
@@ -80,13 +90,9 @@ function directoryOf(all: Map<string, Directory>, node: string): Directory {
   return directory;
 }
 
-function findTargets(
-  state: OrchestratorState,
-  { child, id }: PlacedInstance,
-  service: string,
-): readonly PlacedInstance[] {
-  return findServicesHere(state, { child, instance: id, service })
-    .flatMap(({ key }) => state.instancesOf(key))
+function listTargets(state: OrchestratorState, key: string): readonly PlacedInstance[] {
+  return state
+    .instancesOf(key)
     .filter((instance) => instance.leaving === null && !isSuperseded(state, instance))
     .flatMap((instance) => placeOf(state, instance) ?? [])
     .slice(0, limits.directTargets);
