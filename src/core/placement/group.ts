@@ -31,6 +31,9 @@ export interface PlacedBundle {
  */
 const FIRST_PLACES = 20;
 
+/** No further first place is tried after this many checks, so a large group gets fewer attempts. */
+const CHECKS_MAX = 2_000_000;
+
 /**
  * Chooses a child for each bundle, or returns null if no site can hold them all. `nearTo` gives the
  * children on which a bundle may run relative to an already placed one, with null meaning any
@@ -44,7 +47,9 @@ export function placeGroup(
   const [first = []] = bundles;
   const need = needOf(bundles.flat());
   let open = candidates.filter(({ kind, summary }) => kind === 'node' || fits(need, summary.free));
-  for (let tried = 0; tried < FIRST_PLACES; tried += 1) {
+  let checks = 0;
+  for (let tried = 0; tried < FIRST_PLACES && checks < CHECKS_MAX; tried += 1) {
+    checks += open.length * first.length;
     const best = bestFor(first, open);
     if (!best) return null;
     const isAtSite = ({ kind, name }: Candidate) =>
@@ -58,6 +63,7 @@ export function placeGroup(
       const near = [...site.values()].filter(({ name }) =>
         conditions.every((isNear) => isNear(name)),
       );
+      checks += placed.length + site.size * (conditions.length + bundle.length);
       isAnyDistant ||= near.length < site.size;
       const chosen = bestFor(bundle, near);
       if (!chosen) break;

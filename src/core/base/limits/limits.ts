@@ -304,6 +304,17 @@ export const limits = {
    */
   groupInstances: 32,
   /**
+   * Instances of all services that are placed together (`near`); the rest are placed afterwards. If
+   * more services are linked, each starts after those that it uses. Protects the orchestrator from
+   * long rounds.
+   */
+  groupSize: 256,
+  /**
+   * Children and instances that the failed searches of one round examine. After that, each service
+   * gets one more search and continues in the next step. Protects the orchestrator from long steps.
+   */
+  failedSearchRecords: 16_000,
+  /**
    * Distinct requirements for which an orchestrator caches a ranking of its children. Protects its
    * memory: each ranking has one entry for every child.
    */

@@ -209,10 +209,19 @@ export function isAwaitedRun({ context, service, spec }: ServicePlan): boolean {
  * one by one, and an update that went ahead now would leave that member out.
  */
 export function isRegainingSiblings({ context, service }: ServicePlan): boolean {
-  const { nowMs, observations, state } = context;
+  const { nowMs, observations, returningMembers, state } = context;
+  const { application } = service;
+  if (application === undefined) return false;
   const isReturning = ({ child, leaving, lost }: InstanceRecord) => {
     const link = lost && leaving === null && observations.children.get(child ?? '');
     return !!link && link.session !== null && !isSilent(link, nowMs);
   };
-  return siblingsOf(state, service).some(({ key }) => state.instancesOf(key).some(isReturning));
+  // All members ask in the same round, and each has an instance at every site.
+  const members =
+    returningMembers.get(application) ??
+    state
+      .servicesOfApplication(application)
+      .flatMap(({ key }) => (state.instancesOf(key).some(isReturning) ? key : []));
+  returningMembers.set(application, members);
+  return members.some((key) => key !== service.key);
 }

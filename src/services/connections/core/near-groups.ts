@@ -35,8 +35,12 @@ export function findGroupPlaces(
   for (const { demand, service } of group.values())
     if (candidates.every((candidate) => typeof evaluate(demand, candidate) === 'string'))
       return refuseGroup(group.keys(), service, refusalsOf(demand, candidates));
+  // Each attempt of `placeGroup` asks about the same pairs of bundles.
+  const known = new Map<Bundle, Map<Bundle, readonly NearUse[]>>();
   const nearTo = (placed: PlacedBundle, bundle: Bundle) => {
-    const between = usesBetween(group, bundle, placed.bundle);
+    const ofBundle = known.get(bundle) ?? new Map<Bundle, readonly NearUse[]>();
+    const between = ofBundle.get(placed.bundle) ?? usesBetween(group, bundle, placed.bundle);
+    known.set(bundle, ofBundle.set(placed.bundle, between));
     if (between.length === 0) return null;
     return (child: string) => between.every(({ near }) => uses.isNear(child, placed.child, near));
   };
@@ -92,13 +96,13 @@ function usesBetween(
 }
 
 function bundlesOf(group: ReadonlyMap<string, StartingService>): readonly Bundle[] {
-  const sharing = new Map<string, Set<string>>();
+  const links: [string, string][] = [];
   for (const { service, uses } of group.values()) {
-    joinGroups(sharing, service, service);
-    for (const use of uses) if (use.near === 'node') joinGroups(sharing, service, use.service);
+    links.push([service, service]);
+    for (const use of uses) if (use.near === 'node') links.push([service, use.service]);
   }
-  return [...new Set(sharing.values())].flatMap((names) =>
-    bundlesOnNodes([...names].map((name) => must(group.get(name), name))),
+  return joinGroups(links).flatMap((names) =>
+    bundlesOnNodes(names.map((name) => must(group.get(name), name))),
   );
 }
 
@@ -118,9 +122,40 @@ function bundlesOnNodes(services: readonly StartingService[]): readonly Bundle[]
   return bundles;
 }
 
-/** Merges the groups that contain `one` and `other`. */
-export function joinGroups(groups: Map<string, Set<string>>, one: string, other: string): void {
-  const group = groups.get(one) ?? new Set([one]);
-  for (const name of groups.get(other) ?? [other]) group.add(name);
-  for (const name of group) groups.set(name, group);
+/** A name in the union-find forest of `joinGroups`. Each root also heads a list of its group. */
+interface LinkedName {
+  readonly name: string;
+  parent?: LinkedName;
+  next?: LinkedName;
+  last?: LinkedName;
+}
+
+/**
+ * Splits the names into the groups that the links connect. A link appends the group of its second
+ * name to that of its first. The order matters, because instances are placed in it.
+ */
+export function joinGroups(links: Iterable<readonly [string, string]>): readonly string[][] {
+  const all = new Map<string, LinkedName>();
+  const rootOf = (name: string): LinkedName => {
+    let at: LinkedName = all.get(name) ?? { name };
+    all.set(name, at);
+    while (at.parent) {
+      const above: LinkedName = at.parent.parent ?? at.parent;
+      at.parent = above;
+      at = above;
+    }
+    return at;
+  };
+  for (const [one, other] of links) {
+    const [first, second] = [rootOf(one), rootOf(other)];
+    if (first === second) continue;
+    (first.last ?? first).next = second;
+    first.last = second.last ?? second;
+    second.parent = first;
+  }
+  return Array.from(new Set([...all.keys()].map(rootOf)), (root) => {
+    const names: string[] = [];
+    for (let at: LinkedName | undefined = root; at; at = at.next) names.push(at.name);
+    return names;
+  });
 }

@@ -5,7 +5,7 @@
  *  - connections/placed-near: An instance is only placed near an instance of each service that it
  *    uses with `near`.
  *  - connections/placed-together: Services that are joined by `near`, and run nowhere, get their
- *    places together, or none of them gets one.
+ *    places together, or none of them gets one. This holds for up to `limits.groupSize` services.
  */
 
 import { must } from '../../../core/base/assert.ts';
@@ -23,15 +23,16 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import { nameWithOwner } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import type { DemandCache } from '../../scheduling/core/demands.ts';
 import {
   findGroupPlaces,
   type GroupPlaces,
-  joinGroups,
   refuseGroup,
   type StartingService,
 } from './near-groups.ts';
+import { NearLinks } from './near-links.ts';
 import { type DistantChildren, NearUses } from './near-uses.ts';
 
 /** Where one instance may run. */
@@ -80,56 +81,67 @@ export class NearPlaces {
   readonly #observed: Observations;
   readonly #demands: DemandCache;
   readonly #uses: NearUses;
-  /** The keys of services that declare `near`. If there are none, placement has no extra cost. */
-  readonly #users = new Set<string>();
-  /** The services that others use with `near`. Computed lazily in each round, like `#groups`. */
-  #used: ReadonlySet<string> | null = null;
-  /** Maps each service to the group of services that start together with it. */
-  #groups: ReadonlyMap<string, ReadonlySet<string>> | null = null;
+  readonly #links: NearLinks;
+  readonly #budget: StepBudget;
   /**
    * The placements computed for each group in this round that have not been handed to an instance
    * yet.
    */
   readonly #places = new Map<ReadonlySet<string>, GroupPlaces>();
+  /** The highest priority with which each group has searched again in this round. */
+  readonly #retried = new Map<ReadonlySet<string>, number>();
   #nowMs = 0;
 
-  constructor(state: OrchestratorState, observed: Observations, demands: DemandCache) {
+  constructor(
+    state: OrchestratorState,
+    observed: Observations,
+    demands: DemandCache,
+    budget: StepBudget,
+  ) {
     this.#state = state;
     this.#observed = observed;
     this.#demands = demands;
+    this.#budget = budget;
     this.#uses = new NearUses(state, observed);
+    this.#links = new NearLinks(state, this.#uses);
   }
 
   subscribeTo(feed: ChangeFeed): void {
     feed.subscribe({
-      serviceChanged: (key) => {
-        const service = this.#state.services.get(key);
-        if (service && this.#uses.of(service).length > 0) this.#users.add(key);
-        else this.#users.delete(key);
-      },
-      serviceRemoved: (key) => this.#users.delete(key),
-      observationsReset: () => this.#users.clear(),
+      serviceChanged: (key) => this.#links.update(key, this.#state.services.get(key)),
+      serviceRemoved: (key) => this.#links.update(key, undefined),
+      observationsReset: () => this.#links.reset(),
     });
   }
 
   beginRound(nowMs: number): void {
     this.#nowMs = nowMs;
-    this.#used = this.#groups = null;
+    this.#links.beginRound();
     this.#places.clear();
+    this.#retried.clear();
   }
 
-  /** Extends `keys` with every service that must start together with one already in the set. */
-  addPartners(keys: Set<string>): void {
-    if (this.#users.size === 0) return;
-    for (const group of new Set(this.#startingGroups().values())) {
-      const partners = [...group].flatMap((name) => this.#state.servicesAlike(name));
-      if (partners.some(({ key }) => keys.has(key))) for (const { key } of partners) keys.add(key);
-    }
+  /** The keys of all services in the service's group. Empty if it starts alone. */
+  partnersOf(key: string): readonly string[] {
+    const names = [...(this.#groupOf(key) ?? [])];
+    return names.flatMap((name) => this.#state.servicesAlike(name)).map((one) => one.key);
   }
 
-  /** Makes `find` search again for the groups that have found no places in this round. */
-  forgetRefusals(): void {
-    for (const [group, places] of this.#places) if (!places.ok) this.#places.delete(group);
+  /**
+   * Makes `find` search again if the service's group has found no places in this round. Only a
+   * higher priority than last time can preempt more.
+   */
+  forgetRefusal(key: string, priority: number): void {
+    const group = this.#groupOf(key);
+    if (!group || this.#places.get(group)?.ok || priority <= (this.#retried.get(group) ?? 0))
+      return;
+    this.#retried.set(group, priority);
+    this.#places.delete(group);
+  }
+
+  #groupOf(key: string): ReadonlySet<string> | null {
+    const service = this.#links.isEmpty ? undefined : this.#state.services.get(key);
+    return service ? this.#links.groupOf(nameWithOwner(service)) : null;
   }
 
   /** Where an instance of the service may run, or why it has to wait. */
@@ -138,10 +150,10 @@ export class NearPlaces {
     request: NearRequest,
     candidates: Iterable<Candidate>,
   ): Result<NearPlace, readonly RefusalView[]> {
-    if (this.#users.size === 0) return ok(ANYWHERE);
+    if (this.#links.isEmpty) return ok(ANYWHERE);
     const service = must(this.#state.services.get(request.service), 'the service');
     const name = nameWithOwner(service);
-    const group = this.#startingGroups().get(name);
+    const group = this.#links.groupOf(name);
     if (!group) {
       const distant = this.#uses.distantFrom(this.#uses.of(service), candidates);
       if (!distant.ok) return distant;
@@ -156,7 +168,7 @@ export class NearPlaces {
 
   /** Whether the candidate satisfies the service's `near` constraints. */
   isNear(key: string, candidate: Candidate): boolean {
-    const service = this.#users.has(key) && this.#state.services.get(key);
+    const service = this.#links.isUser(key) && this.#state.services.get(key);
     if (!service) return true;
     const distant = this.#uses.distantFrom(this.#uses.of(service), [candidate]);
     return distant.ok && distant.value.size === 0;
@@ -164,7 +176,9 @@ export class NearPlaces {
 
   /** Whether the service is on either end of a `near` constraint. */
   isBound(service: ServiceRecord): boolean {
-    return this.#users.has(service.key) || this.#usedServices().has(nameWithOwner(service));
+    return (
+      this.#links.isUser(service.key) || this.#links.usersOf(nameWithOwner(service)).length > 0
+    );
   }
 
   /** Computes the constraints that keep a replacement instance near the services that use it. */
@@ -175,17 +189,13 @@ export class NearPlaces {
     candidates: Iterable<Candidate>,
   ): Omit<NearPlace, 'child' | 'distant'> {
     const name = nameWithOwner(service);
-    if (avoid !== null || target !== null || !this.#usedServices().has(name)) return {};
+    const users = avoid === null && target === null ? this.#links.usersOf(name) : [];
+    if (users.length === 0) return {};
     const replaced = this.#state.assignmentOf({ id: instance, service: service.key })?.replaces;
     const isReplaced = ({ id }: InstanceRecord) =>
       id === replaces || (replaced !== undefined && assignmentIdOf(id) === replaced);
     const others = this.#uses.childrenWith(name, (one) => !isReplaced(one));
-    const distantFromUsers = this.#uses.distantFromUsers(
-      name,
-      others,
-      this.#usingServices(),
-      candidates,
-    );
+    const distantFromUsers = this.#uses.distantFromUsers(name, others, users, candidates);
     const isReplacement = (replaces ?? replaced) !== undefined;
     const isLost = this.#state.instancesOf(service.key).some((one) => isReplaced(one) && one.lost);
     const { createdAtMs = this.#nowMs } = this.#state.instances.get(instance) ?? {};
@@ -197,17 +207,6 @@ export class NearPlaces {
     return { distantFromUsers, waitsForCapacity };
   }
 
-  #usingServices(): readonly ServiceRecord[] {
-    return [...this.#users].flatMap((key) => this.#state.services.get(key) ?? []);
-  }
-
-  #usedServices(): ReadonlySet<string> {
-    this.#used ??= new Set(
-      this.#usingServices().flatMap((user) => this.#uses.of(user).map(({ service }) => service)),
-    );
-    return this.#used;
-  }
-
   #placesOf(names: ReadonlySet<string>, candidates: readonly Candidate[]): GroupPlaces {
     const group = new Map<string, StartingService>();
     for (const name of names) {
@@ -215,7 +214,9 @@ export class NearPlaces {
       if (!service.ok) return refuseGroup(names, name, service.error);
       group.set(name, service.value);
     }
-    return findGroupPlaces(group, candidates, this.#uses);
+    const places = findGroupPlaces(limitInstances(group), candidates, this.#uses);
+    if (!places.ok) this.#budget.spend(names.size * candidates.length);
+    return places;
   }
 
   #startingService(
@@ -251,31 +252,18 @@ export class NearPlaces {
       uses: uses.filter(isInGroup),
     });
   }
+}
 
-  #startingGroups(): ReadonlyMap<string, ReadonlySet<string>> {
-    if (this.#groups) return this.#groups;
-    const groups = new Map<string, Set<string>>();
-    const starting = new Map<string, boolean>();
-    const isStarting = (name: string) => {
-      const known = starting.get(name) ?? this.#isStarting(name);
-      starting.set(name, known);
-      return known;
-    };
-    for (const service of this.#usingServices()) {
-      if (!isStarting(nameWithOwner(service))) continue;
-      for (const { service: used } of this.#uses.of(service))
-        if (isStarting(used)) joinGroups(groups, nameWithOwner(service), used);
-    }
-    this.#groups = groups;
-    return groups;
-  }
-
-  /** Whether the service wants instances, and none is running where it may stay. */
-  #isStarting(name: string): boolean {
-    const services = this.#state.servicesAlike(name);
-    return (
-      services.some(({ deleting, replicas }) => replicas > 0 && !deleting) &&
-      this.#uses.childrenWith(name).size === 0
-    );
-  }
+/** Lowers the largest counts until the group has at most `limits.groupSize` instances. */
+function limitInstances(
+  group: ReadonlyMap<string, StartingService>,
+): ReadonlyMap<string, StartingService> {
+  const services = [...group.values()];
+  const sizeWith = (most: number) =>
+    services.reduce((sum, { count }) => sum + Math.min(count, most), 0);
+  let most: number = limits.groupInstances;
+  while (most > 1 && sizeWith(most) > limits.groupSize) most -= 1;
+  return new Map(
+    services.map((one) => [one.service, { ...one, count: Math.min(one.count, most) }]),
+  );
 }

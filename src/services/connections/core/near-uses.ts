@@ -54,14 +54,18 @@ export class NearUses {
     const names = uses.length > 0 ? Array.from(candidates, ({ name }) => name) : [];
     for (const { near, service } of uses) {
       const used = nameOf(service);
-      const children = [...this.childrenWith(service)];
-      if (children.length === 0) {
+      const children = this.childrenWith(service);
+      if (children.size === 0) {
         const isThere = this.#state.servicesAlike(service).length > 0;
         const detail = isThere ? 'is not running anywhere yet' : 'does not exist';
         return refused([{ child: `service ${used}`, kind: 'near', detail }]);
       }
+      // Only two nodes can be near each other, so sites are not compared in pairs.
+      const nodes = near === 'node' ? [] : [...children].filter((child) => this.#isNode(child));
+      const isNearNode = (name: string) =>
+        this.#isNode(name) && nodes.some((node) => this.isNear(name, node, near));
       for (const name of names)
-        if (!children.some((child) => this.isNear(name, child, near)))
+        if (!children.has(name) && !isNearNode(name))
           distant.set(name, this.#whyDistant(name, used, near));
     }
     return ok(distant);
@@ -95,8 +99,8 @@ export class NearUses {
 
   /**
    * The candidates that are too far from those users of the service that have no instance near
-   * them. Empty if every user has one. `children` are where the service runs, and `users` are all
-   * services that use others with `near`.
+   * them. Empty if every user has one. `children` are where the service runs, and `users` are the
+   * services that use it with `near`.
    */
   distantFromUsers(
     service: string,

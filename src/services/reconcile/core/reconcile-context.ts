@@ -9,6 +9,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import type { Autoscaler } from '../../autoscaling/core/autoscaler.ts';
 import type { PlacementRequest, PlacementResult } from '../../scheduling/core/placer.ts';
 import type { UserContext } from '../../self-organising/core/user-context.ts';
+import type { FailedSearches } from './failed-searches.ts';
 import type { Places } from './places.ts';
 
 export interface ReconcileContext extends Pick<OrchestratorContext, 'clock' | 'local' | 'nowMs'> {
@@ -32,6 +33,8 @@ export interface ReconcileContext extends Pick<OrchestratorContext, 'clock' | 'l
     request: PlacementRequest,
     vacated?: InstanceRecord,
   ) => PlacementResult | null;
+  /** Spreads the searches for waiting instances over steps (reconcile/resume-searches). */
+  readonly searches: Pick<FailedSearches, 'mayTry' | 'noteFailure'>;
   /** Like `findPlace`, but a failure does not mark the instance as waiting for placement. */
   readonly tryPlace: (spec: ServiceSpec, request: PlacementRequest) => PlacementResult | null;
   /**
@@ -63,6 +66,8 @@ export interface ReconcileContext extends Pick<OrchestratorContext, 'clock' | 'l
   /** The instances whose update locks this service needs closed in this round. */
   readonly neededLocks: Set<string>;
   readonly isParentConnected: boolean;
+  /** For each application, the members that are lost at a child which has returned. */
+  readonly returningMembers: Map<string, readonly string[]>;
   /** Returns a number that is unique within the round. */
   readonly nextNumber: () => number;
   /**

@@ -13,7 +13,7 @@ import type { RefusalView } from '../../../core/model/views/views.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
 import type { ChangeFeed } from '../../../core/orchestrator/state/change-feed.ts';
 import { type Decision, isVersionDecision } from '../../../core/orchestrator/state/commands.ts';
-import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import { stateOf } from '../../../core/orchestrator/views/views.ts';
@@ -31,6 +31,7 @@ import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { hasClosedLocks } from '../../update-locks/core/handshake.ts';
 import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.ts';
 import { isSoaking } from '../../waves/core/soak-failures.ts';
+import { FailedSearches } from './failed-searches.ts';
 import { reconcileService } from './reconcile.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
 
@@ -59,7 +60,7 @@ export interface ReconcileQueueComponents {
 
 type RoundContext = Pick<
   ReconcileContext,
-  'nowMs' | 'unseenLostAfterMs' | 'placementBudget' | 'nextNumber'
+  'nowMs' | 'unseenLostAfterMs' | 'placementBudget' | 'nextNumber' | 'returningMembers'
 >;
 
 export class ReconcileQueue {
@@ -71,6 +72,9 @@ export class ReconcileQueue {
   readonly #feed: ChangeFeed;
   /** Services that have to be reconciled. */
   readonly #dirty = new Set<string>();
+  /** Dirty services whose `near` partners have been added, and that wait for a later step. */
+  readonly #postponed = new Set<string>();
+  readonly #searches: FailedSearches;
   /** Services that may be in the middle of an update. */
   readonly #updating = new Set<string>();
   /** Services with `replicas: per-node` or `per-site`. */
@@ -98,9 +102,11 @@ export class ReconcileQueue {
     this.#placer = placer;
     this.#scores = placer.module?.scores;
     this.#feed = feed;
+    this.#searches = new FailedSearches(components, placer);
     feed.subscribe({
       serviceChanged: (key) => {
         this.#dirty.add(key);
+        this.#postponed.delete(key);
         this.#updating.add(key);
         this.#notePriority(key);
       },
@@ -123,6 +129,8 @@ export class ReconcileQueue {
 
   #reset(): void {
     this.#dirty.clear();
+    this.#postponed.clear();
+    this.#searches.reset();
     this.#updating.clear();
     this.#forEachPlace.clear();
     this.#waiting.clear();
@@ -134,6 +142,8 @@ export class ReconcileQueue {
 
   #forget(service: string): void {
     this.#dirty.delete(service);
+    this.#postponed.delete(service);
+    this.#searches.forget(service);
     this.#updating.delete(service);
     this.#forEachPlace.delete(service);
     this.#waiting.delete(service);
@@ -187,12 +197,17 @@ export class ReconcileQueue {
    */
   next(nowMs: number, unseenLostAfterMs: number): Decision[] {
     const isIdle = this.#dirty.size === 0 && !this.#scores?.due.length;
-    if (isIdle || this.#state.epoch === '') return [];
+    if ((isIdle && !this.#searches.isAnyUnfinished) || this.#state.epoch === '') return [];
     const { budget } = this.#components;
     let number = this.#state.nextNumber;
     this.#placer.beginRound(nowMs);
-    this.#placer.addPartners(this.#dirty);
+    this.#searches.beginRound(nowMs);
+    this.#addPartners();
     this.#addSiblings();
+    for (const key of this.#dirty) this.#postponed.add(key);
+    const nextNumber = () => number++;
+    const returningMembers = new Map<string, readonly string[]>();
+    const partners = new Set<string>();
     const decided = new Set<string | undefined>();
     const begun = new Set<string | undefined>();
     const decisions: Decision[] = [];
@@ -202,33 +217,55 @@ export class ReconcileQueue {
       const service = this.#state.services.get(key);
       if (!service) {
         this.#dirty.delete(key);
+        this.#postponed.delete(key);
+        this.#searches.forget(key);
         continue;
       }
-      if (this.#isPausing(key, nowMs) || decided.has(service.application)) continue;
-      // A member that was left for the next step would bring its siblings back, without end.
-      if (budget.isSpent && !begun.has(service.application)) {
+      if (this.#isPausing(key, nowMs) || decided.has(service.application)) {
+        this.#postponed.delete(key);
+        continue;
+      }
+      // A member that was left for the next step would bring its siblings back, without end. A
+      // `near` group is not split either (connections/placed-together).
+      if (budget.isSpent && !begun.has(service.application) && !partners.has(key)) {
         budget.continueLater();
-        if (begun.size === 0) break;
+        if (begun.size === 0 && partners.size === 0) break;
         continue;
       }
       if (service.application !== undefined) begun.add(service.application);
-      this.#waiting.delete(key);
-      if (isForEachPlace(must(service.specs.get(service.generation), 'present spec')))
-        this.#forEachPlace.add(key);
-      else this.#forEachPlace.delete(key);
-      const places = this.#forEachPlace.has(key) ? this.#state.children.size : 0;
-      budget.spend(Math.max(this.#state.countOf(key), places));
-      const round = { nowMs, unseenLostAfterMs, placementBudget, nextNumber: () => number++ };
-      const steps = reconcileService(service, this.#contextFor(key, round));
+      if (!partners.has(key)) for (const one of this.#placer.partnersOf(key)) partners.add(one);
+      const round = { nowMs, unseenLostAfterMs, placementBudget, nextNumber, returningMembers };
+      const steps = this.#takeTurn(service, round, partners.has(key));
       // The other members would decide on outdated facts, so they wait for the next round.
       if (service.application !== undefined && steps.some(concernsSiblings))
         decided.add(service.application);
       for (const step of steps) decisions.push(step);
       if (this.#placer.isPreparing) break;
-      if (steps.length < placementBudget) this.#dirty.delete(key);
-      if (steps.length === 0 && this.#isLarge(key)) this.#settledAtMs.set(key, nowMs);
     }
+    this.#searches.endRound();
+    if (decisions.length > 0) this.#postponed.clear(); // the decisions may change the groups
     return decisions;
+  }
+
+  #takeTurn(service: ServiceRecord, round: RoundContext, isInGroup: boolean): Decision[] {
+    const { key } = service;
+    this.#postponed.delete(key);
+    const isResumed = this.#searches.beginTurn(key, { isTouched: this.#dirty.has(key), isInGroup });
+    if (!isResumed) this.#waiting.delete(key);
+    if (isForEachPlace(must(service.specs.get(service.generation), 'present spec')))
+      this.#forEachPlace.add(key);
+    else this.#forEachPlace.delete(key);
+    const places = this.#forEachPlace.has(key) ? this.#state.children.size : 0;
+    this.#components.budget.spend(Math.max(this.#state.countOf(key), places));
+    const steps = reconcileService(service, this.#contextFor(key, round));
+    const isFull = steps.length >= round.placementBudget;
+    const isUnfinished = this.#searches.endTurn(key, isFull || this.#isAwaitingScores(key));
+    const { isPreparing } = this.#placer;
+    // An unfinished service gets its next turn anyway. If it stayed dirty, its pass would repeat.
+    if (isUnfinished || !(isFull || isPreparing)) this.#dirty.delete(key);
+    if (steps.length === 0 && !isUnfinished && !isPreparing && this.#isLarge(key))
+      this.#settledAtMs.set(key, round.nowMs);
+    return steps;
   }
 
   #contextFor(key: string, round: RoundContext): ReconcileContext {
@@ -246,10 +283,12 @@ export class ReconcileQueue {
       minParallel: this.#components.init.minParallel,
       nextNumber: round.nextNumber,
       placementBudget: round.placementBudget,
+      returningMembers: round.returningMembers,
+      searches: this.#searches,
       findPreemption: (...asked) => this.#findPreemption(...asked),
       findPlace: (spec, request) => this.#findPlace(key, spec, keepInGroup(state, request)),
       tryPlace: (spec, request) => {
-        const found = this.#placer.findPlace(spec, keepInGroup(state, request));
+        const found = this.#searches.findPlace(spec, keepInGroup(state, request));
         return found.ok ? found.value : null;
       },
       neededLocks: new Set(),
@@ -264,6 +303,18 @@ export class ReconcileQueue {
       refusalsOf: ({ id }) => this.#refusals.get(id) ?? [],
       problemOf: (instance) => stateOf(instance, viewed).reason,
     };
+  }
+
+  /**
+   * The services of a `near` group start in the same round. A postponed service does not add its
+   * partners again, because two services could otherwise bring each other back without end.
+   */
+  #addPartners(): void {
+    const added = new Set<string>();
+    for (const key of this.#dirty)
+      if (!this.#postponed.has(key) && !added.has(key))
+        for (const partner of this.#placer.partnersOf(key)) added.add(partner);
+    for (const key of added) this.#dirty.add(key);
   }
 
   /** The members of an application switch in the same round (applications/stage-all-first). */
@@ -301,7 +352,11 @@ export class ReconcileQueue {
    * to decide are removed from the queue.
    */
   isAnyDue(nowMs: number, unseenLostAfterMs: number): boolean {
-    const touched = [...this.#dirty, ...(this.#scores?.due ?? [])];
+    const touched = [
+      ...this.#dirty,
+      ...(this.#scores?.due ?? []),
+      ...this.#searches.listUnfinished(),
+    ];
     if (this.next(nowMs, unseenLostAfterMs).length === 0) return false;
     for (const key of touched) this.#dirty.add(key);
     return true;
@@ -311,6 +366,7 @@ export class ReconcileQueue {
    * Yields the services in processing order: those that waited for the policy module, then those
    * with a priority, then those missing only a few instances, then the large ones by increasing
    * shortfall. Each is completed before the next, so that its cached ranking is reused.
+   * Unfinished searches come last, so that they delay no other service.
    */
   *#turns(): Iterable<string> {
     for (const key of this.#scores?.turns() ?? []) {
@@ -328,6 +384,7 @@ export class ReconcileQueue {
       else large.push({ key, missing });
     }
     for (const { key } of large.sort((a, b) => a.missing - b.missing)) yield key;
+    yield* this.#searches.listUnfinished();
   }
 
   #findPlace(
@@ -335,7 +392,7 @@ export class ReconcileQueue {
     spec: ServiceSpec,
     request: PlacementRequest,
   ): PlacementResult | null {
-    const found = this.#placer.findPlace(spec, request);
+    const found = this.#searches.findPlace(spec, request);
     if (found.ok) {
       this.#refusals.delete(request.instance);
       return found.value;
@@ -359,6 +416,7 @@ export class ReconcileQueue {
       vacated,
     );
     if (found) this.#refusals.delete(request.instance);
+    if (found) this.#searches.notePlacement();
     return found;
   }
 

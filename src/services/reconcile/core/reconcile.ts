@@ -398,10 +398,14 @@ function doesCount(plan: ServicePlan, instance: InstanceRecord): boolean {
 }
 
 function placeWaiting(plan: ServicePlan): void {
+  const { context, decisions } = plan;
   for (const instance of plan.kept) {
     const { awaitsData, child, id } = instance;
     if (child !== null || awaitsData || plan.stopped.has(id) || plan.unplaced.has(id)) continue;
     if (!plan.mayPlaceMore) return;
+    if (!context.searches.mayTry(id)) continue;
+    const decided = decisions.length;
     placeInstance(plan, instance);
+    if (decisions.length === decided && plan.mayPlaceMore) context.searches.noteFailure(id);
   }
 }

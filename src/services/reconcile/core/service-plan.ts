@@ -397,10 +397,12 @@ export class ServicePlan {
     const instance = { id, service: key, target, addition };
     const isOrdered = state.assignmentOf(instance)?.isStaging || (isUpdate && this.isStopFirst);
     const isNew = isUpdate || (replaces === null && this.service.isArriving === true);
-    const mustWait = this.awaitsSwitch
-      ? generation === this.generation
-      : isNew && (isJointUpdate(this) || (isUpdate && holdersOf(state, this.service).length > 0));
-    const isJoint = !isOrdered && mustWait && isLocalPlace(state, replaces?.child ?? place);
+    // The place is checked first, because `isJointUpdate` visits the instances of all members.
+    const mustWait = () =>
+      this.awaitsSwitch
+        ? generation === this.generation
+        : isNew && (isJointUpdate(this) || (isUpdate && holdersOf(state, this.service).length > 0));
+    const isJoint = !isOrdered && isLocalPlace(state, replaces?.child ?? place) && mustWait();
     const [isStaging, startsBeside] = [isOrdered || isJoint || undefined, isJoint || undefined];
     // A staging instance is created unplaced. The next round places it, possibly where the old
     // instance runs.

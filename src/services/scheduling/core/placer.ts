@@ -142,7 +142,7 @@ export class Placer {
     this.#rollbacks = new RollbackCapacity(state, this.#candidates);
     this.#sizes = new AssignmentSizes(state);
     this.#rankings = new RankingCache(this.#candidates);
-    this.#near = new NearPlaces(state, observed, this.#demands);
+    this.#near = new NearPlaces(state, observed, this.#demands, budget);
   }
 
   subscribeTo(feed: ChangeFeed): void {
@@ -208,9 +208,9 @@ export class Placer {
     return refused([]);
   }
 
-  /** Extends the set with every service that must be placed together with one already in it. */
-  addPartners(services: Set<string>): void {
-    this.#near.addPartners(services);
+  /** The keys of the services that must be placed together with this one, including its own. */
+  partnersOf(service: string): readonly string[] {
+    return this.#near.partnersOf(service);
   }
 
   /**
@@ -250,7 +250,7 @@ export class Placer {
     if (isTypical && this.#hopeless.has(key)) return null;
     let near = this.#failed?.request.instance === instance ? this.#failed.near : undefined;
     if (!near) {
-      this.#near.forgetRefusals();
+      this.#near.forgetRefusal(service, priority);
       const found = this.#near.find(spec, request, this.#preemptor.candidatesFor(priority));
       if (found.ok) near = found.value;
     }

@@ -294,16 +294,26 @@ export function volumePlaces(
   const open = place === undefined ? waiting : place === OWN_NODES ? waiting.filter(isNode) : [];
   // With N unplaced instances, each may take any of the N most recently used free volume sets.
   const withoutPlace = 1 + staying.filter(({ child }) => child === null).length;
+  // `userAt` is called for every child, so it must not scan all instances or sets.
+  const usersAt = new Map<string | null, VolumeHolder[]>();
+  for (const one of others) {
+    const present = usersAt.get(one.child) ?? [];
+    present.push(one);
+    usersAt.set(one.child, present);
+  }
+  const setsAt = new Map<string, number>();
+  for (const { child } of sets) setsAt.set(child, (setsAt.get(child) ?? 0) + 1);
+  const waitedFor = new Set(waiting.map(({ child }) => child));
   return {
     keepers: [...new Set(open.slice(0, withoutPlace).map(({ child }) => child))],
     userAt(child, kind, spec) {
-      const present = others.filter((one) => one.child === child);
+      const present = usersAt.get(child) ?? [];
       // A node keeps the `VOLUME`s of an image for each instance, so it can run several of those.
       const isExclusive = kind === 'node' && hasState(spec);
       const rival = isExclusive && present.find((one) => hasState(one.spec));
       if (rival) return rival.id;
-      const isFull = present.length >= sets.filter((set) => set.child === child).length;
-      const isWaitedFor = waiting.some((set) => set.child === child);
+      const isFull = present.length >= (setsAt.get(child) ?? 0);
+      const isWaitedFor = waitedFor.has(child);
       return isFull && (isExclusive || isWaitedFor) ? (present[0]?.id ?? null) : null;
     },
   };
