@@ -154,7 +154,8 @@ export function refuseOversizedUsers(
   const overBudget = budget.reserve(storedSizeOfResource(record), replacedBytes);
   if (overBudget || !['Artifact', 'Config', 'Secret'].includes(kind)) return overBudget;
   const after = resourcesAfter(state, { kind, name, record });
-  const { provides = name } = record.spec as { readonly provides?: string };
+  const { provides = name, site, sites } = record.spec as Partial<SealedSecretSpec>;
+  const isForSomeSites = kind === 'Secret' && (site ?? sites) !== undefined;
   const resource = `${kind}/${provides}`;
   const sizes = new Map<ServiceRecord, number>();
   for (const service of usersOf(state, resource)) {
@@ -163,12 +164,13 @@ export function refuseOversizedUsers(
     const namespace = namespaceOf(service.service);
     const what = explainOversized(after, declared, { namespace, user: `service ${key}` });
     if (what) return { code: 'conflict', what, details: [] };
-    const isConfig = kind === 'Config';
-    // Rebuilding the table of all sites for each site's secret would take quadratic time.
-    const next = isConfig ? withContents(after, declared, namespace) : currentSpecOf(service);
+    const isRebuilt = kind === 'Config' || (isForSomeSites && claimFirstTable(budget, service));
+    const next = isRebuilt ? withContents(after, declared, namespace) : currentSpecOf(service);
     const uses = resourcesUsedBy(declared).filter((one) => one === resource).length;
     const growth =
-      kind === 'Secret' ? uses * (lengthOfSecret(record) - lengthOfSecret(present)) : 0;
+      kind === 'Secret' && !isRebuilt
+        ? uses * (lengthOfSecret(record) - lengthOfSecret(present))
+        : 0;
     sizes.set(service, sizeOfSpec(next) + growth);
     const refusal = budget.reserve(
       storedSizeOfVersion(next, declared) + growth,
@@ -177,6 +179,21 @@ export function refuseOversizedUsers(
     if (refusal) return refusal;
   }
   return refuseGrowth(state, sizes);
+}
+
+/** The services whose first site table a request has already reserved. */
+const reservedTables = new WeakMap<StorageBudget, Set<ServiceRecord>>();
+
+/**
+ * Whether the request still has to reserve the site table that a secret for some sites gives the
+ * service (ADR 0136). Only the first such secret builds the table, because rebuilding it for each
+ * site's secret would take quadratic time.
+ */
+function claimFirstTable(budget: StorageBudget, service: ServiceRecord): boolean {
+  const reserved = reservedTables.get(budget) ?? new Set<ServiceRecord>();
+  if (currentSpecOf(service).siteTable || reserved.has(service)) return false;
+  reservedTables.set(budget, reserved.add(service));
+  return true;
 }
 
 function lengthOfSecret(record: Pick<ResourceRecord, 'spec'> | undefined): number {
