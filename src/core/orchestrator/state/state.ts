@@ -177,6 +177,8 @@ export class OrchestratorState {
   readonly #successors = new Map<string, Set<string>>();
   readonly #byChild = new Map<string, Set<InstanceRecord>>();
   readonly #countByNamespace = new Map<string, number>();
+  /** Dropped whenever a secret changes, so that its order cannot depend on the history. */
+  #secretsByProvided: Map<string, Set<ResourceRecord>> | undefined;
 
   constructor(hash: Hash) {
     this.hash = hash;
@@ -202,6 +204,18 @@ export class OrchestratorState {
     return [...(this.#resources.get(kind)?.values() ?? [])];
   }
 
+  /** The secrets that services get under this name, in the order of `resourcesOf`. */
+  secretsProviding(name: string): ResourceRecord[] {
+    if (!this.#secretsByProvided) {
+      this.#secretsByProvided = new Map();
+      for (const secret of this.resourcesOf('Secret')) {
+        const { provides = secret.name } = secret.spec as { readonly provides?: string };
+        addTo(this.#secretsByProvided, provides, secret);
+      }
+    }
+    return [...(this.#secretsByProvided.get(name) ?? [])];
+  }
+
   countResources(kind: string): number {
     return this.#resources.get(kind)?.size ?? 0;
   }
@@ -209,10 +223,12 @@ export class OrchestratorState {
   putResource(record: ResourceRecord): void {
     const ofKind = this.#resources.get(record.kind) ?? new Map<string, ResourceRecord>();
     this.#resources.set(record.kind, ofKind.set(record.name, record));
+    if (record.kind === 'Secret') this.#secretsByProvided = undefined;
   }
 
   removeResource(kind: string, name: string): void {
     this.#resources.get(kind)?.delete(name);
+    if (kind === 'Secret') this.#secretsByProvided = undefined;
   }
 
   /** Instances of a service, oldest first. */
@@ -519,6 +535,7 @@ export class OrchestratorState {
     for (const map of [...maps, ...indexes, this.remembered, this.#resources]) map.clear();
     this.#byAssignment.clear();
     this.#countByNamespace.clear();
+    this.#secretsByProvided = undefined;
     this.#byApplication.clear();
     this.#serviceOfAssignment.clear();
     this.#moving.clear();

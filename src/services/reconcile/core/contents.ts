@@ -34,7 +34,7 @@ import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import { bootArtifactsOf, WITHOUT_BOOT_FILES } from '../../../core/model/spec/vm.ts';
 import type { ResourceRecord } from '../../../core/orchestrator/state/records.ts';
 import { valueLimits } from '../../values/core/limits.ts';
-import { type ResourceLister, SiteResolver } from '../../values/core/resolver.ts';
+import { findProviders, type ResourceLister, SiteResolver } from '../../values/core/resolver.ts';
 import { patchesByPath, withoutPatches } from '../../values/core/site-patches.ts';
 import { createTable } from '../../values/core/site-table.ts';
 
@@ -50,6 +50,8 @@ function contentsFor(state: Contents, namespace: string): Contents {
       state
         .resourcesOf(kind)
         .filter(({ name }) => kind !== 'Secret' || namespaceOf(name) === namespace),
+    secretsProviding: (provided) =>
+      findProviders(state, provided).filter(({ name }) => namespaceOf(name) === namespace),
     resource(kind, name) {
       const found = state.resource(kind, name);
       const shared = kind === 'Artifact' ? (found?.spec as Shared | undefined) : undefined;
@@ -335,11 +337,7 @@ export function providersOf(
   state: ResourceLister,
   name: string,
 ): readonly { readonly name: string; readonly spec: SealedSecretSpec }[] {
-  const secrets = state.resourcesOf('Secret') as readonly {
-    name: string;
-    spec: SealedSecretSpec;
-  }[];
-  return secrets.filter((secret) => (secret.spec.provides ?? secret.name) === name);
+  return findProviders(state, name) as readonly { name: string; spec: SealedSecretSpec }[];
 }
 
 export function secretNamed(state: Contents, name: string): SealedSecretSpec | undefined {

@@ -27,6 +27,23 @@ export type DeclaredResource = Pick<ResourceRecord, 'name' | 'labels' | 'spec'>;
 
 export interface ResourceLister {
   resourcesOf(kind: string): readonly DeclaredResource[];
+  /** An index that saves a scan of all secrets. */
+  secretsProviding?(name: string): readonly DeclaredResource[];
+}
+
+/** The secrets that services get under this name. */
+export function findProviders(
+  resources: ResourceLister,
+  name: string,
+): readonly DeclaredResource[] {
+  return (
+    resources.secretsProviding?.(name) ??
+    resources.resourcesOf('Secret').filter((secret) => providedBy(secret) === name)
+  );
+}
+
+function providedBy({ name, spec }: DeclaredResource): string {
+  return (spec as SealedSecretSpec).provides ?? name;
 }
 
 /** A declaration of one input. */
@@ -223,6 +240,13 @@ export function resourcesAfter(resources: ResourceReader, change: PendingChange)
       if (kind !== change.kind) return records;
       const others = records.filter(({ name }) => name !== change.name);
       return change.record ? [...others, change.record] : others;
+    },
+    secretsProviding(provided) {
+      const records = findProviders(resources, provided);
+      if (change.kind !== 'Secret') return records;
+      const others = records.filter(({ name }) => name !== change.name);
+      const { record } = change;
+      return record && providedBy(record) === provided ? [...others, record] : others;
     },
   };
 }
