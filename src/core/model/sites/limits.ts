@@ -40,6 +40,11 @@ export const siteLimits = {
   storesAtOnce: 10,
   /** Time between further stores. Protects the disk from a link that keeps flapping. */
   storeEachMs: 2 * 60_000,
-  /** Names of the secrets that one site was sent most recently. Protects the size of snapshots. */
+  /** Names of the secrets that one site was sent. Protects the size of snapshots. */
   sentSecrets: 10_000,
+  /**
+   * Names of one namespace's secrets that are recorded as sent, divided equally among the children.
+   * Protects the size of snapshots.
+   */
+  namespaceSentSecrets: 500_000,
 } as const;

@@ -542,7 +542,7 @@ function addToDesiredState(
   member.version += 1;
   state.assign(instance, child);
   instance.since = member.version;
-  noteSentSecrets(member, state.specOf(instance), levelOf(instance.id));
+  noteSentSecrets(state, member, state.specOf(instance), levelOf(instance.id));
   instance.revised = instance.updatedSince = undefined; // versions of the child before
   instance.sentGeneration = undefined;
   instance.changedAtMs = atMs;

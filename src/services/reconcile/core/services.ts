@@ -155,7 +155,7 @@ export function reviseAssignment(
   const member = must(state.children.get(instance.child), `child ${instance.child}`);
   member.version += 1;
   instance.revised = member.version;
-  noteSentSecrets(member, state.specOf(instance), levelOf(instance.id));
+  noteSentSecrets(state, member, state.specOf(instance), levelOf(instance.id));
   changes.reassignedChildren.add(instance.child);
 }
 

@@ -3,7 +3,10 @@
  * them (ADR 0098).
  *
  *  - sites/secrets-are-recorded: The entry that assigns a secret to a cluster records its name.
+ *  - sites/bounded-sent-secrets: A name that exceeds its namespace's share of the list is recorded
+ *    as `*.NAMESPACE`, which stands for all secrets of that namespace (ADR 0136).
  */
+import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
 import { siteLimits } from '../../../core/model/sites/limits.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -11,24 +14,63 @@ import type { ChildState, SentSecret } from '../../../core/orchestrator/state/re
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { rowsBelow } from '../../values/core/site-table.ts';
 
+const WILDCARD_PREFIX = '*.';
+
 /** `level`: how far above this orchestrator the program was declared. */
-export function noteSentSecrets(member: ChildState, spec: ServiceSpec, level: number): void {
+export function noteSentSecrets(
+  state: OrchestratorState,
+  member: ChildState,
+  spec: ServiceSpec,
+  level: number,
+): void {
   if (member.record.kind !== 'cluster' || !(spec.sealed ?? spec.siteTable)) return;
-  remember(
-    member,
-    namesIn(spec, member.record.name).map((name) => ({ name, level })),
-  );
+  remember(state, member, namesIn(spec, member.record.name), level);
 }
 
 /** Call this when nodes no longer get a secret, because any site may have had it. */
 export function noteNodeSecret(state: OrchestratorState, id: string, level: number): void {
   for (const member of state.children.values())
-    if (member.record.kind === 'cluster') remember(member, [{ name: withoutKind(id), level }]);
+    if (member.record.kind === 'cluster') remember(state, member, [withoutKind(id)], level);
 }
 
-function remember(member: ChildState, sent: readonly SentSecret[]): void {
-  const all = withoutRepeats([...sent, ...(member.sentSecrets ?? [])]);
-  member.sentSecrets = all.slice(0, siteLimits.sentSecrets);
+function remember(
+  state: OrchestratorState,
+  member: ChildState,
+  names: readonly string[],
+  level: number,
+): void {
+  const { sentSecrets: known = [] } = member;
+  const missing = new Set(names);
+  const wildcards = new Set<string>();
+  for (const one of known) {
+    if (missing.size === 0) return;
+    if (one.level !== level) continue;
+    if (isWildcard(one)) wildcards.add(one.name);
+    else missing.delete(one.name);
+  }
+  const fresh = [...missing].filter((name) => !wildcards.has(wildcardOf(name)));
+  if (fresh.length === 0) return;
+  const counts = new Map<string, number>();
+  const count = (name: string) => {
+    const total = (counts.get(namespaceOf(name)) ?? 0) + 1;
+    counts.set(namespaceOf(name), total);
+    return total;
+  };
+  for (const { name } of known) count(name);
+  const share = siteLimits.namespaceSentSecrets / state.children.size;
+  const added = fresh.map((name, at) => {
+    const fits = count(name) <= share && known.length + at < siteLimits.sentSecrets;
+    return { name: fits ? name : wildcardOf(name), level };
+  });
+  member.sentSecrets = [...withoutRepeats(added), ...known];
+}
+
+function wildcardOf(name: string): string {
+  return WILDCARD_PREFIX + namespaceOf(name);
+}
+
+export function isWildcard({ name }: SentSecret): boolean {
+  return name.startsWith(WILDCARD_PREFIX);
 }
 
 /** Includes all secrets for nodes, because a site can get those by claiming a label. */

@@ -28,7 +28,7 @@ import {
 import { pinsAtSite } from '../../waves/core/records.ts';
 import { declaredSite, declaredSites } from './declared-sites.ts';
 import type { SiteServiceView, SiteView } from './schema.ts';
-import { listSentSecrets } from './sent-secrets.ts';
+import { isWildcard, listSentSecrets } from './sent-secrets.ts';
 import { healthOfSite, isServiceReady } from './site-health.ts';
 import { SiteIndex } from './site-index.ts';
 
@@ -61,8 +61,9 @@ function exposureOf(path: string, { published, state }: ViewContext): Pick<SiteV
   const member = state.children.get(path);
   if (!member?.revokedTokens) return {};
   const secrets = listSentSecrets(state, member, published.secretsOf(path));
+  const isFull = secrets.length >= siteLimits.sentSecrets || secrets.some(isWildcard);
   // A restore starts a new epoch, and loses what was assigned after its backup.
-  const isComplete = state.epoch === state.firstEpoch && secrets.length < siteLimits.sentSecrets;
+  const isComplete = state.epoch === state.firstEpoch && !isFull;
   return { exposure: { secrets, isComplete, revokedTokens: [...member.revokedTokens] } };
 }
 

@@ -86,5 +86,5 @@ function noteLeasedSecrets(
   const queue = state.part(TaskQueue);
   for (const { part, run } of attempts.flatMap((id) => queue.find(id) ?? []))
     if (part.child === child)
-      noteSentSecrets(member, queue.workOf(run).program, scopeOfRun(run.id).level);
+      noteSentSecrets(state, member, queue.workOf(run).program, scopeOfRun(run.id).level);
 }
