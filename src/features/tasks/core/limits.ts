@@ -36,6 +36,18 @@ export const taskLimits = {
   /** Attempts leased by one message or one log entry. Bounds the size of both. */
   taskLeases: 1_000,
   /**
+   * Comparisons of one namespace's waiting parts with children, after which a round leaves the
+   * remaining parts to the next one. Protects the leader's event loop.
+   */
+  taskComparisons: 20_000,
+  /**
+   * Tasks that one log entry starts by schedule, and tasks that it starts after other tasks. The
+   * rest start with the next entries. Protects the event loop of each replica.
+   */
+  taskStarts: 25,
+  /** Children that may refuse one part before it fails. Protects the size of snapshots. */
+  taskRefusals: 100,
+  /**
    * Size of the results in one message or log entry, both of which have their own size limit. The
    * remaining results go into the next one.
    */

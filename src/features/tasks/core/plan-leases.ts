@@ -10,6 +10,7 @@ import { type LabelledChild, mayMatch } from '../../../core/orchestrator/childre
 import { admits, type Dedication } from '../../../core/placement/dedication.ts';
 import { isFaultyFor } from '../../../services/conditions/core/steering.ts';
 import { FairShareQueue, type PartLine } from './fair-share.ts';
+import { taskLimits } from './limits.ts';
 import { attemptId, OWN_NODES } from './records.ts';
 import type { TaskStep } from './steps.ts';
 import type { TaskQueue } from './task-queue.ts';
@@ -31,7 +32,10 @@ export interface TaskChild extends LabelledChild {
 
 /** Once a part has waited this long, smaller parts may no longer overtake it. */
 const RESERVE_AFTER_MS = 60_000;
-/** The maximum number of demand-to-child comparisons in one round, which bounds its duration. */
+/**
+ * After this many demand-to-child comparisons, a round only serves namespaces that have used fewer
+ * than `taskComparisons`. This bounds its duration, and lets no namespace starve another.
+ */
 const COMPARISONS_MAX = 100_000;
 
 /** A child's free capacity, minus what this round leases to it. */
@@ -55,6 +59,14 @@ interface Line extends PartLine {
   turn: number;
 }
 
+interface LeaseOptions {
+  readonly most: number;
+  readonly nowMs: number;
+  readonly quotas: QuotaLookup;
+  /** The keys of the demands for which this round has not decided whether they have to wait. */
+  readonly undecided?: ReadonlySet<string>;
+}
+
 /**
  * Plans which waiting parts to lease to which children. `before` holds the earlier steps of the
  * same round, which release the leases of finished attempts.
@@ -63,7 +75,7 @@ export function planLeases(
   queue: TaskQueue,
   children: readonly TaskChild[],
   before: readonly TaskStep[],
-  { most, nowMs, quotas }: { most: number; nowMs: number; quotas: QuotaLookup },
+  { most, nowMs, quotas, undecided }: LeaseOptions,
 ): TaskStep[] {
   const freed = freedBy(queue, before);
   const rooms = children.map((child) =>
@@ -72,13 +84,20 @@ export function planLeases(
   const byName = new Map(rooms.map((room) => [room.child.name, room]));
   const lines = new FairShareQueue(linesOf(queue), queue.leases);
   const planned = new PlannedUse(quotas);
+  const byNamespace = new Map<string | null, number>();
   let comparisons = 0;
   let count = 0;
   for (let line = lines.pop(); line && count < most; line = lines.pop()) {
     if (!planned.allows(line.first, line.first.demand.charge)) continue;
     if (line.rooms === null) {
-      comparisons += line.first.demand.place ? 1 : rooms.length;
-      if (comparisons > COMPARISONS_MAX && comparisons > rooms.length) break;
+      const { key, namespace, place } = line.first.demand;
+      // A part without a place only has to wait if no child could be leased it anyway.
+      if (place !== undefined && undecided?.has(key)) continue;
+      const own = byNamespace.get(namespace) ?? 0;
+      if (comparisons >= COMPARISONS_MAX && own >= taskLimits.taskComparisons) continue;
+      const cost = place ? 1 : rooms.length;
+      comparisons += cost;
+      byNamespace.set(namespace, own + cost);
       line.rooms = roomsFor(line.first.demand, rooms, byName);
     }
     if (!leaseFirst(line)) {
@@ -196,10 +215,11 @@ function leaseTo({ attempts }: FreeCapacity, part: WaitingPart): void {
  * overtaking it.
  */
 function reserveChild({ demand }: WaitingPart, rooms: ReadonlyMap<string, FreeCapacity>): void {
-  const able = [...rooms.values()].find(
+  const possible = demand.place ? [rooms.get(demand.place) ?? []].flat() : [...rooms.values()];
+  const able = possible.find(
     ({ all, child }) =>
       fits(demand.need, all) &&
-      (demand.place ? child.name === demand.place : !child.isCordoned) &&
+      (!!demand.place || !child.isCordoned) &&
       isOpenTo(child, demand) &&
       meetsDemand(child, demand),
   );

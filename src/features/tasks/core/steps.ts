@@ -5,8 +5,11 @@
 
 import { unreachable } from '../../../core/base/assert.ts';
 import { backOffMs } from '../../../core/base/back-off.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { reportedReason } from '../../../core/model/messages/messages.ts';
 import { contextFromParent } from '../../../core/model/trace.ts';
 import type { OrdersForChild, TaskChanges } from './changes.ts';
+import { taskLimits } from './limits.ts';
 import {
   OWN_NODES,
   type PartEnd,
@@ -56,7 +59,7 @@ export type WaitStep = { readonly attempt: string } & (
   | { readonly do: 'reclaim' }
 );
 
-/** Starts a declared task whose schedule is due. */
+/** Starts a declared task whose schedule is due, or a follower that was deferred. */
 export interface BeginTask {
   readonly do: 'begin';
   readonly task: string;
@@ -74,6 +77,8 @@ export interface TaskStepContext {
 const INTERRUPTIONS_MAX = 10;
 const NO_PLACE = 'no node has the labels, the runtime and the volumes that it needs';
 const RETRY_BACK_OFF_MAX_MS = 3_600_000;
+/** A reported duration ranks the next runs of its task, so it has to stay plausible. */
+const RAN_MAX_MS = 365 * 24 * 3_600_000;
 
 export function applyTaskStep(context: TaskStepContext, step: TaskStep): void {
   const { changes, queue } = context;
@@ -288,7 +293,6 @@ function recordResult(
   report: TaskReport,
 ) {
   const { changes, queue } = context;
-  const { part } = one;
   switch (report.outcome) {
     case 'pending':
       store(context, one.run, child, report); // of nodes that have succeeded
@@ -318,8 +322,7 @@ function recordResult(
       interrupted(context, one, report.reason ?? 'interrupted');
       return;
     case 'refused':
-      part.refusals = { ...part.refusals, [child]: report.reason ?? '' };
-      queue.queueAgain(one, changes);
+      refusedBy(context, one, child, report.reason ?? '');
       return;
     case 'returned':
       queue.queueAgain(one, changes);
@@ -342,11 +345,29 @@ function store(context: TaskStepContext, run: TaskRun, child: string, report: Ta
     : storeOutputs(objects, queue.workOf(run).rules, child, report, { atMs, quotas });
 }
 
+/** Keeps only as much of the reasons as the part's result could show (ADR 0136). */
+function refusedBy(context: TaskStepContext, one: PartOfRun, child: string, reason: string): void {
+  const { part } = one;
+  const earlier = Object.values(part.refusals ?? {});
+  if (earlier.length + 1 >= taskLimits.taskRefusals) {
+    const text = `${earlier.length + 1} attempts were refused, the last one by ${child}: ${reason}`;
+    giveUp(context, one, { outcome: 'refused', reason: reportedReason(text) });
+    return;
+  }
+  const length = earlier.reduce((sum, why) => sum + why.length, reason.length);
+  part.refusals = { ...part.refusals, [child]: length > limits.reasonLength ? '...' : reason };
+  context.queue.queueAgain(one, context.changes);
+}
+
+function clamp(value: number, least: number, most: number): number {
+  return Math.max(least, Math.min(value, most));
+}
+
 function failed(context: TaskStepContext, one: PartOfRun, child: string, report: TaskReport): void {
   const { atMs, changes, queue } = context;
   const { retries } = queue.workOf(one.run).rules;
   const { part } = one;
-  const failures = (part.failures ?? 0) + (report.failures ?? 1);
+  const failures = (part.failures ?? 0) + clamp(report.failures ?? 1, 1, retries + 1);
   part.failures = failures;
   if (failures > retries)
     end(context, one, report.outcome === 'timedOut' ? 'TIMED_OUT' : 'FAILED', child, report);
@@ -389,7 +410,8 @@ function endOf(
   child: string,
   report: TaskReport,
 ): PartEnd {
-  const { exitCode, node, outcome, output, outputs, places, ranMs, reason } = report;
+  const { exitCode, node, outcome, output, outputs, places, reason } = report;
+  const ranMs = report.ranMs && clamp(report.ranMs, 0, RAN_MAX_MS);
   const path = node === undefined ? child : `${child}/${node}`;
   return { outcome, exitCode, reason, output, outputs, places, ranMs, state, atMs, node: path };
 }

@@ -58,9 +58,17 @@ export class TaskTriggers {
     const trigger = this.#byTask.get(task);
     if (!trigger || !after.includes(other)) return false;
     trigger.succeeded.add(other);
-    const areAll = after.every((one) => trigger.succeeded.has(one));
-    if (areAll) trigger.succeeded.clear();
-    return areAll;
+    return this.haveAllSucceeded(task, after);
+  }
+
+  /** Whether the task is due as a follower. It stays due until `followerStarted` is called. */
+  haveAllSucceeded(task: string, after: readonly string[]): boolean {
+    const succeeded = this.#byTask.get(task)?.succeeded;
+    return after.length > 0 && after.every((one) => succeeded?.has(one));
+  }
+
+  followerStarted(task: string): void {
+    this.#byTask.get(task)?.succeeded.clear();
   }
 
   toJSON(): readonly StoredTrigger[] {

@@ -11,6 +11,7 @@ import { attemptId, type PartOfRun } from '../records.ts';
 import type { WaitStep } from '../steps.ts';
 import { TaskQueue } from '../task-queue.ts';
 import { demandOf, type TaskDemand, type WaitingPart } from '../waiting-parts.ts';
+import type { ComparisonBudget } from './comparison-budget.ts';
 import { belongsAt, isCandidate, type KnownChild, mayReturn } from './task-places.ts';
 
 /** How long a cluster waits for its offline nodes while that holds up work at its parent. */
@@ -18,27 +19,42 @@ const BRIEF_WAIT_MS = 60_000;
 /** How many offline children a reason names. */
 const NAMES_MAX = 3;
 
-export function planWaits(context: OrchestratorContext, known: readonly KnownChild[]): WaitStep[] {
-  const steps: WaitStep[] = [];
-  for (const step of new WaitPlanner(context, known).steps()) {
-    if (step) steps.push(step);
-    if (steps.length >= taskLimits.taskLeases) break;
+/** `undecided` has the keys of the queued demands that the budget has left to a later round. */
+export function planWaits(
+  context: OrchestratorContext,
+  known: readonly KnownChild[],
+  budget: ComparisonBudget,
+): { readonly waits: WaitStep[]; readonly undecided: ReadonlySet<string> } {
+  const planner = new WaitPlanner(context, known, budget);
+  const waits: WaitStep[] = [];
+  for (const step of planner.steps()) {
+    if (step) waits.push(step);
+    if (waits.length >= taskLimits.taskLeases) break;
   }
-  return steps;
+  return { waits, undecided: planner.undecided };
 }
 
 /** The decisions of one round. */
 class WaitPlanner {
   readonly #context: OrchestratorContext;
   readonly #queue: TaskQueue;
+  readonly #budget: ComparisonBudget;
+  readonly #known: readonly KnownChild[];
   readonly #children: ReadonlyMap<string, KnownChild>;
   /** The places that are busy with a run of a series, as `SERIES PLACE`. */
   readonly #busy = new Set<string>();
-  /** Whether another child can take over, by child and demand. */
-  readonly #canMove = new Map<string, boolean>();
+  /** Up to two children that can take over, by demand. Null if left to a later round. */
+  readonly #takers = new Map<string, readonly KnownChild[] | null>();
+  readonly undecided = new Set<string>();
 
-  constructor(context: OrchestratorContext, known: readonly KnownChild[]) {
+  constructor(
+    context: OrchestratorContext,
+    known: readonly KnownChild[],
+    budget: ComparisonBudget,
+  ) {
     this.#context = context;
+    this.#budget = budget;
+    this.#known = known;
     this.#queue = context.state.part(TaskQueue);
     this.#children = new Map(known.map((child) => [child.name, child]));
   }
@@ -52,8 +68,14 @@ class WaitPlanner {
         this.#occupy(one);
         yield this.#decideLeased(one, this.#children.get(child));
       }
-    for (const heap of [...waiting.heaps(), ...parked.heaps()])
-      yield* this.#decideUnleased(heap.inOrder());
+    for (const heap of [...waiting.heaps(), ...parked.heaps()]) {
+      const first = heap.peek();
+      if (!first) continue;
+      // A part that is bound to a child needs only one comparison.
+      if (first.demand.place || this.#budget.admits(first.demand))
+        yield* this.#decideUnleased(heap.inOrder());
+      else if (!first.part.wait) this.undecided.add(first.demand.key);
+    }
   }
 
   /**
@@ -75,6 +97,7 @@ class WaitPlanner {
     if (child.isConnected && progress?.reason === undefined) return changeWait(one, null);
     if (!child.isConnected && !areChildrenKnown) return null;
     const canMove = this.#canMoveFrom(child, one);
+    if (canMove === null) return null;
     const hasStalled = !!wait && clock.ageOf(wait.sinceMs) > BRIEF_WAIT_MS;
     if (canMove && (child.isConnected ? hasStalled : child.isLost))
       return { do: 'reclaim', attempt: attemptId(one) };
@@ -86,26 +109,32 @@ class WaitPlanner {
     return changeWait(one, `${child.name} is offline`);
   }
 
-  #canMoveFrom(child: KnownChild, { part, run }: PartOfRun): boolean {
+  /** Returns null if the budget leaves the question to a later round. */
+  #canMoveFrom(child: KnownChild, { part, run }: PartOfRun): boolean | null {
     if (part.place) return false;
     const demand = demandOf(run, this.#queue.workOf(run), part);
-    const key = `${child.name} ${demand.key}`;
-    const canMove =
-      this.#canMove.get(key) ??
-      this.#candidatesFor(demand).some((other) => other !== child && !obstacleAt(other, demand));
-    this.#canMove.set(key, canMove);
-    return canMove;
+    if (!this.#takers.has(demand.key)) this.#takers.set(demand.key, this.#findTakers(demand));
+    return this.#takers.get(demand.key)?.some((other) => other !== child) ?? null;
+  }
+
+  /** Two children are enough, because only one of them can be the part's current child. */
+  #findTakers(demand: TaskDemand): KnownChild[] | null {
+    if (!this.#budget.admits(demand)) return null;
+    const takers: KnownChild[] = [];
+    this.#someCandidate(demand, (child) => !obstacleAt(child, demand) && takers.push(child) === 2);
+    return takers;
   }
 
   /** `parts` all have the same demand, and are either all queued or all parked. */
   *#decideUnleased(parts: Iterable<WaitingPart>): Iterable<WaitStep | null> {
     let obstacle: string | null | undefined;
+    let isExcluded: boolean | undefined;
     for (const one of parts) {
       const { demand, part } = one;
       if (obstacle === undefined) obstacle = this.#obstacleFor(demand);
       if (obstacle === null && !part.wait && part.place === undefined) return;
-      if (part.isTentative && this.#isExcluded(demand))
-        yield { do: 'exclude', attempt: attemptId(one) };
+      if (part.isTentative) isExcluded ??= this.#isExcluded(demand);
+      if (part.isTentative && isExcluded) yield { do: 'exclude', attempt: attemptId(one) };
       else if (this.#hasExpired(one)) yield { do: 'miss', attempt: attemptId(one) };
       else if (obstacle === null)
         yield changeWait(one, this.#occupy(one) ? null : 'the previous run has not finished');
@@ -116,26 +145,29 @@ class WaitPlanner {
     }
   }
 
-  #candidatesFor(demand: TaskDemand): KnownChild[] {
-    const { place } = demand;
-    const children = place ? [this.#children.get(place) ?? []].flat() : this.#children.values();
-    return [...children].filter((child) => isCandidate(child, demand));
+  #someCandidate(demand: TaskDemand, test: (child: KnownChild) => boolean): boolean {
+    const passes = (child: KnownChild) => isCandidate(child, demand) && test(child);
+    if (!demand.place) return this.#budget.some(demand, this.#known, passes);
+    const child = this.#children.get(demand.place);
+    return child !== undefined && passes(child);
   }
 
   /** Returns null if a child can take the part, or if there is no child to wait for. */
   #obstacleFor(demand: TaskDemand): string | null {
-    if (!demand.place)
-      for (const child of this.#children.values())
-        if (!obstacleAt(child, demand) && isCandidate(child, demand)) return null;
-    const obstacles = this.#candidatesFor(demand).flatMap((one) => obstacleAt(one, demand) ?? []);
-    if (obstacles.length === 0) return null;
+    const obstacles: string[] = [];
+    const canTake = this.#someCandidate(demand, (child) => {
+      const obstacle = obstacleAt(child, demand);
+      if (obstacle !== null) obstacles.push(obstacle);
+      return obstacle === null;
+    });
+    if (canTake || obstacles.length === 0) return null;
     const more = obstacles.length > NAMES_MAX ? [`${obstacles.length - NAMES_MAX} more`] : [];
     return reportedReason([...obstacles.sort().slice(0, NAMES_MAX), ...more].join('; '));
   }
 
   #isExcluded(demand: TaskDemand): boolean {
     if (demand.refusedBy) return false;
-    return this.#candidatesFor(demand).every((child) => belongsAt(child, demand) === 'no');
+    return !this.#someCandidate(demand, (child) => belongsAt(child, demand) !== 'no');
   }
 
   #hasExpired({ part: { child, wait }, run }: PartOfRun): boolean {

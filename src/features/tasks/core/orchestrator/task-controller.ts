@@ -21,6 +21,7 @@ import type { BeginTask, TaskStep } from '../steps.ts';
 import { retryBackOffMs } from '../steps.ts';
 import type { TaskReport } from '../task-messages.ts';
 import { TaskQueue } from '../task-queue.ts';
+import { ComparisonBudget, type DemandCursors } from './comparison-budget.ts';
 import { planWaits } from './plan-waits.ts';
 import { quotaLookup } from './quota-lookup.ts';
 import { type KnownChild, partsToGiveUp, placesOfRun, taskChildren } from './task-places.ts';
@@ -46,6 +47,7 @@ export class TaskController implements FeatureController {
   readonly #sessions: TaskSessions;
   readonly #schedules: TaskSchedules;
   readonly #paces = new Map<string, Pace>();
+  #cursors: DemandCursors = new Map();
   /** Whether anything has changed since the last round. */
   #isDirty = true;
 
@@ -63,7 +65,11 @@ export class TaskController implements FeatureController {
   }
 
   get isAnyDue(): boolean {
-    return this.#steps().length > 0;
+    const cursors = this.#cursors;
+    const isDue = this.#steps().length > 0;
+    // The round that follows has to examine the same demands.
+    if (isDue) this.#cursors = cursors;
+    return isDue;
   }
 
   decide(): Command | null {
@@ -135,7 +141,9 @@ export class TaskController implements FeatureController {
     const steps = [...this.#resultsToRecord(), ...this.#resultsLost(), ...this.#pausesThatEnd()];
     if (tasks.open === 0) return steps;
     const known = taskChildren(this.#context, (child) => this.#aheadOf(child));
-    const waits = planWaits(this.#context, known);
+    const budget = new ComparisonBudget(this.#cursors);
+    this.#cursors = budget.nextCursors;
+    const { undecided, waits } = planWaits(this.#context, known, budget);
     // A part that has to wait must not be leased, so all waits are decided before any lease.
     const isCutOff = waits.length >= taskLimits.taskLeases;
     if (isCutOff || (tasks.waiting.size === 0 && tasks.unplaced.size === 0))
@@ -149,14 +157,16 @@ export class TaskController implements FeatureController {
         most: taskLimits.taskLeases,
         nowMs,
         quotas: quotaLookup(state),
+        undecided,
       }),
-      ...partsToGiveUp(this.#context, known), // of those that are not leased now
+      ...partsToGiveUp(this.#context, known, budget), // of those that are not leased now
     ];
   }
 
   #resultsToRecord(): TaskStep[] {
     const byChild = new Map<string, TaskReport[]>();
-    const next = firstThatFit(this.#sessions.results.values(), ({ report }) => report);
+    const ready = this.#schedules.withoutEarlySuccesses(this.#sessions.results.values());
+    const next = firstThatFit(ready, ({ report }) => report);
     for (const { child, report } of next.slice(0, taskLimits.taskLeases)) {
       const reports = byChild.get(child) ?? [];
       byChild.set(child, reports);

@@ -28,6 +28,7 @@ import { TaskQueue } from '../task-queue.ts';
 import { explainQuotaWait, quotaNamespaceOf } from '../task-quotas.ts';
 import { hasVolumeAt } from '../task-volumes.ts';
 import { demandOf, type TaskDemand, type WaitingPart } from '../waiting-parts.ts';
+import type { ComparisonBudget } from './comparison-budget.ts';
 import { quotaLookup } from './quota-lookup.ts';
 
 /**
@@ -166,13 +167,20 @@ export function placesOfRun(
 export function partsToGiveUp(
   context: OrchestratorContext,
   children: readonly KnownChild[],
+  budget: ComparisonBudget,
 ): TaskStep[] {
+  if (!context.areChildrenKnown) return [];
   const steps: TaskStep[] = [];
   const names = new Set(children.map(({ name }) => name));
   for (const heap of context.state.part(TaskQueue).waiting.heaps()) {
+    const first = heap.peek();
+    if (!first || !budget.admits(first.demand)) continue;
+    const explain = findRefusal(first, names, (test) => budget.some(first.demand, children, test));
     let checked = 0;
     for (const one of heap.inOrder()) {
-      const cause = causeToGiveUp(context, one, children, names);
+      const cause: GiveUpCause | null = explain
+        ? { outcome: 'refused', reason: explain(one) }
+        : causeToReturn(context, one);
       if (cause !== null) steps.push({ do: 'giveUp', attempt: attemptId(one), ...cause });
       // The remaining parts have the same demand, so stop here. A cluster has to keep checking,
       // because it hands back its parent's parts according to their age.
@@ -184,28 +192,27 @@ export function partsToGiveUp(
   return steps.slice(0, taskLimits.taskLeases);
 }
 
-function causeToGiveUp(
-  context: OrchestratorContext,
-  one: WaitingPart,
-  children: readonly KnownChild[],
+type GiveUpCause = Pick<Extract<TaskStep, { do: 'giveUp' }>, 'outcome' | 'reason'>;
+
+/** If no child can run the parts with this demand, returns a function that gives their reasons. */
+function findRefusal(
+  { demand, run }: WaitingPart,
   names: ReadonlySet<string>,
-): Pick<Extract<TaskStep, { do: 'giveUp' }>, 'outcome' | 'reason'> | null {
-  const { demand, part, run } = one;
-  if (!context.areChildrenKnown) return null;
-  if (demand.place && !names.has(demand.place))
-    return { outcome: 'refused', reason: `${demand.place} was removed` };
-  if (part.refusals && !children.some((child) => isCandidate(child, demand)))
-    return { outcome: 'refused', reason: joinRefusals(part.refusals) };
-  if (demand.volumes && !children.some((child) => hasVolumesFor(child, demand)))
-    return {
-      outcome: 'refused',
-      reason: reportedReason(`no node has the volume ${demand.volumes.join(' together with ')}`),
-    };
-  if (!run.isOfParent) return null;
-  if (children.every((child) => belongsAt(child, demand) === 'no')) {
-    const needs = [...describeNeeds(demand), 'the labels and the runtime'].join(', ');
-    return { outcome: 'refused', reason: reportedReason(`no node has ${needs} that it needs`) };
-  }
+  someChild: (test: (child: KnownChild) => boolean) => boolean,
+): ((one: PartOfRun) => string) | null {
+  const { place, refusedBy, volumes } = demand;
+  if (place && !names.has(place)) return () => `${place} was removed`;
+  if (refusedBy && !someChild((child) => isCandidate(child, demand)))
+    return ({ part }) => joinRefusals(part.refusals ?? {});
+  if (volumes && !someChild((child) => hasVolumesFor(child, demand)))
+    return () => reportedReason(`no node has the volume ${volumes.join(' together with ')}`);
+  if (!run.isOfParent || someChild((child) => belongsAt(child, demand) !== 'no')) return null;
+  const needs = [...describeNeeds(demand), 'the labels and the runtime'].join(', ');
+  return () => reportedReason(`no node has ${needs} that it needs`);
+}
+
+function causeToReturn(context: OrchestratorContext, one: PartOfRun): GiveUpCause | null {
+  const { run } = one;
   return mayReturn(context, one) && context.clock.ageOf(run.createdAtMs) > RETURN_AFTER_MS
     ? { outcome: 'returned', reason: 'no capacity' }
     : null;

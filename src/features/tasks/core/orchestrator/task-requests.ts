@@ -98,17 +98,28 @@ export const cancelRun: RequestHandler<'cancelRun'> = (state, { id }, changes, a
   return ok({ effect: 'changed', name: id });
 };
 
-/** Starts the tasks that were waiting for the tasks that have just succeeded. */
+/**
+ * Starts the tasks that were waiting for the tasks that have just succeeded. Those beyond the limit
+ * are deferred, and get a `begin` step in a later entry (tasks/bounded-starts).
+ */
 export function startFollowers(state: OrchestratorState, changes: Changes, atMs: number): void {
+  const { triggers } = state.part(TaskQueue);
+  let started = 0;
   for (const succeeded of changes.part(TaskChanges).succeeded)
-    for (const record of state.resourcesOf('Task')) {
-      const { after } = record.spec as DeclaredTask;
-      if (state.part(TaskQueue).triggers.succeeded(record.name, after, succeeded))
-        startDeclared(state, record.name, changes, atMs);
+    for (const { name, spec } of state.resourcesOf('Task')) {
+      const isDue = triggers.succeeded(name, (spec as DeclaredTask).after, succeeded);
+      if (!isDue || started >= taskLimits.taskStarts) continue;
+      started += 1;
+      startFollower(state, name, changes, atMs);
     }
 }
 
-/** Starts a task whose schedule is due. */
+function startFollower(state: OrchestratorState, name: string, changes: Changes, atMs: number) {
+  state.part(TaskQueue).triggers.followerStarted(name);
+  startDeclared(state, name, changes, atMs);
+}
+
+/** Starts a deferred follower, or a task whose schedule is due. */
 export function startScheduled(
   state: OrchestratorState,
   name: string,
@@ -116,6 +127,10 @@ export function startScheduled(
   atMs: number,
 ): void {
   const declared = state.resource('Task', name)?.spec as DeclaredTask | undefined;
+  if (declared && state.part(TaskQueue).triggers.haveAllSucceeded(name, declared.after)) {
+    startFollower(state, name, changes, atMs);
+    return;
+  }
   if (!declared?.schedule) return;
   state.part(TaskQueue).triggers.scheduleHandled(name, atMs);
   const { overlap } = declared.schedule;

@@ -14,7 +14,7 @@ const TODAY_MS = 21_000 * DAY_MS;
 function boot(nowMs: number) {
   const triggers = new TaskTriggers();
   triggers.declared('backup', TODAY_MS + 300);
-  const tasks = [{ name: 'backup', spec: { schedule: {} } }];
+  const tasks = [{ name: 'backup', spec: { schedule: {}, after: [] } }];
   const context = {
     nowMs,
     clock: new ClockHistory(),

@@ -1,12 +1,20 @@
 /**
  * Finds the tasks whose schedules are due. Start times that were missed while there was no leader
  * cause a single catch-up run.
+ *
+ * Invariant:
+ *  - tasks/bounded-starts: An entry starts at most `taskStarts` due tasks, and as many followers.
+ *    The others stay due, and namespaces take turns (ADR 0136).
  */
 
+import { namespaceOf } from '../../../../core/base/namespaces.ts';
 import type { OrchestratorContext } from '../../../../core/orchestrator/context.ts';
 import type { ResourceRecord } from '../../../../core/orchestrator/state/records.ts';
+import { taskLimits } from '../limits.ts';
+import type { TaskRun } from '../records.ts';
 import type { BeginTask } from '../steps.ts';
 import type { DeclaredTask, TaskSchedule } from '../task.ts';
+import type { TaskReport } from '../task-messages.ts';
 import { TaskQueue } from '../task-queue.ts';
 
 /**
@@ -44,10 +52,46 @@ export class TaskSchedules {
 
   due(): BeginTask[] {
     const { nowMs, state } = this.#context;
-    return state.resourcesOf('Task').flatMap((record): BeginTask[] => {
-      const startMs = this.#nextStartOf(record);
-      return startMs !== null && startMs <= nowMs ? [{ do: 'begin', task: record.name }] : [];
+    const due = state.resourcesOf('Task').flatMap((record) => {
+      const startMs = this.#isDeferred(record) ? 0 : this.#nextStartOf(record);
+      return startMs !== null && startMs <= nowMs ? { task: record.name, startMs, turn: 0 } : [];
     });
+    const turns = new Map<string, number>();
+    for (const one of due.sort((a, b) => a.startMs - b.startMs)) {
+      one.turn = turns.get(namespaceOf(one.task)) ?? 0;
+      turns.set(namespaceOf(one.task), one.turn + 1);
+    }
+    const first = due.sort((a, b) => a.turn - b.turn).slice(0, taskLimits.taskStarts);
+    return first.map(({ task }) => ({ do: 'begin', task }));
+  }
+
+  /**
+   * A deferred follower remembers only one start. So a round records successes of only one run of
+   * each task that has followers, and none while one of these followers is deferred.
+   */
+  *withoutEarlySuccesses<Result extends { readonly report: TaskReport }>(
+    results: Iterable<Result>,
+  ): Iterable<Result> {
+    const { state } = this.#context;
+    /** The run whose successes are recorded, for each task with followers. */
+    const chosen = new Map<string, TaskRun | 'any' | 'none'>();
+    for (const record of state.resourcesOf('Task')) {
+      const choice = this.#isDeferred(record) ? 'none' : 'any';
+      for (const task of (record.spec as DeclaredTask).after)
+        if (chosen.get(task) !== 'none') chosen.set(task, choice);
+    }
+    for (const result of results) {
+      const { id, outcome } = result.report;
+      const isRelevant = chosen.size > 0 && outcome === 'succeeded';
+      const run = isRelevant ? state.part(TaskQueue).find(id)?.run : undefined;
+      if (run?.isDeclared && chosen.get(run.name) === 'any') chosen.set(run.name, run);
+      if (!run?.isDeclared || (chosen.get(run.name) ?? run) === run) yield result;
+    }
+  }
+
+  #isDeferred({ name, spec }: ResourceRecord): boolean {
+    const { triggers } = this.#context.state.part(TaskQueue);
+    return triggers.haveAllSucceeded(name, (spec as DeclaredTask).after);
   }
 
   #nextStartOf(record: ResourceRecord): number | null {
