@@ -1,4 +1,4 @@
-/** api/requests-stay-in-cluster */
+/** access/requests-stay-in-cluster */
 import { expect, test } from 'vitest';
 import { routeInCluster } from './cluster-path.ts';
 

@@ -1,5 +1,5 @@
 /** The path from an orchestrator to a cluster below it: `garching`, or `region/munich`. */
-import { findClusterRoute } from '../../core/base/cluster-route.ts';
+import { findClusterRoute } from '../../core/access/cluster-route.ts';
 import { isName } from '../../core/base/ids.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';

@@ -2,7 +2,7 @@
  * Calls the API of the orchestrator that the page shows. Paths are those of the OpenAPI document,
  * such as `/v1/services`. A cluster is reached through its parents.
  */
-import { findClusterRoute } from '../../../src/core/base/cluster-route.ts';
+import { findClusterRoute } from '../../../src/core/access/cluster-route.ts';
 import { observeServerTime } from '../state/clock.ts';
 import { clusterPath } from '../state/router.ts';
 import { RequestError, readError, toRequestError } from './error.ts';

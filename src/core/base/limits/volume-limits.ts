@@ -9,7 +9,7 @@ export const volumeLimits = {
   volumeSets: 10_000,
   /** Volumes of one service at one child, including earlier ones. Protects the snapshots. */
   ownedVolumes: 128,
-  /** Volumes of all instances in one namespace. Protects the orchestrator's memory and snapshots. */
+  /** Volumes of all instances in one namespace. Protects the orchestrator's memory. */
   namespaceVolumes: 100_000,
   /** Services that a shared volume remembers as its users. Protects the size of snapshots. */
   volumeUsers: 64,

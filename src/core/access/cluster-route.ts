@@ -2,8 +2,8 @@
  * Builds the API route that reaches a cluster through its parents, for the CLI and the dashboard.
  *
  * Invariant:
- *  - api/requests-stay-in-cluster: No name or id that a cluster has reported can turn a request to
- *    that cluster into a request to another orchestrator.
+ *  - access/requests-stay-in-cluster: No name or id that a cluster has reported can turn a request
+ *    to that cluster into a request to another orchestrator.
  */
 
 /**
