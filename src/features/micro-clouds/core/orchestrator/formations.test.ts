@@ -161,8 +161,9 @@ test('ended operations keep neither long reasons nor earlier specs', () => {
   const namesOf = (length: number) => Array.from({ length }, (_, at) => `missing-${at}`);
   const sizeOf = () => JSON.stringify(site.core.state.part(Formations)).length;
   site.pass(15_000, 'a', 'b', 'c');
-  const before = sizeOf();
   apply(site, 'milan', ...namesOf(200));
+  const before = sizeOf();
+  apply(site, 'milan', ...namesOf(201));
   expect(operationsOf(site).at(-1)).toMatchObject({ state: 'FAILED' });
   expect(sizeOf() - before).toBeLessThan(2_600);
   expect(() => apply(site, 'milan', ...namesOf(10_001))).toThrow('at most 10000 nodes');

@@ -31,6 +31,9 @@ export function beginOperation(
 ): void {
   const formations = state.part(Formations);
   const { beforeCanary, clusters } = formations.goals.get(topology) ?? NO_CLUSTERS;
+  // Each kept operation would otherwise store a whole spec.
+  const last = formations.operationOf(topology);
+  if (last?.before) formations.putOperation({ ...last, before: null });
   const id = `op-${formations.takeNumber()}`;
   const { labels, spec } = must(state.resource('Topology', topology), topology);
   const { queue } = spec as TopologySpec; // parsed when it was applied
@@ -55,7 +58,7 @@ export function beginOperation(
   changes.changedResources.add(`Topology/${topology}`);
 }
 
-/** Records the operation's outcome, and drops the topology that a failure would have restored. */
+/** Records the operation's outcome. */
 export function endOperation(
   context: ChangeContext,
   operation: OperationRecord,
@@ -68,7 +71,8 @@ export function endOperation(
   note(context, topology, `operation/${id}`, message, hasFailed ? 'warning' : 'info');
   const noted = must(formations.operations.get(id), id);
   const reason = reportedReason(outcome.reason);
-  formations.putOperation({ ...noted, ...outcome, reason, endedAtMs: context.atMs, before: null });
+  const before = hasFailed ? noted.before : null;
+  formations.putOperation({ ...noted, ...outcome, reason, endedAtMs: context.atMs, before });
 }
 
 /** Adds an event, and a step to the open operation of the topology. */
