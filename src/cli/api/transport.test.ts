@@ -332,17 +332,29 @@ describe('sizes', () => {
   });
 });
 
-it('an address that is too slow for the first round gets a second one', async () => {
+/** Returns the address of a server that ignores the connection with this number, from 1. */
+async function serveExcept(ignored: number): Promise<string> {
   const { port } = new URL(await serve(answer({ ok: true })));
   let connections = 0;
   const slow = createTcpServer((socket) => {
     socket.on('error', () => undefined).unref();
-    if (++connections > 1)
+    if (++connections !== ignored)
       socket.pipe(connectTcp(Number(port), '127.0.0.1').on('error', () => undefined)).pipe(socket);
   }).listen(0, '127.0.0.1');
   await once(slow, 'listening');
   closing.push(async () => slow.close());
-  const server = `https://127.0.0.1:${(slow.address() as AddressInfo).port}`;
-  const transport = connect(server, { servers: ['https://127.0.0.1:1'] });
+  return `https://127.0.0.1:${(slow.address() as AddressInfo).port}`;
+}
+
+it('an address that is too slow for the first round gets a second one', async () => {
+  const transport = connect(await serveExcept(1), { servers: ['https://127.0.0.1:1'] });
   expect(await transport.json('GET', '/v1/status')).toEqual({ ok: true });
+});
+
+it('a connection that times out is tried again if the server has responded before', async () => {
+  const transport = connect(await serveExcept(2));
+  await transport.json('GET', '/v1/status');
+  const site = transport.toCluster(['ulm']);
+  closing.push(() => site.close());
+  expect(await site.json('GET', '/v1/status')).toEqual({ ok: true });
 });

@@ -109,6 +109,8 @@ export class ApiTransport {
   readonly #random: Random = new Prng(randomInt(2 ** 32));
   /** The addresses of the replicas, starting with the one that responded last. */
   #known: readonly string[];
+  /** Whether the orchestrator has responded to this command, so that its address is right. */
+  #hasResponded = false;
   readonly #ending = new AbortController();
   readonly #leave: () => void;
   readonly #rateLimit: RateLimitWaiter;
@@ -164,10 +166,12 @@ export class ApiTransport {
    * one.
    */
   toCluster(cluster: ClusterPath, options = this.#options): ApiTransport {
-    return new ApiTransport({ ...this.#target, servers: this.#known, cluster }, this.ended, {
+    const other = new ApiTransport({ ...this.#target, servers: this.#known, cluster }, this.ended, {
       ...options,
       headers: this.#options.headers,
     });
+    other.#hasResponded = this.#hasResponded;
+    return other;
   }
 
   get certificate(): ServerCertificate | null {
@@ -335,6 +339,7 @@ export class ApiTransport {
         try {
           const result = await attempt(server, timeouts);
           this.#known = [server, ...this.#known.filter((other) => other !== server)];
+          this.#hasResponded = true;
           return result;
         } catch (error) {
           if (!(error instanceof Failure)) throw error;
@@ -344,7 +349,7 @@ export class ApiTransport {
           if (error.kind === 'refused' && !isTemporary) throw error.error;
           failures.set(server, error);
           if (error.kind !== 'unsent') wasReached = true;
-          wasHurried ||= isShortTimeout(timeouts, performance.now() - attemptMs);
+          wasHurried ||= mayBeSlow(timeouts, performance.now() - attemptMs, this.#hasResponded);
           const { pauseMs, isRoundOver } = addresses.failed(
             isServer(error.leader) ? error.leader : null,
           );
@@ -425,9 +430,9 @@ function isServer(text: string | null): text is string {
 }
 
 /**
- * Whether an attempt ran into the short timeout of the first round. The server may merely be slow,
- * so it gets another round.
+ * Whether a connection has timed out although the server may merely be slow, so that it gets
+ * another round. That holds for the short timeout of the first round, and once it has responded.
  */
-function isShortTimeout({ connectMs }: RequestTimeouts, tookMs: number): boolean {
-  return connectMs < CONNECT_TIMEOUT_MS / 2 && tookMs >= 0.9 * connectMs;
+function mayBeSlow({ connectMs }: RequestTimeouts, tookMs: number, hasResponded: boolean): boolean {
+  return (hasResponded || connectMs < CONNECT_TIMEOUT_MS / 2) && tookMs >= 0.9 * connectMs;
 }
