@@ -146,7 +146,8 @@ describe('on one node', () => {
       program,
       ...args,
     ];
-    const spec: ProcessSpec = { ...WEB_SPEC, command };
+    // On a busy machine, the restart below can take long enough for the instance to count as lost.
+    const spec: ProcessSpec = { ...WEB_SPEC, command, disconnect: { lostAfter: '1m' } };
     for (const name of ['web', 'gone']) await site.apply('root', name, spec);
     const stateOf = async (name: string) => (await site.api('root').instances(name))[0];
     for (const name of ['web', 'gone']) {
@@ -171,7 +172,10 @@ describe('on one node', () => {
     await site.node('root-1').start();
     await throughout(
       'it is not starting',
-      async () => (await stateOf('web'))?.state === 'RUNNING',
+      async () => {
+        expect(await stateOf('web')).toMatchObject({ state: 'RUNNING' });
+        return true;
+      },
       500,
     );
     expect((await stateOf('web'))?.restarts).toBe(0);
