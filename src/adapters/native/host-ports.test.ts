@@ -38,6 +38,21 @@ it('finds a TCP listener by its address, and ignores its closed connections', as
   expect(await ports.isBound('tcp', port, 'all')).toBe(false);
 });
 
+it('ignores the connections of a program that did not set SO_REUSEADDR', async () => {
+  const ports = new OsHostPorts();
+  const server = createServer((socket) => socket.resume()).listen(0);
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  expect(await ports.isBound('tcp', port, 'loopback')).toBe(true);
+  // Node does not set the option on a client's socket.
+  const client = connect(port, '127.0.0.1').resume();
+  await once(client, 'connect');
+  const { localPort = 0 } = client;
+  await once(client.end(), 'close');
+  expect(await ports.isBound('tcp', localPort, 'all')).toBe(false);
+  server.close();
+});
+
 it.each([true, false])('finds a UDP socket (shared: %s)', async (reuseAddr) => {
   const ports = new OsHostPorts();
   const socket = createSocket({ type: 'udp4', reuseAddr }).bind(0);

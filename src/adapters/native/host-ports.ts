@@ -4,6 +4,7 @@
  */
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
 import { RingBuffer } from '../../core/base/collections/ring-buffer.ts';
 import { systemCode } from '../../io/system-code.ts';
@@ -29,8 +30,8 @@ export class OsHostPorts implements HostPorts {
 
   async isBound(protocol: 'tcp' | 'udp', port: number, on: 'loopback' | 'all'): Promise<boolean> {
     const host = on === 'loopback' ? '127.0.0.1' : undefined;
-    // Node sets SO_REUSEADDR, so connections in TIME_WAIT do not count.
-    if (protocol === 'tcp') return isRefused(createServer().listen({ host, port }));
+    if (protocol === 'tcp')
+      return (await isRefused(createServer().listen({ host, port }))) && (await hasListener(port));
     // The programs of a machine share ports such as that of mDNS.
     if (host) return isRefused(createSocket({ type: 'udp4', reuseAddr: true }).bind(port, host));
     return (
@@ -38,6 +39,18 @@ export class OsHostPorts implements HostPorts {
       (await isRefused(createSocket('udp6').bind(port)))
     );
   }
+}
+
+/**
+ * A bind also fails for a minute after a program without SO_REUSEADDR has exited, because its
+ * connections stay in TIME_WAIT. That must not delay its restart. See proc(5) for the format.
+ */
+async function hasListener(port: number): Promise<boolean> {
+  const [ipv4, ipv6] = await Promise.all(
+    ['tcp', 'tcp6'].map((name) => readFile(`/proc/net/${name}`, 'utf8').catch(() => null)),
+  );
+  const hex = port.toString(16).toUpperCase().padStart(4, '0');
+  return ipv4 === null || new RegExp(`:${hex} 0+:0000 0A `).test(`${ipv4}${ipv6}`);
 }
 
 /** Waits for the outcome of a trial bind, and closes the socket. */
