@@ -24,6 +24,10 @@ it('a moved cluster that is recreated keeps its nodes reserved (seed 310291509)'
   await runFormationSeed(310291509);
 });
 
+it('a topology with canaries gives no cluster to another one (seed 60029186)', async () => {
+  await runFormationSeed(60029186);
+});
+
 it('clusters were formed and changed', () => {
   expect(Object.keys(ended)).toEqual(expect.arrayContaining(['form CREATED', 'change CREATED']));
 });

@@ -25,7 +25,8 @@ export function clustersMovedTo(
   );
   return together.flatMap((id) => {
     const other = operations.get(id)?.topology ?? topology;
-    if (other === topology) return [];
+    // A topology with canaries keeps its clusters until the user promotes them.
+    if (other === topology || specOf(state, other)?.strategy.type === 'canary') return [];
     const kept = declaredIn(state, other);
     return (goals.get(other)?.clusters ?? []).filter(
       (planned) =>
@@ -42,8 +43,12 @@ function isSameCluster({ cluster, spec }: PlacedCluster, planned: PlannedCluster
   return cluster === planned.cluster && sharesNodes;
 }
 
+function specOf(state: OrchestratorState, topology: string): TopologySpec | undefined {
+  return state.resource('Topology', topology)?.spec as TopologySpec | undefined;
+}
+
 function declaredIn(state: OrchestratorState, topology: string): readonly PlacedCluster[] {
-  const spec = state.resource('Topology', topology)?.spec as TopologySpec | undefined;
+  const spec = specOf(state, topology);
   return spec ? clustersOf(spec) : [];
 }
 
