@@ -430,8 +430,8 @@ function isServer(text: string | null): text is string {
 }
 
 /**
- * Whether a connection has timed out although the server may merely be slow, so that it gets
- * another round. That holds for the short timeout of the first round, and once it has responded.
+ * Whether a connection timeout deserves another round. The server may merely be slow if the first
+ * round's short timeout has expired, or if it has already responded to this command.
  */
 function mayBeSlow({ connectMs }: RequestTimeouts, tookMs: number, hasResponded: boolean): boolean {
   return (hasResponded || connectMs < CONNECT_TIMEOUT_MS / 2) && tookMs >= 0.9 * connectMs;

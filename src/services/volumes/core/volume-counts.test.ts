@@ -62,7 +62,7 @@ test('a service cannot collect volumes without end by renaming them', () => {
   expect(responses.slice(3)).toMatchObject([ACCEPTED, refusal('at most 128 volumes')]);
 });
 
-test('the names that a site invents leave room for those of the service', () => {
+test('volumes that a site invents do not use up the limit of the service', () => {
   const root = createRoot();
   root.request(database('db', 1));
   report(

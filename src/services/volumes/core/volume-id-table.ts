@@ -149,7 +149,7 @@ export function mergeReports(
     if (isHostFolders(record.name) && !record.backup) return [];
     const wasUsed = record.state === 'present' || record.state === 'missing';
     if (!wasUsed || remembered.has(record.name)) return [];
-    // Each report can name other folders, so those of earlier reports need a limit of their own.
+    // Each report can list new folders, so the folders of missing volumes need their own limit.
     const { folders, ...rest } = record;
     missingFoldersLength += folders ? JSON.stringify(folders).length : 0;
     const fits = missingFoldersLength <= limits.reportedFoldersLength;

@@ -177,7 +177,7 @@ export function recordVolumes(
   changes.capacityFreed = true; // instances may have waited for this report
 }
 
-/** Each report can name other folders, and the sets would keep them all. */
+/** Each report can list new folders, which would otherwise accumulate in the sets. */
 function hasRoomForFolders(state: OrchestratorState, child: string): boolean {
   const folders = state.volumes.allAt(child).flatMap((set) => set.folders ?? []);
   return folders.reduce((sum, { length }) => sum + length, 0) <= 2 * limits.reportedFoldersLength;
