@@ -12,6 +12,8 @@ import type { HostPorts } from '../../ports/host-ports.ts';
 
 const REMEMBERED = 256;
 const ATTEMPTS = 50;
+/** The local port, an unspecified remote address, and the state LISTEN. */
+const LISTENING_SOCKET = /:([0-9A-F]{4}) 0{8,32}:0000 0A /g;
 
 export class OsHostPorts implements HostPorts {
   readonly #recent = new RingBuffer<number>(REMEMBERED);
@@ -49,8 +51,10 @@ async function hasListener(port: number): Promise<boolean> {
   const [ipv4, ipv6] = await Promise.all(
     ['tcp', 'tcp6'].map((name) => readFile(`/proc/net/${name}`, 'utf8').catch(() => null)),
   );
-  const hex = port.toString(16).toUpperCase().padStart(4, '0');
-  return ipv4 === null || new RegExp(`:${hex} 0+:0000 0A `).test(`${ipv4}${ipv6}`);
+  if (ipv4 === null) return true;
+  return [...`${ipv4}${ipv6}`.matchAll(LISTENING_SOCKET)].some(
+    ([, hex]) => Number(`0x${hex}`) === port,
+  );
 }
 
 /** Waits for the outcome of a trial bind, and closes the socket. */
