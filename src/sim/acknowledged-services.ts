@@ -4,7 +4,6 @@ import type { ClientRequest } from '../core/model/requests.ts';
 import type { ServiceSpec } from '../core/model/spec/service.ts';
 import type { ServiceRecord } from '../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../core/orchestrator/state/state.ts';
-import { currentVersion } from '../services/rollouts/core/versions.ts';
 
 export class AcknowledgedServices {
   /** Null: deleted. */
@@ -40,9 +39,7 @@ export class AcknowledgedServices {
   }
 }
 
-/** If the last version has failed, the service has returned to an earlier one. */
-function lastApplied(service: ServiceRecord): number {
-  if (currentVersion(service)?.cause !== 'failure') return service.generation;
-  const failed = service.versions?.findLast(({ outcome }) => outcome === 'failed');
-  return failed?.generation ?? service.generation;
+/** Skips automatic rollbacks, of which there are several in a row if a rollback fails, too. */
+function lastApplied({ generation, versions }: ServiceRecord): number {
+  return versions?.findLast(({ cause }) => cause !== 'failure')?.generation ?? generation;
 }

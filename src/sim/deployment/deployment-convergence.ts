@@ -155,12 +155,13 @@ function isUpdateOpen(
       !isUpdatingCopies(one, observations) &&
       !observations.reportOf(one)?.rolledBack,
   );
-  // An update passes over cordoned places.
+  // An update skips unavailable places, and a site leaves a missing copy to its parent's verdict.
+  const isJudged = (one: InstanceRecord) =>
+    !state.children.get(one.place ?? '')?.cordoned &&
+    !observations.reportOf(one)?.isDeferred &&
+    (service.owner === 'user' || one.child !== null || state.instances.has(one.replaces ?? ''));
   const isFailing = instances.some(
-    (one) =>
-      one.generation === service.generation &&
-      !observations.isReady(one) &&
-      !state.children.get(one.place ?? '')?.cordoned,
+    (one) => one.generation === service.generation && !observations.isReady(one) && isJudged(one),
   );
   const canReturn =
     lastWorking(service) !== undefined ||
