@@ -28,6 +28,7 @@ const REGRESSIONS = [
   [1235, 'a move to another node of the same cluster never started'],
   [1353, 'the last report of an earlier child was taken for one of the present child'],
   [5503, 'an instance got two successors in one round, one to move it and one to update it'],
+  [46_253_274, 'a node held capacity for a rollback whose runtime it lacks'],
 ] as const;
 
 function run(seed: number) {

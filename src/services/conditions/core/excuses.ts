@@ -23,6 +23,7 @@ import {
   siblingsOf,
 } from '../../applications/core/members.ts';
 import { hasReceivedUpdate, isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
+import { awaitsSuitableNode } from '../../rollouts/core/unsuitable-nodes.ts';
 import { isOnTrial, specOf } from '../../rollouts/core/versions.ts';
 import { type FaultContext, findFaultOn } from './steering.ts';
 
@@ -105,7 +106,8 @@ export function findExcuse(
 export function isDeferred(context: FaultContext, instance: InstanceRecord): boolean {
   return (
     context.observations.reportOf(instance)?.isDeferred === true ||
-    findExcuse(context, instance) !== undefined
+    findExcuse(context, instance) !== undefined ||
+    awaitsSuitableNode(context, instance)
   );
 }
 

@@ -13,6 +13,7 @@ import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isHeldAtSite, isJudgedByWaves } from '../../waves/core/held-sites.ts';
 import { hasReceivedUpdate } from './site-progress.ts';
 import { isJudgedAtSite } from './site-versions.ts';
+import { awaitsSuitableNode } from './unsuitable-nodes.ts';
 
 /** Why the instance does not work where it is. Null if it works or still has time to start. */
 export function failureOf(plan: ServicePlan, instance: InstanceRecord): string | null {
@@ -60,6 +61,7 @@ export function pauseDeadlines(plan: ServicePlan): void {
   for (const instance of kept)
     if (
       findExcuse(context, instance) ||
+      awaitsSuitableNode(context, instance) ||
       isPreparingAtSite(plan, instance) ||
       hasFailedInWave(plan, instance) ||
       isHeldAtSite(plan, instance)

@@ -19,6 +19,7 @@ import { currentSpecOf, isColocated, siblingsOf } from '../../applications/core/
 import { needOnNode } from '../../applications/core/switch-capacity.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
 import type { Candidates } from '../../scheduling/core/candidates.ts';
+import { isUnsuitable } from './unsuitable-nodes.ts';
 import { currentVersion, isFallback, isOnTrial, lastWorking, specOf } from './versions.ts';
 
 export class RollbackCapacity {
@@ -87,7 +88,12 @@ export class RollbackCapacity {
   }
 
   #heldBy(service: ServiceRecord): Map<string, ResourceVector> {
-    const held = this.#held.get(service.key) ?? findHeldCapacity(this.#state, service);
+    const known = this.#held.get(service.key);
+    if (known) return known;
+    const held = findHeldCapacity(this.#state, service);
+    const spec = rollbackSpecOf(service);
+    for (const node of held.keys())
+      if (spec && isUnsuitable(spec, node, this.#candidates.get(node)?.summary)) held.delete(node);
     this.#held.set(service.key, held);
     return held;
   }

@@ -28,6 +28,7 @@ import { isRestoredWithoutData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { mayStayAtCluster } from './site-updates.ts';
 import { stopOf } from './stops.ts';
+import { awaitsSuitableNode } from './unsuitable-nodes.ts';
 import { isRecreating, recreatedInstances } from './update-progress.ts';
 import { replacedInstances } from './versions.ts';
 
@@ -209,6 +210,7 @@ export function isStaged(plan: ServicePlan, instance: InstanceRecord | undefined
   // disk, only a rollback or a restart has an excuse, and removing the old instance may free space.
   const excuse = findExcuse(plan.context, instance);
   if (excuse && excuse.type !== 'DiskFull') return false;
+  if (awaitsSuitableNode(plan.context, instance)) return false;
   return plan.context.observations.reportOf(instance)?.isStaged === true;
 }
 
