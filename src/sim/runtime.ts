@@ -327,6 +327,11 @@ export class Host {
   }
 }
 
+/** A process that has ended sees no outcome, or its agent would act beside its successor. */
+function neverSettle(): Promise<never> {
+  return new Promise(() => undefined);
+}
+
 /** The runtime port of one process. */
 export class SimulatedRuntime implements Runtime {
   readonly name: RuntimeName;
@@ -348,6 +353,7 @@ export class SimulatedRuntime implements Runtime {
 
   async ping(): Promise<void> {
     await this.#host.engineHang;
+    if (this.lifetime.isOver) return neverSettle();
     if (this.#host.isEngineDown) throw ENGINE_DOWN;
   }
 
@@ -370,8 +376,7 @@ export class SimulatedRuntime implements Runtime {
   async stage({ assignment }: StageRequest): Promise<void> {
     const download = this.#host.download(assignment);
     await Promise.allSettled([download]);
-    // A process that has ended sees no outcome.
-    await (this.lifetime.isOver ? new Promise(() => undefined) : download);
+    await (this.lifetime.isOver ? neverSettle() : download);
   }
 
   start(request: StartRequest): Promise<readonly Endpoint[]> {
@@ -379,7 +384,7 @@ export class SimulatedRuntime implements Runtime {
     const hang = this.name === 'container' ? this.#host.engineHang : null;
     const start = () => this.#host.start(this, request);
     if (hang === null) return start();
-    return hang.then(() => (this.lifetime.isOver ? new Promise<never>(() => undefined) : start()));
+    return hang.then(() => (this.lifetime.isOver ? neverSettle() : start()));
   }
 
   async closedPorts(id: string, ports: readonly PortSpec[]): Promise<readonly string[]> {
