@@ -113,6 +113,7 @@ function refusalByGroups(
 const PLURALS = new Map([
   ['is', 'are'],
   ['has', 'have'],
+  ['needs', 'need'],
   ['runs', 'run'],
 ]);
 

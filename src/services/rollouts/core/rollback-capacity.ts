@@ -80,7 +80,7 @@ export class RollbackCapacity {
         const freed = vacated?.name === node ? subtract(vacated.summary.free, free) : ZERO;
         const extra = subtract(need, freed);
         if (!fits(extra, free) || fits(extra, rest)) continue;
-        reasons.set(node, 'keeps its free capacity until an update has worked');
+        reasons.set(node, 'is holding free capacity until an update has worked');
         this.#blocking.add(other);
       }
     }
