@@ -103,7 +103,9 @@ function checkService(
           (other) =>
             other.generation === service.generation && !context.observations.isReady(other),
         ));
-    if (isOutdatedInstance(state, one) && !isCanary && !isHeldUp)
+    // The parent holds a version that it has superseded, and its own check covers the newer one.
+    const isWithdrawn = state.assignmentOf(one)?.activation === 'held';
+    if (isOutdatedInstance(state, one) && !isCanary && !isHeldUp && !isWithdrawn)
       problems.push(problem(`has generation ${one.generation}`, one));
     if (member?.draining && !hasVolumes(state, one))
       problems.push(problem('is still on a draining child', one));
@@ -168,6 +170,7 @@ function isUpdateOpen(
     instances.some(
       (one) =>
         one.generation !== service.generation &&
+        one.orders?.released === undefined &&
         observations.isReady(one) &&
         versionOf(service, one.generation)?.outcome === 'open',
     );
