@@ -77,6 +77,23 @@ export class Scenario {
       .sort();
   }
 
+  /** For each node, the variable `VERSION` of its running instances. */
+  versionsByNode(): string[][] {
+    return this.world.nodes.map(({ host }) =>
+      host.running().flatMap((id) => host.instances.get(id)?.assignment.spec.env.VERSION ?? []),
+    );
+  }
+
+  /** Lets time pass, while the instances with this `VERSION` crash on one node or on all. */
+  async keepCrashing(version: string, ms: number, node = ''): Promise<void> {
+    for (let passedMs = 0; passedMs < ms; passedMs += 100) {
+      await this.world.run(100);
+      for (const { host } of this.world.nodes.filter(({ name }) => name.endsWith(node)))
+        for (const { assignment, id } of host.instances.values())
+          if (assignment.spec.env.VERSION === version) host.crash(id);
+    }
+  }
+
   /** How often instances have started, on all nodes. */
   starts(): number {
     let count = 0;

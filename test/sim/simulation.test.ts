@@ -29,6 +29,8 @@ const REGRESSIONS = [
   [1353, 'the last report of an earlier child was taken for one of the present child'],
   [5503, 'an instance got two successors in one round, one to move it and one to update it'],
   [46_253_274, 'a node held capacity for a rollback whose runtime it lacks'],
+  [7_000_131, 'an update gave two replicas on one node the same volume'],
+  [7_000_137, 'a rollback with start-first waited forever for the capacity of the failed version'],
 ] as const;
 
 function run(seed: number) {

@@ -24,27 +24,8 @@ async function boot(clusters: number): Promise<Scenario> {
   return new Scenario(world);
 }
 
-/** The running instances of each node. */
-function listPrograms({ world }: Scenario) {
-  return world.nodes.map(({ host }) =>
-    host.running().map((id) => {
-      const version = host.instances.get(id)?.assignment.spec.env.VERSION;
-      return { version, crash: () => host.crash(id) };
-    }),
-  );
-}
-
 /** For each node, the versions of its running instances, such as `12` during a switch. */
-function versionsOf(s: Scenario): string[] {
-  return listPrograms(s).map((programs) => programs.map(({ version }) => version).join(''));
-}
-
-async function crashSecondVersion(s: Scenario, node: number): Promise<void> {
-  for (let step = 0; step < 300; step += 1) {
-    await s.world.run(100);
-    for (const { crash, version } of listPrograms(s)[node] ?? []) if (version === '2') crash();
-  }
-}
+const versionsOf = (s: Scenario) => s.versionsByNode().map((versions) => versions.join(''));
 
 describe.each(
   [
@@ -77,7 +58,8 @@ describe.each(
 
   test('an automatic rollback reaches the other nodes, and holds no capacity', async () => {
     const s = await releaseToAllNodes();
-    await crashSecondVersion(s, clusters === 2 ? 1 : 2);
+    const lastUpdated = clusters === 2 ? 'n2' : 'n3';
+    await s.keepCrashing('2', 30_000, lastUpdated);
     await s.world.run(60_000);
     expect(versionsOf(s)).toEqual(running('2', '1', '1'));
     await s.apply('report', { resources: { cpu: 1 } }, s.world.clusters[0]);

@@ -30,7 +30,7 @@ import { mayStayAtCluster } from './site-updates.ts';
 import { stopOf } from './stops.ts';
 import { awaitsSuitableNode } from './unsuitable-nodes.ts';
 import { isRecreating, recreatedInstances } from './update-progress.ts';
-import { replacedInstances } from './versions.ts';
+import { isFallback, replacedInstances, versionOf } from './versions.ts';
 
 /**
  * Places an unplaced instance: if necessary on the child of the instance that it replaces, and as
@@ -142,7 +142,10 @@ function isOutdatedBeside(plan: ServicePlan, one: InstanceRecord, old: InstanceR
 function mayStopFirst(plan: ServicePlan, successor: InstanceRecord, old: InstanceRecord): boolean {
   const { state, tryPlaceOf } = plan.context;
   const isUpdate = old.id === successor.replaces && old.generation !== successor.generation;
-  if (!isUpdate || old.lost || state.specOf(successor).update.order !== undefined) return false;
+  if (!isUpdate || old.lost) return false;
+  // An automatic rollback has no deadline, so `start-first` would keep the failed version forever.
+  const isOrdered = state.specOf(successor).update.order !== undefined;
+  if (isOrdered && !isFallback(versionOf(plan.service, successor.generation))) return false;
   // Wait if another instance is already stopping and will free enough room, because the update then
   // needs no downtime.
   return !state.instancesOf(plan.service.key).some(
