@@ -21,6 +21,8 @@ export interface ChangeListener {
    * (node-contents.ts).
    */
   nodeContentsChanged(): void;
+  /** A child has become faulty, or has recovered. */
+  faultsChanged(): void;
   /** A session with a child has begun or ended. */
   sessionsChanged(): void;
   /** Any child may have changed. */
@@ -73,6 +75,10 @@ export class ChangeFeed implements ChangeListener {
 
   nodeContentsChanged(): void {
     for (const listener of this.#listeners) listener.nodeContentsChanged?.();
+  }
+
+  faultsChanged(): void {
+    for (const listener of this.#listeners) listener.faultsChanged?.();
   }
 
   sessionsChanged(): void {

@@ -48,11 +48,14 @@ export function followFault(
   if (!hasFault && link.faultSinceMs === null) return;
   const hasChanged = hasFault === (link.faultSinceMs === null);
   link.faultSinceMs = hasFault ? (link.faultSinceMs ?? nowMs) : null;
+  if (hasChanged) feed.faultsChanged();
   for (const instance of state.instancesOn(child)) {
     // A ready member may have to follow its application to another child.
     const isSettled = observations.isReady(instance) && !state.specOf(instance).application;
     if (isSettled && !hasChanged && !isRebooting(link.summary)) continue;
-    feed.serviceDue(instance.service);
-    if (hasChanged) feed.instanceChanged(instance.id);
+    if (hasChanged) {
+      feed.serviceChanged(instance.service);
+      feed.instanceChanged(instance.id);
+    } else feed.serviceDue(instance.service);
   }
 }

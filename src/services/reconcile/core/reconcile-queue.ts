@@ -113,6 +113,10 @@ export class ReconcileQueue {
       serviceDue: (key) => this.#dirty.add(key),
       serviceRemoved: (key) => this.#forget(key),
       instanceRemoved: (id) => this.#refusals.delete(id),
+      // A fault decides whether a waiting instance counts as skipped, even if its refusals stay.
+      faultsChanged: () => {
+        for (const key of this.#waiting) if (this.#forEachPlace.has(key)) feed.refusalsChanged(key);
+      },
       capacityFreed: () => {
         this.#hasCapacityFreed = true;
       },
