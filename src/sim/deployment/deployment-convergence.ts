@@ -101,7 +101,8 @@ function checkService(
       (member?.cordoned === true ||
         instances.some(
           (other) =>
-            other.generation === service.generation && !context.observations.isReady(other),
+            other.generation === service.generation &&
+            (other.haltReason !== undefined || !context.observations.isReady(other)),
         ));
     // The parent holds a version that it has superseded, and its own check covers the newer one.
     const isWithdrawn = state.assignmentOf(one)?.activation === 'held';
