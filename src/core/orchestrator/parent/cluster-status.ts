@@ -13,7 +13,7 @@ import { copiesForParent } from '../../../services/connections/core/used-service
 import { reportHold } from '../../../services/maintenance/core/hold-reports.ts';
 import { reportPreemption } from '../../../services/preemption/core/displaced.ts';
 import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
-import { explainNoPlace } from '../../../services/reconcile/core/places.ts';
+import { explainNoInstance } from '../../../services/reconcile/core/places.ts';
 import { findProblem, reportProblem } from '../../../services/reconcile/core/service-health.ts';
 import {
   canProgress,
@@ -457,7 +457,8 @@ function stateWithoutInstances(spec: ServiceSpec, context: ViewContext): PlacesR
   const blank = { state: 'SCHEDULED_CLUSTER', restarts: 0 } as const;
   const names = [...context.state.children.keys()];
   const unavailable = names.find((name) => !isAvailable(context, name));
-  if (unavailable === undefined) return { ...blank, endpoints: [], reason: explainNoPlace(spec) };
+  if (unavailable === undefined)
+    return { ...blank, endpoints: [], reason: explainNoInstance(spec, context) };
   const reason = explainUnavailable(context, unavailable);
   return { ...blank, endpoints: [], reason, isDeferred: true };
 }

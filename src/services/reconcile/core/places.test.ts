@@ -307,6 +307,16 @@ describe('the reason that a site reports for a per-node service', () => {
     return site;
   }
 
+  test('blames its nodes only if none of them can run the service', () => {
+    expect(JSON.stringify(siteWith('n1').saidToParent)).not.toContain('no eligible node');
+    const site = new TestOrchestrator();
+    site.node('n1');
+    const resources = { devices: { camera: 1 } };
+    const spec = { runtime: 'process', command: ['web'], replicas: 'per-node', resources };
+    site.fromParent({ id: 'web-7', service: 'web', spec: serviceSpecSchema.parse(spec) });
+    expect(site.reportToParent('web-7')?.reason).toContain('no eligible node has 1 camera');
+  });
+
   test('has the warning of a running instance while it lasts', () => {
     const site = siteWith('n1');
     site.report('n1', [reportOf('web-7.1', 'RUNNING', warning)]);

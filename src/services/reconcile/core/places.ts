@@ -22,7 +22,9 @@ import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-coun
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { nameOfVariant } from '../../../core/model/spec/variant-schema.ts';
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
+import { dedicationOf } from '../../../core/orchestrator/children/dedication.ts';
 import type { ChildState } from '../../../core/orchestrator/state/records.ts';
+import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { groupConstraintsOf } from '../../../core/placement/constraints.ts';
 import { admits } from '../../../core/placement/dedication.ts';
 import {
@@ -30,7 +32,7 @@ import {
   matchesPlacement,
   suitsAvailableNode,
 } from '../../../core/placement/explain.ts';
-import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
+import { type Candidate, type Demand, demandOf } from '../../../core/placement/requirement.ts';
 import {
   adjustAllowedCopies,
   countFreeCopies,
@@ -164,6 +166,27 @@ export function matchPlaces(plan: ServicePlan): void {
   }
   plan.context.waitForQuota(waiting);
   adjustAllowedCopies(plan, free);
+}
+
+/**
+ * Why a site has no instance of its parent's service. The site reports each new assignment before
+ * it has placed an instance, and must not blame its nodes for that.
+ */
+export function explainNoInstance(spec: ServiceSpec, { observations, state }: ViewContext): string {
+  const demand = demandOf({ spec, tieBreaker: '', inside: [state.name] });
+  const available = {
+    connected: true,
+    cordoned: false,
+    instancesOfService: 0,
+    protocol: demand.since,
+  };
+  for (const [name, { record }] of state.children) {
+    const summary = observations.children.get(name)?.summary;
+    const child = { ...available, name, kind: record.kind, dedication: dedicationOf(state, name) };
+    if (summary && suitsAvailableNode(demand, { ...child, summary }))
+      return 'waiting for placement';
+  }
+  return explainNoPlace(spec);
 }
 
 /** Why a service has no place at all. */
