@@ -5,7 +5,7 @@
 
 import { must } from '../../core/base/assert.ts';
 import { parentKey } from '../../core/base/parent-key.ts';
-import { fits, requirementOf, subtract } from '../../core/capacity/vectors.ts';
+import { add, fits, requirementOf, subtract } from '../../core/capacity/vectors.ts';
 import { isForEachPlace, OWN_NODES } from '../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { hasState } from '../../core/model/spec/volume.ts';
@@ -278,7 +278,7 @@ function possibleNodes(
         .filter(({ parent }) => isUsable(children.get(parent?.child ?? '')));
     })
     .filter(({ parent }) => nodeName === null || parent?.child === nodeName)
-    .filter((node) => hasCapacity(node, spec) && !hasSameVolumes(node, service, spec))
+    .filter((node) => hasCapacity(world, node, spec) && !hasSameVolumes(node, service, spec))
     .map(({ name }) => name);
 }
 
@@ -290,7 +290,14 @@ function hasSameVolumes({ host }: NodeMachine, service: ServiceRecord, spec: Ser
   );
 }
 
-function hasCapacity({ init, host }: NodeMachine, spec: ServiceSpec): boolean {
+function hasCapacity(world: DeploymentWorld, node: NodeMachine, spec: ServiceSpec): boolean {
+  const { host, init } = node;
+  const { child, machine } = must(node.parent, 'a parent');
+  const { state } = coreOf(world.orchestrator(machine));
+  const reserved = state
+    .instancesOn(child)
+    .filter((one) => awaitsRecreate(state, one))
+    .reduce((sum, one) => add(sum, requirementOf(state.specOf(one))), host.reserved());
   const { labels, architecture } = spec.placement;
   const usedPorts = [...host.instances.values()].flatMap(({ assignment }) =>
     assignment.spec.ports.map(({ hostPort }) => hostPort),
@@ -300,7 +307,7 @@ function hasCapacity({ init, host }: NodeMachine, spec: ServiceSpec): boolean {
     Object.entries(labels).every(([key, value]) => init.labels[key] === value) &&
     (architecture.length === 0 || architecture.includes(init.architecture)) &&
     spec.ports.every(({ hostPort }) => hostPort === undefined || !usedPorts.includes(hostPort)) &&
-    fits(requirementOf(spec), subtract(init.total, host.reserved()))
+    fits(requirementOf(spec), subtract(init.total, reserved))
   );
 }
 

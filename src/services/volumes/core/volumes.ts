@@ -406,7 +406,8 @@ export function assertVolumes(state: OrchestratorState): void {
     )
       continue;
     const hasMovedAway = instance.leaving !== null && instance.move?.isWithData;
-    if (hasMovedAway || inheritsVolumes(state, instance)) continue;
+    const willNeverStart = instance.leaving !== null && instance.isStaging;
+    if (hasMovedAway || willNeverStart || inheritsVolumes(state, instance)) continue;
     const owner = ownerOf(state, instance);
     const key = `${owner} ${child}`;
     assert(
