@@ -391,6 +391,8 @@ class SwitchProcess {
 function splice(near: Socket, far: Socket): void {
   near.on('error', () => undefined).on('close', () => far.destroy());
   far.on('error', () => undefined).on('close', () => near.destroySoon());
+  // Nagle's algorithm would add 40 ms to each response that arrives in two parts.
+  for (const socket of [near, far]) socket.setNoDelay();
   near.pipe(far).pipe(near);
 }
 
