@@ -21,6 +21,7 @@ import { withoutHalted } from '../../rollouts/core/halts.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { canClusterUpdate, isPlaceless } from '../../rollouts/core/site-updates.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
+import { awaitsSuitableNode } from '../../rollouts/core/unsuitable-nodes.ts';
 import { currentVersion, isOnTrial, lastWorking } from '../../rollouts/core/versions.ts';
 import { isDeselected } from '../../waves/core/deselected-sites.ts';
 import { isOmittedAt, pinOfChild } from '../../waves/core/orders.ts';
@@ -144,9 +145,12 @@ export function reportTrial(
   // A refusal would make the parent take this one member away, so the site judges it instead.
   if (own.state === 'REFUSED') return { state: 'SCHEDULED_CLUSTER' };
   const isStaged = copies.some((one) => one.isStaging && observations.reportOf(one)?.isStaged);
+  // The other nodes still switch after a rollback has skipped one, and the parent waits for them.
+  const isSkipped = (one: InstanceRecord) =>
+    awaitsSuitableNode(context, one) && (isAwaited || isUnderWay(service, context));
   const deferred = siblings
     .flatMap(({ key }) => state.instancesOf(key))
-    .find((one) => one.isStaging && isDeferred(context, one));
+    .find((one) => one.isStaging && isDeferred(context, one) && !isSkipped(one));
   if (isStaged && deferred) {
     const reason = reportedReason(stateOf(deferred, context).reason);
     return { updateFailures: 0, isDeferred: true, reason };

@@ -22,6 +22,7 @@ import type { ReconcileContext } from '../../reconcile/core/reconcile-context.ts
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canUpdateOn, isAvailable } from '../../rollouts/core/availability.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
+import { awaitsSuitableNode } from '../../rollouts/core/unsuitable-nodes.ts';
 import { currentVersion, versionOf } from '../../rollouts/core/versions.ts';
 import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 import {
@@ -156,6 +157,7 @@ export function stopRemovedMember(plan: ServicePlan): void {
       if (hasWorked && instance.generation === generation && isConfirmed)
         plan.stop(instance, 'deleting');
     } else if ((isAvailable(context, child) && !instance.stays) || plan.isDraining(instance)) {
+      if (awaitsSuitableNode(context, instance) && !plan.isDraining(instance)) continue;
       areStaged ??= areSiblingsStaged(plan);
       if (areStaged && !awaitsLocks(plan, [instance])) plan.stop(instance, 'updating');
     }

@@ -124,9 +124,9 @@ function isKnownToWork(plan: ServicePlan): boolean {
 }
 
 /** Whether the free capacity may be needed for a rollback (rollouts/hold-rollback-capacity). */
-function holdsCapacity({ context: { state }, service }: ServicePlan): boolean {
-  const members = [service, ...siblingsOf(state, service)];
-  return members.some((one) => findHeldCapacity(state, one).size > 0);
+function holdsCapacity({ context, service }: ServicePlan): boolean {
+  const members = [service, ...siblingsOf(context.state, service)];
+  return members.some((one) => findHeldCapacity(context, one).size > 0);
 }
 
 /** autoscaling/victims-first */

@@ -16,6 +16,7 @@ import { placeOfInstance } from '../../reconcile/core/instance-place.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { stopOf, stoppedBy } from './stops.ts';
+import { awaitsSuitableNode } from './unsuitable-nodes.ts';
 
 type AvailabilityContext = Pick<ViewContext, 'observations' | 'state'>;
 
@@ -55,6 +56,7 @@ export function canProgress(
   if (instance.stays) return false;
   if (hasCurrentVersion && observations.reportOf(instance)?.hold?.cause === 'clock') return false;
   if (updated && isDeferred(context, updated)) return false;
+  if (!updated && instance.child !== null && awaitsSuitableNode(context, instance)) return false;
   if (updated && isDisplaced(state, updated)) return false;
   if (explainSkippedSite(state, instance) !== null) return false;
   const service = must(state.services.get(instance.service), 'service');

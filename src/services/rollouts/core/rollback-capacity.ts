@@ -19,10 +19,11 @@ import { currentSpecOf, isColocated, siblingsOf } from '../../applications/core/
 import { needOnNode } from '../../applications/core/switch-capacity.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
 import type { Candidates } from '../../scheduling/core/candidates.ts';
-import { isUnsuitable } from './unsuitable-nodes.ts';
+import { type SuitabilityContext, suitsOnlyUndoneVersion } from './unsuitable-nodes.ts';
 import { currentVersion, isFallback, isOnTrial, lastWorking, specOf } from './versions.ts';
 
 export class RollbackCapacity {
+  readonly #context: SuitabilityContext;
   readonly #state: OrchestratorState;
   readonly #candidates: Candidates;
   /** The services that may hold capacity. */
@@ -32,8 +33,9 @@ export class RollbackCapacity {
   /** The services whose held capacity has kept an instance from a node. */
   readonly #blocking = new Set<string>();
 
-  constructor(state: OrchestratorState, candidates: Candidates) {
-    this.#state = state;
+  constructor(context: SuitabilityContext, candidates: Candidates) {
+    this.#context = context;
+    this.#state = context.state;
     this.#candidates = candidates;
   }
 
@@ -88,12 +90,7 @@ export class RollbackCapacity {
   }
 
   #heldBy(service: ServiceRecord): Map<string, ResourceVector> {
-    const known = this.#held.get(service.key);
-    if (known) return known;
-    const held = findHeldCapacity(this.#state, service);
-    const spec = rollbackSpecOf(service);
-    for (const node of held.keys())
-      if (spec && isUnsuitable(spec, node, this.#candidates.get(node)?.summary)) held.delete(node);
+    const held = this.#held.get(service.key) ?? findHeldCapacity(this.#context, service);
     this.#held.set(service.key, held);
     return held;
   }
@@ -109,9 +106,10 @@ export function rollbackSpecOf(service: ServiceRecord): ServiceSpec | undefined 
 
 /** By node: what a rollback of the service would need beyond the service's reservations. */
 export function findHeldCapacity(
-  state: OrchestratorState,
+  context: SuitabilityContext,
   service: ServiceRecord,
 ): Map<string, ResourceVector> {
+  const { state } = context;
   const held = new Map<string, ResourceVector>();
   const spec = rollbackSpecOf(service);
   if (!spec) return held;
@@ -121,6 +119,7 @@ export function findHeldCapacity(
   const own = state.instancesOf(service.key).filter(isOnNode);
   for (const instance of own) {
     if (predecessorOf(state, instance)) continue; // the predecessor still has its reservation
+    if (suitsOnlyUndoneVersion(context, instance)) continue;
     const node = instance.child ?? '';
     const missing = subtract(need, needOnNode(state.specOf(instance)));
     if (!fits(missing, ZERO)) held.set(node, add(held.get(node) ?? ZERO, missing));

@@ -1,13 +1,13 @@
 /**
- * A release that needs less than its predecessor, for example no camera, also reaches nodes on which
- * the predecessor cannot run. Its rollback cannot finish there (ADR 0139).
+ * A release that needs less than its predecessor, for example no camera, also reaches nodes on
+ * which the predecessor cannot run. Its rollback cannot finish there (ADR 0139).
  *
  * Invariant:
  *  - rollouts/skip-unsuitable-nodes: A node that cannot run the earlier version neither fails a
- *    rollback nor holds it up, and keeps its instance until it can run that version.
+ *    rollback nor holds it up, and keeps its instance until it can run that version. Only
+ *    `strategy: recreate` waits for such a node.
  */
 import { fits } from '../../../core/capacity/vectors.ts';
-import type { Summary } from '../../../core/model/messages/summary.ts';
 import { isUndone } from '../../../core/model/rollouts/orders.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -20,6 +20,7 @@ import {
   isOutdatedInstance,
   isRemoved,
   siblingInstancesOn,
+  siblingsOf,
 } from '../../applications/core/members.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
@@ -28,11 +29,15 @@ import { ordersOf } from '../../waves/core/orders.ts';
 import { parentVersionOf } from './site-versions.ts';
 import { currentVersion, isFallback } from './versions.ts';
 
-type SuitabilityContext = Pick<ViewContext, 'observations' | 'state'>;
+export type SuitabilityContext = Pick<ViewContext, 'observations' | 'state'>;
 
 /** Whether the node lacks the runtime, the devices or the total capacity that the spec needs. */
-export function isUnsuitable(spec: ServiceSpec, name: string, summary?: Summary | null): boolean {
-  const node = summary?.groups[0];
+function isUnsuitable(
+  { observations }: SuitabilityContext,
+  name: string,
+  spec: ServiceSpec,
+): boolean {
+  const node = observations.children.get(name)?.summary?.groups[0];
   if (!node) return false;
   const { constraints, need } = demandOf({ spec: specForPlacement(spec, ''), tieBreaker: '' });
   const lacksRuntime = constraints.some(
@@ -43,7 +48,7 @@ export function isUnsuitable(spec: ServiceSpec, name: string, summary?: Summary 
 
 /**
  * Whether the instance belongs to a rollback that its node cannot carry out. The members of an
- * application switch together, so a staged member also waits for the others on its node.
+ * application switch together, so a staged or removed member also waits for the others on its node.
  */
 export function awaitsSuitableNode(context: SuitabilityContext, instance: InstanceRecord): boolean {
   const { state } = context;
@@ -52,12 +57,25 @@ export function awaitsSuitableNode(context: SuitabilityContext, instance: Instan
     const old = state.instances.get(replaces ?? '');
     return old !== undefined && cannotRollBack(context, old);
   }
-  const service = isStaging && isNode(state, child) && state.services.get(instance.service);
-  if (!service) return false;
+  const service = state.services.get(instance.service);
+  if (!service?.application || !(isStaging || isRemoved(service)) || !isNode(state, child))
+    return false;
   return siblingInstancesOn(state, service, child).some((one) => cannotRollBack(context, one));
 }
 
-function cannotRollBack({ observations, state }: SuitabilityContext, old: InstanceRecord): boolean {
+/**
+ * Whether the node suits only the version that was rolled back. A node that suits neither version
+ * has lost a device or a runtime, and will need its capacity again after the repair.
+ */
+export function suitsOnlyUndoneVersion(context: SuitabilityContext, old: InstanceRecord): boolean {
+  return (
+    cannotRollBack(context, old) &&
+    !isUnsuitable(context, old.child ?? '', context.state.specOf(old))
+  );
+}
+
+function cannotRollBack(context: SuitabilityContext, old: InstanceRecord): boolean {
+  const { state } = context;
   const { child, id, leaving, place } = old;
   const service = state.services.get(old.service);
   if (!service || !child || !isNode(state, child) || leaving !== null) return false;
@@ -65,7 +83,10 @@ function cannotRollBack({ observations, state }: SuitabilityContext, old: Instan
   // An instance that is free to move waits for capacity elsewhere, not for this node.
   const isTied = place !== undefined || isBoundToData(state, old);
   if (!isTied || state.successorOf(id)?.child || !isRolledBack(state, service, old)) return false;
-  return isUnsuitable(currentSpecOf(service), child, observations.children.get(child)?.summary);
+  if (!isUnsuitable(context, child, currentSpecOf(service))) return false;
+  // `recreate` promises that two versions never run at once, so it cannot skip a node.
+  const members = [service, ...siblingsOf(state, service)];
+  return members.every((one) => currentSpecOf(one).update.strategy !== 'recreate');
 }
 
 /** Whether a rollback, here or further up the tree, has undone the version of the instance. */

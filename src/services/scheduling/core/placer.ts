@@ -139,7 +139,7 @@ export class Placer {
     this.#homes = new ApplicationHomes({ observations: observed, state }, this.#demands);
     this.#candidates = new Candidates(state, observed, this.#demands);
     this.#preemptor = new Preemptor(state, observed, this.#candidates);
-    this.#rollbacks = new RollbackCapacity(state, this.#candidates);
+    this.#rollbacks = new RollbackCapacity({ observations: observed, state }, this.#candidates);
     this.#sizes = new AssignmentSizes(state);
     this.#rankings = new RankingCache(this.#candidates);
     this.#near = new NearPlaces(state, observed, this.#demands, budget);
