@@ -13,5 +13,7 @@ export function connectTls(options: ConnectionOptions): TLSSocket {
   const ciphers = `${DEFAULT_CIPHERS}:!kDHE`;
   const socket = connect({ ...options, ciphers, secureOptions: SCREEN_OPTIONS });
   screenHandshake(socket, 'server', options.socket);
-  return socket;
+  // Node ignores `noDelay` for TLS. With Nagle's algorithm, a small write waits up to 40 ms for the
+  // previous one to be acknowledged.
+  return socket.setNoDelay();
 }

@@ -284,7 +284,6 @@ export class EtcdGateway {
       body,
       agent: this.#agent,
       signal,
-      onSocket: (socket) => socket.setNoDelay(),
     });
   }
 }

@@ -54,9 +54,6 @@ export function openTransport(
 ): BrokerTransport {
   const isWebSocket = url.protocol === 'wss:';
   const socket = dial(addressOf(url, isWebSocket ? 443 : 8883), { ...tls, minVersion: 'TLSv1.3' });
-  // Send small messages immediately. With Nagle's algorithm, a message waits up to 40 ms for the
-  // previous one to be acknowledged.
-  socket.setNoDelay();
   const faults = new ConnectionDiagnosis(url.host, socket);
   const webSocket = isWebSocket ? openWebSocket(url, socket, faults, headers) : null;
   const stream = webSocket ? streamOf(webSocket) : socket;
