@@ -9,7 +9,6 @@ export interface ReservedPort {
   readonly address?: string | undefined;
   /** Completes "is reserved for". It names no service, because any namespace may read it. */
   readonly purpose: string;
-  readonly isPublished?: true;
 }
 
 export interface HostPorts {

@@ -22,6 +22,7 @@
  */
 
 import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import type { IncomingMessage, RequestListener } from 'node:http';
 import { createServer, type Server } from 'node:https';
 import type { Socket } from 'node:net';
@@ -222,20 +223,15 @@ export class SecureServer {
    * Starts listening. Rejects with `port_in_use`, or with `cannot_listen`, for example if the
    * address does not belong to this machine.
    */
-  open(): Promise<void> {
+  async open(): Promise<void> {
     const { host, port } = this.#options;
-    return new Promise((resolve, reject) => {
-      const failed = (error: Error) =>
-        reject(listenError(`cannot listen on ${host}:${port}`, error));
-      this.server.once('error', failed);
-      this.server.listen({ host, port, backlog: limits.acceptQueue }, () => {
-        this.server.off('error', failed);
-        this.server.on('error', (error) =>
-          this.#options.onRefused(`accept failed: ${reasonOf(error)}`, 'unknown'),
-        );
-        resolve();
-      });
+    this.server.listen({ host, port, backlog: limits.acceptQueue });
+    await once(this.server, 'listening').catch((error: Error) => {
+      throw listenError(`cannot listen on ${host}:${port}`, error);
     });
+    this.server.on('error', (error) =>
+      this.#options.onRefused(`accept failed: ${reasonOf(error)}`, 'unknown'),
+    );
   }
 
   /** The number of open connections from unauthenticated clients. */

@@ -86,7 +86,7 @@ export class AgentDriver {
   readonly workloads: WorkloadDriver | undefined;
   readonly #contents: NodeContentsDriver;
   readonly networks: InstanceNetworks;
-  readonly #ports: PortTable;
+  readonly ports: PortTable;
   readonly #hooks: InstanceHooks;
   readonly #devices: NodeDevices;
   readonly volumes: NodeVolumes;
@@ -148,7 +148,7 @@ export class AgentDriver {
     );
     this.#labels = new NodeLabels(documents, init);
     this.networks = this.#createNetworks();
-    this.#ports = new PortTable(components, this);
+    this.ports = new PortTable(components, this);
     this.#devices = this.#createDevices();
     this.volumes = this.#createVolumes();
     this.holds = this.#createHolds();
@@ -327,7 +327,7 @@ export class AgentDriver {
       ...this.#components,
       ...this.#components.services,
       rules: this.#components.networkRules,
-      pickPort: () => this.#ports.pickForListener(),
+      pickPort: () => this.ports.pickForListener(),
       running: () => this.core.running,
       socketOwner: ({ id, spec }) => this.runtime(spec.runtime).socketOwner?.(id) ?? null,
       hostAddress: async (runtime) => (await this.runtime(runtime).hostAddress?.()) ?? null,
@@ -376,7 +376,7 @@ export class AgentDriver {
       networks: this.networks,
       hooks: this.#hooks,
       isParentConnected: () => this.parentConnected,
-      ports: this.#ports,
+      ports: this.ports,
       address,
       runtimes: this.#runtimes,
       starts: this.#starts,

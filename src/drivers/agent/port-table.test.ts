@@ -101,13 +101,19 @@ describe('agent/one-owner-per-port', () => {
     expect(await start('a-1', { hostPort: 53, hostAddress: '10.0.0.2' }, CONTAINER)).toBe(53);
   });
 
-  it('lets an instance keep a port that is published later', async () => {
-    const { node, start } = createNode();
-    await start('a-1', { hostPort: 80 });
-    for (const port of [80, 81])
-      node.reserved.push({ protocol: 'tcp', port, purpose: 'users', isPublished: true });
-    expect(await start('a-1', { hostPort: 80 })).toBe(80);
-    await expect(start('b-2', { hostPort: 81 })).rejects.toThrow('reserved for users');
+  it('keeps declared, dynamic and listener ports from being published', async () => {
+    const { assign, node, start, table } = createNode();
+    assign('a-1', { hostPort: 80 });
+    assign('a-2', { hostPort: 81, protocol: 'udp' });
+    assign('a-3', { hostPort: 82, hostAddress: '10.0.0.2' }, CONTAINER);
+    node.listeners.add(83);
+    await start('a-4', {});
+    const needed = (address?: string) =>
+      [80, 81, 82, 83, 84, 40_000].filter((port) =>
+        table.isNeeded({ protocol: 'tcp', port, address, purpose: 'users' }),
+      );
+    expect(needed()).toEqual([80, 82, 83, 40_000]);
+    expect(needed('10.0.0.1')).toEqual([80, 83, 40_000]);
   });
 
   it('refuses the port of another program only if Tendril would dial or close it', async () => {

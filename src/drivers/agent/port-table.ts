@@ -80,6 +80,24 @@ export class PortTable {
     return this.#pick('tcp', undefined, accept);
   }
 
+  /**
+   * Whether an instance needs a port that Tendril is about to publish. A declaration is enough,
+   * because an instance has not claimed its ports during an update or after a reboot.
+   */
+  isNeeded(wanted: ReservedPort): boolean {
+    const { core, networks } = this.#users;
+    const { port, protocol } = wanted;
+    const holders = this.#findHolders(protocol, port);
+    return (
+      networks.hasListenerOn(port) ||
+      core.assignments.some((one) => {
+        const fixed = findFixedPort(one, protocol, port);
+        if (!fixed) return holders.some(({ id }) => id === one.id);
+        return !(hasOwnNetwork(one.spec) && canCoexist(one, fixed, wanted));
+      })
+    );
+  }
+
   /** Call this once the instance and its firewall rules have been removed. */
   release(id: string): void {
     this.#claims.delete(id);
@@ -104,7 +122,7 @@ export class PortTable {
     const { core, networks } = this.#users;
     return (
       !networks.hasListenerOn(port) &&
-      !core.assignments.some((one) => declares(one, protocol, port)) &&
+      !core.assignments.some((one) => findFixedPort(one, protocol, port)) &&
       this.#findReserved(protocol, port).length === 0 &&
       this.#findHolders(protocol, port).length === 0
     );
@@ -114,20 +132,17 @@ export class PortTable {
   async #describeOwner(asking: Assignment, spec: PortSpec, port: number): Promise<string | null> {
     const { protocol } = spec;
     const remedy = 'choose another hostPort';
-    const holders = this.#findHolders(protocol, port);
-    for (const holder of holders) {
+    for (const holder of this.#findHolders(protocol, port)) {
       if (holder.id === asking.id) continue;
       if (!isEqual(scopeOfInstance(holder.id), scopeOfInstance(asking.id)))
         return `belongs to another service; ${remedy}`;
       // The agent admits the same fixed port twice only for a handover within an update.
-      if (!declares(holder, protocol, port)) return `belongs to ${holder.id}; ${remedy}`;
+      if (!findFixedPort(holder, protocol, port)) return `belongs to ${holder.id}; ${remedy}`;
     }
     if (this.#users.networks.hasListenerOn(port))
       return `is used by Tendril for connections between services; ${remedy}`;
-    // Publishing a port must not take it from an instance that already has it.
-    const isHeld = holders.some(({ id }) => id === asking.id);
     const reserved = this.#findReserved(protocol, port).find(
-      (one) => !(one.isPublished && isHeld) && !canCoexist(asking, spec, one),
+      (one) => !canCoexist(asking, spec, one),
     );
     if (reserved) return `is reserved for ${reserved.purpose}; ${remedy}`;
     if (!(await this.#isBoundByOther(asking, spec, port))) return null;
@@ -174,8 +189,8 @@ export class PortTable {
   }
 }
 
-function declares({ spec }: Assignment, protocol: PortProtocol, port: number): boolean {
-  return spec.ports.some((one) => one.protocol === protocol && one.hostPort === port);
+function findFixedPort({ spec }: Assignment, protocol: PortProtocol, port: number) {
+  return spec.ports.find((one) => one.protocol === protocol && one.hostPort === port);
 }
 
 /** Whether the instance can listen on another address of the node than Tendril does. */

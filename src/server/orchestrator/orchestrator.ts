@@ -5,12 +5,15 @@
 
 import { randomBytes } from 'node:crypto';
 import { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
+import { reclaimPort } from '../../adapters/native/linux/reclaim-port.ts';
 import { serverNames } from '../../adapters/tls/server-names.ts';
 import type { PositionsFile } from '../../adapters/user-positions/positions-file.ts';
+import type { PortProtocol } from '../../core/model/spec/service.ts';
 import type { OrchestratorInit } from '../../core/orchestrator/contract.ts';
 import { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
 import { REPLICA_FEATURES } from '../../features/replica.ts';
 import type { Store } from '../../ports/store.ts';
+import { PortClaims } from '../../services/connections/node/port-claims.ts';
 import { PublishedServices } from '../../services/connections/node/published-services.ts';
 import { Relay } from '../../services/connections/node/relay.ts';
 import { MachineGate } from '../../services/enrolment/node/machine-gate.ts';
@@ -21,10 +24,12 @@ import { createCertificateRenewal } from '../replica/certificate-renewal.ts';
 import { recoverIfCopied } from '../replica/recover.ts';
 import { ReplicaIdentity } from '../replica/replica-identity.ts';
 import { ReplicaMaintenance } from '../replica/replica-maintenance.ts';
-import { startSubsystems } from '../subsystem.ts';
+import { type Subsystem, startSubsystems } from '../subsystem.ts';
+import { parseListen } from '../up/listen.ts';
 import { orchestratorName, type Profile } from '../up/profile.ts';
 import type { NodeComponents, NodeSettings } from '../up/run-node.ts';
 import type { RunningAgent } from '../worker/agent.ts';
+import { taskHomeOf } from '../worker/container-runtimes.ts';
 import { LocalNode } from '../worker/local-node.ts';
 import { claimLead } from './claim-lead.ts';
 import { AdminToken } from './first-start.ts';
@@ -72,6 +77,7 @@ export async function startOrchestrator(
     ...replica,
     policyModule,
     positions,
+    claims: new PortClaims(common),
     rejections: new RejectionLog(clock, common.logger),
     streams: new ChildStreams({
       clock,
@@ -122,6 +128,7 @@ export async function startOrchestrator(
       profile.dns,
       profile,
     );
+  const withOwnPort = createPortGuard({ clock, logger }, settings);
   const stop = await startSubsystems([
     port.connections, // they end last: the others still answer over them while they stop
     reserve,
@@ -130,17 +137,18 @@ export async function startOrchestrator(
     policyModule ?? {},
     api,
     replica, // reads the log
-    port, // opens after that: before, no token and no child would be known
+    // The port opens after that, because no token and no child would be known before.
+    withOwnPort(port, profile.listen, ['tcp']),
     createDiscoveryResponder({ ...shared, ownPort }, profile.listen),
     createCertificateRenewal({ ...shared, maintenance, port }),
     maintenance,
     machines,
     ...features.all,
     relay,
+    dns && profile.dns ? withOwnPort(dns, profile.dns.listen, ['tcp', 'udp']) : {},
     published,
     adminToken,
     localNode ?? {},
-    dns ?? {},
     shared.streams, // stops before the subsystems that may be waiting for a stream
     { stop: () => group.handOver() }, // stays last, so that another replica leads before the rest stops
   ]);
@@ -151,6 +159,21 @@ export async function startOrchestrator(
     firstFingerprint: identity.firstFingerprint,
     runtimes: localNode?.runtimes ?? [],
     stop,
+  };
+}
+
+/** The guarded subsystems must start before the agent, which would restart a killed instance. */
+function createPortGuard(
+  components: Pick<NodeComponents, 'clock' | 'logger'>,
+  { machine }: NodeSettings,
+) {
+  const nodeUids = [machine.uid, taskHomeOf(machine).uid];
+  return (server: Subsystem, listen: string, protocols: readonly PortProtocol[]): Subsystem => {
+    const { port } = parseListen(listen);
+    return {
+      start: () => reclaimPort(components, { nodeUids, port, protocols }, () => server.start?.()),
+      stop: () => server.stop?.(),
+    };
   };
 }
 

@@ -79,6 +79,7 @@ export interface RunningAgent {
   serveTunnel(socket: Duplex, head: Buffer): Promise<void>;
   /** Connects a user of a port that the orchestrator in this process has published. */
   readonly connectUser: ConnectNearby;
+  readonly ports: Pick<AgentDriver['ports'], 'isNeeded'>;
   stop(): Promise<void>;
 }
 
@@ -108,8 +109,8 @@ export interface AgentSettings extends ContainerBackendSettings {
   readonly keyPem: () => string;
   /** Called whenever the node's address is checked, because the parent may move. */
   readonly parentHost: () => string;
-  /** Only on an orchestrator: the ports that it publishes on this machine. */
-  readonly publishedPorts?: () => readonly { readonly port: number }[];
+  /** Only on an orchestrator: the ports that it has claimed for publishing on this machine. */
+  readonly publishedPorts?: ReadonlySet<number>;
   readonly onStreamRequest: (id: string) => void;
   readonly onFailure: (error: Error) => void;
 }
@@ -187,6 +188,7 @@ export async function startAgent(
   };
   return {
     runtimes: detections,
+    ports: driver.ports,
     connectUser: connections.connectUser,
     callHandlers: () => {
       callHandlers ??= loadCallHandlers();
@@ -277,7 +279,7 @@ async function createDriver(
       startNotes: new FileStartNotes(join(directory, 'starts.json'), software),
       leases: createLeaseFile(quietLogger(logger, clock), machine.uid),
       hostPorts: new OsHostPorts(),
-      reservedPorts: () => listReservedPorts(profile, settings.publishedPorts?.() ?? []),
+      reservedPorts: () => listReservedPorts(profile, settings.publishedPorts),
       secrets: {
         open: (sealed) => openText(keyPem(), sealed),
         files: new TmpfsSecretFiles(machine.uid),

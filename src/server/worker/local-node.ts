@@ -36,7 +36,8 @@ import { NodeFeatures } from './node-feature.ts';
 
 export interface LocalNodeComponents extends FirstStartComponents {
   readonly clock: Clock;
-  readonly core: Pick<Orchestrator, 'leads' | 'state' | 'viewContext'>;
+  readonly core: Pick<Orchestrator, 'leads' | 'state'>;
+  readonly claims: { readonly ports: ReadonlySet<number> };
   readonly logger: Logger;
   readonly identity: ReplicaIdentity;
   readonly group: ReplicatedGroup;
@@ -55,6 +56,11 @@ export class LocalNode implements Subsystem {
    * that they have opened.
    */
   readonly server = createNodeServer(() => this.#agent);
+  #setPorts: (ports: RunningAgent['ports']) => void = () => undefined;
+  /** Resolves when the agent has restored its instances, and so knows which ports they need. */
+  readonly ports = new Promise<RunningAgent['ports']>((resolve) => {
+    this.#setPorts = resolve;
+  });
   readonly #components: LocalNodeComponents;
   readonly #init: NodeSettings;
   readonly #uplink = new SwitchingUplink();
@@ -124,10 +130,11 @@ export class LocalNode implements Subsystem {
         ...this.#init,
         keyPem,
         parentHost: () => parentHostOf(this.#init.profile),
-        publishedPorts: () => core.viewContext(clock.nowMs()).published.here,
+        publishedPorts: this.#components.claims.ports,
         onStreamRequest: (id) => void this.#dialBack(id),
       },
     );
+    this.#setPorts(this.#agent.ports);
   }
 
   async stop(): Promise<void> {

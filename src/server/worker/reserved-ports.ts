@@ -11,7 +11,7 @@ import type { Profile } from '../up/profile.ts';
 
 export function listReservedPorts(
   profile: Pick<Profile, 'dns' | 'formation' | 'listen' | 'orchestrates' | 'peerPort'>,
-  published: readonly { readonly port: number }[],
+  published: Iterable<number> = [],
 ): ReservedPort[] {
   const { dns, formation, listen, orchestrates, peerPort = DEFAULT_PEER_PORT } = profile;
   const reserved: ReservedPort[] = [
@@ -30,17 +30,14 @@ export function listReservedPorts(
   if (dns)
     for (const protocol of ['tcp', 'udp'] as const)
       add(protocol, dns.listen, "Tendril's DNS server (--dns)");
-  for (const { port } of published) {
-    const address = separateAddressOf(parseListen(listen).host);
-    reserved.push({
-      protocol: 'tcp',
-      port,
-      address,
-      purpose: 'a published port',
-      isPublished: true,
-    });
-  }
+  for (const port of published) reserved.push(describePublishedPort(listen, port));
   return reserved;
+}
+
+/** A published port is opened on the same address as the API. */
+export function describePublishedPort(listen: string, port: number): ReservedPort {
+  const address = separateAddressOf(parseListen(listen).host);
+  return { protocol: 'tcp', port, address, purpose: 'a published port' };
 }
 
 function separateAddressOf(host: string): string | undefined {

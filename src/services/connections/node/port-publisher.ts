@@ -4,7 +4,7 @@ import type { Duplex } from 'node:stream';
 import { abort } from '../../../adapters/streams/join.ts';
 import { shareConnections } from '../../../async/share-connections.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { CodedError } from '../../../core/model/errors.ts';
+import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
 import {
   identityOf,
   type PortFailure,
@@ -274,6 +274,7 @@ function readServerName(clock: Clock, user: Duplex): Promise<string | null> {
 function describeListenFailure(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error);
   const remedy = 'choose another port or httpPort in publish';
+  if (error instanceof CodedError) return `${withoutTitle(error.code, message)}; ${remedy}`;
   if (message.includes('EADDRINUSE')) return `another program is using it; stop that, or ${remedy}`;
   return message.includes('EACCES')
     ? `tendril may not open it; run as root, or ${remedy}`

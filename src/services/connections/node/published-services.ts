@@ -5,6 +5,7 @@
 import type { Duplex } from 'node:stream';
 import { join } from '../../../adapters/streams/join.ts';
 import { assignmentIdOf } from '../../../core/base/ids.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import type { PublishedPort } from '../../../core/model/messages/publication.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
@@ -17,13 +18,17 @@ import type { ReplicatedGroup } from '../../../server/replica/replicated-group.t
 import type { Subsystem } from '../../../server/subsystem.ts';
 import { isAnyAddress, parseListen } from '../../../server/up/listen.ts';
 import type { Profile } from '../../../server/up/profile.ts';
+import type { LocalNode } from '../../../server/worker/local-node.ts';
+import { describePublishedPort, listReservedPorts } from '../../../server/worker/reserved-ports.ts';
 import { targetOfPort } from '../core/site-scope.ts';
 import type { NodeConnections } from './node-connections.ts';
+import type { PortClaims } from './port-claims.ts';
 import type { HttpRoutes, PortPublisher, PortUse, UserConnection } from './port-publisher.ts';
 import type { ConnectNearby } from './service-connections.ts';
 import { NO_DIRECTORY } from './site-directory.ts';
 
 export interface PublishedServicesComponents {
+  readonly claims: PortClaims;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly core: Orchestrator;
@@ -32,13 +37,14 @@ export interface PublishedServicesComponents {
   readonly group: ReplicatedGroup;
   readonly identity: ReplicaIdentity;
   /** Null if this replica runs no instances. */
-  readonly localNode: { readonly name: string; readonly connectUser: ConnectNearby } | null;
+  readonly localNode: Pick<LocalNode, 'connectUser' | 'name' | 'ports'> | null;
   /** The TLS port of this replica. */
   readonly ownPort: () => number;
 }
 
 export class PublishedServices implements Subsystem {
   readonly #components: PublishedServicesComponents;
+  readonly #profile: Profile;
   readonly #host: string;
   #isStopped = false;
   #known: readonly PublishedPort[] = [];
@@ -53,9 +59,10 @@ export class PublishedServices implements Subsystem {
   /** The replica to which the last tunnel was dialled. */
   #dialledUrl = '';
 
-  constructor(components: PublishedServicesComponents, { listen }: Profile) {
+  constructor(components: PublishedServicesComponents, profile: Profile) {
     this.#components = components;
-    this.#host = parseListen(listen).host;
+    this.#profile = profile;
+    this.#host = parseListen(profile.listen).host;
   }
 
   /** The connection counts of each port, for metrics. */
@@ -63,7 +70,8 @@ export class PublishedServices implements Subsystem {
     return this.#open?.uses ?? [];
   }
 
-  start(): void {
+  async start(): Promise<void> {
+    await this.#components.claims.restore();
     this.#components.events.on('stateChanged', () => void this.#update());
     this.#components.events.on('groupChanged', () => this.#followLeader());
     void this.#update();
@@ -73,15 +81,17 @@ export class PublishedServices implements Subsystem {
     this.#isStopped = true;
     (await this.#publisher)?.close();
     (await this.#connections)?.close();
+    await this.#components.claims.save();
   }
 
   /** Brings the open ports in line with the state. Called after each log entry. */
   async #update(): Promise<void> {
-    const { clock, core } = this.#components;
+    const { claims, clock, core } = this.#components;
     const { published } = core.viewContext(clock.nowMs());
     if (this.#isStopped || published.here === this.#known) return;
     this.#forgetAllBut(published.here);
     this.#known = published.here;
+    void claims.retain(this.#known.map(({ port }) => port));
     if (this.#publisher === null && this.#known.length === 0) return;
     this.#publisher ??= this.#createPublisher();
     if (this.#known.some(({ path }) => path)) this.#routes ??= this.#createRoutes();
@@ -111,10 +121,27 @@ export class PublishedServices implements Subsystem {
     return new PortPublisher({
       ...this.#components,
       join,
-      listen: (port, accept) => listenForUsers({ host: this.#host, port }, accept),
+      listen: async (port, accept) => {
+        await this.#claim(port);
+        return listenForUsers({ host: this.#host, port }, accept);
+      },
       connect: (service, host, user) => this.#connect(service, host, user, false),
       onClosed: (ports) => this.#components.driver.portsClosed(ports),
     });
+  }
+
+  /** A bind alone would succeed whenever the port's owner restarts (agent/one-owner-per-port). */
+  async #claim(port: number): Promise<void> {
+    const { claims, localNode } = this.#components;
+    const own = listReservedPorts(this.#profile).find(
+      (one) => one.protocol === 'tcp' && one.port === port,
+    );
+    if (own) throw new CodedError('port_in_use', `it is reserved for ${own.purpose}`);
+    if (claims.ports.has(port)) return;
+    const ports = await localNode?.ports;
+    if (ports?.isNeeded(describePublishedPort(this.#profile.listen, port)))
+      throw new CodedError('port_in_use', 'an instance on that machine had it first');
+    await claims.add(port);
   }
 
   async #createRoutes(): Promise<HttpRoutes> {

@@ -37,29 +37,32 @@ export function createDns(
   // A separate log, so that a flood of queries from unauthenticated clients cannot hide other
   // refusals.
   const rejections = new RejectionLog(clock, logger);
-  const server = new DnsServer(
-    {
-      clock,
-      zone: new DnsZone(
-        {
-          services: new ServiceDirectories(components, leadership),
-          positions,
-          nameServers: () => nameServersIn(core.state),
-          hasParent,
-          challenges,
-        },
-        zone,
-      ),
-      onProblem: (problem, address) => rejections.add(problem, address),
-    },
-    parseListen(listen),
-  );
+  const createServer = () =>
+    new DnsServer(
+      {
+        clock,
+        zone: new DnsZone(
+          {
+            services: new ServiceDirectories(components, leadership),
+            positions,
+            nameServers: () => nameServersIn(core.state),
+            hasParent,
+            challenges,
+          },
+          zone,
+        ),
+        onProblem: (problem, address) => rejections.add(problem, address),
+      },
+      parseListen(listen),
+    );
+  let server: DnsServer | undefined;
   return {
     start: async () => {
+      server = createServer(); // a start may be retried, and a server that has failed is closed
       const port = await server.open();
       logger.info({ zone, port }, 'answering DNS queries');
     },
-    stop: () => server.close(),
+    stop: () => server?.close(),
   };
 }
 
