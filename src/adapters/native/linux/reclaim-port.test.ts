@@ -1,4 +1,4 @@
-/** server/reclaim-own-ports, with real processes under generated user IDs. */
+/** agent/reclaim-own-ports, with real processes under generated user IDs. */
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -9,7 +9,7 @@ import { processesOf } from '../../shared/linux/proc.ts';
 import { listenToPeers } from '../../streams/listeners.ts';
 import { systemClock } from '../../system-clock/clock.ts';
 import { reclaimPort } from './reclaim-port.ts';
-import { claimId, releaseId } from './service-user.ts';
+import { claimedIds, claimId, releaseId } from './service-user.ts';
 
 /** Runs the Python code, which gets a socket `s`. The result tells whether the process is alive. */
 async function startInstance(node: string, code = 'pass') {
@@ -39,7 +39,8 @@ function reclaim(node: string, port: number): Promise<void> {
 test('kills only the instance that listens on the port', async () => {
   const [node, port] = [randomUUID(), await freePort()];
   const isOwnerAlive = await startInstance(node, `s.bind(('127.0.0.1', ${port})); s.listen()`);
-  const isOtherAlive = await startInstance(node);
+  const isOtherAlive = await startInstance(node, `s.bind(('127.0.0.2', ${port})); s.listen()`);
+  await startInstance(randomUUID(), `s.bind(('127.0.0.3', ${port})); s.listen()`);
   await reclaim(node, port);
   await expect.poll(isOwnerAlive).toBe(false);
   expect(isOtherAlive()).toBe(true);
@@ -52,6 +53,18 @@ test('frees a port that is only bound, and spares the instances of other nodes',
   await reclaim(node, port);
   await expect.poll(isOwnerAlive).toBe(false);
   expect(isForeignAlive()).toBe(true);
+});
+
+test('frees a socket that a removed instance has passed on', async () => {
+  const [node, former, port] = [randomUUID(), randomUUID(), await freePort()];
+  const path = `'\\0${node}'`;
+  const unix = 'u = socket.socket(socket.AF_UNIX)';
+  const isHolderAlive = await startInstance(node, `${unix}; u.bind(${path}); u.listen()`);
+  const pass = `${unix}; u.connect(${path}); socket.send_fds(u, [b'x'], [s.fileno()]); s.close()`;
+  await startInstance(former, `s.bind(('127.0.0.1', ${port})); s.listen(); ${pass}; u.close()`);
+  for (const [owner, uid] of claimedIds(former)) releaseId(owner, uid);
+  await reclaim(node, port);
+  await expect.poll(isHolderAlive).toBe(false);
 });
 
 test('kills nothing if another program has the port', async () => {
