@@ -69,16 +69,20 @@ export function copyRest(source: number, target: number, { from, end }: CopyProg
   return copiedTo;
 }
 
-/** Copies to the start of `target`. Returns the position in `source` up to which it has copied. */
+/**
+ * Copies about `maxBytes` at most to the start of `target`, because the writer can give `source`
+ * any size at any time. Returns the position in `source` up to which it has copied.
+ */
 export async function copyRange(
   source: FileHandle,
   target: FileHandle,
   from: number,
+  maxBytes: number,
 ): Promise<number> {
   const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
   const { size } = await source.stat();
   let end = from;
-  while (end < size) {
+  while (end < Math.min(size, from + maxBytes)) {
     const { bytesRead } = await source.read(buffer, 0, buffer.length, end);
     if (bytesRead === 0) break;
     await target.write(buffer, 0, bytesRead, end - from);

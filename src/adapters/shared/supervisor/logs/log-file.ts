@@ -257,16 +257,17 @@ export class LogFile {
    */
   async #moveToOlder(source: FileHandle, first: number, isFlood: boolean): Promise<CopyProgress> {
     const temporary = `${this.#older}.new`;
+    const maxBytes = this.#maxBytes + FLOOD_KEPT_BYTES;
     try {
       const target = await open(temporary, 'w', 0o640);
       try {
-        const moved = { from: first, end: await copyRange(source, target, first) };
+        const moved = { from: first, end: await copyRange(source, target, first, maxBytes) };
         const { size } = await source.stat();
         const isBehind = size - moved.end > FLOOD_KEPT_BYTES;
         if (isBehind) {
           await target.truncate(0);
           moved.from = size - FLOOD_KEPT_BYTES;
-          moved.end = await copyRange(source, target, moved.from);
+          moved.end = await copyRange(source, target, moved.from, maxBytes);
         }
         if (isFlood || isBehind) {
           // Use asynchronous calls here, because the disk is busy and synchronous ones would block
