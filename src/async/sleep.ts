@@ -13,3 +13,13 @@ export function sleep(clock: Clock, durationMs: number, signal?: AbortSignal): P
     signal?.addEventListener('abort', end);
   });
 }
+
+/** Waits for `work`, or resolves after `limitMs` and lets it continue in the background. */
+export async function waitAtMost(
+  clock: Clock,
+  limitMs: number,
+  work: Promise<unknown>,
+): Promise<void> {
+  const done = new AbortController();
+  await Promise.race([work, sleep(clock, limitMs, done.signal)]).finally(() => done.abort());
+}

@@ -9,8 +9,10 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import { join, normalize } from 'node:path';
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
+import { waitAtMost } from '../../../async/sleep.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { artifactOfModule } from '../../../core/model/spec/wasm.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import type {
   FoundInstance,
   LogQuery,
@@ -20,7 +22,7 @@ import type {
   StartRequest,
 } from '../../../ports/runtime.ts';
 import { fileFailure } from '../../shared/linux/io-errors.ts';
-import { removeFolder } from '../../shared/linux/remove-folder.ts';
+import { LEFTOVER_WAIT_MS, removeFolder } from '../../shared/linux/remove-folder.ts';
 import { LogChecks } from '../../shared/supervisor/logs/log-checks.ts';
 import { readExitCode, writeExitCode } from '../exit-file.ts';
 import type { NativeComponents, NativeInit } from '../supervisor.ts';
@@ -31,6 +33,7 @@ import { WasmTask } from './wasm-task.ts';
 
 export class WasmTasks implements Runtime {
   readonly name = 'wasm';
+  readonly #clock: Clock;
   readonly #directory: string;
   readonly #nodeUid: string;
   readonly #pool: WasmPool;
@@ -55,6 +58,7 @@ export class WasmTasks implements Runtime {
         died: (runner, exit) => this.#died(runner, exit),
       },
     );
+    this.#clock = components.clock;
     this.#logChecks = new LogChecks(components.clock, {
       logs: () => [...this.#running.values()].map(({ log }) => log),
       onChecked: () => {
@@ -74,7 +78,10 @@ export class WasmTasks implements Runtime {
       mkdirSync(this.#directory, { recursive: true, mode: 0o750 });
       const unfinished = readdirSync(this.#directory).filter((id) => !this.#recover(id, runners));
       this.#listener = listener;
-      for (const id of unfinished) await removeFolder(join(this.#directory, id));
+      // If a removal fails, the next start tries again.
+      for (const id of unfinished)
+        this.#queue.run(id, () => removeFolder(join(this.#directory, id))).catch(() => undefined);
+      await waitAtMost(this.#clock, LEFTOVER_WAIT_MS, this.#queue.settled());
     } catch (error) {
       throw fileFailure(error, this.#directory);
     }

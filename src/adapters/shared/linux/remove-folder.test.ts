@@ -1,10 +1,11 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { chownSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { until } from '../../../../test/rig/until.ts';
 import { removeFolder } from './remove-folder.ts';
 
@@ -51,6 +52,16 @@ it('removes read-only folders, also when tendril is not root', async () => {
   } finally {
     process.seteuid?.(0);
   }
+  expect(existsSync(folder)).toBe(false);
+});
+
+it('ends although a process keeps refilling a folder that it has open', async () => {
+  make(`mkdir -m 777 work; chown ${OTHER_UID} work`);
+  const script = 'while :; do for name in {1..1500}; do : >$name || exit; done; echo; done';
+  const writer = spawn('/bin/bash', ['-c', script], { cwd: join(folder, 'work'), uid: OTHER_UID });
+  onTestFinished(() => void writer.kill());
+  await once(writer.stdout, 'data');
+  await removeFolder(folder);
   expect(existsSync(folder)).toBe(false);
 });
 

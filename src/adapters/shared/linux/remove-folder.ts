@@ -11,6 +11,12 @@ import { ioErrorCode } from './io-errors.ts';
 const ENCODING = 'latin1';
 
 /**
+ * How long a starting node waits for leftover folders to be removed. A service decides how many
+ * files its folder has, and another one can keep adding to them through an open descriptor.
+ */
+export const LEFTOVER_WAIT_MS = 5_000;
+
+/**
  * Removes one of tendril's folders with everything that a service has put there. Subfolders are
  * moved to the top before their files are removed, so that no path is too long for the kernel, and
  * no path leads through a folder that the service's user could replace with a link to other users'
@@ -42,6 +48,11 @@ async function removeSubfolder(path: Buffer | string, top: string): Promise<stri
   let moved: string | null = null;
   const handle = await open(path, constants.O_DIRECTORY | constants.O_NOFOLLOW);
   try {
+    // Keeps a process that has the folder open from refilling it. This fails without root.
+    await handle
+      .chown(0, 0)
+      .then(() => handle.chmod(0o700))
+      .catch(() => undefined);
     await forEachEntry(`/proc/self/fd/${handle.fd}/`, async (entry) => {
       if (await removeFile(entry)) return;
       moved = join(top, randomUUID());

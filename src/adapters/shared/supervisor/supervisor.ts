@@ -9,6 +9,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, readdirSync } from 'node:fs';
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
+import { waitAtMost } from '../../../async/sleep.ts';
 import { must } from '../../../core/base/assert.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Endpoint } from '../../../core/model/messages/messages.ts';
@@ -22,6 +23,7 @@ import type {
 } from '../../../ports/runtime.ts';
 import { fileFailure } from '../linux/io-errors.ts';
 import { bootId } from '../linux/proc.ts';
+import { LEFTOVER_WAIT_MS } from '../linux/remove-folder.ts';
 import { ExitWaiter } from './exit-waiter.ts';
 import { NativeInstance } from './instance.ts';
 import { LogChecks } from './logs/log-checks.ts';
@@ -92,10 +94,11 @@ export abstract class Supervisor {
     try {
       mkdirSync(this.#directory, { recursive: true, mode: 0o750 });
       for (const entry of readdirSync(this.#directory, { withFileTypes: true }))
-        if (entry.isDirectory()) orphanedCgroups.push(...(await this.#recover(entry.name)));
+        if (entry.isDirectory()) orphanedCgroups.push(...this.#recover(entry.name));
     } catch (error) {
       throw fileFailure(error, this.#directory);
     }
+    await waitAtMost(this.#clock, LEFTOVER_WAIT_MS, this.queue.settled());
     await this.removeStrays(orphanedCgroups);
     await this.#logChecks.check();
     this.#watch();
@@ -245,13 +248,15 @@ export abstract class Supervisor {
    * Restores an instance from its record. Returns its control groups if its leader has exited
    * meanwhile.
    */
-  async #recover(id: string): Promise<readonly string[]> {
+  #recover(id: string): readonly string[] {
     const instance = new NativeInstance(this.#directory, id);
     let record = readRecord(instance.folders.own);
     if (record === 'none') {
       // The instance's start never finished. If the folder cannot be removed now, `list` reports
       // the instance, so that it is removed later.
-      await this.removeFiles(instance).catch(() => this.instances.set(id, instance));
+      void this.queue.run(id, () =>
+        this.removeFiles(instance).catch(() => this.instances.set(id, instance)),
+      );
       return [];
     }
     this.instances.set(id, instance);
