@@ -6,12 +6,17 @@
 import type { TendrilProcess } from '../rig/tendril-process.ts';
 
 const SIGNAL = 'SIGUSR2';
+const MESSAGE = 'garbage collected';
 const HANDLER = `
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 setFlagsFromString('--expose-gc');
 const gc = runInNewContext('gc');
-process.on('${SIGNAL}', () => gc());
+process.on('${SIGNAL}', () => {
+  gc();
+  const { heapUsed, external } = process.memoryUsage();
+  console.error(JSON.stringify({ level: 'info', msg: '${MESSAGE}', bytes: heapUsed + external }));
+});
 `;
 const HANDLER_URL = `data:text/javascript,${encodeURIComponent(HANDLER)}`;
 
@@ -20,4 +25,10 @@ export const HEAP_ENV = { NODE_OPTIONS: `--max-semi-space-size=1 --import=${HAND
 /** Does not wait for the collection. The process has to run with `HEAP_ENV`. */
 export function collectGarbage({ pid }: TendrilProcess): void {
   process.kill(pid, SIGNAL);
+}
+
+/** The bytes of objects and buffers after the latest collection in the log, if it has one. */
+export function readLiveBytes({ log }: TendrilProcess): number | undefined {
+  const line = log.findLast(({ msg }) => msg === MESSAGE);
+  return line && Number(line.bytes);
 }

@@ -2,8 +2,10 @@
 import { appendFileSync, lstatSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { readUsage } from '../../bench/process-usage.ts';
+import { must } from '../../src/core/base/assert.ts';
 import type { TendrilProcess } from '../rig/tendril-process.ts';
 import { measureGrowth } from './growth.ts';
+import { readLiveBytes } from './heap.ts';
 import { RESTARTED } from './tree.ts';
 
 interface Quantity {
@@ -26,6 +28,14 @@ const QUANTITIES: readonly Quantity[] = [
     tolerance: 16,
     survivesRestart: false,
     read: ({ pid }) => readUsage(pid).residentBytes / 1e6,
+  },
+  {
+    // Resident memory also follows the allocator and LevelDB's buffers, which can hide a slow leak.
+    name: 'live heap',
+    unit: 'MB',
+    tolerance: 8,
+    survivesRestart: false,
+    read: (node) => must(readLiveBytes(node), 'a garbage collection') / 1e6,
   },
   {
     name: 'disk',

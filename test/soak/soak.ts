@@ -18,9 +18,9 @@ import { Deployment } from '../rig/deployment.ts';
 import { removeInstanceGroups } from '../rig/instance-processes.ts';
 import { chooseFault, healFault, injectFault } from './faults.ts';
 import { SAMPLES_MIN } from './growth.ts';
-import { collectGarbage, HEAP_ENV } from './heap.ts';
+import { collectGarbage, HEAP_ENV, readLiveBytes } from './heap.ts';
 import { SoakSamples } from './samples.ts';
-import { growTree } from './tree.ts';
+import { growTree, waitFor } from './tree.ts';
 import { ACTIONS, Workload } from './workload.ts';
 
 /** The pause between two rounds is as long as it takes to use only this share of a core. */
@@ -85,8 +85,10 @@ async function runRounds(site: Deployment, init: SoakInit): Promise<void> {
     const aheadMs = cpuMs() / CPU_SHARE - elapsedMs();
     await delay(Math.min(Math.max(aheadMs, PAUSE_MS_MIN), PAUSE_MS_MAX));
     checkProcesses(site);
-    saveLogs(site, directory);
+    for (const node of site.processes.values())
+      await waitFor(site, `${node.name} collects its garbage`, () => readLiveBytes(node));
     samples.take(elapsedMs() / 1_000);
+    saveLogs(site, directory);
   }
   const { lines, leaks } = samples.judge();
   for (const line of lines) tell(line);
