@@ -5,6 +5,7 @@ import {
   startInSandbox,
   ToolFailure,
 } from '../../../adapters/native/linux/data-sandbox.ts';
+import { noteForwarded } from '../../../adapters/streams/buffer-collector.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { CopyOrder, CopyStep } from '../core/schema.ts';
 
@@ -69,6 +70,7 @@ export async function runCopyProgram(
     signal,
   });
   stdout.pipe(stream).pipe(stdin);
+  for (const from of [stdout, stream]) from.on('data', ({ length }) => noteForwarded(length));
   stream.once('close', () => {
     stdin.end();
     stdout.destroy();

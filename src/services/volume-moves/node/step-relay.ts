@@ -1,5 +1,6 @@
 /** Sends the steps of a move down the tree, for this orchestrator and for its parent. */
 import { type Duplex, Readable } from 'node:stream';
+import { noteForwarded } from '../../../adapters/streams/buffer-collector.ts';
 import { join } from '../../../adapters/streams/join.ts';
 import type { StreamRequest } from '../../../adapters/streams/tunnel.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -67,6 +68,7 @@ export class StepRelay implements MoveSteps {
       let chunks: AsyncIterable<Uint8Array> = source.iterator({ destroyOnReturn: false });
       for (const { node } of orders) chunks = pacer.pace(node.split('/')[0] ?? '', chunks);
       const paced = Readable.from(chunks).on('error', () => target.end());
+      paced.on('data', ({ length }) => noteForwarded(length));
       paced.on('data', ({ length }) => sent(length)).pipe(target);
       target.pipe(source);
       const waits = orders.map((order) =>
