@@ -53,7 +53,7 @@ export class ChildCopyAccess {
         'to' in call ? 'forbidden' : 'not_found',
         `${call.application} is not an application of ${name}`,
       );
-    if (!('to' in call))
+    if (call.type === 'list' || call.type === 'open' || call.type === 'read')
       return {
         ...call,
         site,
