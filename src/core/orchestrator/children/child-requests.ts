@@ -3,6 +3,8 @@
 import { spendSerial } from '../../../services/enrolment/core/state.ts';
 import {
   declaredChildNames,
+  describeUndeclaredUse,
+  reserveRemovedName,
   reservesAllSiteNames,
 } from '../../../services/values/core/reserved-names.ts';
 import { returnToSources } from '../../../services/volume-moves/core/last-copy.ts';
@@ -65,7 +67,8 @@ function findReservation(
     return `${name} would be a site of the region ${state.name}`;
   // A node gets no site's values, but it would keep the declared site from joining.
   const isOwnNode = kind === 'node' && name === state.name;
-  return !isOwnNode && declaredChildNames(state).has(name) ? `${name} is declared as a site` : null;
+  if (!isOwnNode && declaredChildNames(state).has(name)) return `${name} is declared as a site`;
+  return kind === 'cluster' ? describeUndeclaredUse(state, name) : null;
 }
 
 export const cordonChild: RequestHandler<'cordonChild'> = (state, { child, cordoned }, changes) => {
@@ -190,6 +193,7 @@ function endMembership(state: OrchestratorState, member: ChildState, changes: Ch
   }
   changes.event(subjectOf(member), 'removed');
   state.removeChild(child);
+  if (member.record.kind === 'cluster') reserveRemovedName(state, child);
   changes.reassignedChildren.add(child);
   if (member.record.kind === 'node' && state.replicas.size > 1) advanceNodeVersions(state, changes);
 }

@@ -96,6 +96,7 @@ interface StoredState {
   resources: ResourceRecord[];
   parentContents: NodeContents[];
   parentPublished: readonly PublishedPort[];
+  removedSites?: readonly string[] | undefined;
   parentAccess: AccessEntry[];
   /** The state of each feature, keyed by its name in `src/features/state.ts`. */
   features: Record<string, unknown>;
@@ -145,6 +146,8 @@ export class OrchestratorState {
   /** The ports that the parent wants this orchestrator, or the clusters below it, to open. */
   parentPublished: readonly PublishedPort[] = [];
   readonly children = new Map<string, ChildState>();
+  /** The names of removed sites and regions, oldest first (values/names-need-tokens). */
+  removedSites: readonly string[] | undefined;
   readonly tokens = new Map<string, TokenRecord>();
   /** Oldest first (revocations.ts). */
   revocations: readonly string[] = [];
@@ -458,6 +461,7 @@ export class OrchestratorState {
       instances: [...this.instances.values()],
       children: [...this.children.values()],
       tokens: [...this.tokens.values()],
+      removedSites: this.removedSites,
       revocations: this.revocations,
       replicas: [...this.replicas.values()],
       remembered: [...this.remembered],
@@ -516,6 +520,7 @@ export class OrchestratorState {
       this.part(Part).restore(stored.features[name]);
     for (const member of stored.children) this.children.set(member.record.name, member);
     for (const token of stored.tokens) this.tokens.set(token.id, token);
+    this.removedSites = stored.removedSites;
     this.revocations = stored.revocations ?? [];
     for (const replica of stored.replicas) this.replicas.set(replica.id, replica);
     for (const [key, answer] of stored.remembered) this.remembered.set(key, answer);

@@ -1,12 +1,14 @@
 /**
- * A site's name selects its values and secrets, so a machine must not be free to choose it
+ * A site's name selects its values, secrets and backups, so a machine must not be free to choose it
  * (ADR 0068).
  *
- *  - values/names-need-tokens: A new site gets a name that selects values or secrets only with a
- *    token that was created for that name.
+ *  - values/names-need-tokens: A new site gets a name that selects values, secrets or backups only
+ *    with a token that was created for that name.
  */
 
+import { limits } from '../../../core/base/limits/limits.ts';
 import { splitSitePath } from '../../../core/model/sites/site-path.ts';
+import { PER_SITE } from '../../../core/model/spec/publish.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { sourcesOf } from './resolver.ts';
 
@@ -22,4 +24,25 @@ export function declaredChildNames(state: OrchestratorState): ReadonlySet<string
     ...state.resourcesOf('Secret').flatMap((secret) => sourcesOf('Secret', secret)[0]?.site ?? []),
   ];
   return new Set(paths.map((path) => splitSitePath(path)[0]));
+}
+
+/** A removed site's backups stay in the store, where the next site with its name can read them. */
+export function reserveRemovedName(state: OrchestratorState, name: string): void {
+  const others = state.removedSites?.filter((one) => one !== name) ?? [];
+  state.removedSites = [...others, name].slice(-limits.children);
+}
+
+/** Says why a name without a declaration still needs its own token. Null if it does not. */
+export function describeUndeclaredUse(state: OrchestratorState, name: string): string | null {
+  if (state.removedSites?.includes(name)) return `${name} is the name of a removed site`;
+  // The site would get the private key of the host's certificate.
+  const hasHost = [...state.services.values()].some(({ generation, specs }) =>
+    specs
+      .get(generation)
+      ?.publish.some(
+        ({ at, host }) =>
+          host && at !== PER_SITE && at.some((path) => splitSitePath(path)[0] === name),
+      ),
+  );
+  return hasHost ? `a host is published at ${name}` : null;
 }

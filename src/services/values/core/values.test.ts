@@ -44,6 +44,23 @@ describe('values/names-need-tokens', () => {
     expect(join(fleet.root, 'ulm')).toBe('name_reserved');
   });
 
+  it('protects the backups of an undeclared site after its removal', () => {
+    const { root } = new Fleet();
+    join(root, 'ulm');
+    root.request({ type: 'removeChild', child: 'ulm' });
+    root.core.state.restore(JSON.parse(JSON.stringify(root.core.state)));
+    expect(join(root, 'ulm')).toBe('name_reserved');
+    expect(join(root, 'ulm', { name: 'ulm' })).toBe('created');
+  });
+
+  it('protects the certificate of a host that is published at a future site', () => {
+    const fleet = new Fleet();
+    const route = { host: 'shop.example.com', tls: 'auto', at: ['south/ulm'] };
+    fleet.pos({ ports: [{}], publish: [route] });
+    expect(join(fleet.root, 'south')).toBe('name_reserved');
+    expect(join(fleet.root, 'ulm')).toBe('created');
+  });
+
   it('holds for every site of a region, which does not know the declarations above it', () => {
     const region = new TestOrchestrator();
     const token = { role: 'cluster', secretHash: 'h', expiresAtMs: null, uses: 1 } as const;
