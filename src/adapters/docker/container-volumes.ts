@@ -17,7 +17,7 @@ import {
   uncoveredPaths,
   type VolumeBackend,
 } from '../shared/containers/prepare-volumes.ts';
-import { type ContainerConfig, withImageVolumes } from './container-config.ts';
+import { type ContainerConfig, NODE_LABEL, withImageVolumes } from './container-config.ts';
 import { isAbsentForEngine } from './container-staging.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import { found, succeeded } from './engine/engine-http.ts';
@@ -66,6 +66,7 @@ async function fillEngineVolume(
     Image,
     User: '0',
     Entrypoint: ['/dev/null'],
+    Labels: { [NODE_LABEL]: '' }, // otherwise the container inherits this label from its image
     HostConfig: { Mounts, NetworkMode: 'none' },
   });
   if (outcome.kind !== 'created')
