@@ -4,7 +4,18 @@
  *  - oci/rules-before-program: A container's firewall rules are set before its program starts.
  */
 import { randomBytes } from 'node:crypto';
-import { fstatSync, linkSync, mkdirSync, openSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  ftruncateSync,
+  linkSync,
+  mkdirSync,
+  openSync,
+  readSync,
+  rmSync,
+  writeSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { assert, must } from '../../../core/base/assert.ts';
 import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';
@@ -292,10 +303,26 @@ export class OciNetworks implements NetworkProvider {
       const { resolverFile: file } = this.#filesOf(member.id);
       const [given, wanted] = [resolverTextOf(member, before), resolverTextOf(member, now)];
       if (member.owner || given === wanted) continue;
-      const size = statSync(file, { throwIfNoEntry: false })?.size;
-      if (size === given.length && readOrEmpty(file) === given) writeFileSync(file, wanted);
+      replaceIfUnchanged(file, given, wanted);
     }
     this.#resolverOfMachine = now;
+  }
+}
+
+/** The container can write to the file, so it may be of any size, or leased to block an open. */
+function replaceIfUnchanged(path: string, given: string, wanted: string): void {
+  let file: number;
+  try {
+    file = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
+  } catch {
+    return;
+  }
+  try {
+    const bytes = Buffer.alloc(Buffer.byteLength(given) + 1);
+    if (bytes.toString('utf8', 0, readSync(file, bytes)) === given)
+      ftruncateSync(file, writeSync(file, wanted, 0));
+  } finally {
+    closeSync(file);
   }
 }
 
