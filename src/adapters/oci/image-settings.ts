@@ -112,7 +112,8 @@ function findUser(root: ContainerRoot, wanted: string, added: readonly string[])
   const [accounts, groups] = [readTable(root, '/etc/passwd'), readTable(root, '/etc/group')];
   const find = (table: string[][], kind: string, name: string) => {
     // An account that is called `1000` must not turn that user id into root.
-    const row = table.find((one) => one[/^\d+$/.test(name) ? 2 : 0] === name) ?? [];
+    const column = /^\d+$/.test(name) ? 2 : 0;
+    const row = table.find((one) => one[column] === name) ?? [];
     const id = row[2] ?? name;
     if (/^\d+$/.test(id) && Number(id) <= HIGHEST_ID) return { id: Number(id), row };
     throw new CodedError('runtime_failed', `the image has no ${kind} ${name.slice(0, 64)}`);
@@ -131,7 +132,8 @@ function findUser(root: ContainerRoot, wanted: string, added: readonly string[])
 
 function readTable(root: ContainerRoot, path: string): string[][] {
   const text = root.readText(path, limits.imageSettingsBytes);
-  if (text !== null) return text.split('\n').map((line) => line.trim().split(':'));
+  if (text !== null)
+    return text.split('\n', limits.imageAccounts).map((line) => line.trim().split(':', 7));
   const other = root.open(path);
   if (other === null) return [];
   closeSync(other.fd);

@@ -6,6 +6,8 @@ export const containerLimits = {
   containerShutdownMs: 600_000,
   /** What a node reads of an image's configuration, users or groups. Protects its memory. */
   imageSettingsBytes: 2 * 1024 * 1024,
+  /** The lines that a node reads of an image's users or groups. Protects its CPU. */
+  imageAccounts: 10_000,
   /**
    * Mounts of one container, and likewise its devices and its tmpfs mounts. Protects the log and
    * the messages to nodes.
