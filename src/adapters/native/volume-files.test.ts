@@ -1,4 +1,15 @@
-import { mkdir, mkdtemp, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises';
+import {
+  chmod,
+  chown,
+  mkdir,
+  mkdtemp,
+  readFile,
+  rename,
+  rm,
+  stat,
+  symlink,
+  writeFile,
+} from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -55,3 +66,18 @@ test.each(['db/c', 'db/image-volumes'])(
     expect(await readAfterRestart()).toEqual(['old', 'old']);
   },
 );
+
+test("docker/private-image-volumes: an archive's owner and mode apply only to the data", async () => {
+  const paths = ['db/image-volumes', 'db/image-volumes/db-1', 'db/image-volumes/db-1/data'];
+  for (const path of paths.map((one) => join(directory, '.drafts/db/data/volumes', one))) {
+    await mkdir(path);
+    await chown(path, 1000, 1000);
+    await chmod(path, 0o777);
+  }
+  const volumes = paths.slice(0, 1);
+  await commitReplacement(directory, join(directory, '.committed/db'), { ...plan, volumes });
+  await readAfterRestart();
+  const found = await Promise.all(paths.map((path) => stat(join(directory, path))));
+  const access = found.map(({ mode, uid }) => `${uid} ${(mode & 0o777).toString(8)}`);
+  expect(access).toEqual(['0 700', '0 700', '1000 777']);
+});

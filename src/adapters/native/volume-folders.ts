@@ -58,6 +58,7 @@ import {
 } from '../../services/volumes/core/host-folder-check.ts';
 import { checkVolume, type VolumeOnDisk } from '../../services/volumes/core/volume-check.ts';
 import { fileFailure, ioErrorCode } from '../shared/linux/io-errors.ts';
+import { makePrivate } from '../shared/linux/private-folder.ts';
 import { emptyFolder } from '../shared/linux/remove-folder.ts';
 import { findLocation, HostFolderProbe } from './host-folder-probe.ts';
 import { VolumeKinds } from './linux/volume-kinds.ts';
@@ -143,7 +144,7 @@ export class FileVolumeFolders implements VolumeFolders {
         await chmod(dirname(source), 0o700);
         // A later version that runs as a process may traverse the service's folder while a replica
         // of this version is still running.
-        if (name === IMAGE_VOLUMES) await chmod(source, 0o700);
+        if (name === IMAGE_VOLUMES) await makePrivate(source);
         if (isShared(declared) && !isBorrowed) await this.#markShared(volume);
         await finishFill(source);
         const seed = seeds.find((one) => one.path === path);

@@ -26,6 +26,7 @@ import { syncFolder } from '../../io/replace-file.ts';
 import { syncFileSystem } from '../../io/sync-files.ts';
 import { DRAFTS, draftPathOf, type VolumeReplacement } from '../../ports/volume-folders.ts';
 import { ioErrorCode } from '../shared/linux/io-errors.ts';
+import { makePrivate } from '../shared/linux/private-folder.ts';
 import { removeFolder } from '../shared/linux/remove-folder.ts';
 import { listMountPoints } from './host-folder-probe.ts';
 import { runInSandbox } from './linux/data-sandbox.ts';
@@ -72,7 +73,8 @@ export async function commitReplacement(
       continue;
     }
     // The engine mounts the subfolders of this volume, and would follow a link there.
-    await requireFolders(draft, basename(name) === IMAGE_VOLUMES ? 2 : 0, name);
+    const depth = !isHostFolder && basename(name) === IMAGE_VOLUMES ? 2 : 0;
+    if (!(await secureFolders(draft, depth))) throw notFolder(name);
     const folder = isHostFolder ? name : join(directory, name);
     await mkdir(isHostFolder ? folder : dirname(folder), {
       recursive: true,
@@ -232,10 +234,18 @@ async function addGrowth(
     throw new CodedError('disk_full', `the new data does not fit on the disk of ${name}`);
 }
 
-async function requireFolders(path: string, depth: number, name: string): Promise<void> {
-  if (!(await lstat(path)).isDirectory()) throw notFolder(name);
-  for (const entry of depth > 0 ? await readdir(path) : [])
-    await requireFolders(join(path, entry), depth - 1, name);
+/**
+ * Makes `depth` levels of folders private, and resolves with whether those levels and the next one
+ * consist only of plain folders. No service can then put a link in their place, so root may mount
+ * them by path. This enforces docker/private-image-volumes.
+ */
+async function secureFolders(folder: string, depth: number): Promise<boolean> {
+  if (!(await lstat(folder)).isDirectory()) return false;
+  if (depth === 0) return true;
+  await makePrivate(folder);
+  for (const entry of await readdir(folder))
+    if (!(await secureFolders(join(folder, entry), depth - 1))) return false;
+  return true;
 }
 
 function notFolder(name: string): CodedError {

@@ -1,8 +1,8 @@
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ImageVolumes } from './image-volumes.ts';
+import { folderNameOf, ImageVolumes } from './image-volumes.ts';
 
 test('docker/inherit-released-folder: a new instance gets the data that was released last, also if the clock went back', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'tendril-image-volumes-'));
@@ -21,3 +21,20 @@ test('docker/inherit-released-folder: a new instance gets the data that was rele
   await volumes.release('db-1');
   expect(await readFile(await claim('db-3'), 'utf8')).toBe('db-1');
 });
+
+const DATA = folderNameOf('/data');
+
+test.each(['db-2', `db-1/${DATA}`, `db-1/${DATA}.filled`])(
+  'docker/private-image-volumes: a link at %s is never mounted',
+  async (link) => {
+    const directory = await mkdtemp(join(tmpdir(), 'tendril-image-volumes-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    await mkdir(join(directory, 'db-1'));
+    await symlink(directory, join(directory, link));
+    const volumes = new ImageVolumes({
+      clock: { nowMs: () => 0 },
+      hasContainer: async () => false,
+    });
+    await expect(volumes.claim('db-2', directory, ['/data'])).rejects.toThrow('plain folders');
+  },
+);

@@ -5,17 +5,22 @@
  *
  *  - docker/inherit-released-folder: A new instance takes over the folder that was released last.
  *    It never takes the folder of an instance that still has a container.
+ *  - docker/private-image-volumes: No service can change the first two levels of the volume, and
+ *    they contain no link when they are mounted.
  */
 
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { chmod, mkdir, readdir, rename, stat, utimes } from 'node:fs/promises';
+import { chmod, lstat, mkdir, readdir, rename, utimes } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import { partsOf } from '../../../core/model/spec/paths.ts';
+import { IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
 import { syncFolder } from '../../../io/replace-file.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { PlacedVolume } from '../../../ports/volume-folders.ts';
+import { makePrivate } from '../linux/private-folder.ts';
 
 /** Some file systems store times in whole seconds. */
 const MTIME_STEP_MS = 1_000;
@@ -43,9 +48,11 @@ export class ImageVolumes {
   ): Promise<{ readonly folder: string; readonly volumes: readonly PlacedVolume[] }> {
     return this.#queue.run(directory, async () => {
       const folder = join(directory, id);
+      await makePrivate(directory);
       const holders = await readdir(directory);
       const released = holders.includes(id) ? null : await this.#findReleased(directory, holders);
       if (released !== null) await rename(released, folder);
+      if (released !== null || holders.includes(id)) await refuseLinks(folder);
       this.#claims.set(id, folder);
       const volumes = paths.map((path) => ({ path, source: join(folder, folderNameOf(path)) }));
       for (const { source } of volumes)
@@ -100,7 +107,7 @@ export class ImageVolumes {
     let atMs = this.#components.clock.nowMs();
     for (const holder of await readdir(directory))
       if (holder !== basename(folder))
-        atMs = Math.max(atMs, (await stat(join(directory, holder))).mtimeMs + MTIME_STEP_MS);
+        atMs = Math.max(atMs, (await lstat(join(directory, holder))).mtimeMs + MTIME_STEP_MS);
     await utimes(folder, new Date(atMs), new Date(atMs));
     await syncFolder(folder); // the order has to survive a power cut
   }
@@ -110,13 +117,24 @@ export class ImageVolumes {
     for (const holder of holders) {
       if (holder === 'lost+found' || this.#claims.has(holder)) continue;
       const folder = join(directory, holder);
-      const found = await stat(folder);
+      const found = await lstat(folder);
       if (!found.isDirectory() || (await this.#components.hasContainer(holder))) continue;
       if (last === null || found.mtimeMs > last.releasedAtMs)
         last = { folder, releasedAtMs: found.mtimeMs };
     }
     return last?.folder ?? null;
   }
+}
+
+/** Closes the folder first, so that no link can appear between this check and the mount. */
+async function refuseLinks(folder: string): Promise<void> {
+  if ((await lstat(folder)).isDirectory()) {
+    await makePrivate(folder);
+    const entries = await readdir(folder, { withFileTypes: true });
+    if (!entries.some((entry) => entry.isSymbolicLink())) return;
+  }
+  const what = `${IMAGE_VOLUMES}/${basename(folder)} is or contains a symbolic link`;
+  throw new CodedError('volume_failed', `${what}; use only plain folders there`);
 }
 
 /**
