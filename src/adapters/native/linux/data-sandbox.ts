@@ -4,12 +4,14 @@
  *
  *  - volumes/tools-see-only-data: The program sees only the folders that it is given and the
  *    system's programs. It has no network, cannot open a device in those folders, and
- *    does not outlive tendril.
+ *    does not outlive tendril. It can execute nothing that it can write, and can reach neither
+ *    tendril's open files nor its process group (ADR 0141).
  */
 
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { CodedError } from '../../../core/model/errors.ts';
 import { requirePipes } from '../../../io/require-pipes.ts';
+import { withoutFiles } from '../../shared/linux/close-files.ts';
 
 export interface SandboxMount {
   /** A folder or a regular file on this machine. The path must contain no symbolic link. */
@@ -49,17 +51,21 @@ const KEPT_OUTPUT_LENGTH = 1024 * 1024;
 /**
  * The new root is mounted over /sys, which every machine has and which contains no source. Each
  * source is mounted through the working folder or a descriptor, so it cannot be exchanged after
- * its check.
+ * its check. The root becomes read-only, because a link in the data can lead any write there, for
+ * example to /etc/ld.so.preload. Only /tmp and /data remain for scratch files.
  */
 const SETUP = `set -e
 echo 1000 >/proc/self/oom_score_adj
 mount -n -t tmpfs -o mode=755,nodev,size=16m sandbox /sys
-mkdir /sys/dev /sys/tmp
+mkdir /sys/dev /sys/tmp /sys/data
+for path in /tmp /data; do
+  mount -n -t tmpfs -o mode=755,nodev,nosuid,noexec,size=16m scratch /sys$path
+done
 for path in /usr /bin /sbin /lib /lib64; do
   if [ -L $path ]; then cp -P $path /sys$path
   elif [ -d $path ]; then mkdir /sys$path; mount -n -o bind,ro $path /sys$path; fi
 done
-for path in /dev/null /dev/urandom; do : >/sys$path; mount -n -o bind $path /sys$path; done
+for path in /dev/null /dev/urandom; do : >/sys$path; mount -n -o $DEVICE_MOUNT $path /sys$path; done
 while [ "$1" != -- ]; do
   if [ -f "$1" ]; then
     exec 9<"$1"; source=/proc/self/fd/9; found=$(readlink $source)
@@ -74,6 +80,7 @@ while [ "$1" != -- ]; do
   shift 3
 done
 shift
+mount -n -o remount,bind,ro,nodev sandbox /sys
 exec chroot /sys setpriv --no-new-privs --inh-caps=-all \\
   --bounding-set=-all,+chown,+dac_override,+fowner,+fsetid,+setfcap$MORE_CAPABILITIES -- "$@"`;
 
@@ -100,9 +107,13 @@ export function startInSandbox(request: SandboxRequest): SandboxedProgram {
   const { command, env, failsAt, mounts, name = command[0] ?? '', signal } = request;
   const MORE_CAPABILITIES = request.mayCreateDevices ? ',+mknod' : '';
   signal?.throwIfAborted();
-  const asRoot = process.getuid?.() === 0 ? [] : ['--map-root-user'];
-  const words = [
-    ...['--pdeathsig', 'KILL', 'unshare', ...asRoot, '--mount', '--net', '--pid', '--kill-child'],
+  const isRoot = process.getuid?.() === 0;
+  // Only the machine's root could change the modes of its devices.
+  const DEVICE_MOUNT = isRoot ? 'bind,ro' : 'bind';
+  const [shell = '', ...words] = [
+    ...withoutFiles(),
+    ...['setpriv', '--pdeathsig', 'KILL', 'unshare', ...(isRoot ? [] : ['--map-root-user'])],
+    ...['--mount', '--net', '--ipc', '--pid', '--kill-child'],
     ...['sh', '-c', SETUP, 'sandbox'],
     ...mounts.flatMap(({ isWritable, source, target }) => [
       source,
@@ -111,7 +122,10 @@ export function startInSandbox(request: SandboxRequest): SandboxedProgram {
     ]),
     ...['--', ...command],
   ];
-  const child = spawn('setpriv', words, { env: { ...env, PATH, MORE_CAPABILITIES, LC_ALL: 'C' } });
+  const child = spawn(shell, words, {
+    detached: true,
+    env: { ...env, PATH, DEVICE_MOUNT, MORE_CAPABILITIES, LC_ALL: 'C' },
+  });
   requirePipes(child);
   const kill = () => {
     child.kill('SIGKILL');
@@ -126,7 +140,7 @@ export function startInSandbox(request: SandboxRequest): SandboxedProgram {
   });
   child.stdin.on('error', () => undefined); // the exit code explains why the program stopped reading
   const exit = new Promise<void>((resolve, reject) => {
-    child.once('error', (error) => reject(new ToolFailure('setpriv', null, error.message)));
+    child.once('error', (error) => reject(new ToolFailure(name, null, error.message)));
     child.once('close', (code) => {
       signal?.removeEventListener('abort', kill);
       if (signal?.aborted) reject(signal.reason);

@@ -13,12 +13,10 @@
  *
  * The spec's environment must not reach a program that runs as root, where `LD_PRELOAD` would load
  * code. Its variables therefore have meaningless names until the last `sh`.
- *
- * Tendril's open files must not reach the instance, which could write to them. Node's own files are
- * closed on exec, but LevelDB's are not.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { closeFiles } from '../../shared/linux/close-files.ts';
 import type { Chain } from '../../shared/supervisor/run.ts';
 import type { Launch } from '../launcher.ts';
 
@@ -35,8 +33,6 @@ export interface UserSwitch {
 }
 
 export const NAMESPACE_FD = 3;
-
-const CLOSE = `eval "exec \${file##*/}>&-"`;
 
 /**
  * The kernel counts processes per user id, so only an instance with its own id can have a limit.
@@ -85,23 +81,6 @@ export function chainTo(
     ],
     environment: hidden.environment,
   };
-}
-
-/** A command prefix that closes all files except standard input, output and error. */
-export function withoutFiles(): readonly string[] {
-  return ['/bin/sh', '-c', closeFiles(3), 'sh'];
-}
-
-/**
- * Closes all descriptors from `first` on, then executes the shell's arguments. dash cannot close
- * descriptors above 9, so bash does that if it is installed. If no shell can, the start fails.
- */
-function closeFiles(first: number): string {
-  const low = Array.from({ length: 10 - first }, (_, index) => `${first + index}>&-`).join(' ');
-  const forHigh = (action: string) =>
-    `for file in /proc/self/fd/*; do case $file in */fd/??*) ${action};; esac; done; exec "$@"`;
-  const able = existsSync('/bin/bash') ? '/bin/bash --norc' : '/bin/sh';
-  return `exec ${low}; ${forHigh(`exec ${able} -c '${forHigh(CLOSE)}' sh "$@"`)}`;
 }
 
 /**

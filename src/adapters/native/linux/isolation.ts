@@ -28,10 +28,11 @@ import { assert } from '../../../core/base/assert.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { PlainSpec } from '../../../core/model/spec/service.ts';
 import { requirePipes } from '../../../io/require-pipes.ts';
+import { withoutFiles } from '../../shared/linux/close-files.ts';
 import type { InstanceFolders } from '../../shared/supervisor/instance.ts';
 import { nodePath } from '../environment.ts';
 import type { RunAs } from '../launcher.ts';
-import { NAMESPACE_FD, type UserSwitch, withoutFiles } from './exec-chain.ts';
+import { NAMESPACE_FD, type UserSwitch } from './exec-chain.ts';
 import { findExecutable } from './executable.ts';
 import {
   claimedIds,

@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { CodedError } from '../../../core/model/errors.ts';
 import { requirePipes } from '../../../io/require-pipes.ts';
+import { withoutFiles } from '../../shared/linux/close-files.ts';
 
 const ERROR_CHARACTERS = 500;
 
@@ -34,7 +35,9 @@ export async function extractConfined(
   archive: AsyncIterable<Uint8Array>,
   root: string,
 ): Promise<string> {
-  const tar = spawn('unshare', ['--mount', '--propagation', 'private', 'sh', '-c', SCRIPT], {
+  const [shell = '', ...closing] = withoutFiles();
+  const words = ['unshare', '--mount', '--propagation', 'private', 'sh', '-c', SCRIPT];
+  const tar = spawn(shell, [...closing, ...words], {
     cwd: root,
     env: { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', LC_ALL: 'C' },
   });

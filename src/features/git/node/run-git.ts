@@ -5,7 +5,7 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { withoutFiles } from '../../../adapters/native/linux/exec-chain.ts';
+import { withoutFiles } from '../../../adapters/shared/linux/close-files.ts';
 import { signalProcess } from '../../../adapters/shared/linux/proc.ts';
 import { execute } from '../../../adapters/shared/supervisor/run.ts';
 import { must } from '../../../core/base/assert.ts';

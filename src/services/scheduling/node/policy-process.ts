@@ -5,8 +5,8 @@
 
 import type { ChildProcess } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { withoutFiles } from '../../../adapters/native/linux/exec-chain.ts';
 import { idRange } from '../../../adapters/native/linux/service-user.ts';
+import { withoutFiles } from '../../../adapters/shared/linux/close-files.ts';
 import { execute } from '../../../adapters/shared/supervisor/run.ts';
 import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';

@@ -14,7 +14,7 @@ const BROKEN_STREAM = [10, 12, 30, 141];
 
 /** Files may vanish or shrink while the services run, but not during the last pass. */
 const PRELUDE = `command -v rsync >/dev/null || exit 127
-mkdir -p /data; cd /data
+cd /data
 tolerate() { case $1$LAST in 23|24) ;; *) exit $1 ;; esac; }
 flush() { [ "$LAST" ] || sync -f . $(ls); }`;
 
