@@ -9,6 +9,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { CommandRequest, RunningCommand, TerminalSize } from '../../ports/runtime.ts';
 import { O_PATH } from '../shared/containers/container-subpaths.ts';
 import { isHere } from '../shared/containers/listening-ports.ts';
+import { withoutFiles } from '../shared/linux/close-files.ts';
 import { readOrNull } from '../shared/linux/proc.ts';
 import { endProcesses } from '../shared/linux/process-tree.ts';
 import { startInTerminal } from '../shared/linux/terminal.ts';
@@ -116,7 +117,7 @@ export class OciCommands {
   }
 
   async #spawn(request: CommandRequest): Promise<RunningCommand> {
-    const [program = '', ...words] = request.command;
+    const [program = '', ...words] = [...withoutFiles(), ...request.command];
     const child = execute(
       { words: [program, ...words], environment: hostEnvironment() },
       ['pipe', 'pipe'],
