@@ -3,7 +3,7 @@
  * It has to be a private engine.
  */
 
-import { mkdtemp, readFile, readlink, rm } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, readlink, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -12,10 +12,12 @@ import { ContainerRuntime } from '../../src/adapters/docker/container-runtime.ts
 import { diagnoseEngine } from '../../src/adapters/docker/engine/diagnose-engine.ts';
 import { components } from '../../src/adapters/docker/testing.ts';
 import { VirtualClock } from '../../src/adapters/memory/clock.ts';
+import { must } from '../../src/core/base/assert.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';
 import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import type { Client } from '../../src/ports/network-rules.ts';
 import type { StartRequest } from '../../src/ports/runtime.ts';
+import { archiveOf } from '../rig/archives.ts';
 import type { EngineRig } from '../rig/docker.ts';
 import { freePort } from '../rig/free-port.ts';
 import { type RegistryRig, startRegistryRig } from '../rig/registry.ts';
@@ -194,6 +196,23 @@ export function optionConformance(
 ): void {
   describe(`containers with ${name}`, () => {
     useNode(rigOf, image);
+
+    it('runtime/archive-as-user: a stopped container keeps its mounts read-only', async () => {
+      const source = join(directory, 'tool');
+      await mkdir(source);
+      await run(
+        requestOf('a-1', {}, { artifacts: [{ path: '/tool', source }] }),
+        'ln -s /tool /link',
+      );
+      await node.runtime.stop('a-1', 0);
+      const { signal } = new AbortController();
+      const archives = must(await node.runtime.archives?.('a-1', signal), 'archives');
+      for (const folder of ['/tool', '/link'])
+        await expect(archives.write(folder, archiveOf({ file: 'text' }))).rejects.toThrow();
+      for (const path of ['tool/file', 'link/file'])
+        await archives.write('/', archiveOf({ [path]: 'text' })).catch(() => undefined);
+      expect(await readdir(source)).toEqual([]);
+    });
 
     it('passes devices, and names a missing device', async () => {
       // Containers may not open this device by default.

@@ -11,11 +11,14 @@ import { readTar, writeTar } from '../../formats/tar.ts';
 import type { InstanceArchives } from '../../ports/runtime.ts';
 import { ContainerUser, refuseSpecialFiles } from '../shared/containers/container-user.ts';
 import { isHere } from '../shared/containers/listening-ports.ts';
-import { type EngineCalls, parseReply, readRefusal, succeeded } from './engine/engine-http.ts';
+import type { EngineApi } from './engine/engine-api.ts';
+import { parseReply, readRefusal, succeeded } from './engine/engine-http.ts';
 import { containerSchema, pathStatSchema } from './engine/engine-schemas.ts';
+import { tarOfEntries } from './tar.ts';
 
 const configSchema = z.looseObject({
   HostConfig: z.looseObject({ CapDrop: z.nullish(z.array(z.string())) }),
+  Mounts: z.nullish(z.array(z.looseObject({ RW: z.optional(z.boolean()) }))),
   Config: z.looseObject({
     User: z._default(z.string(), ''),
     WorkingDir: z._default(z.string(), ''),
@@ -25,13 +28,14 @@ const configSchema = z.looseObject({
 const FOLDER_MODE = 2 ** 31;
 
 export async function openArchives(
-  engine: EngineCalls,
+  api: Pick<EngineApi, 'calls' | 'version'>,
   name: string,
   signal: AbortSignal,
 ): Promise<InstanceArchives> {
+  const engine = api.calls;
   const inspection = { method: 'GET', path: `/containers/${name}/json` } as const;
   const { text } = succeeded(await engine.call(inspection));
-  const { Config, HostConfig } = parseReply(configSchema, text);
+  const { Config, HostConfig, Mounts } = parseReply(configSchema, text);
   const { Id: containerId, State } = parseReply(containerSchema, text);
   const pid = State.Pid;
   // Without CAP_DAC_OVERRIDE, even root is subject to file permissions.
@@ -71,11 +75,18 @@ export async function openArchives(
       yield* user ? writeTar(user.readable(posix.dirname(path), readTar(response))) : response;
     },
     async write(given, archive) {
+      // Podman writes to the source of a stopped container's mount, even a read-only one. The
+      // container can exit at any time, and any path can lead there through a link (ADR 0141).
+      if (Mounts?.some(({ RW }) => !RW) && (await api.version()).isPodman)
+        throw new CodedError(
+          'copy_failed',
+          "Podman would not protect this container's read-only mounts; copy while the container runs and has tar, or use tendril volume cp",
+        );
       const folder = await locate(given);
       // Parse and re-encode the archive instead of forwarding the client's bytes, because the
       // engine's parser might interpret them differently.
       const entries = refuseSpecialFiles(readTar(archive));
-      const allowed = writeTar(user ? user.writable(folder, entries) : entries);
+      const allowed = tarOfEntries(user ? user.writable(folder, entries) : entries);
       const body = Readable.from(allowed, { objectMode: false });
       const query = { path: folder, noOverwriteDirNonDir: 'true' };
       const response = await engine.stream({ method: 'PUT', ...archiveAt(folder), query, body });

@@ -342,7 +342,7 @@ export class ContainerRuntime implements Runtime {
   async archives(id: string, signal: AbortSignal) {
     const { openArchives } = await import('./container-archives.ts');
     await this.#reachEngine();
-    return openArchives(this.#engine.calls, containerName(this.#node, id), signal);
+    return openArchives(this.#engine, containerName(this.#node, id), signal);
   }
 
   async stop(id: string, graceMs: number): Promise<void> {

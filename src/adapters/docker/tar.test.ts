@@ -3,8 +3,11 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { fileIn, tarOf } from './tar.ts';
+import { archiveOf } from '../../../test/rig/archives.ts';
+import { readTar } from '../../formats/tar.ts';
+import { fileIn, tarOf, tarOfEntries } from './tar.ts';
 
 test('the file in an archive is read, also if it arrives in small pieces', async () => {
   const path = `etc/${'very-long-folder/'.repeat(10)}b`;
@@ -37,4 +40,11 @@ test('tar unpacks the archive, including long and non-ASCII names', () => {
   execFileSync('tar', ['-x', '-C', folder], { input: tarOf(files) });
   for (const { path, text } of files) expect(readFileSync(join(folder, path), 'utf8')).toBe(text);
   rmSync(folder, { recursive: true });
+});
+
+test('no path makes an archive look compressed', async () => {
+  const path = 'P*M\x18'; // a skippable frame of Zstandard
+  const copied = await buffer(tarOfEntries(readTar(archiveOf({ [path]: 'text' }))));
+  for (const archive of [copied, tarOf([{ path, text: '' }])])
+    expect(archive.toString('latin1', 0, 6)).toBe(`./${path}`);
 });
