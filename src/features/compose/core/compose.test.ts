@@ -517,3 +517,21 @@ it('a file whose folder is unknown, as in the dashboard, needs a name and no loc
     convert(`name: shop\n${services({ a: 'volumes: ["./a:/a"]' })}`, {}, input).problems,
   ).toEqual([expect.stringContaining('./a is a local path')]);
 });
+
+describe('a declaration counts for each service that uses it', () => {
+  const keys = [...Array(10_000).keys()];
+  it.each([
+    [
+      'volumes: ["v:/v"]',
+      `volumes: {v: {driver_opts: {o: bind, device: /${'a'.repeat(500_000)}}}}`,
+    ],
+    ['', `networks: {default: {ipam: {config: [${keys.map(() => '{}')}]}}}`],
+    ['', `x-tendril: {defaults: {env: {${keys.map((key) => `A${key}: a`)}}}}`],
+    ['', `x-tendril: {labels: {${keys.map((key) => `a${key}: a`)}}}`],
+  ])('case %#', (use, declaration) => {
+    const all = Object.fromEntries(keys.slice(0, 200).map((key) => [`s${key}`, use]));
+    expect(convert(services(all, declaration)).problems).toContainEqual(
+      expect.stringContaining('are copied to each service'),
+    );
+  });
+});

@@ -39,8 +39,10 @@ export class ManifestDraft {
       parent[key] = child;
       parent = child;
     }
-    parent[keys.at(-1) ?? ''] = withoutUndefined(value);
-    this.#origins.set(keys.join('\n'), from);
+    parent[keys.at(-1) ?? ''] = copyValue(value, from);
+    const key = keys.join('\n');
+    from.origin.document.findings.countWork(from, 0, key.length);
+    this.#origins.set(key, from);
   }
 
   get(path: string | readonly string[]): unknown {
@@ -58,7 +60,7 @@ export class ManifestDraft {
     const list = this.get(keys);
     if (!Array.isArray(list)) return;
     this.#origins.set([...keys, list.length].join('\n'), from);
-    list.push(withoutUndefined(item));
+    list.push(copyValue(item, from));
   }
 
   /** The field that caused the value at a path in the spec. */
@@ -71,11 +73,13 @@ export class ManifestDraft {
   }
 }
 
-function withoutUndefined(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(withoutUndefined);
+/** Omits undefined fields, and counts the copy against the limits. */
+function copyValue(value: unknown, from: ComposeField): unknown {
+  from.origin.document.findings.countWork(from, 1, typeof value === 'string' ? value.length : 0);
+  if (Array.isArray(value)) return value.map((item) => copyValue(item, from));
   if (!isSpecObject(value)) return value;
   const entries = Object.entries(value).filter(([, part]) => part !== undefined);
-  return Object.fromEntries(entries.map(([key, part]) => [key, withoutUndefined(part)]));
+  return Object.fromEntries(entries.map(([key, part]) => [key, copyValue(part, from)]));
 }
 
 /** A file or folder of the project that becomes an artifact, which the manifests use by name. */

@@ -31,6 +31,7 @@ export class ComposeFindings {
   #values = 0;
   #characters = 0;
   #tokens = 0;
+  readonly #work = { values: 0, characters: 0, isExceeded: false };
 
   constructor(standIn: string | undefined, isPerSite: boolean) {
     this.standIn = standIn;
@@ -52,12 +53,34 @@ export class ComposeFindings {
   count(field: ComposeField, characters: number): void {
     this.#values += 1;
     this.#characters += characters;
-    const { composeCharacters, composePerSiteValues, composeValues } = composeLimits;
-    const valuesMax = this.#isPerSite ? composePerSiteValues : composeValues;
+    const { composeCharacters } = composeLimits;
+    const valuesMax = this.#valuesMax;
     if (this.#values > valuesMax || this.#characters > composeCharacters)
       field.stop(
         `the project is too large once aliases and variables are expanded; the maximum is ${valuesMax} values and ${composeCharacters} characters`,
       );
+  }
+
+  /**
+   * Counts what a conversion reads, writes and reports. A declaration such as a volume is small
+   * enough for `count`, but is converted again for each use. Throws like `count`.
+   */
+  countWork(field: ComposeField, values: number, characters = 0): void {
+    const work = this.#work;
+    work.values += values;
+    work.characters += characters;
+    const { composeCharacters, composeWorkFactor: factor } = composeLimits;
+    const fits =
+      work.values <= factor * this.#valuesMax && work.characters <= factor * composeCharacters;
+    if (fits || work.isExceeded) return;
+    work.isExceeded = true; // reporting the error counts too
+    field.stop(
+      'the project is too large once its volumes, networks and defaults are copied to each service; split it into two projects',
+    );
+  }
+
+  get #valuesMax(): number {
+    return this.#isPerSite ? composeLimits.composePerSiteValues : composeLimits.composeValues;
   }
 }
 
@@ -148,6 +171,7 @@ export class ComposeField {
   }
 
   entries(): [key: string, field: ComposeField][] {
+    this.#countRead();
     if (this.value instanceof Map)
       return [...this.value].filter(([, field]) => field.marks.tag !== 'reset');
     if (this.isSet) this.refuse('expected a mapping');
@@ -155,12 +179,14 @@ export class ComposeField {
   }
 
   items(): ComposeField[] {
+    this.#countRead();
     if (Array.isArray(this.value)) return this.value.filter(({ marks }) => marks.tag !== 'reset');
     if (this.isSet) this.refuse('expected a list');
     return [];
   }
 
   text(): string | undefined {
+    this.#countRead();
     if (typeof this.value === 'string') return this.value;
     return this.isSet ? this.refuse('expected a string or a number') : undefined;
   }
@@ -258,6 +284,14 @@ export class ComposeField {
     return `${document.file}:${line}:${column}`;
   }
 
+  #countRead(): void {
+    const { origin, value } = this;
+    const { findings } = origin.document;
+    if (typeof value === 'string') findings.countWork(this, 0, value.length);
+    else if (Array.isArray(value)) findings.countWork(this, value.length);
+    else for (const key of value?.keys() ?? []) findings.countWork(this, 1, key.length);
+  }
+
   #parsed<T>(parse: (text: string) => T | null, expected: string): T | undefined {
     const text = this.word();
     if (text === undefined) return undefined;
@@ -268,6 +302,7 @@ export class ComposeField {
   /** A line that several services share through an alias or `extends` is reported once. */
   #report(findings: Map<string, ComposeFinding>, message: string): void {
     const key = `${this.#position}:${message}`;
+    this.origin.document.findings.countWork(this, 1, key.length);
     if (!findings.has(key)) findings.set(key, { ...this.place, message });
   }
 }

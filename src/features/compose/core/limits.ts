@@ -11,6 +11,11 @@ export const composeLimits = {
   composePerSiteValues: 40_000,
   /** Characters of the files, and of their values after variable substitution. Protects memory. */
   composeCharacters: 8 * 1024 * 1024,
+  /**
+   * What a conversion may read and write, as a multiple of the limits on values and characters.
+   * Protects memory and the CPU from a declaration that many services use.
+   */
+  composeWorkFactor: 6,
   /** Characters in a key, which each message about a field below it repeats. Protects memory. */
   composeKeyLength: 1_024,
   /** Levels of nesting in a Compose file, and steps in a chain of `extends`. Protects the stack. */
