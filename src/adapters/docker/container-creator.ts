@@ -135,6 +135,7 @@ export class ContainerCreator {
     const found = (await find(image)) ?? (digest ? await find(digest) : null);
     if (!found) await this.#pullMissing(request, signal);
     const fetched = found ?? (await find(image));
+    if (fetched) await this.#refuseHostVariables(fetched);
     if (fetched) await (await this.#openChecker()).checkImage(fetched.Id, name, signal);
     this.#components.images.staged.set(name, image);
     return fetched;
@@ -191,6 +192,7 @@ export class ContainerCreator {
     const create = async (Image: string): Promise<Creation> => {
       const found = await this.#find(Image, config.image);
       if (found === null) return { kind: 'no_image', message: 'no such image', config };
+      await this.#refuseHostVariables(found);
       const { hostMounts } = config.volumes;
       if (hostMounts.length > 0) {
         const { requireHostPaths } = await import('./container-staging.ts');
@@ -217,6 +219,14 @@ export class ContainerCreator {
     if (second.kind === 'no_image')
       throw new CodedError('image_not_found', `${image} (${second.message})`);
     return second;
+  }
+
+  /** Podman fills an entry without a value, such as `*`, from its own environment. */
+  async #refuseHostVariables({ Config }: InspectedImage): Promise<void> {
+    const entry = Config?.Env?.find((one) => !one.includes('='));
+    if (entry === undefined || !(await this.#components.engine.version()).isPodman) return;
+    const what = `the image's variable ${JSON.stringify(entry.slice(0, 64))} has no value`;
+    throw new CodedError('runtime_failed', `${what}; set one with ENV, or remove the variable`);
   }
 
   /** Returns null if the image is missing or hidden (docker/delivered-images-hidden). */

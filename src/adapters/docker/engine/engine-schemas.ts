@@ -116,7 +116,12 @@ export const imageSchema = z.looseObject({
   RepoDigests: z.nullish(z.array(text)),
   RootFS: z.nullish(z.looseObject({ Layers: z.nullish(z.array(text)) })),
   Architecture: z._default(text, ''),
-  Config: z.nullish(z.looseObject({ Volumes: z.nullish(z.record(text, z.unknown())) })),
+  Config: z.nullish(
+    z.looseObject({
+      Env: z.nullish(z.array(text)),
+      Volumes: z.nullish(z.record(text, z.unknown())),
+    }),
+  ),
 });
 export type InspectedImage = z.output<typeof imageSchema>;
 
