@@ -103,6 +103,17 @@ async function findInstance(at: string): Promise<string> {
   return edge.until('one instance runs', find, BOUND_MS);
 }
 
+/** Just after a move within the site, the root can still count both copies, and refuses. */
+async function startMoveToJena(): Promise<void> {
+  const instance = await findInstance('root');
+  const start = () =>
+    edge
+      .api('root')
+      .migrate(instance, { cluster: 'jena' })
+      .then(() => true);
+  await edge.until('the root accepts the move', start, 30_000);
+}
+
 /** Calls `act` as soon as a node logs the step, such as `lock` or `last send`. */
 function atStep(wanted: string, act: () => unknown): Promise<unknown> {
   const seen = new Set(NODES.flatMap((node) => edge.node(node).log));
@@ -133,7 +144,7 @@ test('the database moves to another site, and back to a chosen node', LIMIT, asy
 test('a source that loses its uplink during the last pass sells again', LIMIT, async () => {
   const source = await expectOneCopy();
   const cut = atStep('install', () => edge.wire('ulm').stall());
-  await edge.api('root').migrate(await findInstance('root'), { cluster: 'jena' });
+  await startMoveToJena();
   await cut;
   await waitForSale();
   edge.wire('ulm').heal();
@@ -144,7 +155,7 @@ test('moves/lock-outlives-restart: only an operator overrides a lock', LIMIT, as
   const source = edge.node(await expectOneCopy());
   const instance = await findInstance('ulm');
   const locked = atStep('lock', () => edge.root.kill());
-  await edge.api('root').migrate(await findInstance('root'), { cluster: 'jena' });
+  await startMoveToJena();
   await locked;
   const isLocked = async () => (await edge.api('ulm').instance(instance)).reason.includes('locked');
   await edge.until('the source reports its lock', isLocked, BOUND_MS);
