@@ -133,13 +133,15 @@ export class PublishedServices implements Subsystem {
   /** A bind alone would succeed whenever the port's owner restarts (agent/one-owner-per-port). */
   async #claim(port: number): Promise<void> {
     const { claims, localNode } = this.#components;
+    const wanted = describePublishedPort(this.#profile.listen, port);
+    const isApart = (address?: string) => address && wanted.address && address !== wanted.address;
     const own = listReservedPorts(this.#profile).find(
-      (one) => one.protocol === 'tcp' && one.port === port,
+      (one) => one.protocol === 'tcp' && one.port === port && !isApart(one.address),
     );
     if (own) throw new CodedError('port_in_use', `it is reserved for ${own.purpose}`);
     if (claims.ports.has(port)) return;
     const ports = await localNode?.ports;
-    if (ports?.isNeeded(describePublishedPort(this.#profile.listen, port)))
+    if (ports?.isNeeded(wanted))
       throw new CodedError('port_in_use', 'an instance on that machine had it first');
     await claims.add(port);
   }
