@@ -193,7 +193,7 @@ function endMembership(state: OrchestratorState, member: ChildState, changes: Ch
   }
   changes.event(subjectOf(member), 'removed');
   state.removeChild(child);
-  if (member.record.kind === 'cluster') reserveRemovedName(state, child);
+  if (member.record.kind === 'cluster') reserveRemovedName(state, member.record);
   changes.reassignedChildren.add(child);
   if (member.record.kind === 'node' && state.replicas.size > 1) advanceNodeVersions(state, changes);
 }

@@ -96,7 +96,7 @@ interface StoredState {
   resources: ResourceRecord[];
   parentContents: NodeContents[];
   parentPublished: readonly PublishedPort[];
-  removedSites?: readonly string[] | undefined;
+  removedSites?: readonly { readonly name: string; readonly wasFormed: boolean }[] | undefined;
   parentAccess: AccessEntry[];
   /** The state of each feature, keyed by its name in `src/features/state.ts`. */
   features: Record<string, unknown>;
@@ -147,7 +147,7 @@ export class OrchestratorState {
   parentPublished: readonly PublishedPort[] = [];
   readonly children = new Map<string, ChildState>();
   /** The names of removed sites and regions, oldest first (values/names-need-tokens). */
-  removedSites: readonly string[] | undefined;
+  removedSites: StoredState['removedSites'];
   readonly tokens = new Map<string, TokenRecord>();
   /** Oldest first (revocations.ts). */
   revocations: readonly string[] = [];

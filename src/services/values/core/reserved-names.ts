@@ -7,6 +7,7 @@
  */
 
 import { limits } from '../../../core/base/limits/limits.ts';
+import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import { PER_SITE } from '../../../core/model/spec/publish.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
@@ -27,22 +28,36 @@ export function declaredChildNames(state: OrchestratorState): ReadonlySet<string
 }
 
 /** A removed site's backups stay in the store, where the next site with its name can read them. */
-export function reserveRemovedName(state: OrchestratorState, name: string): void {
-  const others = state.removedSites?.filter((one) => one !== name) ?? [];
-  state.removedSites = [...others, name].slice(-limits.children);
+export function reserveRemovedName(
+  state: OrchestratorState,
+  { joinedWith, name }: { readonly joinedWith: string; readonly name: string },
+): void {
+  const others = state.removedSites?.filter((one) => one.name !== name) ?? [];
+  const wasFormed = joinedWith === ''; // a micro cloud joins without a token
+  state.removedSites = [...others, { name, wasFormed }].slice(-limits.children);
 }
 
 /** Says why a name without a declaration still needs its own token. Null if it does not. */
 export function describeUndeclaredUse(state: OrchestratorState, name: string): string | null {
-  if (state.removedSites?.includes(name)) return `${name} is the name of a removed site`;
-  // The site would get the private key of the host's certificate.
-  const hasHost = [...state.services.values()].some(({ generation, specs }) =>
-    specs
-      .get(generation)
-      ?.publish.some(
-        ({ at, host }) =>
-          host && at !== PER_SITE && at.some((path) => splitSitePath(path)[0] === name),
-      ),
-  );
-  return hasHost ? `a host is published at ${name}` : null;
+  if (state.removedSites?.some((one) => one.name === name))
+    return `${name} is the name of a removed site`;
+  return listHostPlaces(state).includes(name) ? `a host is published at ${name}` : null;
+}
+
+/** A namespace may form its own micro clouds again, and publish its own hosts there. */
+export function listNamesReservedFrom(state: OrchestratorState, namespace: string): string[] {
+  return [
+    ...declaredChildNames(state),
+    ...(state.removedSites ?? []).flatMap(({ name, wasFormed }) => (wasFormed ? [] : name)),
+    ...listHostPlaces(state, namespace),
+  ];
+}
+
+/** The children that are named to get the private key of a host's certificate. */
+function listHostPlaces(state: OrchestratorState, exceptNamespace?: string): string[] {
+  return [...state.services.values()]
+    .filter(({ service }) => namespaceOf(service) !== exceptNamespace)
+    .flatMap(({ generation, specs }) => specs.get(generation)?.publish ?? [])
+    .flatMap(({ at, host }) => (host && at !== PER_SITE ? at : []))
+    .map((path) => splitSitePath(path)[0]);
 }

@@ -6,6 +6,7 @@ import type { TokenRecord } from '../../../core/model/messages/membership.ts';
 import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
 import { visibleSite } from '../../sites/core/site-views.ts';
 import { specForChild } from './child-specs.ts';
+import { listNamesReservedFrom } from './reserved-names.ts';
 import { Fleet, PAYMENT, shops, specOn, VAT } from './testing/fleet.ts';
 
 describe('values/names-need-tokens', () => {
@@ -49,6 +50,7 @@ describe('values/names-need-tokens', () => {
     join(root, 'ulm');
     root.request({ type: 'removeChild', child: 'ulm' });
     root.core.state.restore(JSON.parse(JSON.stringify(root.core.state)));
+    expect(listNamesReservedFrom(root.core.state, 'default')).toEqual(['ulm']);
     expect(join(root, 'ulm')).toBe('name_reserved');
     expect(join(root, 'ulm', { name: 'ulm' })).toBe('created');
   });
@@ -57,6 +59,8 @@ describe('values/names-need-tokens', () => {
     const fleet = new Fleet();
     const route = { host: 'shop.example.com', tls: 'auto', at: ['south/ulm'] };
     fleet.pos({ ports: [{}], publish: [route] });
+    expect(listNamesReservedFrom(fleet.root.core.state, 'default')).toEqual([]);
+    expect(listNamesReservedFrom(fleet.root.core.state, 'other')).toEqual(['south']);
     expect(join(fleet.root, 'south')).toBe('name_reserved');
     expect(join(fleet.root, 'ulm')).toBe('created');
   });
