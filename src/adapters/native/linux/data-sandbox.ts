@@ -16,7 +16,7 @@ import { withoutFiles } from '../../shared/linux/close-files.ts';
 export interface SandboxMount {
   /** A folder or a regular file on this machine. The path must contain no symbolic link. */
   readonly source: string;
-  /** An absolute path in the sandbox, outside all other mounts. */
+  /** An absolute path in the sandbox, outside all other mounts. `/data` takes only a folder. */
   readonly target: string;
   readonly isWritable?: boolean;
 }

@@ -7,7 +7,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import { runInSandbox, ToolFailure } from './data-sandbox.ts';
 
 /** A file that disappears during the scan is normal. After other errors, the sum is too low. */
-const SCAN = 'nice -n 19 du -skx /data 2>&1 | grep -v "No such file or directory$" | head -n 1';
+const SCAN = 'nice -n 19 du -skx /scan 2>&1 | grep -v "No such file or directory$" | head -n 1';
 
 export async function measureData(paths: readonly string[]): Promise<number> {
   let bytes = 0;
@@ -15,7 +15,7 @@ export async function measureData(paths: readonly string[]): Promise<number> {
     if (paths.some((outer) => source.startsWith(`${outer}/`))) continue;
     const output = await runInSandbox({
       command: ['sh', '-c', SCAN],
-      mounts: [{ source, target: '/data' }],
+      mounts: [{ source, target: '/scan' }],
       signal: AbortSignal.timeout(limits.volumeMeasureMs),
     }).catch((error: unknown) => {
       // Among the host folders of a service, there may be a socket, or a folder that is gone.
