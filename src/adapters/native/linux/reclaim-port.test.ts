@@ -57,7 +57,7 @@ test('frees a port that is only bound, and spares the instances of other nodes',
 
 test('frees a socket that a removed instance has passed on', async () => {
   const [node, former, port] = [randomUUID(), randomUUID(), await freePort()];
-  const path = `'\\0${node}'`;
+  const path = `'\\x00${node}'`;
   const unix = 'u = socket.socket(socket.AF_UNIX)';
   const isHolderAlive = await startInstance(node, `${unix}; u.bind(${path}); u.listen()`);
   const pass = `${unix}; u.connect(${path}); socket.send_fds(u, [b'x'], [s.fileno()]); s.close()`;
