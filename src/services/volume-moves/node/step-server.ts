@@ -137,8 +137,8 @@ class FolderDrafts implements MoveDrafts {
   async emptyHostFolders({ hostFolders }: MovedData): Promise<void> {
     for (const source of hostFolders.filter(existsSync))
       await runInSandbox({
-        command: ['find', '/data', '-mindepth', '1', '-delete'],
-        mounts: [{ source, target: '/data', isWritable: true }],
+        command: ['find', '/folder', '-mindepth', '1', '-delete'],
+        mounts: [{ source, target: '/folder', isWritable: true }],
       });
   }
 }
