@@ -1,7 +1,6 @@
 /** The bytes of requests, replies and file lists. */
 
 import type * as z from 'zod/mini';
-import { noteForwarded } from '../../../../adapters/streams/buffer-collector.ts';
 import { parseJson } from '../../../../core/base/parse-json.ts';
 import { extensible } from '../../../../core/model/compatibility.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
@@ -21,7 +20,6 @@ export type SendCopyCall = (call: CopyCall, signal: AbortSignal) => Promise<Copy
 
 /** The pieces of a frame, for sending it without a copy of its data. */
 export function splitFrame({ data, ...fields }: CopyCall | CopyReply): Uint8Array[] {
-  noteForwarded(data?.length ?? 0);
   return [Buffer.from(`${JSON.stringify(fields)}\n`), ...(data?.length ? [data] : [])];
 }
 
@@ -33,7 +31,6 @@ export function decodeFrame<Fields>(
   schema: z.core.$ZodType<Fields>,
   frame: Buffer,
 ): Fields & { data: Uint8Array } {
-  noteForwarded(frame.length);
   const start = frame.indexOf('\n') + 1;
   const fields = validate(extensible(schema), parseJson(frame.toString('utf8', 0, start)));
   if (!fields.ok) throw new CodedError('invalid_request', 'a message about backups', fields.error);
