@@ -41,7 +41,8 @@ it.each([null, ENTRANCE])(
       outputOf(process.execPath, ['-e', print, ...words], awkward, entrance),
     );
     expect(args).toEqual(words);
-    expect(environment).toEqual({ ...awkward, PWD: '/usr' });
+    const { NODE_V8_COVERAGE } = process.env; // Node passes this variable to every child
+    expect(environment).toEqual({ ...awkward, NODE_V8_COVERAGE, PWD: '/usr' });
     expect(folder).toBe('/usr');
   },
 );
