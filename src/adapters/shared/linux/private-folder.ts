@@ -8,7 +8,7 @@ import { ioErrorCode } from './io-errors.ts';
 export async function makePrivate(folder: string): Promise<void> {
   if (process.geteuid?.() === 0 && (await lstat(`${folder}/`)).uid !== 0)
     await chown(folder, 0, 0).catch((error: unknown) => {
-      // On NFS that squashes root, the chmod below succeeds only for a folder that root has created.
+      // On NFS that squashes root, the chmod succeeds only for a folder that root has created.
       if (ioErrorCode(error) !== 'EPERM') throw error;
     });
   await chmod(folder, 0o700);
