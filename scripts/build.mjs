@@ -26,6 +26,7 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { hardenZod } from './steps/harden-zod.mjs';
+import { withoutMqttLengthCache } from './steps/mqtt-length-cache.mjs';
 import { bundledPackages, noticesOf } from './steps/notices.mjs';
 
 const root = dirname(import.meta.dirname ?? dirname(fileURLToPath(import.meta.url)));
@@ -156,7 +157,7 @@ async function compile({ plugins = [], ...options }) {
     charset: 'ascii',
     external,
     alias: standIns,
-    plugins: [withoutLocales, withoutAcmeExtras, hardenZod, ...plugins],
+    plugins: [withoutLocales, withoutAcmeExtras, withoutMqttLengthCache, hardenZod, ...plugins],
     logLevel: 'warning',
     ...options,
   });
