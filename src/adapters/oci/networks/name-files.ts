@@ -1,4 +1,5 @@
 /** The contents of a container's /etc/hosts and /etc/resolv.conf. */
+import { closeSync, constants, ftruncateSync, openSync, readSync, writeSync } from 'node:fs';
 import type { ContainerSpec } from '../../shared/containers/container-settings.ts';
 import { type AttachedMember, mainLinkOf, readOrEmpty } from './network-records.ts';
 import { EMBEDDED_RESOLVER, ROUTED_RESOLVER } from './network-ruleset.ts';
@@ -42,4 +43,21 @@ export function resolverTextOf(member: AttachedMember, ofMachine: string): strin
 
 export function isLoopbackServer(address: string): boolean {
   return address.startsWith('127.') || address === '0.0.0.0' || address === '::1';
+}
+
+/** The container can write to the file, so it may be of any size, or leased to block an open. */
+export function replaceIfUnchanged(path: string, given: string, wanted: string): void {
+  let file: number;
+  try {
+    file = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
+  } catch {
+    return;
+  }
+  try {
+    const bytes = Buffer.alloc(Buffer.byteLength(given) + 1);
+    if (bytes.toString('utf8', 0, readSync(file, bytes)) === given)
+      ftruncateSync(file, writeSync(file, wanted, 0));
+  } finally {
+    closeSync(file);
+  }
 }

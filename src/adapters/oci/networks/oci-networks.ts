@@ -4,18 +4,7 @@
  *  - oci/rules-before-program: A container's firewall rules are set before its program starts.
  */
 import { randomBytes } from 'node:crypto';
-import {
-  closeSync,
-  constants,
-  fstatSync,
-  ftruncateSync,
-  linkSync,
-  mkdirSync,
-  openSync,
-  readSync,
-  rmSync,
-  writeSync,
-} from 'node:fs';
+import { fstatSync, linkSync, mkdirSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert, must } from '../../../core/base/assert.ts';
 import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';
@@ -47,7 +36,7 @@ import { run } from '../../shared/networks/network-programs.ts';
 import { chooseAddress, DEFAULT_NETWORK } from './bridge-plans.ts';
 import { writeFixedSubnets } from './fixed-subnets.ts';
 import { connectNamespace } from './interfaces.ts';
-import { hostsTextOf, resolverTextOf } from './name-files.ts';
+import { hostsTextOf, replaceIfUnchanged, resolverTextOf } from './name-files.ts';
 import { createNamespace, inNamespace, namespacePath, setParameter } from './namespaces.ts';
 import type { AttachedNetwork, NetworkProvider } from './network-provider.ts';
 import {
@@ -306,23 +295,6 @@ export class OciNetworks implements NetworkProvider {
       replaceIfUnchanged(file, given, wanted);
     }
     this.#resolverOfMachine = now;
-  }
-}
-
-/** The container can write to the file, so it may be of any size, or leased to block an open. */
-function replaceIfUnchanged(path: string, given: string, wanted: string): void {
-  let file: number;
-  try {
-    file = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
-  } catch {
-    return;
-  }
-  try {
-    const bytes = Buffer.alloc(Buffer.byteLength(given) + 1);
-    if (bytes.toString('utf8', 0, readSync(file, bytes)) === given)
-      ftruncateSync(file, writeSync(file, wanted, 0));
-  } finally {
-    closeSync(file);
   }
 }
 
