@@ -5,12 +5,13 @@
 import { readFile, stat } from 'node:fs/promises';
 import * as z from 'zod/mini';
 import { ioErrorCode } from '../../../adapters/shared/linux/io-errors.ts';
+import type { LimitedProcess } from '../../../adapters/shared/linux/limited-process.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { PolicyQuery, PolicyResponse } from '../../../core/model/policy-module.ts';
 import type { PolicyModule } from '../../../ports/policy-module.ts';
-import { PolicyProcess, type PolicyProcessComponents } from './policy-process.ts';
+import { type PolicyProcessComponents, startPolicyProcess } from './policy-process.ts';
 
 /**
  * How long a module process is kept. This is well below its CPU time limit, and means that an idle
@@ -28,7 +29,7 @@ type ModuleReply = z.output<typeof replySchema>;
 export class PolicyFile implements PolicyModule {
   readonly #components: PolicyProcessComponents;
   readonly #path: string;
-  #process: PolicyProcess | null = null;
+  #process: LimitedProcess | null = null;
   #source = '';
   #cancelEnd: (() => void) | null = null;
   /** Resolves when all earlier queries have completed. */
@@ -68,7 +69,7 @@ export class PolicyFile implements PolicyModule {
   }
 
   /** A process that runs the current contents of the file. */
-  async #loaded(): Promise<Result<PolicyProcess, string>> {
+  async #loaded(): Promise<Result<LimitedProcess, string>> {
     const source = await readSource(this.#path);
     if (!source.ok) return source;
     if (this.#isStopped) return refused('was stopped');
@@ -87,10 +88,10 @@ export class PolicyFile implements PolicyModule {
     return started;
   }
 
-  async #start(): Promise<Result<PolicyProcess, string>> {
-    let started: PolicyProcess;
+  async #start(): Promise<Result<LimitedProcess, string>> {
+    let started: LimitedProcess;
     try {
-      started = new PolicyProcess(this.#components);
+      started = startPolicyProcess(this.#components);
     } catch (error) {
       return refused(`cannot be started: ${(error as Error).message}`);
     }
@@ -121,7 +122,7 @@ async function readSource(path: string): Promise<Result<string, string>> {
   }
 }
 
-async function request(to: PolicyProcess, value: unknown): Promise<Result<ModuleReply, string>> {
+async function request(to: LimitedProcess, value: unknown): Promise<Result<ModuleReply, string>> {
   const line = await to.request(value);
   if (!line.ok) return line;
   const reply = replySchema.safeParse(parseJson(line.value));
