@@ -27,16 +27,14 @@ import {
 import { isSameResource, writeMember } from '../../../services/applications/core/records.ts';
 import type { SiteConditions } from '../../../services/applications/core/site-conversions.ts';
 import { createPatch } from '../../../services/values/core/site-patches.ts';
-import type { ComposeManifest } from './convert.ts';
+import type { SpecPath } from './draft.ts';
 
 /** The Services and Secrets of one conversion. */
 export interface ConvertedMembers {
   readonly members: readonly MemberRequest[];
   /** The position in the Compose files of a path in the spec of a member. */
-  placeOf(member: MemberRequest, path: FieldPath): Omit<ErrorDetail, 'message'>;
+  placeOf(member: MemberRequest, path: SpecPath): Omit<ErrorDetail, 'message'>;
 }
-
-type FieldPath = Parameters<ComposeManifest['placeOf']>[0];
 
 /** Fields that the root itself acts on, or that name other resources. */
 const FIXED_FIELDS = [
@@ -90,7 +88,7 @@ export function findPatches(
     return refused([{ field: '', message: describeOtherMembers(missing, 'is missing') }]);
   const patches = new Map<string, string>();
   for (const member of site.members) {
-    const refuse = (path: FieldPath, message: string) =>
+    const refuse = (path: SpecPath, message: string) =>
       refused([{ ...site.placeOf(member, path), message }]);
     const other = others.get(idOfMember(member));
     if (!other) return refuse([], describeOtherMembers(member, 'is added'));
@@ -114,7 +112,7 @@ function describeOtherMembers(member: MemberRequest, change: string): string {
   return `${describeMember(member)} ${change}, but all sites must have the same services: set COMPOSE_PROFILES with --profile, not as a value of a site`;
 }
 
-function findFixedDifference(base: ServiceSpec, site: ServiceSpec): FieldPath | undefined {
+function findFixedDifference(base: ServiceSpec, site: ServiceSpec): SpecPath | undefined {
   const read = (spec: ServiceSpec, field: string): unknown =>
     field === 'secrets'
       ? spec.secrets.map((use) => ({ ...use, templates: use.templates !== undefined }))

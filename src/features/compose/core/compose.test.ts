@@ -535,3 +535,11 @@ describe('a declaration counts for each service that uses it', () => {
     );
   });
 });
+
+it('an alias counts against the limits even if its value is reset', () => {
+  const repeat = (alias: string) => Array(600).fill(alias).join();
+  const bomb = `x-r: &r !reset x\nx-a: &a [${repeat('*r')}]\nx-b: [${repeat('*a')}]`;
+  expect(convert(services({ a: '' }, bomb)).problems).toEqual([
+    expect.stringContaining('too large once aliases'),
+  ]);
+});

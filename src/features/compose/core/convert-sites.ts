@@ -1,6 +1,6 @@
 /**
  * Converts a per-site project for its sites, when it is applied and when values change (ADR 0072).
- * The generators yield after each conversion, so that the caller can let other work run. They read
+ * The generators yield each conversion as a job, which the caller runs elsewhere. They read
  * the state only before their first yield.
  */
 import type { Permission } from '../../../core/access/permissions.ts';
@@ -38,9 +38,9 @@ import { providersOf } from '../../../services/reconcile/core/contents.ts';
 import type { ResourceLister } from '../../../services/values/core/resolver.ts';
 import { EXCLUDED_PATCH, listPatches } from '../../../services/values/core/site-patches.ts';
 import { type ConvertedMembers, checkConversion, findPatches } from './compare-sites.ts';
-import { type ComposeApplication, convertCompose } from './convert.ts';
+import type { ConversionSteps, ConvertedManifest, ConvertedProject } from './conversion-job.ts';
+import { findOrigin, type SpecPath } from './draft.ts';
 import { composeLimits } from './limits.ts';
-import { unpackTree } from './pack-project.ts';
 
 type Checked<Value> = Result<Value, readonly ErrorDetail[]>;
 type Values = Readonly<Record<string, string>>;
@@ -54,12 +54,12 @@ interface SealedProject {
 
 interface SiteConversion extends ConvertedMembers {
   readonly spec: ApplicationSpec;
-  readonly unset: ComposeApplication['unset'];
+  readonly unset: ConvertedProject['unset'];
 }
 
 interface SiteResult {
   readonly patches: ReadonlyMap<string, string>;
-  readonly unset: ComposeApplication['unset'];
+  readonly unset: ConvertedProject['unset'];
 }
 
 /** Converts one version of a project. Without base members, the first valid result becomes them. */
@@ -75,7 +75,7 @@ class SiteConverter {
   /** For each list of variables that a conversion has read: the results by their values. */
   readonly #known = new Map<
     string,
-    { names: string[]; results: Map<string, Checked<SiteResult>> }
+    { names: readonly string[]; results: Map<string, Checked<SiteResult>> }
   >();
   /** The distinct patches that the application will store, each after the name of its service. */
   readonly #stored = new Set<string>();
@@ -101,12 +101,11 @@ class SiteConverter {
         if (paths.some((path) => !replaced.has(path))) this.#reserve(new Map([[name, patch]]));
   }
 
-  *convertSites(paths: readonly string[]): Generator<void, void> {
+  *convertSites(paths: readonly string[]): ConversionSteps<void> {
     for (const path of paths) {
       const values = this.#conditions.valuesAt(path);
       const known = values && this.#findKnown(values);
-      this.results.set(path, values && (known ?? this.convert(values)));
-      if (values && !known) yield;
+      this.results.set(path, values && (known ?? (yield* this.convert(values))));
     }
   }
 
@@ -118,40 +117,30 @@ class SiteConverter {
     return undefined;
   }
 
-  convert(values: Values): Checked<SiteResult> {
-    const used = new Set<string>();
-    const converted = this.#convertMembers(values, used);
+  *convert(values: Values): ConversionSteps<Checked<SiteResult>> {
+    const { secretKeys: keys, source } = this.#project;
+    const namespace = namespaceOf(this.#name);
+    // With its namespace, the name cannot mean a member of the application.
+    const secret = source.secret ? { name: `${source.secret}.${namespace}`, keys } : undefined;
+    const { outcome, used: names } = yield { source, variables: { secret, site: values } };
+    const converted = outcome.ok ? this.#toMembers(outcome.value) : outcome;
     const result = converted.ok ? this.#compare(converted.value) : converted;
-    const names = [...used].sort();
     const group = this.#known.get(names.join()) ?? { names, results: new Map() };
     group.results.set(keyOf(names, values), result);
     this.#known.set(names.join(), group);
     return result;
   }
 
-  #convertMembers(site: Values, used: Set<string>): Checked<SiteConversion> {
-    const { secretKeys: keys, source } = this.#project;
+  #toMembers(project: ConvertedProject): Checked<SiteConversion> {
     const [name, namespace] = [this.#name, namespaceOf(this.#name)];
-    // With its namespace, the name cannot mean a member of the application.
-    const secret = source.secret ? { name: `${source.secret}.${namespace}`, keys } : undefined;
-    const input = {
-      tree: unpackTree(source),
-      files: source.files,
-      variables: { secret, site, shell: source.shell ?? {} },
-      profiles: source.profiles,
-      name: source.project,
-      target: { isPerSite: true },
-    };
-    const outcome = convertCompose(input, used);
-    if (!outcome.ok) return outcome;
-    const { isSpread, manifests, unset } = outcome.value;
-    if (outcome.value.name !== shortName(name))
-      return refuseWith(`the project ${outcome.value.name} is not the application ${name}`);
+    const { isSpread, manifests, unset } = project;
+    if (project.name !== shortName(name))
+      return refuseWith(`the project ${project.name} is not the application ${name}`);
     if (manifests.length > applicationLimits.applicationMembers)
       return refuseWith(
         `the project has more than ${applicationLimits.applicationMembers} members`,
       );
-    const { additions } = source;
+    const { additions } = this.#project.source;
     const resources = manifests.map(({ resource }) =>
       additions ? withAdditions(resource, additions) : resource,
     );
@@ -164,7 +153,7 @@ class SiteConverter {
     if (!resolved.ok)
       return refused(
         resolved.error.map(({ field, message, path: [, , index, , ...path] }) => {
-          const place = manifests[Number(index)]?.placeOf(path) ?? { field };
+          const place = findPlace(manifests[Number(index)], path) ?? { field };
           return { ...place, message };
         }),
       );
@@ -175,7 +164,8 @@ class SiteConverter {
     const placeOf: SiteConversion['placeOf'] = (member, path) => {
       const isOwn = ({ kind, metadata }: Resource) =>
         kind === kindOfMember(member) && metadata.name === shortName(member.name);
-      return manifests.find(({ resource }) => isOwn(resource))?.placeOf(path) ?? { field: '' };
+      const manifest = manifests.find(({ resource }) => isOwn(resource));
+      return findPlace(manifest, path) ?? { field: '' };
     };
     return ok({ members, placeOf, spec: declaration.spec, unset });
   }
@@ -216,6 +206,10 @@ class SiteConverter {
   }
 }
 
+function findPlace(manifest: ConvertedManifest | undefined, path: SpecPath) {
+  return manifest && (findOrigin(path, (key) => manifest.origins[key]) ?? manifest.place);
+}
+
 function keyOf(names: readonly string[], values: Values): string {
   return JSON.stringify(names.map((name) => (Object.hasOwn(values, name) ? values[name] : null)));
 }
@@ -253,7 +247,7 @@ export interface ExpansionContext {
 export function* expandProject(
   { metadata: { name }, spec }: Resource<ApplicationSpec>,
   { cipher, hostPermissions, resources, state }: ExpansionContext,
-): Generator<void, Checked<ApplicationSpec>> {
+): ConversionSteps<Checked<ApplicationSpec>> {
   const source = must(spec.source, 'a source');
   const { labels, secret } = source;
   const providers = secret ? providersOf(resources, fullName(secret, namespaceOf(name))) : [];
@@ -274,7 +268,7 @@ export function* expandProject(
   yield* converter.convertSites(paths);
   if (!isSelecting) {
     const defaults = new SiteConditions(state, name, { hostPermissions, labels: {} }, resources);
-    const result = converter.convert(defaults.valuesAt('') ?? {});
+    const result = yield* converter.convert(defaults.valuesAt('') ?? {});
     if (!result.ok) return refused([...result.error, { field: '', message: noSites }]);
   }
   const { baseSpec, results } = converter;
@@ -318,7 +312,7 @@ function listErrors(results: SiteConverter['results']): ErrorDetail[] {
 
 function warnOfUnset(results: SiteConverter['results']): string | undefined {
   const notes = groupBySite(results, (result) =>
-    [...(result.ok ? result.value.unset : [])].map(([name, place]) => ({
+    (result.ok ? result.value.unset : []).map(([name, place]) => ({
       ...place,
       message: `the variable ${name} is not set, so its value is empty`,
     })),
@@ -331,7 +325,7 @@ export function* convertStaleSites(
   state: OrchestratorState,
   name: string,
   cipher: SecretCipher,
-): Generator<void, StoreSitePatches | null> {
+): ConversionSteps<StoreSitePatches | null> {
   const current = historyOf(state, name).at(-1);
   const stale = findStaleSites(state, name);
   if (!current?.project || stale.length === 0) return null;

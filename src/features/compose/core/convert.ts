@@ -60,8 +60,8 @@ export interface ComposeManifest {
   /** A valid Service or Secret, in parsed form. */
   readonly resource: Resource;
   readonly place: ComposeField['place'];
-  /** The position of the field that caused the value at a path in the spec. */
-  readonly placeOf: (path: readonly (string | number)[]) => ComposeField['place'];
+  /** The fields that caused the values in the spec. */
+  readonly origins: ManifestDraft['origins'];
 }
 
 export interface ComposeApplication extends ApplicationTarget {
@@ -213,11 +213,10 @@ function checkData({ field, spec }: ManifestDraft): boolean {
 
 /** Validates a draft like any other manifest, and reports each error at its Compose field. */
 function toManifest(draft: ManifestDraft): ComposeManifest[] {
-  const { field, kind, name, spec } = draft;
+  const { field, kind, name, origins, spec } = draft;
   const value = { apiVersion: API_VERSION, kind, metadata: { name }, spec };
   const outcome = validate(kind === 'Service' ? serviceSchema : secretSchema, value);
-  const placeOf: ComposeManifest['placeOf'] = (path) => draft.originOf(path).place;
-  if (outcome.ok) return [{ resource: outcome.value, place: field.place, placeOf }];
+  if (outcome.ok) return [{ resource: outcome.value, place: field.place, origins }];
   for (const { message, path } of outcome.error) {
     const origin = draft.originOf(path.slice(1));
     const isExact = origin !== field && typeof path.at(-2) !== 'number';

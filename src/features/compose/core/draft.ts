@@ -4,6 +4,7 @@ import { textHash } from '../../../core/base/text-hash.ts';
 import type { ComposeField } from './field.ts';
 import type { ProjectFiles } from './project-files.ts';
 
+export type SpecPath = readonly (string | number)[];
 type SpecObject = Record<string, unknown>;
 
 export function isSpecObject(value: unknown): value is SpecObject {
@@ -64,13 +65,25 @@ export class ManifestDraft {
   }
 
   /** The field that caused the value at a path in the spec. */
-  originOf(path: readonly (string | number)[]): ComposeField {
-    for (let length = path.length; length > 0; length -= 1) {
-      const origin = this.#origins.get(path.slice(0, length).join('\n'));
-      if (origin) return origin;
-    }
-    return this.field;
+  originOf(path: SpecPath): ComposeField {
+    return findOrigin(path, (key) => this.#origins.get(key)) ?? this.field;
   }
+
+  get origins(): ReadonlyMap<string, ComposeField> {
+    return this.#origins;
+  }
+}
+
+/** Looks up the longest prefix of `path` by its key in `ManifestDraft.origins`. */
+export function findOrigin<Origin>(
+  path: SpecPath,
+  get: (key: string) => Origin | undefined,
+): Origin | undefined {
+  for (let length = path.length; length > 0; length -= 1) {
+    const origin = get(path.slice(0, length).join('\n'));
+    if (origin) return origin;
+  }
+  return undefined;
 }
 
 /** Omits undefined fields, and counts the copy against the limits. */

@@ -5,10 +5,16 @@ export const composeLimits = {
    */
   composeValues: 200_000,
   /**
-   * Values in a per-site project, and YAML tokens in its files. An orchestrator converts such a
-   * project synchronously, so this limit protects its heartbeats.
+   * Values in a per-site project, and YAML tokens in its files. Protects the CPU of the
+   * orchestrator, which converts such a project for each site.
    */
   composePerSiteValues: 40_000,
+  /** Memory of the process that converts per-site projects. Protects the orchestrator's machine. */
+  composeMemoryBytes: 1024 * 1024 * 1024,
+  /** How long the conversion for one site may take. Protects the projects that wait behind it. */
+  composeTimeoutMs: 30_000,
+  /** The result for one site, as JSON. Protects the memory of the orchestrator. */
+  composeResultBytes: 16 * 1024 * 1024,
   /** Characters of the files, and of their values after variable substitution. Protects memory. */
   composeCharacters: 8 * 1024 * 1024,
   /**

@@ -81,13 +81,13 @@ class YamlReader {
       ? (this.#targets.get(written) ?? empty.stop(`there is no anchor &${written.source}`))
       : written;
     const tag = isNode(node) ? TAGS[node.tag ?? ''] : undefined;
+    const value = tag === 'reset' ? null : node;
     let field = empty.with(null, { tag });
-    if (tag === 'reset') return field;
-    if (isMap(node)) field = field.with(this.#readMap(node, origin, depth));
-    else if (isScalar(node)) field = readScalar(node, field);
-    else if (isSeq(node))
+    if (isMap(value)) field = field.with(this.#readMap(value, origin, depth));
+    else if (isScalar(value)) field = readScalar(value, field);
+    else if (isSeq(value))
       field = field.with(
-        node.items.map((item, at) => this.read(item, this.#child(origin, item, at), depth + 1)),
+        value.items.map((item, at) => this.read(item, this.#child(origin, item, at), depth + 1)),
       );
     field.count();
     return field;

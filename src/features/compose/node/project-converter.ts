@@ -8,6 +8,7 @@ import type { Resource } from '../../../core/kinds/kind.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
 import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { OrchestratorDriver } from '../../../drivers/orchestrator/orchestrator-driver.ts';
 import type { RequestHooks } from '../../../drivers/orchestrator/request-checker.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -17,6 +18,8 @@ import { APPLICATION_KIND, historyOf } from '../../../services/applications/core
 import type { ApplicationSpec } from '../../../services/applications/core/schema.ts';
 import { findStaleSites } from '../../../services/applications/core/site-conversions.ts';
 import { resourcesWith } from '../../../services/values/core/resolver.ts';
+import type { ConversionSteps } from '../core/conversion-job.ts';
+import type { ConversionRunner } from './conversion-runner.ts';
 
 export interface ProjectConverterComponents {
   readonly clock: Clock;
@@ -37,6 +40,7 @@ export class ProjectConverter {
   /** For each application: the records from which it was last found to have no stale sites. */
   #checked = new Map<string, readonly unknown[]>();
   #cancelCheck: (() => void) | null = null;
+  #runner: ConversionRunner | null = null;
   #isChecking = false;
   #isDirty = false;
   #isStopped = false;
@@ -59,6 +63,17 @@ export class ProjectConverter {
     return result.value;
   }
 
+  /** Returns the request that updates the application's stale sites, or null if it has none. */
+  async convertStale(
+    state: OrchestratorState,
+    application: string,
+    signal?: AbortSignal,
+  ): Promise<ClientRequest | null> {
+    if (findStaleSites(state, application).length === 0) return null;
+    const { convertStaleSites } = await import('../core/convert-sites.ts');
+    return this.#run(convertStaleSites(state, application, this.#cipher()), signal);
+  }
+
   /** Call this whenever the state or the leader may have changed. */
   checkSoon(delayMs = CHECK_DELAY_MS): void {
     const { clock, driver } = this.#components;
@@ -71,6 +86,7 @@ export class ProjectConverter {
   stop(): void {
     this.#isStopped = true;
     this.#cancelCheck?.();
+    this.#runner?.stop();
   }
 
   async #check(): Promise<void> {
@@ -115,11 +131,7 @@ export class ProjectConverter {
 
   async #convert(application: string): Promise<void> {
     const { driver } = this.#components;
-    if (findStaleSites(driver.core.state, application).length === 0) return;
-    const { convertStaleSites } = await import('../core/convert-sites.ts');
-    const request = await this.#run(
-      convertStaleSites(driver.core.state, application, this.#cipher()),
-    );
+    const request = await this.convertStale(driver.core.state, application);
     const prepared = request && (await this.#components.prepare(request));
     const outcome = prepared?.ok ? await driver.submit(prepared.value) : prepared;
     // After a conflict, the entry that has changed the application causes another check.
@@ -127,14 +139,12 @@ export class ProjectConverter {
       throw new CodedError(outcome.error.code, outcome.error.what);
   }
 
-  /** Lets the event loop run between the steps, so that heartbeats are not delayed. */
-  async #run<Value>(steps: Generator<void, Value>): Promise<Value> {
-    for (;;) {
-      const step = steps.next();
-      if (step.done) return step.value;
-      await new Promise<void>((resolve) => this.#components.clock.startTimer(0, resolve));
-      if (this.#isStopped) throw new CodedError('unavailable', 'the orchestrator is shutting down');
-    }
+  async #run<Value>(steps: ConversionSteps<Value>, signal?: AbortSignal): Promise<Value> {
+    const { NODE_ARGS } = await import('./conversion-program.ts');
+    const { ConversionRunner } = await import('./conversion-runner.ts');
+    this.#runner ??= new ConversionRunner(this.#components, NODE_ARGS);
+    if (this.#isStopped) this.#runner.stop();
+    return this.#runner.run(steps, signal);
   }
 
   #cipher(): SecretCipher {

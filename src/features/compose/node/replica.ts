@@ -1,11 +1,15 @@
 /** Compose on a replica: converts per-site projects on apply, and when values change. */
 
-import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
+import type { ReplicaFeature, ReplicaHooks } from '../../../server/orchestrator/replica-feature.ts';
 import { imagesOnReplica } from '../../images/node/replica.ts';
 import { createComposeApi } from '../api/index.ts';
 import { ProjectConverter } from './project-converter.ts';
 
-export const composeOnReplica: ReplicaFeature = {
+export interface ComposeHooks extends ReplicaHooks {
+  readonly converter: Pick<ProjectConverter, 'convertStale'>;
+}
+
+export const composeOnReplica: ReplicaFeature<ComposeHooks> = {
   create({ clock, driver, events, features, identity, logger }) {
     const converter = new ProjectConverter({
       cipher: () => identity.cipher,
@@ -17,6 +21,7 @@ export const composeOnReplica: ReplicaFeature = {
     });
     return {
       api: createComposeApi(converter),
+      converter,
       start() {
         events.on('stateChanged', () => converter.checkSoon());
         events.on('groupChanged', () => converter.checkSoon());

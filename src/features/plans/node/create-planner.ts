@@ -3,7 +3,6 @@ import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ClientRequest } from '../../../core/model/requests.ts';
 import type { BlobReference } from '../../../core/model/spec/artifact.ts';
-import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { childView } from '../../../core/orchestrator/views/views.ts';
 import { RequestChecker } from '../../../drivers/orchestrator/request-checker.ts';
@@ -12,6 +11,7 @@ import { dialChild } from '../../../server/orchestrator/dial-child.ts';
 import type { ReplicaFeatureComponents } from '../../../server/orchestrator/replica-feature.ts';
 import { APPLICATION_KIND } from '../../../services/applications/core/records.ts';
 import { findStaleSites } from '../../../services/applications/core/site-conversions.ts';
+import { type ComposeHooks, composeOnReplica } from '../../compose/node/replica.ts';
 import { imagesOnReplica } from '../../images/node/replica.ts';
 import { encodeRehearsal, REHEARSE } from '../core/call.ts';
 import type { PlanRun } from './plan-run.ts';
@@ -42,7 +42,8 @@ export function createPlanner(components: ReplicaFeatureComponents): Planner {
       const result = checker.precheck(request);
       return result && !result.ok ? result : checker.prepare(request);
     },
-    followUp: (state, run) => convertProjects(state, identity.cipher, run),
+    followUp: async (state, run) =>
+      identity.cipher ? convertProjects(state, features.get(composeOnReplica), run) : [],
     async measure({ blob, image, service }, state, signal) {
       const namespace = namespaceOf(service);
       if (blob)
@@ -62,14 +63,13 @@ export function createPlanner(components: ReplicaFeatureComponents): Planner {
 /** A changed value reaches a per-site Compose project only when the project is converted again. */
 async function convertProjects(
   state: OrchestratorState,
-  cipher: SecretCipher | null,
+  { converter }: ComposeHooks,
   run: PlanRun,
 ) {
   const requests: ClientRequest[] = [];
   for (const { name } of state.resourcesOf(APPLICATION_KIND)) {
-    if (!cipher || findStaleSites(state, name).length === 0) continue;
-    const { convertStaleSites } = await import('../../compose/core/convert-sites.ts');
-    const request = await run.compute(convertStaleSites(state, name, cipher));
+    if (findStaleSites(state, name).length === 0) continue;
+    const request = await run.waitFor((signal) => converter.convertStale(state, name, signal));
     if (request) requests.push(request);
   }
   return requests;

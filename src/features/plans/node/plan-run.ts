@@ -96,11 +96,12 @@ export class PlanRun {
     }
   }
 
-  /** Waits for work that cannot be aborted, but only until the time is up. */
-  waitFor<Value>(work: () => Promise<Value>): Promise<Value> {
+  /** Waits for work that cannot be aborted at once, but only until the time is up. */
+  waitFor<Value>(work: (signal: AbortSignal) => Promise<Value>): Promise<Value> {
     return this.withDeadline(async (signal) => {
       if (signal.aborted) throw timedOut();
-      return Promise.race([work(), once(signal, 'abort').then(() => Promise.reject(timedOut()))]);
+      const timeout = once(signal, 'abort').then(() => Promise.reject(timedOut()));
+      return Promise.race([work(signal), timeout]);
     });
   }
 

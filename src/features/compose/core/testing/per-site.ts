@@ -13,6 +13,7 @@ import {
   applicationSchema,
 } from '../../../../services/applications/core/schema.ts';
 import { cipher } from '../../../../services/values/core/testing/fleet.ts';
+import { type ConversionSteps, runConversionJob } from '../conversion-job.ts';
 import { convertStaleSites, expandProject } from '../convert-sites.ts';
 import { packProject } from '../pack-project.ts';
 import { createTree, type ProjectEntries } from './convert.ts';
@@ -25,11 +26,13 @@ export interface ProjectOptions {
 }
 
 /** Runs a conversion to its end, and counts the steps. */
-export function finish<Value>(steps: Generator<void, Value>): { value: Value; count: number } {
-  for (let count = 0; ; count += 1) {
-    const step = steps.next();
-    if (step.done) return { value: step.value, count };
-  }
+export function finish<Value>(steps: ConversionSteps<Value>): { value: Value; count: number } {
+  const transmit = <Data>(data: Data): Data => JSON.parse(JSON.stringify(data));
+  let step = steps.next();
+  let count = 0;
+  for (; !step.done; count += 1)
+    step = steps.next(transmit(runConversionJob(transmit(step.value))));
+  return { value: step.value, count };
 }
 
 /** The manifest of the project `shop`, as `apply --per-site` sends it. */

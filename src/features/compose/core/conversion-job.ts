@@ -1,0 +1,62 @@
+/**
+ * The conversion of a per-site project for one set of values. Both the job and its result are JSON,
+ * because an orchestrator runs jobs in another process (ADR 0142).
+ */
+import { ok, type Result } from '../../../core/base/result.ts';
+import type { Resource } from '../../../core/kinds/kind.ts';
+import type { ProjectSource } from '../../../services/applications/core/project-source.ts';
+import { convertCompose } from './convert.ts';
+import type { ComposeField, ComposeFinding } from './field.ts';
+import { unpackTree } from './pack-project.ts';
+import type { VariableLayers } from './variables.ts';
+
+export interface ConversionJob {
+  readonly source: ProjectSource;
+  readonly variables: Omit<VariableLayers, 'shell'>;
+}
+
+type Place = ComposeField['place'];
+
+/** The parts of a `ComposeApplication` that an orchestrator needs. */
+export interface ConvertedProject {
+  readonly name: string;
+  readonly isSpread: boolean;
+  readonly manifests: readonly ConvertedManifest[];
+  readonly unset: readonly (readonly [variable: string, Place])[];
+}
+
+export interface ConvertedManifest {
+  readonly resource: Resource;
+  readonly place: Place;
+  readonly origins: Readonly<Record<string, Place>>;
+}
+
+export interface ConversionResult {
+  readonly outcome: Result<ConvertedProject, readonly ComposeFinding[]>;
+  /** The variables that were looked up, sorted. */
+  readonly used: readonly string[];
+}
+
+/** Yields jobs, and is resumed with the result of each. */
+export type ConversionSteps<Value> = Generator<ConversionJob, Value, ConversionResult>;
+
+export function runConversionJob({ source, variables }: ConversionJob): ConversionResult {
+  const input = {
+    tree: unpackTree(source),
+    files: source.files,
+    variables: { ...variables, shell: source.shell ?? {} },
+    profiles: source.profiles,
+    name: source.project,
+    target: { isPerSite: true },
+  };
+  const names = new Set<string>();
+  const outcome = convertCompose(input, names);
+  const used = [...names].sort();
+  if (!outcome.ok) return { outcome, used };
+  const { isSpread, name, unset } = outcome.value;
+  const manifests = outcome.value.manifests.map((manifest) => ({
+    ...manifest,
+    origins: Object.fromEntries([...manifest.origins].map(([key, { place }]) => [key, place])),
+  }));
+  return { outcome: ok({ isSpread, manifests, name, unset: [...unset] }), used };
+}

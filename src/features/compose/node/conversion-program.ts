@@ -1,0 +1,23 @@
+/**
+ * The program of the process that runs conversion jobs. Import this module only dynamically, so
+ * that it stays a chunk of its own in the bundle, which the process can import by its URL.
+ */
+import { writeFileSync } from 'node:fs';
+import { createInterface } from 'node:readline';
+
+const PROGRAM = 'await (await import(process.argv[1])).serveJobs()';
+export const NODE_ARGS = ['--input-type=module', '-e', PROGRAM, import.meta.url];
+
+/** Speaks the protocol of `LimitedProcess`. @public */
+export async function serveJobs(): Promise<void> {
+  const { runConversionJob } = await import('../core/conversion-job.ts');
+  const respond = (value: object) => writeFileSync(3, `${JSON.stringify(value)}\n`);
+  // Node would print the whole minified line, and a message could quote a secret from the project.
+  process.on('uncaughtException', ({ message, stack = '' }) => {
+    writeFileSync(2, stack.replace(message, ''));
+    process.exit(1);
+  });
+  respond({});
+  for await (const line of createInterface({ input: process.stdin }))
+    respond(runConversionJob(JSON.parse(line)));
+}
