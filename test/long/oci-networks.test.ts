@@ -7,6 +7,9 @@ import { tmpdir } from 'node:os';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { Nftables } from '../../src/adapters/nftables/nftables.ts';
+import { bridgeNameOf } from '../../src/adapters/oci/networks/bridge-plans.ts';
+import { readRecords } from '../../src/adapters/oci/networks/network-records.ts';
+import { defaultResolverOf } from '../../src/adapters/oci/networks/network-ruleset.ts';
 import { OciNetworks } from '../../src/adapters/oci/networks/oci-networks.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import type { Assignment } from '../../src/core/model/messages/messages.ts';
@@ -171,8 +174,38 @@ inOwnNetwork('the networks of daemonless containers', 'test/long/oci-networks.te
   });
   describe('over time', { timeout: 120_000 }, testRecovery);
   describe('faults', { timeout: 120_000 }, testFaults);
+  describe('oci/no-shared-by-collision', { timeout: 120_000 }, testCollisions);
   describe('modes', { timeout: 120_000 }, testModes);
 });
+
+/** Returns the fields for two networks whose name servers would have the same address. */
+function findCollidingNetworks(scope: string): object[] {
+  const names = new Map<string, string>();
+  for (;;) {
+    const name = `n${names.size}`;
+    const address = defaultResolverOf({ device: bridgeNameOf(node, scope, { name }) });
+    const other = names.get(address);
+    if (other) return [other, name].map((one) => ({ networks: [{ name: one, aliases: ['db'] }] }));
+    names.set(address, name);
+  }
+}
+
+function testCollisions(): void {
+  test('each network keeps its own names, also after a restart', async () => {
+    const readBridges = () => readRecords(`/run/tendril-networks/${node}`).bridges;
+    await start('probe', APP);
+    const [first, second] = findCollidingNetworks(readBridges()[0]?.scope ?? '');
+    const [bank, evil] = [await start('bank', first), await start('evil', second)];
+    for (const one of [bank, evil]) expect(await one.dig('db')).toBe(one.address);
+    expect(readBridges().filter(({ preferredDevice }) => preferredDevice)).toHaveLength(1);
+    await networks.close();
+    networks = open();
+    await networks.restore(['bank-1', 'evil-1']);
+    const later = await start('later', second);
+    expect(await later.dial(evil.address)).toBe(`evil ${later.address}`);
+    expect(await bank.dig('db')).toBe(bank.address);
+  });
+}
 
 function testPorts(): void {
   test('a published port is reached from everywhere, and shows the address of a LAN client', async () => {

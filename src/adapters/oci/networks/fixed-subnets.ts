@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { isSubnet } from '../../../core/base/subnets.ts';
 import { replaceOrOverwriteSync } from '../../../io/replace-file.ts';
 import { readOrNull } from '../../shared/linux/proc.ts';
-import type { BridgeRecord } from './network-records.ts';
+import { type BridgeRecord, preferredDeviceOf } from './network-records.ts';
 
 const FILE = 'subnets';
 
 export function writeFixedSubnets(folder: string, bridges: readonly BridgeRecord[]): void {
-  const text = bridges.map(({ device, subnet }) => `${device} ${subnet}\n`).join('');
+  const text = bridges.map((one) => `${preferredDeviceOf(one)} ${one.subnet}\n`).join('');
   const path = join(folder, FILE);
   if ((readOrNull(path) ?? '') !== text) replaceOrOverwriteSync(path, text);
 }

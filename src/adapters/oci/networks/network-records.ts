@@ -11,6 +11,8 @@ const FILE = 'records.json';
 const strings = z.array(z.string());
 const bridgeSchema = z.object({
   device: z.string(),
+  /** The name that follows from the network, if the bridge had to take another. */
+  preferredDevice: z.optional(z.string()),
   /** The namespace and level, and the name in the spec. Both are empty for the default bridge. */
   scope: z.string(),
   name: z.string(),
@@ -69,6 +71,10 @@ export function writeRecords(folder: string, records: NetworkRecords): void {
   mkdirSync(folder, { recursive: true });
   const text = JSON.stringify({ boot: readBootId(), ...records });
   replaceFileSync(join(folder, FILE), text);
+}
+
+export function preferredDeviceOf({ device, preferredDevice }: BridgeRecord): string {
+  return preferredDevice ?? device;
 }
 
 /** The link through which the member reaches other networks, and its ports are published. */

@@ -88,7 +88,7 @@ export function networkTableOf(name: string, records: NetworkRecords): FirewallT
 }
 
 /** Most containers are on one network and name no servers, and so need no rule of their own. */
-export function defaultResolverOf({ device }: BridgeRecord): string {
+export function defaultResolverOf({ device }: Pick<BridgeRecord, 'device'>): string {
   return resolverAddressOf(Buffer.from(device.slice(BRIDGE_PREFIX.length), 'hex'));
 }
 

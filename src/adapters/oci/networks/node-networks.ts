@@ -1,8 +1,12 @@
 /**
  * Holds the bridges and attached containers of a node, and keeps the kernel, the name servers and
  * the stored records in line with them, whatever other programs do.
+ *
+ *  - oci/no-shared-by-collision: A hash only suggests the name of a bridge and the address of a
+ *    name server. Networks whose hashes collide share neither (ADR 0142).
  */
-import { closeSync, existsSync, openSync, rmSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { closeSync, existsSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as yieldToEvents } from 'node:timers/promises';
 import { SerialQueue } from '../../../async/serial-queue.ts';
@@ -25,10 +29,11 @@ import { NetworkFirewall } from './network-firewall.ts';
 import {
   type AttachedMember,
   type BridgeRecord,
+  preferredDeviceOf,
   readRecords,
   writeRecords,
 } from './network-records.ts';
-import { BRIDGE_PREFIX } from './network-ruleset.ts';
+import { BRIDGE_PREFIX, defaultResolverOf } from './network-ruleset.ts';
 import { type ResolverFailures, stopUnusedResolvers, updateResolvers } from './resolvers.ts';
 
 const HOME = '/run/tendril-networks';
@@ -128,7 +133,7 @@ export class NodeNetworks {
     for (const network of networks.filter(({ subnets }) => subnets?.length))
       await this.#plans.run(async () => {
         const device = bridgeNameOf(this.#node, scope, network);
-        if (!this.#bridges.has(device)) await this.#plan({ device, scope }, network);
+        if (!this.#findBridge(scope, network)) await this.#plan({ device, scope }, network);
       });
   }
 
@@ -158,6 +163,16 @@ export class NodeNetworks {
       return this.#writeNow();
     });
     return this.#nextWrite;
+  }
+
+  /** Also considers the other nodes on this machine, which have the same loopback addresses. */
+  isResolverTaken(address: string): boolean {
+    const others = existsSync(HOME) ? readdirSync(HOME).filter((one) => one !== this.#node) : [];
+    return (
+      this.bridges.some((bridge) => defaultResolverOf(bridge) === address) ||
+      this.members.some(({ resolver }) => resolver === address) ||
+      others.some((node) => existsSync(join(HOME, node, address)))
+    );
   }
 
   /** Throws if the last write could not start the member's own name server. */
@@ -190,14 +205,29 @@ export class NodeNetworks {
     [, this.#resolverFailures] = await Promise.all(steps);
   }
 
-  async #provide(scope: string, network: NetworkSpec): Promise<BridgeRecord> {
+  #findBridge(scope: string, network: NetworkSpec): BridgeRecord | undefined {
     const device = bridgeNameOf(this.#node, scope, network);
-    const known = this.#bridges.get(device);
+    return this.bridges.find(
+      (one) =>
+        preferredDeviceOf(one) === device &&
+        one.name === network.name &&
+        (one.name === '' || one.scope === scope),
+    );
+  }
+
+  async #provide(scope: string, network: NetworkSpec): Promise<BridgeRecord> {
+    const known = this.#findBridge(scope, network);
     if (known) return known;
+    const preferredDevice = bridgeNameOf(this.#node, scope, network);
+    let device = preferredDevice;
+    // Equal names have equal addresses, so this also skips the names of the other bridges.
+    while (this.isResolverTaken(defaultResolverOf({ device })))
+      device = bridgeNameOf(randomUUID(), scope, network);
     const contested: string[] = [];
     for (;;) {
       deleteInterface(device);
-      const bridge = await this.#plan({ device, scope }, network, contested);
+      const planned = await this.#plan({ device: preferredDevice, scope }, network, contested);
+      const bridge = device === preferredDevice ? planned : { ...planned, device, preferredDevice };
       for (const old of this.bridges.filter(({ subnet }) => subnetsOverlap(subnet, bridge.subnet)))
         this.#removeReplaced(old, network);
       createBridge(bridge);

@@ -179,7 +179,9 @@ export class OciNetworks implements NetworkProvider {
       record.links = wanted.map((network, at) =>
         this.#planLink(request, record, network, must(bridges[at], 'a bridge for each network')),
       );
-      record.resolver = chooseResolver(record);
+      record.resolver = chooseResolver(record, this.#networks.members, (address) =>
+        this.#networks.isResolverTaken(address),
+      );
       const namespace = spec.hostNetwork ? undefined : createNamespace();
       const member = { record, namespace, releases };
       this.#networks.add(member);

@@ -23,11 +23,26 @@ const OPTIONS = [
 /** The error of each name server that could not be updated, by its address. */
 export type ResolverFailures = ReadonlyMap<string, unknown>;
 
-export function chooseResolver({ dns, links }: AttachedMember): string | undefined {
-  const [first, second] = links;
+/** Returns the address of the member's name server. `isTaken` tells which addresses are in use. */
+export function chooseResolver(
+  member: AttachedMember,
+  others: readonly AttachedMember[],
+  isTaken: (address: string) => boolean,
+): string | undefined {
+  const [first, second] = member.links;
   if (!first) return undefined;
-  if (!second && dns.servers.length === 0) return defaultResolverOf(first.bridge);
-  return resolverAddressOf(hashOf(dns.servers, ...links.map(({ bridge }) => bridge.device)));
+  if (!second && member.dns.servers.length === 0) return defaultResolverOf(first.bridge);
+  const settings = settingsOf(member);
+  const peer = others.find((one) => settingsOf(one) === settings);
+  if (peer) return peer.resolver;
+  for (let attempt = 0; ; attempt += 1) {
+    const address = resolverAddressOf(hashOf(settings, attempt));
+    if (!isTaken(address)) return address;
+  }
+}
+
+function settingsOf({ dns, links }: AttachedMember): string {
+  return JSON.stringify([dns.servers, links.map(({ bridge }) => bridge.device)]);
 }
 
 /** Starts the name servers that are not running, and reloads those whose data has changed. */
