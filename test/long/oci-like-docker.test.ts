@@ -86,6 +86,17 @@ inOwnNetwork('containers without an engine are like those of Docker', import.met
     expect.soft(extra(expected.calls, found.calls, ONLY_DOCKER)).toEqual([]);
   });
 
+  test.each([
+    [[], []],
+    [['LEASE'], ['lease', 'disguised lease']],
+  ])('unlike in Docker, a file lease needs its capability: %j', async (add, leases) => {
+    const source = join(directory, 'lease-probe');
+    execFileSync('gcc', ['-static', '-o', source, 'test/rig/lease-probe.c']);
+    const mounts = [{ source, target: '/probe', readOnly: true }];
+    const { calls } = await observe(own, { capabilities: { add }, mounts });
+    expect(calls).toEqual(['flags', 'duplicate', ...leases]);
+  });
+
   test('Postgres keeps its rows when the node changes its backend, in both directions', async () => {
     const cached = await buildPostgresImage();
     const image = await loadImage(engine, cached);

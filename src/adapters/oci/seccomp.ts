@@ -6,7 +6,7 @@
 import { constants } from 'node:os';
 
 const ALLOWED = {
-  descriptors: `open openat openat2 creat close close_range dup dup2 dup3 fcntl fcntl64 flock ioctl
+  descriptors: `open openat openat2 creat close close_range dup dup2 dup3 flock ioctl
     pipe pipe2 lseek _llseek name_to_handle_at`,
   contents: `read readv pread64 preadv preadv2 write writev pwrite64 pwritev pwritev2 sendfile
     sendfile64 splice tee vmsplice copy_file_range truncate truncate64 ftruncate ftruncate64
@@ -105,6 +105,11 @@ const SOCKET_FAMILIES = {
 };
 /** Linux and its 32-bit form, each also with UNAME26, and the query (personality(2)). */
 const PERSONALITIES = [0, 8, 0x2_0000, 0x2_0008, 0xffff_ffff];
+/**
+ * F_SETLEASE and F_SETDELEG of fcntl(2). They let an owner block any process that opens the
+ * file, and a container's root owns the artifacts that Tendril and other teams read (ADR 0142).
+ */
+const [SET_LEASE, SET_DELEGATION] = [1024, 1040];
 /** A 64-bit machine also runs 32-bit programs. Other machines get their own architecture only. */
 const ARCHITECTURES: Partial<Record<NodeJS.Architecture, readonly string[]>> = {
   arm64: ['SCMP_ARCH_AARCH64', 'SCMP_ARCH_ARM'],
@@ -145,6 +150,17 @@ export function seccompOf(capabilities: readonly string[]): object {
         ),
         ...NAMESPACE_FLAGS.map((flag) => deny(['clone'], first('MASKED_EQ', flag, flag))),
       ];
+  const fcntl = ['fcntl', 'fcntl64'];
+  const second = (op: string, value: number) => ({ ...first(op, value), index: 1 });
+  // The kernel ignores the upper half of the argument, so the filter has to list what it allows.
+  const fileControl = capabilities.includes('LEASE')
+    ? [allow(fcntl)]
+    : [
+        allow(fcntl, second('LT', SET_LEASE)),
+        ...Array.from({ length: SET_DELEGATION - SET_LEASE - 1 }, (_, at) =>
+          allow(fcntl, second('EQ', SET_LEASE + 1 + at)),
+        ),
+      ];
   return {
     defaultAction: 'SCMP_ACT_ERRNO',
     defaultErrnoRet: constants.errno.ENOSYS,
@@ -153,6 +169,7 @@ export function seccompOf(capabilities: readonly string[]): object {
       allow(allowed),
       deny(denied),
       ...cloning,
+      ...fileControl,
       ...Object.values(SOCKET_FAMILIES).map((family) =>
         allow(['socket', 'socketpair'], first('EQ', family)),
       ),
