@@ -4,8 +4,7 @@
  *  - docker/fill-once: No instance starts with a partly filled volume, and a volume with data is
  *    never filled.
  */
-import { chmod, readdir, rm, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { chmod, lstat, readdir, rm, stat } from 'node:fs/promises';
 import type { DeclaredVolume } from '../../../core/model/spec/volume.ts';
 import { fillFolder } from '../../../io/fill-folder.ts';
 import { hasFiles } from '../../../io/has-files.ts';
@@ -32,7 +31,7 @@ export async function fillVolume(
     // service's.
     const isAccessNew = accessFromImage && (gid !== draft.gid || mode !== draft.mode);
     if (!isOwnerNew && !isAccessNew && !(await hasFiles(copy))) return false;
-    await removeDevices(copy).catch(ignore('EACCES'));
+    await removeDevices(Buffer.from(copy)).catch(ignore('EACCES'));
     // A folder owned by root stays writable for all users, like any new volume
     // (runtime/mount-volumes).
     if (uid === 0 && !accessFromImage) await chmod(copy, 0o777).catch(ignore('EPERM'));
@@ -46,9 +45,11 @@ export async function fillVolume(
  * Recursively deletes the device files that an image has put into a volume, because a process on
  * the node could open them.
  */
-async function removeDevices(folder: string): Promise<void> {
-  for (const entry of await readdir(folder, { withFileTypes: true })) {
-    const path = join(folder, entry.name);
+async function removeDevices(folder: Buffer): Promise<void> {
+  // Names stay bytes, because invalid UTF-8 would be decoded to the name of another folder.
+  for (const name of await readdir(folder, { encoding: 'buffer' })) {
+    const path = Buffer.concat([folder, Buffer.from('/'), name]);
+    const entry = await lstat(path);
     if (entry.isDirectory()) await removeDevices(path);
     else if (entry.isBlockDevice() || entry.isCharacterDevice()) await rm(path);
   }
