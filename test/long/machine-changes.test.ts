@@ -21,7 +21,8 @@ inOwnNetwork('a node reports a lost runtime or address', import.meta.filename, (
   };
 
   beforeAll(async () => {
-    await sh(`ip address add 192.0.2.7/32 dev lo; mount -t tmpfs tmpfs /mnt
+    // As under systemd, an unmount has to reach the mount namespace of the instances.
+    await sh(`mount --make-rshared /; ip address add 192.0.2.7/32 dev lo; mount -t tmpfs tmpfs /mnt
       ln -s $(command -v qemu-system-$(uname -m)) /mnt`);
     const env = { PATH: '/mnt:/usr/sbin:/usr/bin' };
     site = await startDeployment({ rootWorks: true, env, flags: () => ['--address', '192.0.2.7'] });
@@ -29,8 +30,16 @@ inOwnNetwork('a node reports a lost runtime or address', import.meta.filename, (
   afterAll(() => site?.close(), LIMIT_MS);
 
   test.each([
-    ['PythonBroken', 'python3', { runtime: 'python', script: 'import time; time.sleep(1e6)' }],
-    ['ProcessesBroken', 'setpriv', { runtime: 'process', command: ['sleep', '1000000'] }],
+    [
+      'PythonBroken',
+      'python3',
+      { runtime: 'python', script: 'import time; print("up", flush=True); time.sleep(1e6)' },
+    ],
+    [
+      'ProcessesBroken',
+      'setpriv',
+      { runtime: 'process', command: ['sh', '-c', 'echo up; exec sleep 1000000'] },
+    ],
   ])('%s while %s fails', { timeout: LIMIT_MS }, async (type, name, spec) => {
     await sh(`mount --bind /usr/bin/false /usr/bin/${name}`);
     const manifest = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name }, spec };
@@ -38,7 +47,9 @@ inOwnNetwork('a node reports a lost runtime or address', import.meta.filename, (
     await untilConditions(type);
     await sh(`umount --lazy /usr/bin/${name}`);
     await untilConditions();
-    await site.running('root', name, 1, 60_000);
+    // A program that exits at once is also `running` for a moment.
+    const readLogs = async () => (await site.cli('logs', name)).stdout;
+    await expect.poll(readLogs, { timeout: 60_000, interval: 1_000 }).toMatch(/\bup$/m);
   });
 
   test('QEMU and the address are missed without any failure', { timeout: LIMIT_MS }, async () => {
