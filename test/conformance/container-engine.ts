@@ -115,6 +115,17 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       expect(await run(withLogin('tiger'))).toBe(directory);
     });
 
+    if (name === 'Podman')
+      it.each([
+        [{ Env: ['*'] }, /variable "\*" has no value/],
+        [{ Entrypoint: ['/sbin/init'] }, /write access to control groups/],
+      ])('refuses an image with %j, which Podman treats specially', async (settings, message) => {
+        await registry.push(directory, settings);
+        await expect(
+          run(requestOf('a-1', { image: `${registry.repository}:1` })),
+        ).rejects.toMatchObject(failure('runtime_failed', message));
+      });
+
     it('tells an unknown tag from half an image, and pulls again later', async () => {
       const { repository } = registry;
       await expect(run(requestOf('a-1', { image: `${repository}:2` }))).rejects.toMatchObject({
@@ -211,6 +222,16 @@ export function optionConformance(
         await expect(archives.write(folder, archiveOf({ file: 'text' }))).rejects.toThrow();
       for (const path of ['tool/file', 'link/file'])
         await archives.write('/', archiveOf({ [path]: 'text' })).catch(() => undefined);
+      expect(await readdir(source)).toEqual([]);
+    });
+
+    it.each(['/', '//', '/.'])('writes no file through a read-only mount at %s', async (path) => {
+      const source = join(directory, 'tool');
+      await mkdir(source);
+      const files = [{ path: '/file', text: 'text' }];
+      await expect(
+        run(requestOf('a-1', { files }, { artifacts: [{ path, source }] })),
+      ).rejects.toThrow('a path below /');
       expect(await readdir(source)).toEqual([]);
     });
 

@@ -29,8 +29,8 @@ export interface RegistryRig {
   requireLogin(login: string | null): void;
   /** From now on the connection ends in the middle of each layer. */
   cutLayers(cut: boolean): void;
-  /** Moves the tags to an image with this text in `/etc/release`. */
-  push(release: string): Promise<void>;
+  /** Moves the tags to an image with this text in `/etc/release`, and these settings. */
+  push(release: string, settings?: object): Promise<void>;
   /**
    * Adds the tag `release-RELEASE` for such an image with an empty second layer. Only that layer is
    * held or counted, so the engine can unpack the first one during an unfinished pull.
@@ -107,8 +107,8 @@ export async function startRegistryRig(): Promise<RegistryRig> {
     cutLayers(cut) {
       isCutting = cut;
     },
-    async push(release) {
-      digest = addImage(add, [await busyboxTar(release)]);
+    async push(release, settings) {
+      digest = addImage(add, [await busyboxTar(release)], settings);
     },
     async pushLayered(release) {
       const base = await busyboxTar(release);
@@ -123,14 +123,18 @@ export async function startRegistryRig(): Promise<RegistryRig> {
 }
 
 /** Returns the digest of its manifest. */
-function addImage(add: (type: string, content: Buffer) => string, tars: readonly Buffer[]): string {
+function addImage(
+  add: (type: string, content: Buffer) => string,
+  tars: readonly Buffer[],
+  settings = {},
+): string {
   const layers = tars.map((tar) => gzipSync(tar));
   const config = Buffer.from(
     JSON.stringify({
       architecture:
         { x64: 'amd64', arm64: 'arm64', arm: 'arm' }[process.arch as string] ?? process.arch,
       os: 'linux',
-      config: { Cmd: ['sh'] },
+      config: { Cmd: ['sh'], ...settings },
       rootfs: { type: 'layers', diff_ids: tars.map(sha256) },
       history: tars.map(() => ({ created_by: 'test' })),
     }),

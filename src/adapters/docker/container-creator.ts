@@ -115,9 +115,14 @@ export class ContainerCreator {
   }
 
   async #compare({ body }: ContainerConfig, container: InspectedContainer): Promise<string[]> {
-    const { findDifferences } = await import('./container-inspection.ts');
+    const { findDifferences, hasUnwantedSystemdMode } = await import('./container-inspection.ts');
     const { isPodman } = await this.#components.engine.version();
-    return findDifferences(body, container, isPodman);
+    const differences = findDifferences(body, container, isPodman);
+    if (isPodman && (await hasUnwantedSystemdMode(this.#components.engine, container.Id)))
+      differences.push(
+        'Podman gives /sbin/init and systemd write access to control groups, so start the program from a script',
+      );
+    return differences;
   }
 
   /**

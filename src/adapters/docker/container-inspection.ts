@@ -9,6 +9,8 @@
 import * as z from 'zod/mini';
 import { normaliseSecurityOption } from '../../core/model/spec/engine-options.ts';
 import { toAbsolutePath } from '../../core/model/spec/paths.ts';
+import type { EngineApi } from './engine/engine-api.ts';
+import { found, parseReply } from './engine/engine-http.ts';
 
 const listOf = <Item extends z.core.$ZodType>(item: Item) => z.nullish(z.array(item));
 
@@ -97,6 +99,19 @@ export function findDifferences(body: object, container: object, isPodman: boole
     ...findMissingRestrictions(wanted, actual),
     ...(hasWantedNetwork(wanted, actual) ? [] : [`its network mode is ${actual.NetworkMode}`]),
   ];
+}
+
+const podmanSchema = z.object({
+  Config: z.object({ SystemdMode: z.optional(z.boolean()) }),
+  HostConfig: z.object({ Privileged: z.boolean() }),
+});
+
+/** Podman chooses this mode by the name of the program, and only its own API reports the mode. */
+export async function hasUnwantedSystemdMode({ calls }: EngineApi, id: string): Promise<boolean> {
+  const reply = await calls.call({ method: 'GET', path: `/libpod/containers/${id}/json` });
+  if (!found(reply)) return false;
+  const { Config, HostConfig } = parseReply(podmanSchema, reply.text);
+  return Config.SystemdMode === true && !HostConfig.Privileged;
 }
 
 function requestedMounts({ HostConfig }: z.output<typeof requestSchema>): string[] {

@@ -14,9 +14,9 @@ import {
 } from '../shared/containers/container-mounts.ts';
 import type { ContainerSpec } from '../shared/containers/container-settings.ts';
 import { mountSubpaths, unmountSubpaths } from '../shared/containers/container-subpaths.ts';
-import { NODE_LABEL } from './container-config.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import type { InspectedImage } from './engine/engine-schemas.ts';
+import { helperConfig } from './helper-config.ts';
 
 interface PathCheck {
   /** The name or id of the instance's image. */
@@ -116,13 +116,7 @@ async function tryToCreate(
 ): Promise<void> {
   const name = `${container}-check`;
   await engine.removeContainer(name); // a crash may have left it behind
-  await engine.createContainer(name, {
-    Image: image,
-    User: '0',
-    Entrypoint: ['/dev/null'],
-    Labels: { [NODE_LABEL]: '' }, // otherwise the container inherits this label from its image
-    HostConfig: { ...hostConfig, NetworkMode: 'none' },
-  });
+  await engine.createContainer(name, helperConfig(image, hostConfig));
   if (shouldStart) await engine.startContainer(name);
   await engine.removeContainer(name);
 }

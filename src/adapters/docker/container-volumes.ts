@@ -17,11 +17,12 @@ import {
   uncoveredPaths,
   type VolumeBackend,
 } from '../shared/containers/prepare-volumes.ts';
-import { type ContainerConfig, NODE_LABEL, withImageVolumes } from './container-config.ts';
+import { type ContainerConfig, withImageVolumes } from './container-config.ts';
 import { isAbsentForEngine } from './container-staging.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import { found, succeeded } from './engine/engine-http.ts';
 import type { InspectedImage } from './engine/engine-schemas.ts';
+import { helperConfig } from './helper-config.ts';
 
 export interface ContainerVolumesComponents {
   readonly engine: EngineApi;
@@ -62,17 +63,11 @@ async function fillEngineVolume(
   const body = { Name: name, DriverOpts: { type: 'none', o: 'bind', device: source } };
   succeeded(await engine.calls.call({ method: 'POST', path: '/volumes/create', body }));
   const Mounts = [{ Type: 'volume', Source: name, Target: path }];
-  const outcome = await engine.createContainer(name, {
-    Image,
-    User: '0',
-    Entrypoint: ['/dev/null'],
-    Labels: { [NODE_LABEL]: '' }, // otherwise the container inherits this label from its image
-    HostConfig: { Mounts, NetworkMode: 'none' },
-  });
+  const outcome = await engine.createContainer(name, helperConfig(Image, { Mounts }));
   if (outcome.kind !== 'created')
     throw new CodedError('runtime_failed', `the engine did not create the container ${name}`);
   // Podman copies the files only when the container starts. The start itself then fails, because
-  // /dev/null is not a program.
+  // the program does not exist.
   if ((await engine.version()).isPodman) await engine.startContainer(name);
 }
 

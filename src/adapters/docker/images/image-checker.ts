@@ -10,10 +10,10 @@ import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { readTar, segmentsOf, type TarHeader } from '../../../formats/tar.ts';
-import { NODE_LABEL } from '../container-config.ts';
 import type { EngineApi } from '../engine/engine-api.ts';
 import { readRefusal, succeeded } from '../engine/engine-http.ts';
 import type { InspectedContainer } from '../engine/engine-schemas.ts';
+import { helperConfig } from '../helper-config.ts';
 
 /**
  * Harmless devices that any user may open. Base images and chroots contain them in a `dev` folder.
@@ -72,12 +72,7 @@ export class ImageChecker {
     const helper = `${container}-check`;
     await this.#engine.removeContainer(helper); // a crash may have left it behind
     try {
-      await this.#engine.createContainer(helper, {
-        Image,
-        Entrypoint: ['/dev/null'],
-        Labels: { [NODE_LABEL]: '' }, // otherwise the container inherits this label from its image
-        HostConfig: { NetworkMode: 'none' },
-      });
+      await this.#engine.createContainer(helper, helperConfig(Image));
       const created = await this.#engine.inspectContainer(helper);
       if (created !== null) await this.checkContainer(created, signal);
     } finally {

@@ -43,10 +43,13 @@ const RULES = {
       ? null
       : 'a relative path without empty or "." segments',
   /** The path of a mount, a tmpfs or a device inside a container. */
-  mountPoint: (path) =>
-    path.startsWith('/')
-      ? findSyntax(path, MOUNT_POINT_SYNTAX)
-      : 'an absolute path in the container',
+  mountPoint: (path) => {
+    if (!path.startsWith('/')) return 'an absolute path in the container';
+    // Podman would write `spec.files` to the source of a mount at the root, even a read-only one.
+    return partsOf(path).length === 0
+      ? 'a path below /, such as /data'
+      : findSyntax(path, MOUNT_POINT_SYNTAX);
+  },
   /** A file or folder on the node. Colons are common there, as in `/dev/serial/by-path`. */
   host: (path) =>
     path.startsWith('/') ? findSyntax(path, MOUNT_SYNTAX) : 'an absolute path on the node',
