@@ -1,19 +1,19 @@
 /**
  * Fills an empty folder with all of its first files or with none, even across a power cut. The
- * files are prepared in `FOLDER.filling`, which then replaces the folder. A folder that a container
+ * files are prepared in `FOLDER.filling`, and then replace the folder. A folder that a container
  * may have mounted must keep its inode, so the draft is committed as `FOLDER.filled` instead, and
  * its entries are moved. Node's errors are passed through unchanged.
  */
 import { existsSync } from 'node:fs';
-import { chmod, chown, lstat, mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { chmod, chown, lstat, mkdir, readdir, rename, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { KeyedQueue } from '../async/keyed-queue.ts';
 import { hasFiles } from './has-files.ts';
+import { removeFolder } from './remove-folder.ts';
 import { syncFolder } from './replace-file.ts';
 import { syncFileSystem } from './sync-files.ts';
 import { systemCode } from './system-code.ts';
 
-const WHOLE = { recursive: true, force: true };
 /** These errors mean that the folder is a mount point, a link, or belongs to another user. */
 const UNFILLABLE = ['EBUSY', 'ENOTDIR', 'ENOTEMPTY', 'EXDEV', 'EACCES', 'EPERM'];
 
@@ -34,9 +34,9 @@ export function fillFolder(folder: string, { mayBeMounted, write }: FillOptions)
   return fills.run(folder, async () => {
     await moveCommitted(folder);
     if (await hasFiles(folder)) return true;
-    const draft = `${folder}.filling`;
-    await rm(draft, WHOLE);
-    await mkdir(draft);
+    const scratch = `${folder}.filling`;
+    await removeFolder(scratch);
+    const draft = await createDraft(scratch);
     try {
       if (!(await write(draft))) return true;
       // A folder with empty files would never be filled again.
@@ -47,9 +47,21 @@ export function fillFolder(folder: string, { mayBeMounted, write }: FillOptions)
       await syncFolder(dirname(folder));
       return await moveCommitted(folder);
     } finally {
-      await rm(draft, WHOLE);
+      await removeFolder(scratch);
     }
   });
+}
+
+/**
+ * A process can enter its volume's parent, and the draft gets any mode that an image chooses, so
+ * root works inside a private folder. Another user could not move the draft out of that folder.
+ */
+async function createDraft(scratch: string): Promise<string> {
+  const isRoot = process.geteuid?.() === 0;
+  if (isRoot) await mkdir(scratch, 0o700);
+  const draft = isRoot ? join(scratch, 'draft') : scratch;
+  await mkdir(draft);
+  return draft;
 }
 
 /** Completes a fill that was interrupted after its commit. Call this before the folder is used. */
@@ -60,7 +72,7 @@ export async function finishFill(folder: string): Promise<void> {
 /** Deletes what an interrupted fill has left beside the folder. */
 export function discardFill(folder: string): Promise<void> {
   return fills.run(folder, async () => {
-    for (const end of ['.filled', '.filling']) await rm(folder + end, WHOLE);
+    for (const end of ['.filled', '.filling']) await removeFolder(folder + end);
   });
 }
 
@@ -90,7 +102,7 @@ async function moveCommitted(folder: string): Promise<boolean> {
   // End the commit in one durable step, so that no later start can apply a part of it again.
   await rename(committed, draft);
   await syncFolder(dirname(folder));
-  await rm(draft, WHOLE);
+  await removeFolder(draft);
   return isMoved;
 }
 

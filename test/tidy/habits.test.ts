@@ -1,5 +1,6 @@
 /** Habits of STYLE.md that neither the compiler nor the linter can hold. */
 
+import { basename } from 'node:path';
 import { expect, test } from 'vitest';
 import { ERRORS } from '../../src/core/model/errors.ts';
 import { allLimits } from '../rig/all-limits.ts';
@@ -131,4 +132,16 @@ test('every limit limits something', () => {
 test('length limits come from boundedString and maxItems, which end the validation', () => {
   const plain = shipped.filter(({ code }) => /\bz\.(maxLength|length)\(/.test(code));
   expect(plain.map(({ path }) => path)).toEqual(['src/core/base/length-checks.ts']);
+});
+
+/** The files that remove only trees in which no instance can create or rename an entry. */
+const PRIVATE_REMOVERS = `blob-store cluster-directory container-folders delete-buffers
+  instance-artifacts local-snapshots memory-folders network-records next-identity node-copies
+  node-files node-networks oci-networks replica resolvers restic restore restore-backup source-sync
+  stored-decisions version-folders`.split(/\s+/);
+
+test("nodes use removeFolder, because Node's recursive rm follows a swapped link", () => {
+  const ofNodes = shipped.filter(({ path }) => /^src\/(?!demo\/|(.*\/)?cli\/)/.test(path));
+  const removers = where(/\brm(Sync)?\([^;]*(recursive|, [A-Z_]+\)[;.])/, ofNodes);
+  expect(removers.map((path) => basename(path, '.ts')).sort()).toEqual(PRIVATE_REMOVERS);
 });

@@ -31,7 +31,6 @@ const MOVERS: Readonly<Record<string, string>> = {
   'log-file.ts': 'the rotated log, in one step with the truncation of the current one',
   'next-identity.ts': 'swaps folders',
   'open-database.ts': 'damaged files',
-  'remove-folder.ts': 'folders',
   'restore-backup.ts': 'the entries of a data directory, which may be a mount point',
   'version-folders.ts': 'names the folder of a Node build once it is complete',
   'volume-mover.ts': 'the entries of a volume',

@@ -18,6 +18,7 @@ import { existsSync } from 'node:fs';
 import { assert } from '../../core/base/assert.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
 import type { PortSpec, RuntimeName } from '../../core/model/spec/service.ts';
+import { removeFolder } from '../../io/remove-folder.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type {
   CommandRequest,
@@ -29,7 +30,6 @@ import type {
 } from '../../ports/runtime.ts';
 import { Cgroups } from '../shared/linux/cgroup.ts';
 import { signalProcess } from '../shared/linux/proc.ts';
-import { removeFolder } from '../shared/linux/remove-folder.ts';
 import type { NativeInstance } from '../shared/supervisor/instance.ts';
 import type { InstanceRun } from '../shared/supervisor/run.ts';
 import { type LeaderEnd, Supervisor } from '../shared/supervisor/supervisor.ts';

@@ -9,11 +9,11 @@ import { join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
+import { removeFolder } from '../../io/remove-folder.ts';
 import { DRAFTS, type VolumeFiles, type VolumeReplacement } from '../../ports/volume-folders.ts';
 import { dataUserOf } from '../../services/volumes/core/application-data.ts';
 import { isHeldBy } from '../../services/volumes/core/holds.ts';
 import { fileFailure } from '../shared/linux/io-errors.ts';
-import { removeFolder } from '../shared/linux/remove-folder.ts';
 
 const COMMITTED = '.committed';
 

@@ -44,6 +44,7 @@ import {
 import { copyFiles } from '../../io/copy-files.ts';
 import { discardFill, fillFolder, finishFill } from '../../io/fill-folder.ts';
 import { hasFiles } from '../../io/has-files.ts';
+import { emptyFolder } from '../../io/remove-folder.ts';
 import type { Store } from '../../ports/store.ts';
 import type {
   PlacedSeed,
@@ -59,7 +60,6 @@ import {
 import { checkVolume, type VolumeOnDisk } from '../../services/volumes/core/volume-check.ts';
 import { fileFailure, ioErrorCode } from '../shared/linux/io-errors.ts';
 import { makePrivate } from '../shared/linux/private-folder.ts';
-import { emptyFolder } from '../shared/linux/remove-folder.ts';
 import { findLocation, HostFolderProbe } from './host-folder-probe.ts';
 import { VolumeKinds } from './linux/volume-kinds.ts';
 import { type UsedVolume, UsedVolumes, type WatchedFolder } from './used-volumes.ts';

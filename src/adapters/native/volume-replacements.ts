@@ -22,12 +22,12 @@ import * as z from 'zod/mini';
 import { freeBytesOf } from '../../core/base/free-space.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { IMAGE_VOLUMES } from '../../core/model/spec/volume.ts';
+import { removeFolder } from '../../io/remove-folder.ts';
 import { syncFolder } from '../../io/replace-file.ts';
 import { syncFileSystem } from '../../io/sync-files.ts';
 import { DRAFTS, draftPathOf, type VolumeReplacement } from '../../ports/volume-folders.ts';
 import { ioErrorCode } from '../shared/linux/io-errors.ts';
 import { makePrivate } from '../shared/linux/private-folder.ts';
-import { removeFolder } from '../shared/linux/remove-folder.ts';
 import { listMountPoints } from './host-folder-probe.ts';
 import { runInSandbox } from './linux/data-sandbox.ts';
 

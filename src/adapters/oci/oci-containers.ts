@@ -9,6 +9,7 @@ import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
 import { requirePath } from '../../core/model/spec/paths.ts';
 import type { PortSpec } from '../../core/model/spec/service.ts';
+import { removeFolder } from '../../io/remove-folder.ts';
 import type {
   CommandRequest,
   EngineHealth,
@@ -28,7 +29,6 @@ import {
 import { fileFailure } from '../shared/linux/io-errors.ts';
 import { memoryFolders, removeFolders } from '../shared/linux/memory-folders.ts';
 import { readOrNull, readStat, signalProcess } from '../shared/linux/proc.ts';
-import { removeFolder } from '../shared/linux/remove-folder.ts';
 import { type ExitWaiter, hasEnded, KILL_BOUND_MS } from '../shared/supervisor/exit-waiter.ts';
 import type { NativeInstance } from '../shared/supervisor/instance.ts';
 import { type InstanceRun, isAlive, type ProcessScope } from '../shared/supervisor/run.ts';

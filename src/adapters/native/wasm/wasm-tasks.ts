@@ -12,6 +12,7 @@ import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { waitAtMost } from '../../../async/sleep.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { artifactOfModule } from '../../../core/model/spec/wasm.ts';
+import { LEFTOVER_WAIT_MS, removeFolder } from '../../../io/remove-folder.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type {
   FoundInstance,
@@ -22,7 +23,6 @@ import type {
   StartRequest,
 } from '../../../ports/runtime.ts';
 import { fileFailure } from '../../shared/linux/io-errors.ts';
-import { LEFTOVER_WAIT_MS, removeFolder } from '../../shared/linux/remove-folder.ts';
 import { LogChecks } from '../../shared/supervisor/logs/log-checks.ts';
 import { readExitCode, writeExitCode } from '../exit-file.ts';
 import type { NativeComponents, NativeInit } from '../supervisor.ts';

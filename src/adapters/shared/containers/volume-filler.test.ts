@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { removeFolder } from '../linux/remove-folder.ts';
+import { removeFolder } from '../../../io/remove-folder.ts';
 import { fillVolume } from './volume-filler.ts';
 
 it('removes a device file from a folder whose name is not UTF-8', async () => {

@@ -13,6 +13,7 @@ import { waitAtMost } from '../../../async/sleep.ts';
 import { must } from '../../../core/base/assert.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Endpoint } from '../../../core/model/messages/messages.ts';
+import { LEFTOVER_WAIT_MS } from '../../../io/remove-folder.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type {
   FoundInstance,
@@ -23,7 +24,6 @@ import type {
 } from '../../../ports/runtime.ts';
 import { fileFailure } from '../linux/io-errors.ts';
 import { bootId } from '../linux/proc.ts';
-import { LEFTOVER_WAIT_MS } from '../linux/remove-folder.ts';
 import { ExitWaiter } from './exit-waiter.ts';
 import { NativeInstance } from './instance.ts';
 import { LogChecks } from './logs/log-checks.ts';

@@ -9,12 +9,12 @@
 
 import { link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { emptyFolder } from '../../../adapters/shared/linux/remove-folder.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
 import { hasFiles } from '../../../io/has-files.ts';
+import { emptyFolder } from '../../../io/remove-folder.ts';
 import { draftPathOf, type VolumeReplacement } from '../../../ports/volume-folders.ts';
 import type { DataFolders } from '../../../services/volumes/core/application-data.ts';
 import { requireSpace, whileSpaceLasts } from '../../../services/volumes/node/disk-space.ts';

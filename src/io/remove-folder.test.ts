@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
-import { until } from '../../../../test/rig/until.ts';
+import { until } from '../../test/rig/until.ts';
 import { removeFolder } from './remove-folder.ts';
 
 const OTHER_UID = 65_534;

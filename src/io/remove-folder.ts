@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { constants, existsSync } from 'node:fs';
 import { chmod, open, opendir, rename, rmdir, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ioErrorCode } from './io-errors.ts';
+import { systemCode } from './system-code.ts';
 
 /**
  * The encoding for file names. They are arbitrary bytes and not always valid UTF-8, and latin1
@@ -89,7 +89,7 @@ async function removeFile(path: Buffer): Promise<boolean> {
     await unlink(path);
     return true;
   } catch (error) {
-    if (ioErrorCode(error) !== 'EISDIR') throw error;
+    if (systemCode(error) !== 'EISDIR') throw error;
     // The service may have made its folder read-only. Skip this as root, which needs no permission
     // and must not let chmod follow a link.
     if (process.geteuid?.() !== 0) await chmod(path, 0o700);
