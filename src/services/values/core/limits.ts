@@ -1,6 +1,8 @@
 export const valueLimits = {
   /** ValueSets of one orchestrator. Protects its CPU: each is matched against every site. */
   valueSets: 200,
+  /** Characters in `sites` of all Secrets of a namespace. Protects the CPU, like `valueSets`. */
+  secretSelectorsLength: 16 * 1024,
   /**
    * Values, labels and secrets that one service or task may take from its site. Protects the memory
    * of the root, which stores each of them for each Site.

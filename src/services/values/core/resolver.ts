@@ -71,6 +71,7 @@ export class SiteResolver {
   readonly #shared = new Map<string, InputSource[]>();
   /** The Secrets for one site, by its path. */
   readonly #secretsOfSite = new Map<string, InputSource[]>();
+  readonly #finders = new Map<string, WinnerFinder>();
 
   constructor(resources: ResourceLister) {
     for (const site of resources.resourcesOf('Site')) this.#sites.set(site.name, site);
@@ -147,16 +148,60 @@ export class SiteResolver {
     return [...new Set([...own, ...this.#shared.keys()])];
   }
 
-  #findWinners(site: DeclaredResource | undefined, input: string): InputSource[] {
-    let winners = this.#ownSources(site).filter((source) => source.input === input);
-    for (const source of this.#shared.get(input) ?? []) {
-      const { rank, selector } = source;
-      const best = winners[0]?.rank ?? DEFAULT_RANK;
-      if (rank < best || (selector && !(site && matchesParsed(selector, labelsOf(site))))) continue;
-      winners = rank > best ? [source] : [...winners, source];
-    }
-    return winners;
+  #findWinners(site: DeclaredResource | undefined, input: string): readonly InputSource[] {
+    const own = this.#ownSources(site).filter((source) => source.input === input);
+    if (own.length > 0) return own;
+    const find = this.#finders.get(input) ?? finderFor(this.#shared.get(input) ?? []);
+    this.#finders.set(input, find);
+    return find(site);
   }
+}
+
+type WinnerFinder = (site: DeclaredResource | undefined) => readonly InputSource[];
+
+/** Below this many declarations and characters of selectors, a cache is not worth its memory. */
+const CACHED_COST_MIN = 64;
+/** By the first declaration. Each service has its own resolver, but needs the same winners. */
+const knownFinders = new WeakMap<
+  InputSource,
+  { sources: readonly InputSource[]; find: WinnerFinder }
+>();
+
+function finderFor(sources: readonly InputSource[]): WinnerFinder {
+  const [first] = sources;
+  const cost = sources.reduce((sum, { sites = '' }) => sum + 1 + sites.length, 0);
+  if (!first || cost < CACHED_COST_MIN) return (site) => findSharedWinners(sources, site);
+  const known = knownFinders.get(first);
+  if (
+    known?.sources.length === sources.length &&
+    known.sources.every((one, at) => one === sources[at])
+  )
+    return known.find;
+  const bySite = new WeakMap<DeclaredResource, readonly InputSource[]>();
+  const find: WinnerFinder = (site) => {
+    const winners = (site && bySite.get(site)) ?? findSharedWinners(sources, site);
+    if (site) bySite.set(site, winners);
+    return winners;
+  };
+  knownFinders.set(first, { sources, find });
+  return find;
+}
+
+/** Returns the winner, followed by the first declaration of its rank that disagrees with it. */
+function findSharedWinners(
+  sources: readonly InputSource[],
+  site: DeclaredResource | undefined,
+): InputSource[] {
+  let winners: InputSource[] = [];
+  for (const source of sources) {
+    const { item, rank, selector } = source;
+    const [best, rival] = winners;
+    if (best && rank < best.rank) continue;
+    if (selector && !(site && matchesParsed(selector, labelsOf(site)))) continue;
+    if (!best || rank > best.rank) winners = [source];
+    else if (!rival && !isSameItem(item, best.item)) winners.push(source);
+  }
+  return winners;
 }
 
 function explainConflict(first: InputSource, other: InputSource, site: string | undefined): string {
@@ -228,26 +273,30 @@ type ResourceReader = ResourceLister & {
   resource(kind: string, name: string): DeclaredResource | undefined;
 };
 
-/** The resources as they will be after the change. */
-export function resourcesAfter(resources: ResourceReader, change: PendingChange): ResourceReader {
+/** The resources as they will be after the changes. */
+export function resourcesAfter(
+  resources: ResourceReader,
+  ...changes: readonly PendingChange[]
+): ResourceReader {
+  const byKind = new Map<string, Map<string, DeclaredResource | null>>();
+  for (const { kind, name, record } of changes)
+    byKind.set(kind, (byKind.get(kind) ?? new Map()).set(name, record));
+  const withChanges = (kind: string, records: readonly DeclaredResource[]) => {
+    const changed = byKind.get(kind);
+    if (!changed) return records;
+    const others = records.filter(({ name }) => !changed.has(name));
+    return [...others, ...[...changed.values()].filter((record) => record !== null)];
+  };
   return {
-    resource: (kind, name) =>
-      kind === change.kind && name === change.name
-        ? (change.record ?? undefined)
-        : resources.resource(kind, name),
-    resourcesOf(kind) {
-      const records = resources.resourcesOf(kind);
-      if (kind !== change.kind) return records;
-      const others = records.filter(({ name }) => name !== change.name);
-      return change.record ? [...others, change.record] : others;
+    resource(kind, name) {
+      const changed = byKind.get(kind)?.get(name);
+      return changed === undefined ? resources.resource(kind, name) : (changed ?? undefined);
     },
-    secretsProviding(provided) {
-      const records = findProviders(resources, provided);
-      if (change.kind !== 'Secret') return records;
-      const others = records.filter(({ name }) => name !== change.name);
-      const { record } = change;
-      return record && providedBy(record) === provided ? [...others, record] : others;
-    },
+    resourcesOf: (kind) => withChanges(kind, resources.resourcesOf(kind)),
+    secretsProviding: (name) =>
+      withChanges('Secret', findProviders(resources, name)).filter(
+        (one) => providedBy(one) === name,
+      ),
   };
 }
 
@@ -256,9 +305,8 @@ export function resourcesWith(
   resources: ResourceReader,
   requests: readonly ClientRequest[],
 ): ResourceReader {
-  let after = resources;
-  for (const record of requests)
-    if (record.type === 'applyResource')
-      after = resourcesAfter(after, { kind: record.kind, name: record.name, record });
-  return after;
+  const changes = requests.flatMap((record) =>
+    record.type === 'applyResource' ? { kind: record.kind, name: record.name, record } : [],
+  );
+  return changes.length > 0 ? resourcesAfter(resources, ...changes) : resources;
 }

@@ -25,7 +25,9 @@ import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core
 import { followAmendedValues } from '../../waves/core/follow-versions.ts';
 import { passValuesOn } from '../../waves/core/site-assignments.ts';
 import { changeAtChild, pathOfChild } from './child-specs.ts';
+import { valueLimits } from './limits.ts';
 import {
+  type DeclaredResource,
   type PendingChange,
   resourcesAfter,
   SiteResolver,
@@ -72,6 +74,11 @@ export function changeSource(
   { atMs, changes }: { readonly atMs: number; readonly changes: Changes },
   store: () => RequestResult,
 ): RequestResult {
+  if (exceedsSelectorLimit(state, change))
+    return refuseRequest(
+      'limit_reached',
+      `the secrets of a namespace have at most ${valueLimits.secretSelectorsLength} characters in spec.sites; use spec.site for a single site`,
+    );
   const scope = scopeOf(state, change);
   const specs = changedSpecs(state, change, scope);
   const conflict = scope.after.findConflict(scope.paths, scope.inputs);
@@ -94,6 +101,15 @@ export function changeSource(
     else changeService(state, service, must(service.declared, 'a declaration'), atMs, changes);
   }
   return isUnchanged && retrying.length > 0 ? ok({ effect: 'changed', name: change.name }) : result;
+}
+
+function exceedsSelectorLimit(state: OrchestratorState, change: SourceChange): boolean {
+  const lengthOf = (secret: DeclaredResource) => sourcesOf('Secret', secret)[0]?.sites?.length ?? 0;
+  if (change.kind !== 'Secret' || !change.record || lengthOf(change.record) === 0) return false;
+  const own = resourcesAfter(state, change)
+    .resourcesOf('Secret')
+    .filter(({ name }) => namespaceOf(name) === namespaceOf(change.name));
+  return own.reduce((sum, one) => sum + lengthOf(one), 0) > valueLimits.secretSelectorsLength;
 }
 
 function resourceOf({ kind, name }: SourceChange): string {

@@ -7,6 +7,7 @@ import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
 import { visibleSite } from '../../sites/core/site-views.ts';
 import { specForChild } from './child-specs.ts';
 import { listNamesReservedFrom } from './reserved-names.ts';
+import { SiteResolver } from './resolver.ts';
 import { Fleet, PAYMENT, shops, specOn, VAT } from './testing/fleet.ts';
 
 describe('values/names-need-tokens', () => {
@@ -531,5 +532,36 @@ describe('the view of a site', () => {
       values: [],
       secrets: [{ name: 'db.team', source: 'secret/db.team', sites: 'default' }],
     });
+  });
+});
+
+describe('long selectors', () => {
+  const sites = (last: string) => `${'!a,'.repeat(680)}${last}`;
+
+  it('are limited for the secrets of a namespace', () => {
+    const fleet = new Fleet();
+    const apply = (at: number) =>
+      fleet.apply('Secret', `s${at}`, { sites: sites('b'), data: { KEY: 'a' } });
+    for (let at = 0; at < 8; at += 1) expect(apply(at)).toBe('created');
+    expect(apply(8)).toMatch(/at most 16384 characters/);
+    expect(apply(7)).toBe('unchanged');
+  });
+
+  it('have cached winners that follow each change of a site or a declaration', () => {
+    const fleet = new Fleet();
+    const read = () => new SiteResolver(fleet.root.core.state).sourceOf('ulm', 'values.VAT')?.item;
+    const declare = (name: string, last: string, VAT: string) =>
+      fleet.apply('ValueSet', name, { sites: sites(last), values: { VAT } });
+    declare('a', 'de', '19');
+    fleet.apply('Site', 'ulm', {}, { de: 'yes' });
+    declare('b', 'at', '20');
+    expect(read()).toBe('19');
+    fleet.apply('Site', 'ulm', {}, { at: 'yes' });
+    expect(read()).toBe('20');
+    declare('b', 'at', '21');
+    expect(declare('c', 'at', '22')).toMatch(/disagree/);
+    expect(read()).toBe('21');
+    fleet.delete('ValueSet', 'b');
+    expect(read()).toBeUndefined();
   });
 });
