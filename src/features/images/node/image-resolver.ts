@@ -1,5 +1,6 @@
 /** Decides which digest an image name stands for in a namespace. It changes no state. */
 
+import { LimitedQueue } from '../../../async/limited-queue.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -12,6 +13,7 @@ import { sha256 } from '../../../drivers/sha256.ts';
 import { providersOf } from '../../../services/reconcile/core/contents.ts';
 import type { ResourceLister } from '../../../services/values/core/resolver.ts';
 import { ImageTable, loginFor, type ResolvedImage } from '../core/image-table.ts';
+import { imageLimits } from '../core/limits.ts';
 import { choosePlatform, locateImage, normaliseImage, repositoryOf } from '../core/names.ts';
 import {
   indexOrManifestSchema,
@@ -55,6 +57,7 @@ export interface ImageResolution {
 /** All methods reject with a `CodedError`. */
 export class ImageResolver {
   readonly #components: ImageResolverComponents;
+  readonly #lookups = new LimitedQueue(imageLimits.registryLookups);
 
   constructor(components: ImageResolverComponents) {
     this.#components = components;
@@ -107,20 +110,9 @@ export class ImageResolver {
   async pull(query: ImageQuery): Promise<ResolvedImage> {
     const { namespace } = query;
     const name = normaliseImage(query.image);
-    const client = this.connect(query);
-    const { digest, text } = await client.read('manifests', locateImage(name).version);
-    const document = parseDocument(indexOrManifestSchema, text, `the manifest of ${name}`);
-    const platforms = 'manifests' in document ? listPlatforms(document.manifests) : [];
-    if ('config' in document) {
-      const config = await client.read('blobs', document.config.digest);
-      const { architecture } = parseDocument(
-        ociConfigSchema,
-        config.text,
-        `the configuration of ${name}`,
-      );
-      platforms.push({ architecture, manifest: digest });
-    }
-    if (platforms.length === 0) throw new CodedError('image_invalid', `${name} is not for Linux`);
+    const { digest, platforms } = await this.#lookUp(query, (client) =>
+      readPlatforms(client, name),
+    );
     const known = this.#components.core.state.part(ImageTable).get({ namespace, digest });
     return this.complete(
       { signedBy: known?.signedBy ?? [], namespace, digest, name, platforms },
@@ -158,13 +150,28 @@ export class ImageResolver {
   async complete(known: ResolvedImage, query: ImageQuery): Promise<ResolvedImage> {
     const { digest, namespace, platforms, pushedWith } = known;
     const keys = pushedWith ? [] : this.#lackingKeys(known);
-    const found = keys.length > 0 ? await findSigningKeys(this.connect(query), digest, keys) : [];
+    const found =
+      keys.length > 0
+        ? await this.#lookUp(query, (client) => findSigningKeys(client, digest, keys))
+        : [];
     const signedBy = [...known.signedBy, ...found.map(sha256)];
     const name = normaliseImage(query.image);
     const login = query.imageLogin ?? loginFor(known, name);
     const image = { namespace, digest, name, platforms, login, pushedWith, signedBy };
     this.requireSignature(image);
     return image;
+  }
+
+  /** One request can name thousands of images, and a registry can send megabytes for each. */
+  #lookUp<Value>(query: ImageQuery, read: (client: RegistryClient) => Promise<Value>) {
+    const waiting = AbortSignal.timeout(limits.imageResolveMs);
+    return this.#lookups.run(async () => {
+      if (!waiting.aborted) return read(this.connect(query));
+      throw new CodedError(
+        'image_unavailable',
+        `${query.image}: too many other images are waiting for their registries; try again`,
+      );
+    });
   }
 
   #lackingKeys({ namespace, signedBy }: ResolvedImage): string[] {
@@ -188,4 +195,21 @@ export class ImageResolver {
     ) as SecretValues[];
     return { username, password };
   }
+}
+
+async function readPlatforms(client: RegistryClient, name: string) {
+  const { digest, text } = await client.read('manifests', locateImage(name).version);
+  const document = parseDocument(indexOrManifestSchema, text, `the manifest of ${name}`);
+  const platforms = 'manifests' in document ? listPlatforms(document.manifests) : [];
+  if ('config' in document) {
+    const config = await client.read('blobs', document.config.digest);
+    const { architecture } = parseDocument(
+      ociConfigSchema,
+      config.text,
+      `the configuration of ${name}`,
+    );
+    platforms.push({ architecture, manifest: digest });
+  }
+  if (platforms.length === 0) throw new CodedError('image_invalid', `${name} is not for Linux`);
+  return { digest, platforms };
 }
