@@ -11,6 +11,7 @@ import type { ForeignFormat } from '../../../core/model/foreign-format.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
 import { durationSchema } from '../../../core/model/spec/fields.ts';
 import { API_VERSION } from '../../../core/model/spec/service.ts';
+import { formationLimits } from './limits.ts';
 
 const text = boundedString(limits.labelValueLength).check(
   z.minLength(1),
@@ -55,7 +56,17 @@ const constellationsFileSchema = z.strictObject({
     payload: z.strictObject({
       name: text,
       selector,
-      topology: z.record(text, z.record(text, cluster)),
+      // Each cluster gets a copy of the labels, so their number is checked before the conversion.
+      topology: z
+        .record(text, z.record(text, cluster))
+        .check(
+          z.refine(
+            (regions) =>
+              Object.values(regions).flatMap(Object.keys).length <=
+              formationLimits.convertedClusters,
+            `expected at most ${formationLimits.convertedClusters} clusters`,
+          ),
+        ),
     }),
   }),
 });

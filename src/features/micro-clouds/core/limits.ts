@@ -6,6 +6,8 @@ export const formationLimits = {
    * Nodes per formed cluster. Bounds the size of a formation, which every member receives in full.
    */
   formationMembers: 250,
+  /** Clusters in a topology file of constellations. Protects the CPU during its conversion. */
+  convertedClusters: 1_000,
   /** Scaling policies of one orchestrator. Protects the CPU of the leader. */
   scalingPolicies: 100,
   /**
