@@ -80,6 +80,7 @@ export class UserBackend implements Omit<Backend, Internal> {
   readonly #backend: Backend;
   readonly #features: readonly ApiFeature[];
   readonly #init: UserBackendInit;
+  readonly #pending = new WeakMap<Resource, ClientRequest>();
 
   constructor({ backend, features }: UserBackendComponents, init: UserBackendInit) {
     this.principal = init.principal;
@@ -159,6 +160,15 @@ export class UserBackend implements Omit<Backend, Internal> {
     for (const feature of this.#features)
       expanded = (await feature.expandResource?.(this, expanded, all)) ?? expanded;
     return expanded;
+  }
+
+  /** The request for a manifest that other manifests depend on. Each is sealed only once. */
+  pendingRequest(kind: ResourceKind, resource: Resource): ClientRequest {
+    const { metadata, spec } = resource;
+    const request =
+      this.#pending.get(resource) ?? kind.applyRequest(this.seal(kind, { ...metadata, spec }));
+    this.#pending.set(resource, request);
+    return request;
   }
 
   seal(kind: ResourceKind, declaration: Declaration) {

@@ -362,3 +362,16 @@ describe('compose/secrets-stay-sealed', () => {
     expect(shops.reasonAt('graz')).toBe('lacks KEY in the secret payment');
   });
 });
+
+test('a conversion ends once the results that it keeps for the sites exceed their limit', () => {
+  const shops = new Shops({});
+  for (let id = 0; id < 20; id += 1) shops.declare(`s${id}`, { ID: `${id}` });
+  const { state } = shops;
+  const unset = Array.from({ length: 100 }, (_, at) => `$V${at}`).join('');
+  const text = `services: {web: {image: web, environment: {ID: $ID, A: "${unset}"}}}`;
+  const shop = packShop(text, { labels: SHOP });
+  // Each note about an unset variable repeats the path, which makes 10 MB for each site.
+  must(shop.spec.source?.files[0], 'a file').path = 'a'.repeat(100_000);
+  const context = { cipher, hostPermissions: [], resources: state, state };
+  expect(finish(expandProject(shop, context)).count).toBe(7);
+});

@@ -80,6 +80,8 @@ class SiteConverter {
   /** The distinct patches that the application will store, each after the name of its service. */
   readonly #stored = new Set<string>();
   #storedLength = 0;
+  /** The size of everything in `#known`. */
+  #knownBytes = 0;
 
   constructor(
     name: string,
@@ -118,6 +120,8 @@ class SiteConverter {
   }
 
   *convert(values: Values): ConversionSteps<Checked<SiteResult>> {
+    if (this.#knownBytes > composeLimits.composeSiteResultsBytes)
+      return refuseWith('the results for the other sites are too large; use fewer variables');
     const { secretKeys: keys, source } = this.#project;
     const namespace = namespaceOf(this.#name);
     // With its namespace, the name cannot mean a member of the application.
@@ -126,7 +130,10 @@ class SiteConverter {
     const converted = outcome.ok ? this.#toMembers(outcome.value) : outcome;
     const result = converted.ok ? this.#compare(converted.value) : converted;
     const group = this.#known.get(names.join()) ?? { names, results: new Map() };
-    group.results.set(keyOf(names, values), result);
+    const key = keyOf(names, values);
+    const kept = result.ok ? [...result.value.patches, result.value.unset] : result.error;
+    this.#knownBytes += jsonSizeOf([names, key, kept]);
+    group.results.set(key, result);
     this.#known.set(names.join(), group);
     return result;
   }

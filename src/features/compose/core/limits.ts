@@ -13,8 +13,10 @@ export const composeLimits = {
   composeMemoryBytes: 1024 * 1024 * 1024,
   /** How long the conversion for one site may take. Protects the projects that wait behind it. */
   composeTimeoutMs: 30_000,
-  /** The result for one site, as JSON. Protects the memory of the orchestrator. */
+  /** The result for one site, and all projects of one request, as JSON. Protects memory. */
   composeResultBytes: 16 * 1024 * 1024,
+  /** The patches, errors and variables of all sites during a conversion. Protects memory. */
+  composeSiteResultsBytes: 64 * 1024 * 1024,
   /** Characters of the files, and of their values after variable substitution. Protects memory. */
   composeCharacters: 8 * 1024 * 1024,
   /**

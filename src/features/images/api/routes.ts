@@ -83,10 +83,11 @@ export function createImageApi(components: ImageApiComponents): ApiFeature {
 
 /** The requests for the Secrets among these manifests and their members. */
 function findSecrets(user: UserBackend, resources: readonly Resource[]): ClientRequest[] {
-  return resources.flatMap(({ kind: name, metadata, spec }) => {
+  return resources.flatMap((resource) => {
+    const { kind: name, spec } = resource;
     if (name === 'Application') return findSecrets(user, (spec as ApplicationSpec).resources);
     const kind = name === secretKind.kind ? kindNamed(name) : undefined;
-    return kind?.applyRequest(user.seal(kind, { ...metadata, spec })) ?? [];
+    return kind ? user.pendingRequest(kind, resource) : [];
   });
 }
 
