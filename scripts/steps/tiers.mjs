@@ -23,7 +23,9 @@ const TIERS = [
   { prefix: 'src/adapters/streams/', tier: 'main' },
   { prefix: 'src/adapters/tmpfs/', tier: 'main' },
   { prefix: 'src/adapters/versions/', tier: 'main' },
-  // Single files that create device files, or need rsync or Python.
+  // Single files that need root, rsync or Python.
+  { prefix: 'src/io/fill-folder.test.ts', tier: 'main' },
+  { prefix: 'src/io/remove-folder.test.ts', tier: 'main' },
   { prefix: 'src/services/volume-moves/node/copy-programs.test.ts', tier: 'main' },
   { prefix: 'src/drivers/agent/node-devices.test.ts', tier: 'main' },
   { prefix: 'src/cli/api/transport.test.ts', tier: 'main' },
