@@ -122,7 +122,7 @@ test('the charts show readings, and a node that ends becomes a problem', async (
     .locator('canvas')
     .waitFor({ timeout: 100_000 });
   await site.node('garching-2').kill();
-  await page.getByRole('link', { name: /^garching ×2: 1 (silent|lost)/ }).waitFor();
+  await page.getByRole('link', { name: /^garching ×2: 1 (offline|lost)/ }).waitFor();
   const more = page.getByRole('list', { name: 'Problems' }).getByRole('button', { name: /more$/ });
   if (await more.isVisible()) await more.click();
   await page.getByRole('link', { name: /Node garching\/garching-2 is (offline|lost)/ }).click();
