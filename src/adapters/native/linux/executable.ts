@@ -15,8 +15,17 @@ export interface FileView {
   hostPath(instancePath: string): string;
 }
 
+interface SearchBudget {
+  left: number;
+}
+
 /** The same limit as the kernel's: path_resolution(7). */
 const LINKS_MAX = 40;
+/** An instance chooses its PATH and the links in its folder, and a search blocks the event loop. */
+const PATH_ENTRIES_MAX = 256;
+/** The work of one search, in characters of paths. Each system call counts as `CALL_COST` more. */
+const SEARCH_COST_MAX = 256 * 1024;
+const CALL_COST = 64;
 /** How many characters of a command an error message shows. */
 const SHOWN_LENGTH = 80;
 
@@ -46,10 +55,15 @@ export function findExecutable(
 ): string {
   const candidates = command.includes('/')
     ? [resolve(workingDir, command)]
-    : path.split(':').map((folder) => join(resolve(workingDir, folder), command));
+    : path.split(':', PATH_ENTRIES_MAX).map((folder) => join(resolve(workingDir, folder), command));
   let refusal = 'not found';
+  const budget = { left: SEARCH_COST_MAX };
   for (const candidate of candidates) {
-    const found = lookUp(candidate, view);
+    const found = lookUp(candidate, view, budget);
+    if (budget.left < 0) {
+      refusal = 'too many folders and links to search';
+      break;
+    }
     if (found === null) continue;
     if (found !== 'out of reach' && found.isFile() && mayExecute(candidate, found, view))
       return candidate;
@@ -73,7 +87,7 @@ export function describeFailedRun(error: unknown): string {
 }
 
 function checkWorkingDir(workingDir: string, view: FileView): void {
-  const found = lookUp(workingDir, view);
+  const found = lookUp(workingDir, view, { left: SEARCH_COST_MAX });
   const what = `the working directory ${workingDir}`;
   if (found === null || (found !== 'out of reach' && !found.isDirectory()))
     throw new CodedError('command_not_found', `${what} does not exist`);
@@ -94,9 +108,13 @@ function byUser(view: FileView | null): string {
  * Returns the file's stats, or `out of reach` if the user cannot traverse the path. Returns null if
  * the file is missing, or the path is too long or has a link loop; execvp(3) skips these too.
  */
-function lookUp(path: string, view: FileView | null): Stats | 'out of reach' | null {
+function lookUp(
+  path: string,
+  view: FileView | null,
+  budget: SearchBudget,
+): Stats | 'out of reach' | null {
   try {
-    return view?.user ? walk(path, view, view.user) : statSync(path);
+    return view?.user ? walk(path, view, view.user, budget) : statSync(path);
   } catch {
     return null;
   }
@@ -106,7 +124,12 @@ function lookUp(path: string, view: FileView | null): Stats | 'out of reach' | n
  * Resolves a path as in path_resolution(7), with the permissions of `user`, because tendril itself
  * runs as root and could enter every folder. Throws if the file does not exist.
  */
-function walk(path: string, { hostPath }: FileView, user: ServiceUser): Stats | 'out of reach' {
+function walk(
+  path: string,
+  { hostPath }: FileView,
+  user: ServiceUser,
+  budget: SearchBudget,
+): Stats | 'out of reach' {
   let names = namesOf(path);
   let at = '/';
   let stats = lstatSync(at);
@@ -115,6 +138,8 @@ function walk(path: string, { hostPath }: FileView, user: ServiceUser): Stats | 
     if (stats.isDirectory() && !isExecutableBy(stats, user)) isReached = false;
     const [name = '', ...rest] = names;
     const next = join(at, name);
+    budget.left -= CALL_COST + next.length + rest.length;
+    if (budget.left < 0) throw new Error('the search has used up its budget');
     const found = lstatSync(hostPath(next));
     if (found.isSymbolicLink()) {
       if (++links > LINKS_MAX) throw new Error('too many levels of symbolic links');
