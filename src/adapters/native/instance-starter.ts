@@ -3,7 +3,7 @@
  * then spawns it.
  */
 import type { ChildProcess } from 'node:child_process';
-import { chmodSync, closeSync, fchmodSync, fchownSync, mkdirSync } from 'node:fs';
+import { closeSync, fchmodSync, fchownSync, mkdirSync } from 'node:fs';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { must } from '../../core/base/assert.ts';
 import { type Endpoint, endpointOf } from '../../core/model/messages/messages.ts';
@@ -20,7 +20,7 @@ import { writeInstanceFiles } from './instance-files.ts';
 import { provideVolumes } from './instance-volumes.ts';
 import type { Launcher, RunAs } from './launcher.ts';
 import { chainTo } from './linux/exec-chain.ts';
-import { changeOwner, type Isolation } from './linux/isolation.ts';
+import { changeOwner, type Isolation, openFolderTo } from './linux/isolation.ts';
 import type { ProcessKiller } from './linux/process-killer.ts';
 
 /** Binding a lower port requires a capability: ip(7), ip_unprivileged_port_start. */
@@ -120,7 +120,7 @@ export class InstanceStarter {
     try {
       mkdirSync(folders.work, { recursive: true, mode: 0o750 });
       const runAs = await this.#components.isolation.runAs(id, spec, folders);
-      if (runAs.user) chmodSync(folders.own, 0o711);
+      if (runAs.user) openFolderTo(folders.own, runAs.user);
       await changeOwner(folders.work, runAs.user);
       writeInstanceFiles(folders.work, spec.files, runAs.user, secrets);
       if (runAs.user) socket?.allow(runAs.user);

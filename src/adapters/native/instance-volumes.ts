@@ -1,11 +1,10 @@
 /** Gives an instance its volumes: its user owns them, and its working folder has links to them. */
-import { chmodSync, chownSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import type { InstanceFolders } from '../shared/supervisor/instance.ts';
 import { linkInWorkFolder } from './instance-files.ts';
 import type { RunAs } from './launcher.ts';
-import { changeOwner } from './linux/isolation.ts';
+import { changeOwner, openFolderTo } from './linux/isolation.ts';
 
 export async function provideVolumes(
   volumes: readonly PlacedVolume[],
@@ -14,12 +13,7 @@ export async function provideVolumes(
 ): Promise<void> {
   for (const { path, source } of volumes) {
     await changeOwner(source, user);
-    if (user !== null) {
-      // Root remains the owner of the parent folder, because an owner could put links to other
-      // folders into it.
-      chownSync(dirname(source), process.getuid?.() ?? 0, user.gid);
-      chmodSync(dirname(source), 0o710);
-    }
+    if (user !== null) openFolderTo(dirname(source), user);
     linkInWorkFolder(work, path, volumePath(source), user);
   }
 }

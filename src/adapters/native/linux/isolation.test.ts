@@ -5,7 +5,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -89,6 +89,26 @@ afterEach(async () => {
 describe('an instance', () => {
   const print =
     'id -u; id -G; grep -E "^(CapEff|CapPrm|NoNewPrivs)" /proc/self/status; readlink /proc/self/fd/3 || echo no namespace; pwd; echo $HOME';
+
+  it("cannot reach anything in another instance's folder, such as its artifacts", async () => {
+    const source = join(directory, 'customers.csv');
+    await writeFile(source, 'private', { mode: 0o555 });
+    const read = 'cat /run/tendril/instances/a-1/artifacts/0';
+    const assignment = { id: 'a-1', service: 'bank', spec: specOf(read) };
+    const artifacts = [{ path: 'customers.csv', source }];
+    await runtime.start({ assignment, artifacts, hostPorts: {}, address: '127.0.0.1' });
+    await until('a-1 has ended', () => ended.length > 0);
+    expect(await output('a-1')).toBe('private');
+    expect(await outcomeOf('b-1', read)).toMatch(/Permission denied/);
+  });
+
+  it('cannot make the search for its program long', async () => {
+    const more = { env: { PATH: `${'loop:'.repeat(100)}/bin` } };
+    const deep = 'a/'.repeat(100);
+    const script = `mkdir -p ${deep}; ln -s end ${deep}end; ln -s ${deep}end loop`;
+    expect(await outcomeOf('a-1', script, more)).toBe('');
+    await expect(start('a-1', script, more)).rejects.toThrow('too many folders and links');
+  });
 
   it('has its own user id, no privileges, and no access to other namespaces', async () => {
     const [uid, groups, ...rest] = (await outcomeOf('a-1', print)).trimEnd().split('\n');

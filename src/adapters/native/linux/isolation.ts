@@ -11,7 +11,15 @@
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, closeSync, mkdirSync, openSync, readFileSync, statSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  closeSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  statSync,
+} from 'node:fs';
 import {
   chmod,
   chown,
@@ -97,6 +105,15 @@ export function wordsToBecome(user: ServiceUser | null): readonly string[] {
   return user === null
     ? []
     : [...withoutFiles(), findTools().setpriv, ...identityFlags(user, false)];
+}
+
+/**
+ * Lets `user` pass through a folder, and no other instance. Root remains the owner, because an
+ * owner could put links to other folders into it.
+ */
+export function openFolderTo(folder: string, { gid }: ServiceUser): void {
+  chownSync(folder, process.getuid?.() ?? 0, gid);
+  chmodSync(folder, 0o710);
 }
 
 export interface IsolationInit {

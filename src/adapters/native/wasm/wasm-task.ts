@@ -26,7 +26,7 @@ import { provideArtifacts } from '../instance-artifacts.ts';
 import { writeInstanceFiles } from '../instance-files.ts';
 import { shareOutput } from '../instance-starter.ts';
 import type { RunAs } from '../launcher.ts';
-import { changeOwner } from '../linux/isolation.ts';
+import { changeOwner, openFolderTo } from '../linux/isolation.ts';
 import { wasmSpecOf } from './wasm.ts';
 import type { WasmJob } from './wasm-host.ts';
 import type { WasmRunner } from './wasm-runner.ts';
@@ -95,7 +95,7 @@ export class WasmTask {
     this.#note = note;
     const record = JSON.stringify({ runner: runner.id, note });
     writeFileSync(join(folders.own, RECORD), record, { mode: 0o600 });
-    if (user) chmodSync(folders.own, 0o711);
+    if (user) openFolderTo(folders.own, user);
     return {
       args: [module, ...args],
       env: instanceEnvironment(request, nodeUid, runAs),
