@@ -1,8 +1,9 @@
+import { execFileSync } from 'node:child_process';
 import { closeSync, existsSync, mkdtempSync, rmSync, statSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { LogQuery } from '../../../../ports/runtime.ts';
 import { LogFile, nextCheckMs } from './log-file.ts';
 
@@ -10,8 +11,8 @@ let directory: string;
 let descriptor: number;
 let log: LogFile;
 
-function open(maxBytes: number): void {
-  directory = mkdtempSync(join(tmpdir(), 'tendril-log-'));
+function open(maxBytes: number, parent = tmpdir()): void {
+  directory = mkdtempSync(join(parent, 'tendril-log-'));
   log = new LogFile(directory, maxBytes);
   descriptor = log.openForAppend();
 }
@@ -159,4 +160,15 @@ describe('tail', () => {
       { numRuns: 60 },
     );
   });
+});
+
+it('still finds the tail after the instance has enlarged its output to exabytes', async () => {
+  open(100, '/dev/shm'); // like XFS and Btrfs, and unlike ext4, a tmpfs allows such sizes
+  onTestFinished(close);
+  for (const size of ['7E', '7P', '7P', '7E']) {
+    execFileSync('truncate', ['--size', size, join(directory, 'output.log')]);
+    await log.check();
+  }
+  write('first\nlast\n');
+  expect(await read({ tailLines: 1 })).toBe('last\n');
 });

@@ -47,6 +47,11 @@ const FLOOD_FACTOR = 8;
  * If checks are further apart than this, they cannot tell whether the instance writes continuously.
  */
 const CONTINUOUS_MS = 40;
+/**
+ * A larger file counts as this size. An instance can enlarge its output to exabytes without writing
+ * anything, and positions of that magnitude would no longer change when a chunk is added.
+ */
+const COUNTED_BYTES_MAX = 256 * 1024 * 1024;
 const NEWLINE = 0x0a;
 
 /** The delay between checks of new or fast-growing output. */
@@ -221,8 +226,8 @@ export class LogFile {
         Math.max(0, (await source.stat()).size - keptBytes),
         isFlood,
       );
-      this.#olderStart = this.#start + moved.from;
-      this.#start += moved.end;
+      this.#olderStart = this.#start + Math.min(moved.from, COUNTED_BYTES_MAX);
+      this.#start = this.#olderStart + (moved.end - moved.from);
     } finally {
       await source.close();
     }
@@ -344,7 +349,8 @@ export class LogFile {
 function statOf(path: string): { readonly size: number; readonly mtimeMs: number } {
   const none = { size: 0, mtimeMs: 0 };
   try {
-    return statSync(path, { throwIfNoEntry: false }) ?? none;
+    const { mtimeMs, size } = statSync(path, { throwIfNoEntry: false }) ?? none;
+    return { mtimeMs, size: Math.min(size, COUNTED_BYTES_MAX) };
   } catch {
     return none;
   }
