@@ -94,7 +94,8 @@ export class ContainerPreparer {
     const root = new ContainerRoot(folders.root);
     const program = programOf(request, spec, settings, root, network.hostname);
     closeSync(root.openFolder(program.cwd).fd);
-    if (spec.files.length > 0) writeFiles(new ContainerRoot(folders.root, mounts), spec.files);
+    if (spec.files.length > 0)
+      await writeFiles(new ContainerRoot(folders.root, mounts), spec.files);
     const state: StoredContainer = {
       program: ociProgram,
       layers,

@@ -111,7 +111,7 @@ export class ContainerRoot {
     };
     try {
       for (let steps = 0; missing[0] !== undefined; steps += 1) {
-        if (steps > MOST_STEPS)
+        if (steps + missing.length > MOST_STEPS)
           throw new CodedError(
             'runtime_failed',
             `${path} has too many links or folders in the container`,

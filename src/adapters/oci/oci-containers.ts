@@ -197,7 +197,7 @@ export class OciContainers {
     if (this.#pidOf(id) === 0) return;
     const changed = [
       ...(secrets?.writeFiles(null).changed ?? []),
-      ...writeFiles(await this.#openRoot(id), spec.files),
+      ...(await writeFiles(await this.#openRoot(id), spec.files)),
     ];
     if (changed.some(({ onChange }) => onChange === 'signal')) this.#signal(id, 'SIGHUP');
   }
