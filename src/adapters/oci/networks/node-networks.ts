@@ -10,6 +10,7 @@ import { closeSync, existsSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as yieldToEvents } from 'node:timers/promises';
 import { SerialQueue } from '../../../async/serial-queue.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
 import { isAddress, subnetContains, subnetsOverlap } from '../../../core/base/subnets.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { NetworkSpec } from '../../../core/model/spec/container-networks.ts';
@@ -218,6 +219,12 @@ export class NodeNetworks {
   async #provide(scope: string, network: NetworkSpec): Promise<BridgeRecord> {
     const known = this.#findBridge(scope, network);
     if (known) return known;
+    const own = this.bridges.filter((one) => one.scope === scope);
+    if (network.name && own.length >= limits.namespaceNetworks)
+      throw new CodedError(
+        'node_unsuitable',
+        `the namespace already has ${own.length} networks there; let services share networks`,
+      );
     const preferredDevice = bridgeNameOf(this.#node, scope, network);
     let device = preferredDevice;
     // Equal names have equal addresses, so this also skips the names of the other bridges.

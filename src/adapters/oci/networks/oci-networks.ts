@@ -50,7 +50,7 @@ import {
 import { ANY_ADDRESS, EMBEDDED_RESOLVER_RULES } from './network-ruleset.ts';
 import { type LiveMember, NodeNetworks, type NodeNetworksComponents } from './node-networks.ts';
 import { holdPort } from './port-holders.ts';
-import { chooseResolver } from './resolvers.ts';
+import { chooseResolver, requireRoomForNames } from './resolvers.ts';
 
 export interface OciNetworksInit {
   /** Unique on this machine, and stable across restarts. */
@@ -182,6 +182,7 @@ export class OciNetworks implements NetworkProvider {
       record.resolver = chooseResolver(record, this.#networks.members, (address) =>
         this.#networks.isResolverTaken(address),
       );
+      requireRoomForNames(record, this.#networks.members);
       const namespace = spec.hostNetwork ? undefined : createNamespace();
       const member = { record, namespace, releases };
       this.#networks.add(member);

@@ -7,6 +7,9 @@
 import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { namespaceOfId } from '../../../core/base/namespaces.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import { readNameServers } from '../../../io/name-servers.ts';
 import { replaceFileSync } from '../../../io/replace-file.ts';
 import { run } from '../../shared/networks/network-programs.ts';
@@ -19,6 +22,9 @@ const OPTIONS = [
   ...['--cache-size=0', '--local-ttl=1', '--user=nobody'],
   `--port=${RESOLVER_PORT}`,
 ];
+
+/** A short name still needs its address and three lines. */
+const NAME_COST_MIN = 16;
 
 /** The error of each name server that could not be updated, by its address. */
 export type ResolverFailures = ReadonlyMap<string, unknown>;
@@ -39,6 +45,36 @@ export function chooseResolver(
     const address = resolverAddressOf(hashOf(settings, attempt));
     if (!isTaken(address)) return address;
   }
+}
+
+/**
+ * Throws `node_unsuitable` if the member would give its namespace too many name servers or names.
+ * Each name server has its own copy of the names in its networks, in memory that no quota counts.
+ */
+export function requireRoomForNames(
+  member: AttachedMember,
+  others: readonly AttachedMember[],
+): void {
+  const namespace = namespaceOfId(member.id);
+  const own = [member, ...others].filter(
+    ({ id, resolver }) => resolver && namespaceOfId(id) === namespace,
+  );
+  const lengths = new Map<string, number>();
+  for (const { bridge, names } of own.flatMap(({ links }) => links))
+    for (const name of names)
+      lengths.set(
+        bridge.device,
+        (lengths.get(bridge.device) ?? 0) + Math.max(name.length, NAME_COST_MIN),
+      );
+  const resolvers = new Map(own.map(({ links, resolver }) => [resolver, links]));
+  const length = [...resolvers.values()]
+    .flat()
+    .reduce((sum, { bridge }) => sum + (lengths.get(bridge.device) ?? 0), 0);
+  if (resolvers.size > limits.namespaceNetworks || length > limits.namespaceNamesLength)
+    throw new CodedError(
+      'node_unsuitable',
+      `namespace ${namespace} would have too many DNS names or name servers there; use fewer aliases, and fewer combinations of networks and dns`,
+    );
 }
 
 function settingsOf({ dns, links }: AttachedMember): string {

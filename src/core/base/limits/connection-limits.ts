@@ -148,6 +148,13 @@ export const connectionLimits = {
    * proxy carries them. Protects the size of the firewall rules.
    */
   kernelTargets: 32,
+  /** Kernel targets of all clients of a namespace on a node. Protects the node's firewall. */
+  namespaceKernelTargets: 8_192,
+  /**
+   * Used services and closed ports of a namespace's instances on a node, with each port counted
+   * again for each network. Protects the firewall, whose rules are written for all teams at once.
+   */
+  namespaceFirewallEntries: 4_096,
   /**
    * Service connections that may be in the process of opening at once; further ones are queued.
    * Protects them from timing out in a burst.

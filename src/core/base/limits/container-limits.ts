@@ -19,6 +19,13 @@ export const containerLimits = {
   containerNetworks: 16,
   /** Aliases of a container in one network. Protects the log. */
   networkAliases: 32,
+  /**
+   * Networks of a namespace on a node without an engine, and likewise its name servers. Protects
+   * the node's subnets and memory.
+   */
+  namespaceNetworks: 256,
+  /** Characters in the names that a namespace's name servers have. Protects the node's memory. */
+  namespaceNamesLength: 1024 * 1024,
   /** Subnets of one network. Protects the log and the firewall rules. */
   networkSubnets: 4,
   /** Driver options of one network. Protects the log. */

@@ -16,11 +16,13 @@ import * as z from 'zod/mini';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { must } from '../../../core/base/assert.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf, namespaceOfId, relativeName } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ConnectionView } from '../../../core/model/messages/connections.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { hasOwnNetwork } from '../../../core/model/spec/container.ts';
+import { joinedNetworksOf } from '../../../core/model/spec/container-networks.ts';
 import type { PlainSpec, PortProtocol, RuntimeName } from '../../../core/model/spec/service.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
@@ -39,6 +41,7 @@ import type { Store } from '../../../ports/store.ts';
 import { taskOfClient } from '../core/client-ids.ts';
 import type { LocalUse } from '../core/local-targets.ts';
 import { DockerRulesCheck, type DockerRulesCheckComponents } from './docker-rules-check.ts';
+import { FirewallBudget } from './firewall-budget.ts';
 import { FirewallGuard } from './firewall-guard.ts';
 import { KernelRoutes, type KernelRoutesComponents, type RoutedUse } from './kernel-routes.ts';
 import { readNetworkDocument } from './network-documents.ts';
@@ -100,6 +103,7 @@ export class InstanceNetworks {
   readonly #components: InstanceNetworksComponents;
   readonly #services: ServiceProxy;
   readonly #instances = new Map<string, Omit<InstanceRules, 'services'>>();
+  readonly #budget = new FirewallBudget();
   readonly #queue = new SerialQueue();
   /** The next write of the rules, which has not begun yet. */
   #next: Promise<void> | null = null;
@@ -128,7 +132,15 @@ export class InstanceNetworks {
   async restore(): Promise<void> {
     await this.#services.restore();
     const stored = await readNetworkDocument(this.#components, DOCUMENT, storedSchema);
-    for (const [id, rules] of Object.entries(stored ?? {})) this.#instances.set(id, rules);
+    for (const [id, rules] of Object.entries(stored ?? {})) {
+      this.#instances.set(id, rules);
+      const subnets = 'uid' in rules.client ? [] : (rules.client.subnets ?? []);
+      this.#budget.adopt(id, {
+        closedPorts: rules.closed.length,
+        networks: subnets.filter(({ subnet }) => !subnet.includes(':')).length,
+        uses: this.#services.listenersOf(id).size,
+      });
+    }
     const { clock } = this.#components;
     const { routing } = this.#components.rules;
     if (this.#services.clients.length > 0 && routing && (await routing.hasEarlierRules())) {
@@ -354,6 +366,8 @@ export class InstanceNetworks {
     if (hasOwnNetwork(spec)) this.dockerRules.checkNow();
     const closed = closedPortsOf(spec, hostPorts);
     if (spec.uses.length === 0 && closed.length === 0) return {};
+    const networks = joinedNetworksOf(spec).length;
+    this.#budget.reserve(id, { closedPorts: closed.length, networks, uses: spec.uses.length });
     const problem = await this.#components.rules.findObstacle();
     if (problem === null && spec.uses.some(({ allPorts }) => allPorts))
       await this.#requireKeptPorts();
@@ -407,6 +421,7 @@ export class InstanceNetworks {
     }
     await this.#services.forget(id);
     this.#routes.forget(id);
+    this.#budget.release(id);
   }
 
   close(): void {
@@ -487,12 +502,23 @@ export class InstanceNetworks {
   }
 
   #planUses(): RoutedUse[] {
+    const targets = new Map<string, number>();
+    // The proxy serves the uses that exceed their namespace's share of the rules.
+    const plan = (use: LocalUse, client: Client) => {
+      const namespace = namespaceOfId(use.client);
+      const before = targets.get(namespace) ?? 0;
+      if (before > limits.namespaceKernelTargets) return { routes: [] };
+      const planned = this.#routes.plan(use, client);
+      const after = (planned.routes ?? []).reduce((sum, one) => sum + one.targets.length, before);
+      targets.set(namespace, after);
+      return after > limits.namespaceKernelTargets ? { routes: [] } : planned;
+    };
     return [...this.#instances].flatMap(([id, { client }]) =>
       this.#usesOf(id).flatMap(({ isOpen, place: { address, host, keepsPort, port }, ...use }) => {
         const rules = { address, keepsPort, listener: { host, port } };
         // No rule may send the instance to another program that has taken the listener's port.
         if (!this.#canRoute) return isOpen ? { ...use, rules } : [];
-        const routed = { ...rules, ...this.#routes.plan(use, client), isListenerTaken: !isOpen };
+        const routed = { ...rules, ...plan(use, client), isListenerTaken: !isOpen };
         return { ...use, rules: routed };
       }),
     );
