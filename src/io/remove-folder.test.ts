@@ -41,10 +41,15 @@ it('removes names that are not text, and links without their targets', async () 
   expect([existsSync(folder), existsSync(join(base, 'precious'))]).toEqual([false, true]);
 });
 
-it('removes read-only folders, also when tendril is not root', async () => {
-  make(
+it.each([
+  [
+    'read-only folders',
     `mkdir -p work/cache/empty; touch work/cache/file; chown -R ${OTHER_UID} .; chmod 555 work/cache/empty work/cache work`,
-  );
+  ],
+  ["another user's empty folder", 'chmod 700 .'],
+  ["another user's empty subfolder", `mkdir -m 700 data; chown ${OTHER_UID} .`],
+])('removes %s, also when tendril is not root', async (_, script) => {
+  make(script);
   chownSync(base, OTHER_UID, -1);
   process.seteuid?.(OTHER_UID);
   try {

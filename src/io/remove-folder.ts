@@ -26,7 +26,7 @@ export const LEFTOVER_WAIT_MS = 5_000;
  * removal happens in Node's thread pool.
  */
 export async function removeFolder(folder: string): Promise<void> {
-  if (!existsSync(folder)) return;
+  if (!existsSync(folder) || (await removeIfEmpty(folder))) return;
   await emptyFolder(folder);
   await rmdir(folder);
 }
@@ -92,7 +92,17 @@ async function removeFile(path: Buffer): Promise<boolean> {
     if (systemCode(error) !== 'EISDIR') throw error;
     // The service may have made its folder read-only. Skip this as root, which needs no permission
     // and must not let chmod follow a link.
-    if (process.geteuid?.() !== 0) await chmod(path, 0o700);
+    if (process.geteuid?.() === 0) return false;
+    if (await removeIfEmpty(path)) return true;
+    await chmod(path, 0o700);
     return false;
   }
+}
+
+/** Works even if the folder is unreadable, as when an engine has given it to a database's user. */
+function removeIfEmpty(folder: Buffer | string): Promise<boolean> {
+  return rmdir(folder).then(
+    () => true,
+    () => false,
+  );
 }
