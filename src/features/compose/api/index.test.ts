@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { ANONYMOUS } from '../../../core/access/principal.ts';
 import { composeLimits } from '../core/limits.ts';
@@ -8,11 +8,15 @@ import { createComposeApi } from './index.ts';
 it('converts no further project of a request once the results exceed their limit', async () => {
   const all = Array.from({ length: 10 }, () => packShop('services: {web: {image: web}}'));
   const warning = 'a'.repeat(composeLimits.composeResultBytes / 3);
-  const expand = vi.fn(async () => ({ resources: [], spread: false, warning }));
+  let conversions = 0;
+  const expand = async () => {
+    conversions += 1;
+    return { resources: [], spread: false, warning };
+  };
   const api = createComposeApi({ expand });
   const user = { require: () => undefined, principal: ANONYMOUS } as unknown as UserBackend;
   const results = await Promise.allSettled(all.map((one) => api.expandResource?.(user, one, all)));
   expect(results.findIndex(({ status }) => status === 'rejected')).toBe(2);
   expect(results.at(-1)).toMatchObject({ reason: { code: 'too_large' } });
-  expect(expand).toHaveBeenCalledTimes(3);
+  expect(conversions).toBe(3);
 });

@@ -1,8 +1,8 @@
 /**
  * Runs conversion jobs one at a time in a child process, which exits when it is idle (ADR 0142).
  *
- *  - compose/isolated-conversion: A project that gets past the converter's own limits fails only
- *    its own request.
+ *  - compose/isolated-conversion: A project that gets past the converter's own limits costs the
+ *    orchestrator no memory, and delays each other job by at most one timeout.
  */
 import { LimitedProcess } from '../../../adapters/shared/linux/limited-process.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';

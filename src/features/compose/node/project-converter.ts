@@ -34,11 +34,15 @@ export interface ProjectConverterComponents {
 /** Changes within this time, such as a file with many Sites, are converted together. */
 const CHECK_DELAY_MS = 200;
 const RETRY_DELAY_MS = 5_000;
+/** A project that has exceeded a limit of the converter must leave most of its time to others. */
+const LIMIT_BACK_OFF_MS = 180_000;
 
 export class ProjectConverter {
   readonly #components: ProjectConverterComponents;
   /** For each application: the records from which it was last found to have no stale sites. */
   #checked = new Map<string, readonly unknown[]>();
+  /** When each application in back-off may be converted again, in `elapsedMs`. */
+  readonly #backOffs = new Map<string, number>();
   #cancelCheck: (() => void) | null = null;
   #runner: ConversionRunner | null = null;
   #isChecking = false;
@@ -90,23 +94,29 @@ export class ProjectConverter {
   }
 
   async #check(): Promise<void> {
-    const { driver, logger } = this.#components;
+    const { clock, driver, logger } = this.#components;
+    for (const [application, untilMs] of this.#backOffs)
+      if (untilMs <= clock.elapsedMs() && this.#backOffs.delete(application))
+        this.#checked.delete(application);
     this.#cancelCheck = null;
     this.#isDirty = false;
     this.#isChecking = true;
     let hasFailed = false;
     for (const application of driver.core.leads ? this.#findChanged() : [])
       try {
-        await this.#convert(application);
+        if (!this.#backOffs.has(application)) await this.#convert(application);
       } catch (error) {
         if (!this.#isStopped)
           logger.warn({ application, err: error }, 'could not convert a project');
         this.#checked.delete(application);
         hasFailed = true;
+        if (error instanceof CodedError && error.code === 'invalid_manifest')
+          this.#backOffs.set(application, clock.elapsedMs() + LIMIT_BACK_OFF_MS);
       }
     this.#isChecking = false;
     if (hasFailed) this.checkSoon(RETRY_DELAY_MS);
     else if (this.#isDirty) this.checkSoon();
+    else if (this.#backOffs.size > 0) this.checkSoon(RETRY_DELAY_MS);
   }
 
   /** Records are replaced when they change, so most log entries cost only these comparisons. */
