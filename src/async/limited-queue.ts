@@ -1,10 +1,15 @@
 /** Runs at most `limit` tasks at the same time. The others start in the order of their arrival. */
 export class LimitedQueue {
   readonly #waiting = new Set<() => void>();
+  readonly #limit: number;
   #free: number;
 
   constructor(limit: number) {
-    this.#free = limit;
+    this.#limit = this.#free = limit;
+  }
+
+  get isIdle(): boolean {
+    return this.#free === this.#limit;
   }
 
   async run<T>(task: () => Promise<T>): Promise<T> {

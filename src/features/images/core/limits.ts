@@ -4,7 +4,7 @@ export const imageLimits = {
   images: 1_000,
   /** Tags of one image, of which the oldest is dropped. Protects snapshots. */
   imageTags: 32,
-  /** Images that are looked up in registries at the same time. Protects memory. */
+  /** Images that one namespace looks up in registries at the same time. Protects memory. */
   registryLookups: 32,
   /** Layers of one image, as in Docker. Protects nodes, which mount all of them. */
   imageLayers: 127,

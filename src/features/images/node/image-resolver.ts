@@ -57,7 +57,8 @@ export interface ImageResolution {
 /** All methods reject with a `CodedError`. */
 export class ImageResolver {
   readonly #components: ImageResolverComponents;
-  readonly #lookups = new LimitedQueue(imageLimits.registryLookups);
+  /** By namespace, so that one team's slow registry does not delay the others. */
+  readonly #lookups = new Map<string, LimitedQueue>();
 
   constructor(components: ImageResolverComponents) {
     this.#components = components;
@@ -165,13 +166,17 @@ export class ImageResolver {
   /** One request can name thousands of images, and a registry can send megabytes for each. */
   #lookUp<Value>(query: ImageQuery, read: (client: RegistryClient) => Promise<Value>) {
     const waiting = AbortSignal.timeout(limits.imageResolveMs);
-    return this.#lookups.run(async () => {
+    const queue =
+      this.#lookups.get(query.namespace) ?? new LimitedQueue(imageLimits.registryLookups);
+    this.#lookups.set(query.namespace, queue);
+    const result = queue.run(async () => {
       if (!waiting.aborted) return read(this.connect(query));
       throw new CodedError(
         'image_unavailable',
         `${query.image}: too many other images are waiting for their registries; try again`,
       );
     });
+    return result.finally(() => queue.isIdle && this.#lookups.delete(query.namespace));
   }
 
   #lackingKeys({ namespace, signedBy }: ResolvedImage): string[] {
