@@ -105,7 +105,9 @@ export function changeSource(
 
 function exceedsSelectorLimit(state: OrchestratorState, change: SourceChange): boolean {
   const lengthOf = (secret: DeclaredResource) => sourcesOf('Secret', secret)[0]?.sites?.length ?? 0;
-  if (change.kind !== 'Secret' || !change.record || lengthOf(change.record) === 0) return false;
+  if (change.kind !== 'Secret' || !change.record) return false;
+  const present = state.resource('Secret', change.name);
+  if (lengthOf(change.record) <= (present ? lengthOf(present) : 0)) return false;
   const own = resourcesAfter(state, change)
     .resourcesOf('Secret')
     .filter(({ name }) => namespaceOf(name) === namespaceOf(change.name));
