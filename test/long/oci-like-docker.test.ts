@@ -9,6 +9,7 @@ import { chooseOciProgram, useOciRig } from '../conformance/oci-fixture.ts';
 import { RuntimeNode, until } from '../conformance/runtime-node.ts';
 import { loadImage } from '../rig/debian-image.ts';
 import { type EngineRig, startDockerRig } from '../rig/docker.ts';
+import { requireLeases } from '../rig/leases.ts';
 import { inOwnNetwork } from '../rig/own-network.ts';
 import { buildPostgresImage } from '../rig/postgres-image.ts';
 
@@ -90,6 +91,7 @@ inOwnNetwork('containers without an engine are like those of Docker', import.met
     [[], []],
     [['LEASE'], ['lease', 'disguised lease']],
   ])('unlike in Docker, a file lease needs its capability: %j', async (add, leases) => {
+    requireLeases();
     const source = join(directory, 'lease-probe');
     execFileSync('gcc', ['-static', '-o', source, 'test/rig/lease-probe.c']);
     const mounts = [{ source, target: '/probe', readOnly: true }];

@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { requireLeases } from '../../../../test/rig/leases.ts';
 import { replaceIfUnchanged } from './name-files.ts';
 
 const [GIVEN, WANTED] = ['nameserver 192.168.1.1\n', 'nameserver 10.0.0.1\n'];
@@ -26,6 +27,7 @@ it.each([
 });
 
 it('skips a file that the container has leased, instead of waiting for the lease', async () => {
+  requireLeases();
   const file = createFile(GIVEN);
   const script = `import fcntl, signal, sys
 signal.signal(signal.SIGIO, signal.SIG_IGN)

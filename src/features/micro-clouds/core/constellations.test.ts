@@ -55,3 +55,9 @@ test('Listing 5.5 becomes two queues, unchanged', () => {
     queue('myqueue2', 'default', 5, { delay: 'exponential', limit: 50_000 }),
   ]);
 });
+
+test('too many clusters are refused before the conversion', () => {
+  const file = parse(listing('5-4'));
+  for (let at = 0; at < 1_000; at += 1) file.constellations.payload.topology[`r${at}`] = { c: {} };
+  expect(() => convert(JSON.stringify(file))).toThrow('at most 1000 clusters');
+});

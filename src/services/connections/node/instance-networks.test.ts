@@ -314,3 +314,21 @@ it('connections/routes-survive-restart, connections/withdraw-before-stop', async
   await networks.withdraw('order-db-1');
   expect(rules()[0]?.services[0]?.routes).toEqual([]);
 });
+
+it("limits a namespace's share of the firewall, also after a restart", async () => {
+  const many = Array.from({ length: 512 }, (_, at) => ({ name: `p${at}`, reach: 'services' }));
+  const hostPorts = Object.fromEntries(many.map(({ name }, at) => [name, 2_000 + at]));
+  const start = async ({ networks }: { networks: InstanceNetworks }, id: string) => {
+    const spec = { runtime: 'process', command: ['x'], ports: many };
+    await (await networks.open(assignment(id, spec), hostPorts)).network?.admit({ uid: 7 });
+  };
+  const on = disk();
+  const before = await startNode(on);
+  for (let at = 0; at < 8; at += 1) await start(before, `evil_a-${at}`);
+  const node = await startNode(on);
+  await expect(start(node, 'evil_b-1')).rejects.toMatchObject({ code: 'node_unsuitable' });
+  await start(node, 'bank_a-1');
+  await node.networks.remove('evil_a-0');
+  await start(node, 'evil_b-1');
+  expect(node.rules()).toHaveLength(9);
+});
