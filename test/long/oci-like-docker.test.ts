@@ -77,7 +77,10 @@ inOwnNetwork('containers without an engine are like those of Docker', import.met
     { securityOptions: ['seccomp=unconfined', 'systempaths=unconfined'], tty: true },
   ])('capabilities, mounts and system calls with %j', async (fields) => {
     const [expected, found] = [await observe(docker, fields), await observe(own, fields)];
-    expect.soft(found.view).toEqual(expected.view);
+    // Docker leaves the rest of /proc to AppArmor.
+    const isAdded = (line: string) =>
+      /^\/proc\/[^/ ]+ ro/.test(line) && !expected.view.includes(line);
+    expect.soft(found.view.filter((line) => !isAdded(line))).toEqual(expected.view);
     expect(found.calls.length).toBeGreaterThan(300);
     if (!('securityOptions' in fields))
       for (const family of [21, 30, 38, 40]) expect(found.calls).not.toContain(`41(${family})`);

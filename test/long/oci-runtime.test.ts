@@ -7,6 +7,7 @@ import {
   readFileSync,
   rmSync,
   statfsSync,
+  statSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -167,6 +168,19 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
       /^(pipe:\S+ ?){3}$/,
     );
     expect(await run('ulimit -t; cat /proc/self/oom_score_adj')).toBe('unlimited 500');
+  });
+
+  test("oci/no-host-descriptors: root cannot change the node's /dev/null or /proc", async () => {
+    const run = await start('a-1', BASE);
+    // Each file gets the mode that it has, so that a failure does not harm this machine.
+    const listChangeable = (paths: string) =>
+      run(`for one in ${paths}; do
+        chmod $(stat -Lc %a $one) $one && stat -Lc %d:%i $one; done 2>/dev/null`);
+    const { dev, ino } = statSync('/dev/null');
+    const devices = await listChangeable('/proc/self/fd/0 /proc/1/fd/0 /proc/keys /dev/null');
+    expect(devices).toMatch(/^\d+:\d+/);
+    expect(devices.split(' ')).not.toContain(`${dev}:${ino}`);
+    expect(await listChangeable('/proc/meminfo /proc/stat /proc/sysvipc/shm')).toBe('');
   });
 
   test('runtime/no-secrets-on-disk: the bundle is in memory, and goes with the program', async () => {

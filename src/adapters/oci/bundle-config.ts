@@ -2,7 +2,7 @@
  * Builds the `config.json` of the OCI Runtime Specification 1.0, with the rights and mounts that
  * the same spec has under Docker.
  */
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { release } from 'node:os';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -36,7 +36,6 @@ const DEFAULT_CAPABILITIES = `AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL 
   NET_BIND_SERVICE NET_RAW SETFCAP SETGID SETPCAP SETUID SYS_CHROOT`.split(/\s+/);
 
 const inProc = (names: string) => names.split(/\s+/).map((name) => `/proc/${name}`);
-const READ_ONLY_PATHS = inProc('bus fs irq sys sysrq-trigger');
 const MASKED_PATHS = [
   ...inProc(
     'acpi asound interrupts kcore keys latency_stats sched_debug scsi timer_list timer_stats',
@@ -100,7 +99,7 @@ export function bundleConfigOf(parts: BundleParts): object {
       ...(isConfined('seccomp=unconfined') && { seccomp: seccompOf(capabilities) }),
       ...(isConfined(UNMASK_PATHS) && {
         maskedPaths: listMaskedPaths(),
-        readonlyPaths: READ_ONLY_PATHS,
+        readonlyPaths: listReadOnlyPaths(),
       }),
     },
   };
@@ -136,6 +135,17 @@ export function capabilitiesOf(spec: ContainerSpec, isFiltered: boolean): string
     (name) => available.includes(name) && !hasCapability(drop, name),
   );
   return [...new Set([...kept, ...add])];
+}
+
+/**
+ * Everything in /proc that belongs to no process. All mounts of /proc share the modes of these
+ * entries, so `chmod 0 /proc/meminfo` would affect the whole machine.
+ */
+function listReadOnlyPaths(): string[] {
+  return readdirSync('/proc')
+    .filter((name) => !/^\d+$/.test(name))
+    .map((name) => `/proc/${name}`)
+    .filter((path) => !MASKED_PATHS.includes(path) && !lstatSync(path).isSymbolicLink());
 }
 
 function listMaskedPaths(): string[] {

@@ -6,8 +6,8 @@
  *
  *  - oci/no-unrecorded-container: The monitor kills its container unless tendril confirms that it
  *    has written the instance's record.
- *  - oci/no-host-descriptors: A container inherits only pipes or a terminal. With the log file
- *    itself, `echo >/dev/stdout` would truncate the log, and a lease on it would block tendril.
+ *  - oci/no-host-descriptors: A container inherits only pipes, a terminal or its own /dev/null.
+ *    With the log file itself, `echo >/dev/stdout` would truncate the log.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync } from 'node:fs';

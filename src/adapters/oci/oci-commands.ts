@@ -65,7 +65,7 @@ export class OciCommands {
     const file = join(folders.bundle, randomUUID());
     writeFileSync(file, formatConfig(processOf(config.process, request)));
     const isCrun = basename(runtime[0]) === 'crun';
-    const wrapper = isCrun ? wrapCrun(config.process.oomScoreAdj, terminal !== undefined) : [];
+    const wrapper = isCrun ? wrapCrun(config.process.oomScoreAdj, request) : [];
     const command = [
       ...wrapper,
       ...runtime,
@@ -130,8 +130,10 @@ export class OciCommands {
 }
 
 /** `crun exec` ignores the OOM score, so the command has to inherit it. */
-function wrapCrun(oomScore: number, hasTerminal: boolean): string[] {
-  const run = hasTerminal ? 'exec "$@"' : THROUGH_PIPES;
+function wrapCrun(oomScore: number, { streams }: CommandRequest): string[] {
+  // Without input, crun would pass on the node's /dev/null, whose mode the container could change.
+  const piped = streams ? THROUGH_PIPES : `: | { ${THROUGH_PIPES}; }`;
+  const run = streams?.terminal ? 'exec "$@"' : piped;
   return ['sh', '-c', `echo ${oomScore} >/proc/self/oom_score_adj; ${run}`, 'sh'];
 }
 
