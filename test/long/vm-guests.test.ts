@@ -1,8 +1,9 @@
 /** What only virtual machines have, and their bad input, with the real QEMU (ADR 0037). */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync, renameSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { clock } from '../../src/adapters/native/testing.ts';
 import { diagnoseQemu } from '../../src/adapters/native/vm/diagnose-qemu.ts';
 import { withQmp } from '../../src/adapters/native/vm/qmp.ts';
@@ -68,6 +69,15 @@ test.each(['raw', 'qcow2'])(
     expect(readFileSync(files.pathOf(disk)).equals(image)).toBe(true);
   },
 );
+
+test('a disk boots although another team has locked the same image', async () => {
+  const disk = files.add(countingDisk());
+  const script = 'import fcntl, sys; f = open(sys.argv[1]); fcntl.lockf(f, 1); input(0)';
+  const holder = spawn('python3', ['-uc', script, files.pathOf(disk)]);
+  onTestFinished(() => void holder.kill());
+  await once(holder.stdout, 'data');
+  expect(await runToEnd({ runtime: 'vm', disk })).toMatchObject({ exitCode: 0 });
+});
 
 test('a disk of 100 GB takes almost no space, and Linux can write to its end', async () => {
   const disk = qemuImg('create', '-f', 'qcow2', 'image', '100G');

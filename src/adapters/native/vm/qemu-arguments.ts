@@ -148,7 +148,8 @@ function diskArguments({ disk }: VirtualMachine): string[] {
   const image = {
     driver: disk,
     'read-only': true,
-    file: { driver: 'file', filename: FILES.disk },
+    // Nobody can write to the image, but another team that has the same image could lock it.
+    file: { driver: 'file', filename: FILES.disk, locking: 'off' },
     ...(disk === 'qcow2' && { backing: null }),
   };
   const overlay = {
