@@ -21,17 +21,17 @@ const REGISTRIES = '[[registry]]\nlocation = "127.0.0.1"\ninsecure = true\n';
 const SETTINGS = `[containers]
 default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
 [engine]
-runtime = "runc"
 `;
 
 /** `enter` is a command in front of Podman's, such as `unshare --net`. */
 export async function startPodmanRig(
   enter: readonly string[] = [],
   registries = REGISTRIES,
+  runtime: 'runc' | 'crun' = 'runc',
 ): Promise<EngineRig> {
   const directory = await mkdtemp(join(tmpdir(), 'podman-'));
   await writeFile(join(directory, 'registries.conf'), registries);
-  await writeFile(join(directory, 'containers.conf'), SETTINGS);
+  await writeFile(join(directory, 'containers.conf'), `${SETTINGS}runtime = "${runtime}"\n`);
   const rig = new PrivatePodman(directory, enter);
   await until('Podman answers', () => answers(rig.socketPath));
   return rig;

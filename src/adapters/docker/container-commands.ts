@@ -52,6 +52,7 @@ export class ContainerCommands {
       const isClosed = new Promise((resolve) => connection.once('close', resolve));
       const exit = isClosed.then(() => this.#exitOf(container, exec, signal));
       if (streams) passInput(streams.input, connection);
+      else connection.end();
       const resize = streams?.terminal && this.#resizer(exec, streams.terminal);
       return { output: outputOf(connection, request), exit, resize };
     } catch (error) {

@@ -23,7 +23,8 @@ export class EngineExecs {
   async create(container: string, { command, signal, streams }: CommandRequest): Promise<string> {
     const terminal = streams?.terminal;
     const body = {
-      AttachStdin: streams !== undefined,
+      // Otherwise Podman with crun passes on the node's /dev/null, whose mode root could change.
+      AttachStdin: true,
       AttachStdout: true,
       AttachStderr: true,
       Cmd: command,
