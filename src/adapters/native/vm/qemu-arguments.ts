@@ -148,7 +148,7 @@ function diskArguments({ disk }: VirtualMachine): string[] {
   const image = {
     driver: disk,
     'read-only': true,
-    // Nobody can write to the image, but another team that has the same image could lock it.
+    // The image is read-only, but another team that has the same image could lock it.
     file: { driver: 'file', filename: FILES.disk, locking: 'off' },
     ...(disk === 'qcow2' && { backing: null }),
   };
