@@ -27,6 +27,8 @@ export interface ApiFeature {
     resource: Resource,
     all: readonly Resource[],
   ): Promise<Resource> | null;
+  /** Called after the manifests of one `apply`, before the user gets the response. */
+  resourcesApplied?(resources: readonly Resource[]): Promise<void>;
   /** Called before any request is submitted, once its permissions have been checked. */
   refuseRequest?(user: UserBackend, request: ClientRequest): Promise<RequestRefusal | null>;
   /** Returns the request to submit, with what the log has to record about its sender. */

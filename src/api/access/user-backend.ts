@@ -162,6 +162,10 @@ export class UserBackend implements Omit<Backend, Internal> {
     return expanded;
   }
 
+  async finishApply(resources: readonly Resource[]): Promise<void> {
+    for (const feature of this.#features) await feature.resourcesApplied?.(resources);
+  }
+
   /** The request for a manifest that other manifests depend on. Each is sealed only once. */
   pendingRequest(kind: ResourceKind, resource: Resource): ClientRequest {
     const { metadata, spec } = resource;

@@ -85,6 +85,7 @@ function applyRoute(api: Api): void {
         // A refusal does not wait for the log, so a request full of them would never yield.
         if (results.some(({ error }) => error)) await nextTurn();
       }
+      await backend.finishApply(resources);
       return respond(resources.flatMap((resource) => items.get(resource) ?? []));
     },
   );
@@ -212,7 +213,7 @@ export function resultsOf(
   resources: readonly Resource[],
   outcome: Awaited<ReturnType<UserBackend['submit']>>,
 ): ApplyResult[] {
-  return resources.map(({ kind, metadata: { name }, warning }, index) => {
+  return resources.map(({ kind, metadata: { name }, spec, warning: own }, index) => {
     if (!outcome.ok)
       return {
         kind,
@@ -220,6 +221,9 @@ export function resultsOf(
         effect: 'refused',
         error: errorBody(refusalError(outcome.error)).error,
       };
+    // The conversion of a per-site project leaves its warning in the spec.
+    const converted = kind === 'Application' ? (spec as { warning?: string }).warning : undefined;
+    const warning = [own, converted].filter(Boolean).join('; ') || undefined;
     const effect = outcome.value.effects?.[index] ?? outcome.value.effect;
     return { kind, name, effect: effect === 'deleted' ? 'unchanged' : effect, warning };
   });

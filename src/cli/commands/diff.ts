@@ -50,7 +50,8 @@ export function register(program: Command, shell: Shell): void {
     const paint = painter(wantsColour(shell));
     let differs = false;
     for (const result of results) {
-      const { before } = result;
+      const { before, warning } = result;
+      if (warning) shell.stderr.write(`warning: ${referenceTo(result)}: ${printable(warning)}\n`);
       if (result.effect === 'unchanged') continue;
       const after = must(result.after, 'the resource after a dry run');
       differs = true;

@@ -13,7 +13,7 @@ it('converts no further project of a request once the results exceed their limit
     conversions += 1;
     return { resources: [], spread: false, warning };
   };
-  const api = createComposeApi({ expand });
+  const api = createComposeApi({ expand, catchUp: async () => undefined });
   const user = { require: () => undefined, principal: ANONYMOUS } as unknown as UserBackend;
   const results = await Promise.allSettled(all.map((one) => api.expandResource?.(user, one, all)));
   expect(results.findIndex(({ status }) => status === 'rejected')).toBe(2);

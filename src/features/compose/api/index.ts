@@ -21,6 +21,8 @@ export interface ProjectExpander {
     hostPermissions: readonly Permission[],
     pending: readonly ClientRequest[],
   ): Promise<ApplicationSpec>;
+  /** Resolves when the projects have followed the changes so far, or after a few seconds. */
+  catchUp(): Promise<void>;
 }
 
 export function createComposeApi(expander: ProjectExpander): ApiFeature {
@@ -28,6 +30,11 @@ export function createComposeApi(expander: ProjectExpander): ApiFeature {
   const totals = new WeakMap<readonly Resource[], Promise<{ readonly bytes: number }>>();
   return {
     addRoutes: () => undefined,
+    // `apply --wait` and `--now` look for the new versions as soon as they have the response.
+    async resourcesApplied(resources) {
+      if (resources.some(({ kind }) => kind === 'Site' || kind === 'ValueSet'))
+        await expander.catchUp();
+    },
     expandResource(user, resource, all) {
       // The cast is safe, because the manifest was parsed with the schema of its kind.
       const application = resource as Resource<ApplicationSpec>;

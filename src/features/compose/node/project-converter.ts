@@ -3,6 +3,8 @@
  * state says which sites are stale, so a new leader continues where the previous one stopped.
  */
 
+import { setMaxListeners } from 'node:events';
+import { sleep } from '../../../async/sleep.ts';
 import type { Permission } from '../../../core/access/permissions.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -34,6 +36,8 @@ export interface ProjectConverterComponents {
 /** Changes within this time, such as a file with many Sites, are converted together. */
 const CHECK_DELAY_MS = 200;
 const RETRY_DELAY_MS = 5_000;
+/** Well below the timeout of the command line. */
+const CATCH_UP_MS = 15_000;
 /** A project that has exceeded a limit of the converter must leave most of its time to others. */
 const LIMIT_BACK_OFF_MS = 180_000;
 
@@ -43,6 +47,8 @@ export class ProjectConverter {
   #checked = new Map<string, readonly unknown[]>();
   /** When each application in back-off may be converted again, in `elapsedMs`. */
   readonly #backOffs = new Map<string, number>();
+  /** Aborts at the end of the next check that has not begun yet. */
+  #nextCheck = new AbortController();
   #cancelCheck: (() => void) | null = null;
   #runner: ConversionRunner | null = null;
   #isChecking = false;
@@ -78,6 +84,14 @@ export class ProjectConverter {
     return this.#run(convertStaleSites(state, application, this.#cipher()), signal);
   }
 
+  async catchUp(): Promise<void> {
+    const { clock, driver } = this.#components;
+    if (this.#isStopped || listProjects(driver.core.state).length === 0) return;
+    this.checkSoon();
+    setMaxListeners(0, this.#nextCheck.signal);
+    await sleep(clock, CATCH_UP_MS, this.#nextCheck.signal);
+  }
+
   /** Call this whenever the state or the leader may have changed. */
   checkSoon(delayMs = CHECK_DELAY_MS): void {
     const { clock, driver } = this.#components;
@@ -91,6 +105,7 @@ export class ProjectConverter {
     this.#isStopped = true;
     this.#cancelCheck?.();
     this.#runner?.stop();
+    this.#nextCheck.abort();
   }
 
   async #check(): Promise<void> {
@@ -101,6 +116,8 @@ export class ProjectConverter {
     this.#cancelCheck = null;
     this.#isDirty = false;
     this.#isChecking = true;
+    const check = this.#nextCheck;
+    this.#nextCheck = new AbortController();
     let hasFailed = false;
     for (const application of driver.core.leads ? this.#findChanged() : [])
       try {
@@ -114,6 +131,7 @@ export class ProjectConverter {
           this.#backOffs.set(application, clock.elapsedMs() + LIMIT_BACK_OFF_MS);
       }
     this.#isChecking = false;
+    check.abort();
     if (hasFailed) this.checkSoon(RETRY_DELAY_MS);
     else if (this.#isDirty) this.checkSoon();
     else if (this.#backOffs.size > 0) this.checkSoon(RETRY_DELAY_MS);
@@ -122,9 +140,7 @@ export class ProjectConverter {
   /** Records are replaced when they change, so most log entries cost only these comparisons. */
   #findChanged(): string[] {
     const { state } = this.#components.driver.core;
-    const projects = state
-      .resourcesOf(APPLICATION_KIND)
-      .filter(({ name }) => historyOf(state, name).at(-1)?.project);
+    const projects = listProjects(state);
     const kinds = projects.length > 0 ? ['Site', 'ValueSet', 'Namespace'] : [];
     const shared = kinds.flatMap((kind) => state.resourcesOf(kind));
     const before = this.#checked;
@@ -163,4 +179,10 @@ export class ProjectConverter {
       throw new CodedError('unavailable', 'this replica cannot seal secrets yet');
     return cipher;
   }
+}
+
+function listProjects(state: OrchestratorState) {
+  return state
+    .resourcesOf(APPLICATION_KIND)
+    .filter(({ name }) => historyOf(state, name).at(-1)?.project);
 }
