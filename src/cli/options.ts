@@ -133,5 +133,5 @@ export function addPreparationOptions(command: Command): Command {
   return addProjectOptions(command)
     .option('--no-build', 'Compose: pull named images, and keep the others as they are')
     .option('--no-seed', "Compose: start new volumes without the files of the project's folders")
-    .option('-y, --yes', 'answer yes to all questions about volumes');
+    .option('-y, --yes', 'answer yes to all questions');
 }

@@ -76,11 +76,37 @@ test('each selected site runs the project with its own values and secret', async
   await mkdir(join(fleet.directory, 'shop'));
   await writeFile(join(fleet.directory, 'shop/compose.yaml'), JSON.stringify(PROJECT));
   await writeFile(join(fleet.directory, 'shop/.env'), 'HOST=db\nUNUSED=hunter2');
+  await mkdir(join(fleet.directory, 'plain'));
+  await writeFile(
+    join(fleet.directory, 'plain/compose.yaml'),
+    `services: {till: {image: '${IMAGE}'}}`,
+  );
   const tendril = (...words: string[]) => fleet.cli('--context', 'root', ...words);
   const flags = ['-f', 'shop/compose.yaml', '--per-site', '-l', 'tier=shop'];
   expect(await tendril('apply', ...flags)).toMatchObject({ exitCode: 0 });
   await expectTills('till-u db://u:key-u@db key-u');
   expect(await tendril('diff', ...flags)).toMatchObject({ exitCode: 0 });
+
+  for (const command of ['plan', 'apply']) {
+    const forgotten = await tendril(command, '-f', 'plain/compose.yaml', '-p', 'shop');
+    expect(forgotten.exitCode).not.toBe(0);
+    expect(forgotten.stdout + forgotten.stderr).toContain('--per-site');
+  }
+  await writeFile(join(fleet.directory, 'typo.yaml'), 'services: {till: {environment: {A: $VTA}}}');
+  for (const command of ['plan', 'diff']) {
+    const { stderr, stdout } = await tendril(command, ...flags, '-f', 'typo.yaml');
+    expect(stdout + stderr).toContain('VTA');
+  }
+  const site = {
+    apiVersion: 'tendril/v1',
+    kind: 'Site',
+    metadata: { name: 'ulm', labels: { tier: 'shop' } },
+    spec: { values: { SHOP: 'u1' } },
+  };
+  await writeFile(join(fleet.directory, 'ulm.json'), JSON.stringify(site));
+  expect((await tendril('apply', '-f', 'ulm.json', '--wait')).stdout).toContain(
+    'shop-till is running',
+  );
 
   // The leader converts by itself, here from the source that it has read from its disk.
   await fleet.root.kill();

@@ -37,6 +37,7 @@ export interface Manifest {
   /** See `PlacedResource`. */
   readonly localWork?: unknown;
   readonly survey?: readonly Resource[] | undefined;
+  readonly inactiveServices?: readonly string[];
 }
 
 const NAMES = KINDS.map(({ kind }) => kind);

@@ -2,6 +2,7 @@
 import { CodedError } from '../../core/model/errors.ts';
 import { completeProject } from '../../features/cli.ts';
 import { readApplication } from '../../services/applications/cli/application-client.ts';
+import { confirmStops } from '../../services/applications/cli/forgotten-flags.ts';
 import { confirmRenames } from '../../services/applications/cli/renamed-volumes.ts';
 import type { ApplicationView } from '../../services/applications/core/schema.ts';
 import type { HookContext } from '../feature.ts';
@@ -10,7 +11,7 @@ import type { Manifest } from './parse-manifests.ts';
 export interface PreparationFlags {
   /** Nothing is built, and a question becomes a note. */
   readonly dryRun?: boolean;
-  /** In a dry run, receives the reason why a real run would stop to protect a volume. */
+  /** In a dry run, receives the reason why a real run would ask for confirmation. */
   readonly onUnconfirmed?: (application: string, reason: string) => void;
   readonly yes?: boolean;
   readonly projectName?: string;
@@ -42,6 +43,7 @@ export async function withPrepared<T>(
     const current = await readCurrent(context, manifest.resource.metadata.name);
     const preparation = { ...context, flags, current };
     const { resource, survey } = manifest;
+    await confirmStops(preparation, manifest);
     await confirmRenames(
       preparation,
       survey ? { ...resource, spec: { resources: survey } } : resource,

@@ -3,6 +3,7 @@ import { createInterface } from 'node:readline';
 import { Exit } from '../exit-codes.ts';
 import { HintedError } from '../hinted-error.ts';
 import { printable, type Shell } from '../shell.ts';
+import type { Preparation } from './prepare-applications.ts';
 
 interface Question {
   /** The situation, in complete sentences. */
@@ -38,4 +39,22 @@ export async function ask(shell: Shell, { facts, hint, text }: Question): Promis
   }
   stderr.write('\n');
   throw new Exit('interrupted');
+}
+
+/** Throws unless the user accepts these consequences for an application. A dry run only warns. */
+export async function confirmChange(
+  { flags, shell }: Preparation,
+  name: string,
+  facts: readonly string[],
+  hint: string,
+): Promise<void> {
+  if (!flags.yes && flags.onUnconfirmed)
+    return flags.onUnconfirmed(name, [...facts, hint].join(' '));
+  if (flags.yes || flags.dryRun) {
+    for (const fact of facts) shell.stderr.write(`warning: ${printable(fact)}\n`);
+    return;
+  }
+  if (await ask(shell, { facts: facts.join('\n'), text: 'Continue?', hint })) return;
+  shell.stderr.write('Nothing was changed.\n');
+  throw new Exit('failed');
 }

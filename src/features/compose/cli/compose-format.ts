@@ -69,6 +69,7 @@ export const composeFormat: ProjectFormat = {
       resource: toResource(application),
       members,
       localWork,
+      inactiveServices: application.inactiveServices,
       survey: application.source && application.manifests.map(({ resource }) => resource),
       line: 1,
       place: shown(start),

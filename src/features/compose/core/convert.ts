@@ -15,7 +15,13 @@ import { formatPath, validate } from '../../../core/model/validation.ts';
 import { convertImage, type ImageBuild } from './builds.ts';
 import { convertContainer } from './container.ts';
 import { convertContents } from './contents.ts';
-import { ApplicationDraft, ManifestDraft, type ProjectUpload, type VolumeSeed } from './draft.ts';
+import {
+  ApplicationDraft,
+  ManifestDraft,
+  type ProjectUpload,
+  toMemberName,
+  type VolumeSeed,
+} from './draft.ts';
 import { convertEnvironment, convertLabels } from './environment.ts';
 import { type ApplicationTarget, applyExtension, readTarget } from './extension.ts';
 import {
@@ -71,6 +77,8 @@ export interface ComposeApplication extends ApplicationTarget {
   /** Whether the services may run on different nodes. */
   readonly isSpread: boolean;
   readonly manifests: readonly ComposeManifest[];
+  /** The names of the services whose profiles are not active. */
+  readonly inactiveServices: readonly string[];
   readonly uploads: readonly ProjectUpload[];
   readonly builds: readonly ImageBuild[];
   readonly seeds: readonly VolumeSeed[];
@@ -149,6 +157,12 @@ function convertProject(input: ComposeInput, findings: ComposeFindings, used: Se
     project,
     isSpread: application.isSpread,
     manifests: drafts.flatMap(toManifest),
+    inactiveServices: root
+      .at('services')
+      .entries()
+      .flatMap(([key]) =>
+        application.services.has(key) ? [] : toMemberName(`${application.name}-${key}`),
+      ),
     uploads: [...application.uploads.values()],
     seeds: [...application.seeds.values()],
     builds,

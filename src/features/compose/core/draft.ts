@@ -144,9 +144,7 @@ export class ApplicationDraft {
    * name. `identity` tells things apart, such as a key or a path.
    */
   claim(kind: string, wanted: string, identity: string, user: ComposeField): string {
-    const isLong = wanted.length > 63;
-    const hash = textHash([wanted]).toString(16);
-    const name = isLong ? trimHyphens(`${toName(wanted).slice(0, 54)}-${hash}`) : toName(wanted);
+    const name = toMemberName(wanted);
     const holder = this.#claims.get(`${kind}/${name}`) ?? identity;
     if (holder !== identity)
       user.refuse(`${holder} and ${identity} would both be the ${kind} ${name}: rename one`);
@@ -177,4 +175,10 @@ export class ApplicationDraft {
       )
     );
   }
+}
+
+/** Converts `wanted` to a valid name. A name that has to be shortened ends with a hash. */
+export function toMemberName(wanted: string): string {
+  if (wanted.length <= 63) return toName(wanted);
+  return trimHyphens(`${toName(wanted).slice(0, 54)}-${textHash([wanted]).toString(16)}`);
 }

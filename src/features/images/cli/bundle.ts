@@ -51,7 +51,7 @@ function registerCreate(group: Command, shell: Shell): void {
     .option('--profile <name>', 'Compose: activate this profile; can be repeated', fileOption)
     .option('--no-build', 'Compose: pull named images, and keep the others as they are')
     .option('--no-seed', "Compose: start new volumes without the files of the project's folders")
-    .option('-y, --yes', 'answer yes to all questions about volumes');
+    .option('-y, --yes', 'answer yes to all questions');
   addExamples(create, 'tendril bundle create shop.bundle -f compose.yaml').action(
     async (file: string, flags: CreateFlags, command: Command) => {
       const manifests = await manifestsOf(shell, command, flags.filename);
@@ -74,7 +74,7 @@ function registerApply(group: Command, shell: Shell): void {
     .command('apply')
     .description('Loads the images of a bundle and applies its manifests. Needs no uplink.')
     .argument('<file>', 'the bundle; - for standard input')
-    .option('-y, --yes', 'answer yes to all questions about volumes');
+    .option('-y, --yes', 'answer yes to all questions');
   addExamples(
     addUpdateWaitOptions(apply, 'all services are running'),
     'tendril bundle apply /media/usb/shop.bundle --wait',

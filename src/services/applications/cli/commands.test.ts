@@ -230,3 +230,15 @@ test('a build for all sites cannot read a variable that only sites have', async 
   const web = { build: { context: '.', args: { SHOP: '$SHOP' } } };
   expect((await apply({ web }, '--per-site')).stderr).toContain('one image is built for all sites');
 });
+
+test('a forgotten --profile removes no service without an answer', async () => {
+  const services = { db: { image: 'db:1' }, till: { image: 'till:1', profiles: ['shop'] } };
+  for (const flags of ['', '', '--profile shop'])
+    expect((await apply(services, flags)).code).toBe(0);
+  expect(await apply(services)).toMatchObject({
+    stdout: '',
+    stderr: expect.stringContaining('shop-till would be removed'),
+  });
+  expect((await apply(services, '--yes')).stdout).toContain('service/shop-till removed');
+  expect((await apply(services)).code).toBe(0);
+});

@@ -1,9 +1,7 @@
 /** Finds renames after which a service would start with an empty volume instead of its data. */
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
-import { Exit } from '../../../cli/exit-codes.ts';
 import type { Preparation } from '../../../cli/manifest/prepare-applications.ts';
-import { ask } from '../../../cli/manifest/questions.ts';
-import { printable } from '../../../cli/shell.ts';
+import { confirmChange } from '../../../cli/manifest/questions.ts';
 import { fullName, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { resolveNames } from '../../../core/kinds/resolve-names.ts';
@@ -24,7 +22,7 @@ interface VolumeUse {
 
 /** Asks the user about each such rename, and throws unless all are wanted. */
 export async function confirmRenames(preparation: Preparation, written: Resource): Promise<void> {
-  const { client, current, flags, shell } = preparation;
+  const { client, current } = preparation;
   const { name } = written.metadata;
   const resolved = resolveNames(written, namespaceOf(name));
   if (!resolved.ok) return; // the API reports the errors
@@ -55,15 +53,7 @@ export async function confirmRenames(preparation: Preparation, written: Resource
     : [`The application ${previous?.name} has the same services as ${name}.`];
   const facts = [...cause, ...new Set(renames)];
   const hint = 'To keep the data, restore the old name. To start empty, add --yes.';
-  if (!flags.yes && flags.onUnconfirmed)
-    return flags.onUnconfirmed(name, [...facts, hint].join(' '));
-  if (flags.yes || flags.dryRun) {
-    for (const fact of facts) shell.stderr.write(`warning: ${printable(fact)}\n`);
-    return;
-  }
-  if (await ask(shell, { facts: facts.join('\n'), text: 'Continue?', hint })) return;
-  shell.stderr.write('Nothing was changed.\n');
-  throw new Exit('failed');
+  await confirmChange(preparation, name, facts, hint);
 }
 
 type ListedMember = Pick<Resource, 'kind' | 'metadata' | 'spec'>;
