@@ -126,3 +126,22 @@ test('each selected site runs the project with its own values and secret', async
     expect(stdout).not.toMatch(/hunter2|key-u|sitePatches/);
   }
 }, 600_000);
+
+test('a slip in a Site stops no shop without an answer', async () => {
+  const tendril = (words: string) => fleet.cli('--context', 'root', ...words.split(' '));
+  const site = { apiVersion: 'tendril/v1', kind: 'Site', metadata: { name: 'ulm' }, spec: {} };
+  await writeFile(join(fleet.directory, 'bare.json'), JSON.stringify(site));
+  for (const words of [
+    'plan -f bare.json',
+    'apply -f bare.json',
+    'delete -f bare.json',
+    'delete site ulm',
+  ]) {
+    const { exitCode, stderr, stdout } = await tendril(words);
+    expect(exitCode).not.toBe(0);
+    expect(stdout + stderr).toContain('shop would stop at ulm');
+  }
+  await expectTills('till-g db://g:key-new@db key-new', 'till-u2 db://u2:key-u@db key-u');
+  expect(await tendril('delete site ulm --yes')).toMatchObject({ exitCode: 0 });
+  await expectTills('till-g db://g:key-new@db key-new');
+}, 600_000);

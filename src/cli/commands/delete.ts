@@ -36,6 +36,7 @@ import type { Shell } from '../shell.ts';
 interface DeleteFlags extends WaitFlags {
   readonly filename?: readonly string[];
   readonly ignoreNotFound?: boolean;
+  readonly yes?: boolean;
 }
 
 interface DeletedResource extends Reference {}
@@ -52,7 +53,8 @@ export function register(program: Command, shell: Shell): void {
     .argument('[kind]', 'kind, or KIND/NAME')
     .argument('[names...]', 'names of the resources')
     .option('-f, --filename <file>', `delete the resources in these files: ${FILES}`, fileOption)
-    .option('--ignore-not-found', 'do not fail if a resource does not exist');
+    .option('--ignore-not-found', 'do not fail if a resource does not exist')
+    .option('-y, --yes', 'sites: do not ask before their projects stop');
   addProjectOptions(command);
   for (const { kind, deleteOptions = {} } of RESOURCE_ENTRIES)
     for (const [name, help] of Object.entries(deleteOptions))
@@ -74,6 +76,7 @@ export function register(program: Command, shell: Shell): void {
       const options = await checkOptions(called, references);
       await withClient(shell, called, async (client) => {
         const context = { client, shell, command: called };
+        await confirmSites(context, references, flags);
         // Delete namespaces separately and last, because they are empty only once their other
         // resources are gone.
         const namespaces = references.filter((one) => one.kind === 'namespace');
@@ -84,6 +87,17 @@ export function register(program: Command, shell: Shell): void {
       });
     },
   );
+}
+
+async function confirmSites(
+  context: HookContext,
+  references: readonly Reference[],
+  flags: DeleteFlags,
+): Promise<void> {
+  const sites = references.filter(({ kind }) => kind === 'site');
+  if (sites.length === 0) return;
+  const { confirmLostLabels } = await import('../../services/sites/cli/lost-labels.ts');
+  await confirmLostLabels({ ...context, flags }, new Map(sites.map(({ name }) => [name, {}])));
 }
 
 async function waitUntilGone(

@@ -5,6 +5,7 @@ import { readApplication } from '../../services/applications/cli/application-cli
 import { confirmStops } from '../../services/applications/cli/forgotten-flags.ts';
 import { confirmRenames } from '../../services/applications/cli/renamed-volumes.ts';
 import type { ApplicationView } from '../../services/applications/core/schema.ts';
+import { confirmLostLabels } from '../../services/sites/cli/lost-labels.ts';
 import type { HookContext } from '../feature.ts';
 import type { Manifest } from './parse-manifests.ts';
 
@@ -34,6 +35,10 @@ export async function withPrepared<T>(
   flags: PreparationFlags,
   send: (prepared: readonly Manifest[]) => Promise<T>,
 ): Promise<T> {
+  const resources = manifests.map(({ resource }) => resource);
+  const sites = resources.filter(({ kind }) => kind === 'Site');
+  const labels = new Map(sites.map(({ metadata }) => [metadata.name, metadata.labels]));
+  if (labels.size > 0) await confirmLostLabels({ ...context, flags }, labels, resources);
   const prepared: Manifest[] = [];
   for (const manifest of manifests) {
     if (!manifest.members) {

@@ -43,7 +43,7 @@ export async function ask(shell: Shell, { facts, hint, text }: Question): Promis
 
 /** Throws unless the user accepts these consequences for an application. A dry run only warns. */
 export async function confirmChange(
-  { flags, shell }: Preparation,
+  { flags, shell }: Pick<Preparation, 'flags' | 'shell'>,
   name: string,
   facts: readonly string[],
   hint: string,

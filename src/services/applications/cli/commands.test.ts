@@ -242,3 +242,20 @@ test('a forgotten --profile removes no service without an answer', async () => {
   expect((await apply(services, '--yes')).stdout).toContain('service/shop-till removed');
   expect((await apply(services)).code).toBe(0);
 });
+
+test.each([[['data:/dta']], [[]]])(
+  'leaving the path of a used volume for %j needs an answer',
+  async (volumes) => {
+    await apply({ db: database('data') });
+    const name = 'shop/data';
+    rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
+    const change = (list: string[], flags = '') =>
+      apply({ db: { image: 'postgres:17', volumes: list } }, flags);
+    expect(await change(['data:/data/'])).toMatchObject({ code: 0, stderr: '' });
+    expect(await change(volumes)).toMatchObject({
+      stdout: '',
+      stderr: expect.stringContaining('no longer have the volume shop/data at /data'),
+    });
+    expect((await change(volumes, '--yes')).code).toBe(0);
+  },
+);

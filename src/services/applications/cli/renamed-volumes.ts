@@ -5,6 +5,7 @@ import { confirmChange } from '../../../cli/manifest/questions.ts';
 import { fullName, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { resolveNames } from '../../../core/kinds/resolve-names.ts';
+import { toAbsolutePath } from '../../../core/model/spec/paths.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
 import { applicationKind } from '../core/kind.ts';
@@ -47,6 +48,14 @@ export async function confirmRenames(preparation: Preparation, written: Resource
         : [];
     });
   if (current) renames.push(...describeCoveredImageVolumes(name, resources, before, used));
+  const uncovered = current ? describeUncoveredPaths(current, resources, used) : [];
+  if (uncovered.length > 0)
+    await confirmChange(
+      preparation,
+      name,
+      uncovered,
+      'To keep storing data there, restore the mount. To continue, add --yes.',
+    );
   if (renames.length === 0) return;
   const cause = current
     ? []
@@ -88,6 +97,36 @@ function describeCoveredImageVolumes(
       const volume = owner && nameOf(owner, own);
       if (!volume || used.has(volume) || isDeployed(volume)) return [];
       return `The volume ${volume} would start empty; any data at ${path} stays in ${old}.`;
+    });
+  });
+}
+
+/** After a typo in a mount's path, the next update would delete the service's new data. */
+function describeUncoveredPaths(
+  current: ApplicationView,
+  members: readonly ListedMember[],
+  used: ReadonlySet<string>,
+): string[] {
+  const nameOf = volumeNamer(current.name);
+  const next = new Map(servicesOf(members).map(({ name, spec }) => [name, spec]));
+  return servicesOf(current.spec.resources).flatMap(({ name, spec }) => {
+    const after = next.get(name);
+    if (!after || after.runtime !== spec.runtime) return [];
+    const mounts = after.runtime === 'container' ? (after.mounts ?? []) : [];
+    const covers = [
+      ...after.volumes.map(({ path }) => path),
+      ...mounts.map(({ target }) => target),
+    ];
+    const asFolder = (path: string) => `${toAbsolutePath(path)}/`;
+    return spec.volumes.flatMap(({ name: own, owner, path, readOnly }) => {
+      const volume = nameOf(owner ?? name, own);
+      if (
+        readOnly ||
+        !used.has(volume) ||
+        covers.some((one) => asFolder(path).startsWith(asFolder(one)))
+      )
+        return [];
+      return `${name} would no longer have the volume ${volume} at ${path}.`;
     });
   });
 }
