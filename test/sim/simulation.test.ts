@@ -32,6 +32,7 @@ const REGRESSIONS = [
   [7_000_131, 'an update gave two replicas on one node the same volume'],
   [7_000_137, 'a rollback with start-first waited forever for the capacity of the failed version'],
   [7_000_280, 'a watch showed a node as skipped after its fault had ended'],
+  [86, 'a node held capacity for a rollback that had been placed on another node'],
 ] as const;
 
 function run(seed: number) {

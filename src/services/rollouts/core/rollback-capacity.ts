@@ -117,7 +117,14 @@ export function findHeldCapacity(
   const isOnNode = ({ child, leaving }: InstanceRecord) =>
     leaving === null && isNode(state, child ?? '');
   const own = state.instancesOf(service.key).filter(isOnNode);
+  const isRollingBack = isFallback(currentVersion(service));
+  const restored = own.filter(
+    ({ generation }) => isRollingBack && generation === service.generation,
+  );
+  const successorNodes = new Map(restored.map(({ child, replaces }) => [replaces, child]));
   for (const instance of own) {
+    // A rollback that has found another node has its own reservation there.
+    if ((successorNodes.get(instance.id) ?? instance.child) !== instance.child) continue;
     if (predecessorOf(state, instance)) continue; // the predecessor still has its reservation
     if (suitsOnlyUndoneVersion(context, instance)) continue;
     const node = instance.child ?? '';
