@@ -69,6 +69,28 @@ const withOwnErrors = {
   },
 };
 
+const NODE_LIMITS = /\/(disk|etcd|gossip|migration|oidc|quota|version)-limits\.ts$/;
+
+/** Removes the limits that only nodes use, and fails the build if the bundle reads one. */
+const withoutNodeLimits = {
+  name: 'without-node-limits',
+  setup({ onEnd, onLoad }) {
+    const removed = [];
+    onLoad({ filter: NODE_LIMITS }, ({ path }) => {
+      const contents = readFileSync(path, 'utf8').replace(/^ {2}(\w+): .*,$/gm, (_, name) => {
+        removed.push(name);
+        return '';
+      });
+      return { contents, loader: 'ts' };
+    });
+    onEnd(({ outputFiles = [] }) => ({
+      errors: removed
+        .filter((name) => outputFiles.some(({ text }) => text.includes(name)))
+        .map((name) => ({ text: `the dashboard reads limits.${name}: change NODE_LIMITS` })),
+    }));
+  },
+};
+
 /** `files`: the page is the last one. `inputs` and `packages`: those that esbuild does not know. */
 export async function bundleWeb(entry) {
   const schema = await generateEditorSchema();
@@ -93,7 +115,7 @@ export async function bundleWeb(entry) {
       WORLD_OUTLINES: JSON.stringify(JSON.stringify(projectOutlines())),
       MANIFEST_REFERENCE: JSON.stringify(schema.json),
     },
-    plugins: [withoutOrchestrator, withOwnErrors],
+    plugins: [withoutOrchestrator, withoutNodeLimits, withOwnErrors],
     logLevel: 'warning',
   });
   const page = { path: join(root, OUT, 'index.html'), contents: pageOf(metafile, entry) };
