@@ -208,7 +208,10 @@ test("the image of a per-site project follows a site's value, and a wrong tag st
   await declare('b');
   await succeeds(rig.cli('apply', '-f', 'compose.yaml', '--per-site', '--wait'));
   await rig.runs('kiosk-web', 'b');
-  await declare('typo');
+  const wrong = await rig.file(manifestOf('Site', 'ulm', { values: { TAG: 'typo' } }));
+  const waited = await rig.cli('apply', '-f', wrong, '--wait', '--timeout', '5s');
+  expect(waited.exitCode).not.toBe(0);
+  expect(waited.stderr).toContain('kiosk:typo');
   const isExplained = async () =>
     (await rig.cli('describe', 'service', 'kiosk-web')).stdout.includes('kiosk:typo');
   await rig.site.until('the tag is reported', isExplained, 30_000);
