@@ -16,6 +16,7 @@ import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { ChildView } from '../../core/model/views/views.ts';
 import { refuseDataLoss } from '../../core/orchestrator/children/consent.ts';
 import { definitionOf, findRefusal } from '../../core/orchestrator/requests/requests.ts';
+import { claimOn } from '../../core/orchestrator/state/queries.ts';
 import { stateOf } from '../../core/orchestrator/views/views.ts';
 import type { Clock } from '../../ports/clock.ts';
 import {
@@ -181,7 +182,10 @@ export class RequestChecker {
         what: `${child} is this orchestrator's own node; to run no services on it, start it with --no-worker`,
         details: [],
       });
-    const loss = acceptsLoss ? null : refuseDataLoss(state, child);
+    if (acceptsLoss) return null;
+    // A member also leaves its formed cluster, where it may hold any of the volumes.
+    const cluster = claimOn(state, child)?.cluster;
+    const loss = refuseDataLoss(state, child) ?? (cluster ? refuseDataLoss(state, cluster) : null);
     return loss && refused(loss);
   }
 

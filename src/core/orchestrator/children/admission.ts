@@ -10,7 +10,8 @@
  *  - admission/idempotent-retry: A retry with the same key and token gets the same response, and
  *    does not count as another use, because the first response may have been lost.
  *  - admission/members-need-no-token: A member of the cluster's own formation joins without a
- *    token, with the key that the formation names (ADR 0025).
+ *    token, with the key that the formation names (ADR 0025), unless the cluster or its home has
+ *    removed that key (ADR 0143).
  */
 
 import { isClockSet } from '../../base/clock-history.ts';
@@ -19,6 +20,7 @@ import type { ErrorCode } from '../../model/errors.ts';
 import type { ChildKind, ChildRecord, TokenRecord } from '../../model/messages/membership.ts';
 import { hasExpired, type TokenRole } from '../../model/token.ts';
 import type { ReplicaRecord, ReplicaRole } from '../../model/views/replicas.ts';
+import { isRevokedByParent, isRevokedHere } from '../access/revocations.ts';
 import { managedClusterOf } from '../state/queries.ts';
 import type { OrchestratorState } from '../state/state.ts';
 
@@ -91,7 +93,7 @@ export function findToken(
 ): TokenRecord | undefined {
   if (tokenId !== NO_TOKEN) return state.tokens.get(tokenId);
   const member = managedClusterOf(state)?.members.find((one) => one.name === name);
-  if (!member) return undefined;
+  if (!member || isRevokedHere(state, member) || isRevokedByParent(state, member)) return undefined;
   const { isVoter, publicKeyFingerprint } = member;
   return {
     id: NO_TOKEN,

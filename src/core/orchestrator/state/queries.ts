@@ -24,6 +24,8 @@ export interface StateQueries {
   blobsInUse?(state: OrchestratorState): Iterable<BlobReference>;
   /** The blobs that a backup includes while it has space, the most important first. */
   optionalBackupBlobs?(state: OrchestratorState): readonly BlobReference[];
+  /** This site's copy of its parent's `revocations`. */
+  parentRevocations?(state: OrchestratorState): readonly string[];
   /** Returns the stored objects of all namespaces. */
   objects?(state: OrchestratorState): Iterable<ObjectView>;
   /** What the feature counts against the namespace's quota. */
@@ -137,6 +139,8 @@ export interface NodeClaim {
   /** The node is a member, or is set aside to become one. */
   readonly isReserved: boolean;
   readonly isMember: boolean;
+  /** The cluster of a member. */
+  readonly cluster: string | undefined;
   /** The node has left a cluster that still exists. */
   readonly isFormerMember: boolean;
 }

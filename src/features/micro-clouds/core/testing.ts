@@ -2,7 +2,7 @@
 import type { Formation } from './formation.ts';
 import type { PoolMember } from './pool-member.ts';
 
-export const keyOf = (node: string) => node.charCodeAt(0).toString(16).padStart(64, '0');
+export const keyOf = (node: string) => node.charCodeAt(0).toString(16).padEnd(64, '0');
 
 export function freeNode(name: string, more: Partial<PoolMember> = {}): PoolMember {
   return {

@@ -15,11 +15,17 @@ import { nameSchema } from '../../../core/model/spec/service.ts';
 import { LEADERSHIP_MODES } from '../../../core/model/views/replicas.ts';
 import { formationLimits } from './limits.ts';
 
+/** Each node also gets the labels `topology`, `region` and `cluster`. */
+const LABELS_MAX = limits.labels - 3;
+const nodeLabelsSchema = labelsSchema.check(
+  z.refine((labels) => Object.keys(labels).length <= LABELS_MAX, `at most ${LABELS_MAX} labels`),
+);
+
 const namedNodeSchema = z.strictObject({
   /** The node's name in the cluster. Defaults to its name in the pool. */
   name: z.optional(nameSchema),
   /** Replaces the labels of the whole cluster for this node. */
-  labels: z.optional(labelsSchema),
+  labels: z.optional(nodeLabelsSchema),
 });
 
 const retentionSchema = quantity(
@@ -42,7 +48,7 @@ const clusterSchema = z
     /** How many nodes are selected. */
     count: z.optional(z.int().check(z.minimum(1), z.maximum(formationLimits.formationMembers))),
     /** Labels to give to the cluster's nodes. */
-    labels: z._default(labelsSchema, {}),
+    labels: z._default(nodeLabelsSchema, {}),
     /**
      * How many nodes are voting replicas of the cluster's orchestrator. Defaults to three if the
      * cluster has three nodes.

@@ -3,4 +3,5 @@ import { recoveryOf } from './state.ts';
 
 export const recoveryQueries: StateQueries = {
   backupProblem: (state) => recoveryOf(state).lastRun?.problem ?? null,
+  parentRevocations: (state) => recoveryOf(state).parentRevocations ?? [],
 };

@@ -4,6 +4,11 @@
  * has a quorum, and the key is never lost (ADR 0025).
  */
 import { limits } from '../../../../core/base/limits/limits.ts';
+import {
+  isRevokedByParent,
+  isRevokedHere,
+} from '../../../../core/orchestrator/access/revocations.ts';
+import { replicaNamed } from '../../../../core/orchestrator/state/apply-replicas.ts';
 import type { ChildState } from '../../../../core/orchestrator/state/records.ts';
 import { type FormationView, hasWork, isVoting } from '../orchestrator/child-formations.ts';
 import type { FormationStep } from '../orchestrator/formation-steps.ts';
@@ -24,23 +29,48 @@ interface OwnFormationContext extends FormationView {
 export function decideOwnFormation(context: OwnFormationContext): readonly FormationStep[] {
   const { own } = context.state.part(Formations);
   // If the cluster is being dissolved, its nodes return home immediately.
-  return own === null || own.members.length === 0
-    ? []
-    : [...decideReplicas(context), ...decideDismissals(context)];
+  if (own === null || own.members.length === 0) return [];
+  const revoked = findRevokedNodes(context);
+  if (revoked.length > 0) return revoked.map((node) => ({ do: 'dismissNode', node }));
+  return [...decideReplicas(context), ...decideDismissals(context)];
+}
+
+/**
+ * The nodes that the home has removed. They may be stolen, so they wait for neither a successor nor
+ * a drain. Only a voter stays until the other voters can run the cluster without it.
+ */
+function findRevokedNodes(context: FormationView): string[] {
+  const { state } = context;
+  const absent = (state.part(Formations).own?.members ?? []).filter(
+    (one) => !state.children.has(one.name) && !isRevokedHere(state, one),
+  );
+  const revoked = [...absent, ...[...state.children.values()].map(({ record }) => record)]
+    .filter((one) => isRevokedByParent(state, one))
+    .map(({ name }) => name);
+  const voters = [...state.replicas.values()].filter(({ role }) => role === 'voter');
+  const others = voters.filter(({ name }) => !revoked.includes(name));
+  if (haveQuorum(context, others)) return revoked;
+  return revoked.filter((node) => voters.every(({ name }) => name !== node));
+}
+
+/** Whether most of these nodes are connected, vote, and have the key of the authority. */
+function haveQuorum(context: FormationView, nodes: readonly { readonly name: string }[]): boolean {
+  const { observations, state } = context;
+  const ready = nodes.filter(
+    ({ name }) =>
+      isVoting(context, name) &&
+      observations.hasSession(name) &&
+      replicaNamed(state, name)?.holdsAuthority,
+  );
+  return 2 * ready.length > nodes.length;
 }
 
 function decideReplicas(context: FormationView): readonly FormationStep[] {
-  const { observations, state } = context;
+  const { state } = context;
   const members = state.part(Formations).own?.members ?? [];
   const wanted = members.filter(({ isVoter }) => isVoter);
   const replicas = [...state.replicas.values()];
-  const holders = new Set(
-    replicas.flatMap(({ holdsAuthority, name }) => (holdsAuthority ? name : [])),
-  );
-  const ready = wanted.filter(
-    ({ name }) => isVoting(context, name) && observations.hasSession(name) && holders.has(name),
-  );
-  const canSpareOthers = 2 * ready.length > wanted.length;
+  const canSpareOthers = haveQuorum(context, wanted);
   const voters = replicas.filter(({ role }) => role === 'voter').length;
   return replicas.flatMap(({ name: node, role }): readonly FormationStep[] => {
     const member = members.find(({ name }) => name === node);

@@ -7,7 +7,15 @@
  *    no node.
  */
 import { isEqual } from '../../../../core/base/equal.ts';
-import { drainChild, removeChild } from '../../../../core/orchestrator/children/child-requests.ts';
+import {
+  isRevokedByParent,
+  revokeMemberKey,
+} from '../../../../core/orchestrator/access/revocations.ts';
+import {
+  drainChild,
+  removeChild,
+  removeFormerKey,
+} from '../../../../core/orchestrator/children/child-requests.ts';
 import { noteAdmission } from '../../../../core/orchestrator/children/dedication.ts';
 import {
   removeReplica,
@@ -227,9 +235,14 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
 
   dismissNode({ atMs, changes, state }, { node }) {
     const { own } = state.part(Formations);
-    if (own === null || own.members.some(({ name }) => name === node)) return;
-    if (state.volumes.hasAnyAt(node)) return;
-    removeChild(state, { type: 'removeChild', child: node }, changes, atMs);
+    if (own === null) return;
+    const member = own.members.find(({ name }) => name === node);
+    const key = state.children.get(node)?.record ?? member;
+    if (key && isRevokedByParent(state, key)) {
+      removeFormerKey(state, node, changes);
+      revokeMemberKey(state, key);
+    } else if (!member && !state.volumes.hasAnyAt(node))
+      removeChild(state, { type: 'removeChild', child: node }, changes, atMs);
   },
 };
 

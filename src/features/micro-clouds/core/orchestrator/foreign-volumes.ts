@@ -28,6 +28,27 @@ export function refuseForeignVolumes(
   changes: readonly TopologyChange[],
 ): RequestRefusal | null {
   const clusters = changes.flatMap((change) => findDissolved(state, change));
+  return refuseDissolving(state, principal, clusters);
+}
+
+/** The same for the end of a canary, which may dissolve the earlier clusters or the canaries. */
+export function refuseCanaryEnd(
+  state: OrchestratorState,
+  principal: Principal,
+  { name, type }: { readonly name: string; readonly type: 'promoteTopology' | 'revertTopology' },
+): RequestRefusal | null {
+  const goal = state.part(Formations).goals.get(name);
+  if (!goal?.beforeCanary) return null;
+  const earlier = goal.beforeCanary.clusters.map((one) => one.name);
+  const canaries = goal.clusters.map((one) => one.name).filter((one) => !earlier.includes(one));
+  return refuseDissolving(state, principal, type === 'promoteTopology' ? earlier : canaries);
+}
+
+function refuseDissolving(
+  state: OrchestratorState,
+  principal: Principal,
+  clusters: readonly string[],
+): RequestRefusal | null {
   if (clusters.length === 0) return null;
   const foreign = state.volumes
     .all()

@@ -75,7 +75,7 @@ export type FormationStep =
   | { readonly do: 'setReplicaRole'; readonly node: string; readonly role: ReplicaRole }
   /** Removes the replica of a node that is leaving. */
   | { readonly do: 'removeReplica'; readonly node: string }
-  /** Forgets a node that has left the cluster. */
+  /** Forgets a node that has left the cluster, or that its home has removed. */
   | { readonly do: 'dismissNode'; readonly node: string };
 
 export type FormationStepOf<T extends FormationStep['do']> = Extract<FormationStep, { do: T }>;

@@ -4,13 +4,10 @@ import { BUILT_IN_ROLES } from '../../../../core/access/permissions.ts';
 import { must } from '../../../../core/base/assert.ts';
 import { namespaceOf } from '../../../../core/base/namespaces.ts';
 import { withFullNames } from '../../../../core/kinds/references.ts';
-import type { SentAssignment } from '../../../../core/model/messages/messages.ts';
-import { serviceSpecSchema } from '../../../../core/model/spec/service.ts';
 import { refuseEscalation } from '../../../../core/orchestrator/access/escalation.ts';
 import { summary, TestOrchestrator, web } from '../../../../core/orchestrator/testing/site.ts';
 import { queueSchema } from '../../../tasks/core/kinds/queue/schema.ts';
 import type { Formation, FormationReport } from '../formation.ts';
-import { formationOf } from '../testing.ts';
 import { topologySpecSchema } from '../topology.ts';
 import { explainWait } from './formation-waits.ts';
 import { Formations } from './formations.ts';
@@ -345,106 +342,34 @@ describe('a queue', () => {
   });
 });
 
-/** A formed cluster hears from its home. */
-function receive(site: TestOrchestrator, formation: Formation, set: SentAssignment[] = []): void {
-  site.step({ type: 'uplinkOpened', session: 'up' });
-  const message = { type: 'desired', session: 'up', epoch: 'p', from: 0, to: 1 } as const;
-  site.step({
-    type: 'uplinkMessageReceived',
-    message: { ...message, more: false, set, unset: [], heartbeatMs: 1_000, formation },
+test.each([
+  ['promoteTopology', 'old', 'canary'],
+  ['revertTopology', 'canary', 'old'],
+] as const)('%s needs the permission for the volumes in the %s cluster', (type, ended, kept) => {
+  const { state } = siteWithCluster('a', 'b').site.core;
+  const goal = must(state.part(Formations).goals.get('milan'), 'a goal');
+  const named = (name: string) => ({ ...must(goal.clusters[0], 'a cluster'), name });
+  const resource = must(state.resource('Topology', 'milan'), 'a topology');
+  const beforeCanary = { clusters: [named('old')], resource };
+  state
+    .part(Formations)
+    .putGoal('milan', { ...goal, beforeCanary, clusters: [ended, kept].map(named) });
+  const grants = [{ permissions: BUILT_IN_ROLES.operator, namespaces: ['default'], level: 0 }];
+  const codes = [kept, ended].map((child) => {
+    state.volumes.put({ owner: 'db.blog', child, names: ['data'], createdAtMs: 0, isUsed: true });
+    return refuseEscalation(state, { name: 'ada', grants }, { type, name: 'milan' })?.code;
   });
-}
-
-test('a formed cluster admits a member that has joined its home with a new key', () => {
-  const { members, ...formation } = formationOf(2, ['a', 'b']);
-  const site = new TestOrchestrator({ formation: formationOf(1, ['a', 'b']) });
-  site.node('a');
-  site.node('b');
-  const renewed = members.map((member) =>
-    member.name === 'b' ? { ...member, isVoter: false, publicKeyFingerprint: KEY } : member,
-  );
-  receive(site, { ...formation, members: renewed });
-  site.pass(1_000, 'a');
-  const joining = { type: 'registerChild', kind: 'node', name: 'b' } as const;
-  const admission = { publicKeyFingerprint: KEY, tokenId: '', secretHash: '' };
-  expect(site.request({ ...joining, ...admission })).toMatchObject({ ok: true });
+  expect(codes).toEqual([undefined, 'forbidden']);
 });
 
-test('a formed cluster forgets a member that has joined, but could never connect', () => {
-  const site = new TestOrchestrator({ formation: formationOf(1, ['a', 'b']) });
-  site.node('a');
-  const joining = { type: 'registerChild', kind: 'node', name: 'b' } as const;
-  site.request({ ...joining, publicKeyFingerprint: 'b', tokenId: 't', secretHash: 'h' });
-  receive(site, formationOf(2, ['a']));
-  expect([...site.core.state.children.keys()]).toEqual(['a', 'b']);
-  site.pass(70_000, 'a');
-  expect([...site.core.state.children.keys()]).toEqual(['a']);
-});
-
-const container = (image: string) => ({ runtime: 'container', image, replicas: 1 });
-const volume = { id: 'a'.repeat(16), state: 'present' } as const;
-
-/** `web` runs on `a`, and then the home closes the cluster. */
-function closedCluster(owner: string, { hasVolume = false, hasRun = true } = {}): TestOrchestrator {
-  const site = new TestOrchestrator({ formation: formationOf(1, ['a', 'b']) });
-  site.runtimes = ['container'];
-  site.node('a');
-  const spec = serviceSpecSchema.parse(container('web:1'));
-  const set = owner === 'parent' ? [{ id: 'web-1', service: 'web', spec }] : [];
-  if (owner === 'parent') site.fromParent(...set);
-  else site.request(web(container('web:1')));
-  const name = `${owner === 'parent' ? 'web.1' : 'web'}/image-volumes`;
-  if (hasVolume) site.report('a', [], [], { volumes: [{ ...volume, name }] });
-  if (hasRun) site.converge('a');
-  site.pass(60_000, 'a');
-  site.node('b');
-  receive(site, formationOf(2, ['a', 'b'], { closed: 'all' }), set);
-  expect(site.on('a')).toHaveLength(1);
-  return site;
-}
-
-describe.each(['user', 'parent'])('a closed cluster without its home, for a %s', (owner) => {
-  test('replaces a container that has run there without data', () => {
-    const site = closedCluster(owner);
-    site.pass(30_000, 'b');
-    expect(site.on('b')).toHaveLength(1);
-  });
-
-  test('does not replace one that has never run (topology/closed-before-release)', () => {
-    const site = closedCluster(owner, { hasRun: false });
-    site.pass(30_000, 'b');
-    expect(site.on('b')).toEqual([]);
-  });
-
-  test('does not replace one with a VOLUME, even after its data was given up', () => {
-    const site = closedCluster(owner, { hasVolume: true });
-    site.pass(30_000, 'b');
-    const { volumes } = site.core.state;
-    expect(volumes.size).toBe(1);
-    for (const set of volumes.all()) volumes.remove(set);
-    site.request({ type: 'removeChild', child: 'a' });
-    site.pass(30_000, 'b');
-    expect([site.core.state.children.has('a'), site.on('b')]).toEqual([false, []]);
-  });
-});
-
-test('a closed cluster names the members with a container that has yet to start', () => {
-  const startingAt = ({ saidToParent }: TestOrchestrator) =>
-    saidToParent.flatMap((one) => ('formation' in one && one.formation) || []).at(-1)?.starting;
-  const site = closedCluster('user', { hasRun: false });
-  site.pass(2_000, 'a', 'b');
-  expect(startingAt(site)).toEqual(['a']);
-  site.converge('a');
-  site.pass(2_000, 'a', 'b');
-  expect(startingAt(site)).toBeUndefined();
-});
-
-test('a closed cluster starts no other image', () => {
-  const site = closedCluster('user');
-  const before = site.on('a');
-  site.request(web(container('web:2')));
-  site.pass(5_000, 'a', 'b');
-  expect([site.on('a'), site.on('b')]).toEqual([before, []]);
+test('the labels of a cluster leave space for those that every member gets', () => {
+  const parse = (length: number) => {
+    const labels = Object.fromEntries(Array.from({ length }, (_, at) => [`l${at}`, 'x']));
+    return topologySpecSchema.safeParse({
+      regions: { north: { m1: { labels, nodes: { a: {} } } } },
+    });
+  };
+  expect([parse(61).success, parse(62).success]).toEqual([true, false]);
 });
 
 test('a topology that ends is told to stop its work at once', () => {

@@ -13,9 +13,10 @@ export const formationQueries: StateQueries = {
   claimOn(state, node) {
     const formations = state.part(Formations);
     const isReserved = formations.holderOf(node) !== null;
-    const isMember = formations.clusterOf(node) !== undefined;
+    const cluster = formations.clusterOf(node)?.formation.cluster;
+    const isMember = cluster !== undefined;
     const isFormerMember = !isMember && formations.formationOf(node) !== null;
-    return isReserved || isFormerMember ? { isReserved, isMember, isFormerMember } : null;
+    return isReserved || isFormerMember ? { cluster, isReserved, isMember, isFormerMember } : null;
   },
   managedCluster: (state) => state.part(Formations).own,
 };

@@ -19,7 +19,7 @@ import { applyTopologies, dissolveTopology } from '../kinds/topology/rules.ts';
 import { checkNodeQuota } from '../node-quota.ts';
 import type { TopologySpec } from '../topology.ts';
 import { refuseDeclaredNames } from './declared-names.ts';
-import { refuseForeignVolumes } from './foreign-volumes.ts';
+import { refuseCanaryEnd, refuseForeignVolumes } from './foreign-volumes.ts';
 import {
   foundCluster,
   orphanTopology,
@@ -103,6 +103,7 @@ export const MICRO_CLOUD_REQUESTS: RequestDefinitions<MicroCloudRequest> = {
   promoteTopology: {
     since: 1,
     needs,
+    refuseSender: refuseCanaryEnd,
     audit: auditAs('topology', 'promote'),
     quota: null,
     createsIn: null,
@@ -111,6 +112,7 @@ export const MICRO_CLOUD_REQUESTS: RequestDefinitions<MicroCloudRequest> = {
   revertTopology: {
     since: 1,
     needs,
+    refuseSender: refuseCanaryEnd,
     audit: auditAs('topology', 'revert'),
     quota: null,
     createsIn: null,
