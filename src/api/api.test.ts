@@ -277,6 +277,10 @@ describe('instances, nodes, tokens', () => {
       body: { cluster: 'potsdam', node: 'garching/n2' },
     });
     expect(wrong.status).toBe(400);
+    for (const node of ['-', 'south/-', 'south/garching/n2'])
+      expect((await call(rig, '/v1/instances/web-1.2/migrate', { body: { node } })).status).toBe(
+        400,
+      );
   });
 
   test('cordon, drain and remove; a node is not a cluster', async () => {

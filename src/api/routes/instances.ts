@@ -4,6 +4,7 @@ import { boundedString } from '../../core/base/length-checks.ts';
 import { namespaceOfId } from '../../core/base/namespaces.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { namespaceNameSchema } from '../../core/model/names.ts';
+import { nameSchema } from '../../core/model/spec/service.ts';
 import { instanceViewSchema } from '../../core/model/views/views.ts';
 import { narrow, viewsOf } from '../access/listings.ts';
 import { splitBelow } from '../child-clusters.ts';
@@ -147,6 +148,10 @@ function logsRoute(api: Api, context: RouteContext): void {
 /** Returns the cluster and node to migrate to. A node path such as `garching/n2` specifies both. */
 function migrationTarget(body: { cluster?: string | undefined; node?: string | undefined }) {
   const below = body.node === undefined ? null : splitBelow(body.node);
+  const name = below?.rest ?? body.node;
+  // The site would drop every message with such an assignment, and with it all other changes.
+  if (name !== undefined && !nameSchema.safeParse(name).success)
+    throw invalid('node', 'expected NODE or SITE/NODE; below a region, migrate with --site');
   if (below === null) return body;
   if (body.cluster !== undefined && body.cluster !== below.child)
     throw invalid('node', `${body.node} is not at the site ${body.cluster}`);
