@@ -14,6 +14,7 @@ import {
   GIT_PASSWORD,
   type GitRepository,
   GitServer,
+  offerPackAt,
   type RepositoryFiles,
   sendPushEvent,
 } from '../rig/git-server.ts';
@@ -290,6 +291,13 @@ describe('a bad source leaves its application alone', () => {
     expect(server.requests).toHaveLength(length);
     await team.declare('safe', repository.url);
     await team.sync('safe', { state: 'synced' });
+  });
+
+  test('a server cannot make git download further packs', async () => {
+    server.fault = offerPackAt(new URL('/further.pack', repository.url));
+    await expectRefusal('127.0.0.1');
+    server.fault = null;
+    expect(server.requests).not.toContain('/further.pack');
   });
 
   test('git/credentials-stay-private', async () => {

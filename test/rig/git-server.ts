@@ -1,6 +1,6 @@
 /** Repositories on loopback, served by `git http-backend` behind TLS and by OpenSSH. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { createHmac } from 'node:crypto';
+import { createHash, createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -8,7 +8,7 @@ import { createServer, type Server } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
+import { buffer, text } from 'node:stream/consumers';
 import type { OrchestratorTarget } from '../../src/cli/context/target.ts';
 import { freePort } from './free-port.ts';
 import { rawRequest } from './raw-request.ts';
@@ -205,4 +205,24 @@ export async function sendPushEvent(
   const headers = { 'x-hub-signature-256': `sha256=${signature}` };
   const url = `${server}/v1/gitsources/${source}/webhook`;
   return (await rawRequest(url, { method: 'POST', caPem: caPem ?? '', headers, body })).status;
+}
+
+/** A `fault` that responds to a fetch with an empty pack and the URL of another (protocol 2). */
+export function offerPackAt(url: URL): (response: ServerResponse) => Promise<void> {
+  const id = 'a'.repeat(40);
+  const header = 'PACK\0\0\0\x02\0\0\0\0';
+  const pack = `\x01${header}${createHash('sha1').update(header).digest('binary')}`;
+  const frame = (...lines: string[]) =>
+    lines.map((line) => (line.length + 4).toString(16).padStart(4, '0') + line).join('');
+  return async (response) => {
+    const send = (type: string, body: string) => {
+      response.setHeader('content-type', `application/x-git-upload-pack-${type}`);
+      response.end(`${body}0000`, 'latin1');
+    };
+    const request = await text(response.req);
+    if (request === '') send('advertisement', frame('version 2', 'ls-refs', 'fetch=shallow'));
+    else if (request.includes('ls-refs'))
+      send('result', frame(`${id} HEAD`, `${id} refs/heads/main`));
+    else send('result', `${frame('packfile-uris', `${id} ${url}`)}0001${frame('packfile', pack)}`);
+  };
 }

@@ -113,11 +113,13 @@ export class GitRemote {
       const environment = {
         ...more,
         ...(await (isHttps(repository) ? this.#prepareHttps(files) : this.#prepareSsh(files))),
-        GIT_CONFIG_COUNT: '2',
+        GIT_CONFIG_COUNT: '3',
         GIT_CONFIG_KEY_0: 'remote.origin.url',
         GIT_CONFIG_VALUE_0: repository,
         GIT_CONFIG_KEY_1: 'http.extraHeader',
         GIT_CONFIG_VALUE_1: basic && `Authorization: Basic ${basic}`,
+        GIT_CONFIG_KEY_2: 'remote.origin.proxy',
+        GIT_CONFIG_VALUE_2: proxyFor(repository),
       };
       return await runGit(words, { environment, signal });
     } catch (error) {
@@ -131,13 +133,9 @@ export class GitRemote {
   }
 
   async #prepareHttps(files: MemoryFiles): Promise<Record<string, string>> {
-    const { ca, repository } = this.#spec;
-    // Decided here, because curl reads NO_PROXY by other rules than the rest of Tendril.
-    const proxy = findProxy('https', serverOf(repository));
-    const { HTTPS_PROXY: upper, https_proxy: lower = '' } = process.env;
+    const { ca } = this.#spec;
     return {
       GIT_ALLOW_PROTOCOL: 'https',
-      ...(proxy && { https_proxy: (upper || lower).trim() }),
       ...(ca && { GIT_SSL_CAINFO: await files.add(ca) }),
     };
   }
@@ -153,6 +151,13 @@ export class GitRemote {
       GIT_SSH_COMMAND: ['ssh -F /dev/null', ...options].join(' -o '),
     };
   }
+}
+
+/** Empty for none. Decided here, because curl reads NO_PROXY by other rules than Tendril. */
+function proxyFor(repository: string): string {
+  const { HTTPS_PROXY: upper, https_proxy: lower = '' } = process.env;
+  const hasProxy = isHttps(repository) && findProxy('https', serverOf(repository));
+  return hasProxy ? (upper || lower).trim() : '';
 }
 
 function serverOf(repository: string): HostAndPort {

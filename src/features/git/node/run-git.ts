@@ -21,6 +21,9 @@ const NOT_INSTALLED = 'git is not installed on the leader; install git and ssh o
 const SETTINGS = [
   'core.hooksPath=/dev/null',
   'http.followRedirects=false',
+  // Git follows a server's `packfile-uris` to any host, even if it has not asked for them. This
+  // unreachable proxy stops those downloads, while the remote has a proxy setting of its own.
+  'http.proxy=127.0.0.1:1',
   // These two also end a stalled transfer whose orchestrator was killed.
   'http.lowSpeedLimit=100',
   `http.lowSpeedTime=${gitPollMs / 1000}`,
