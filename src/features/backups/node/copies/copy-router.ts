@@ -4,6 +4,7 @@
  */
 
 import { unreachable } from '../../../../core/base/assert.ts';
+import { limits } from '../../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
 import { ARCHIVES, translateApplication } from '../../core/copies/layout.ts';
 import { copyLimits } from '../../core/copies/limits.ts';
@@ -86,7 +87,8 @@ export class CopyRouter {
     const call = { type: 'forget', site: '', application, id: prefix, isDryRun: true } as const;
     const own = this.#sourcesFor(call).filter(({ name }) => name !== UP);
     const { problems, replies } = await askAll(own, call, signal);
-    const [id, other] = new Set(replies.flatMap(({ reply }) => reply.ids));
+    const ids = replies.flatMap(({ reply }) => reply.ids);
+    const [id, other] = new Set(ids.filter((one) => one.startsWith(prefix)));
     if (other) throw new CodedError('conflict', `several snapshots start with ${prefix}`);
     if (!id) {
       const details = problems.map((message) => ({ field: '', message }));
@@ -98,7 +100,7 @@ export class CopyRouter {
     }
     await audit(id);
     for (const { reply, source } of replies)
-      if (reply.ids.length > 0) await source.send({ ...call, id, isDryRun: false }, signal);
+      if (reply.ids.includes(id)) await source.send({ ...call, id, isDryRun: false }, signal);
     return { id, problems };
   }
 
@@ -166,7 +168,7 @@ export class CopyRouter {
     const merged = new Map<string, ListedSnapshot>();
     // Stores come first, so that a peer can neither change nor displace their entries.
     for (const { reply, source } of replies.toReversed()) {
-      problems.push(...reply.problems);
+      problems.push(...reply.problems.slice(0, limits.errorDetails));
       for (const item of reply.items) {
         if (source.node && item.application !== call.application) continue;
         const site = source.node ? '' : item.site;
