@@ -1,10 +1,17 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect } from 'node:net';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { BodyTooLarge, createAgent, NoResponse, readBody, sendRequest } from './http-client.ts';
+import {
+  BodyTooLarge,
+  createAgent,
+  NoResponse,
+  readBody,
+  sendRequest,
+  streamRequest,
+} from './http-client.ts';
 
 const SWITCH = 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: echo\r\n\r\n';
 
@@ -37,6 +44,14 @@ test('a truncated body is an error, also if it broke before it was read', async 
   const response = await sendRequest({ to });
   await new Promise((resolve) => response.once('close', resolve));
   await expect(readBody(response, 100)).rejects.toThrow();
+});
+
+test('a proxied request fails if the server sends only informational responses', async () => {
+  const to = await serve(({ socket }) =>
+    socket.write('HTTP/1.1 102 Processing\r\n\r\n'.repeat(101)),
+  );
+  const request = streamRequest(connect(Number(to.port), to.hostname), {}).end();
+  await expect(once(request, 'response')).rejects.toThrow('socket hang up');
 });
 
 test('a silent server runs into the idle timeout', async () => {

@@ -25,9 +25,9 @@ import { findProxy } from './proxy-settings.ts';
 
 /**
  * The maximum number of informational responses, such as "103 Early Hints", before the final
- * response.
+ * response. A slow WebDAV request may send "102 Processing" every 20 seconds (RFC 2518).
  */
-const INFORMATIONAL_MAX = 8;
+const INFORMATIONAL_MAX = 100;
 /** How many idle timeouts in a row a reader may cause, before it is assumed to have left. */
 const READER_EXTENSIONS_MAX = 10;
 
@@ -71,12 +71,7 @@ export class BodyTooLarge extends Error {}
 export function sendRequest(request: HttpRequest): Promise<IncomingMessage> {
   const { body, headers, idleTimeoutMs, onSocket } = request;
   return new Promise((resolve, reject) => {
-    const outgoing = openRequest(request);
-    let informational = 0;
-    outgoing.on('information', () => {
-      informational += 1;
-      if (informational > INFORMATIONAL_MAX) outgoing.destroy();
-    });
+    const outgoing = limitInformational(openRequest(request));
     let hasResponse = false;
     const accept = (response: IncomingMessage): void => {
       hasResponse = true;
@@ -224,5 +219,14 @@ export type StreamedRequest = ClientRequest;
  */
 export function streamRequest(connection: Duplex, options: RequestOptions): StreamedRequest {
   // The cast is safe, because Node accepts any duplex stream.
-  return httpRequest({ ...options, createConnection: () => connection as Socket });
+  const createConnection = () => connection as Socket;
+  return limitInformational(httpRequest({ ...options, createConnection }));
+}
+
+function limitInformational(outgoing: ClientRequest): ClientRequest {
+  let count = 0;
+  return outgoing.on('information', () => {
+    count += 1;
+    if (count > INFORMATIONAL_MAX) outgoing.destroy();
+  });
 }
