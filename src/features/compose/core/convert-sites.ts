@@ -259,7 +259,10 @@ export function* expandProject(
   const { labels, secret } = source;
   const providers = secret ? providersOf(resources, fullName(secret, namespaceOf(name))) : [];
   if (secret && providers.length === 0)
-    return refuseWith(`the secret ${secret} does not exist; apply it first`, 'x-tendril.secret');
+    return refuseWith(
+      `the secret ${secret} does not exist in the namespace ${namespaceOf(name)}; apply it first`,
+      'x-tendril.secret',
+    );
   const secretKeys = [...new Set(providers.flatMap((one) => Object.keys(one.spec.digests)))].sort();
   const conditions = new SiteConditions(state, name, { hostPermissions, labels }, resources);
   const { paths } = conditions;

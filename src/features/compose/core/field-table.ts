@@ -374,6 +374,8 @@ export function checkFields(field: ComposeField, section: string): void {
 function checkUnknown(name: string, field: ComposeField, section: string): void {
   if (name === 'x-tendril' && section !== '' && section !== 'services.*')
     field.refuse('belongs at the top of the file, or directly in a service');
+  if (name !== 'x-tendril' && name.startsWith('x-') && nearest(name.slice(2), ['tendril']))
+    field.note('is ignored; did you mean x-tendril?');
   if (name.startsWith('x-')) return;
   const similar = nearest(name, Object.keys(COMPOSE_FIELDS[section] ?? {}));
   field.refuse(similar === undefined ? 'unknown field' : `unknown field; did you mean ${similar}?`);

@@ -165,6 +165,12 @@ describe('fields', () => {
     expect(spec?.ports).toHaveLength(expected.length);
   });
 
+  it('warns about a mistyped x-tendril', () => {
+    expect(web('x-tendrill: { replicas: 2 }').notes).toEqual([
+      '4 services.web.x-tendrill: is ignored; did you mean x-tendril?',
+    ]);
+  });
+
   it('maps no ports in the network of its node', () => {
     const { notes, spec } = web('network_mode: host\nports: ["81:80", "82:80"]');
     expect(spec).toMatchObject({ ports: [] });
