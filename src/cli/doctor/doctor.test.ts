@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CliRig } from '../testing/cli-rig.ts';
+import { checkKernelSettings } from './machine-checks.ts';
 
 let rig: CliRig;
 beforeEach(async () => {
@@ -33,12 +34,24 @@ describe('doctor', () => {
         'vm',
         'cgroups',
         'isolation',
+        'kernel',
         'latency',
         'disk',
         'clock',
         'certificate',
       ]),
     );
+  });
+
+  it.each([
+    ['0', '1', undefined],
+    ['1', '1', 'fs.leases-enable=0.'],
+    ['1', '0', 'fs.leases-enable=0 fs.protected_hardlinks=1.'],
+  ])('checks leases-enable=%s and protected_hardlinks=%s', async (leases, links, settings) => {
+    await writeFile(join(rig.directory, 'leases-enable'), `${leases}\n`);
+    await writeFile(join(rig.directory, 'protected_hardlinks'), `${links}\n`);
+    const { advice } = await checkKernelSettings(rig.directory);
+    expect(advice?.split('sysctl ')[1]).toBe(settings);
   });
 
   it('says what is wrong with DOCKER_HOST, and which socket there is', async () => {

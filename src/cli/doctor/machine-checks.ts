@@ -1,7 +1,7 @@
 /** The checks of `tendril doctor` for this machine: whether a node could run here. */
 import { constants } from 'node:fs';
 import { access, readFile, statfs } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { readableBytes } from '../output/amounts.ts';
 import type { Shell } from '../shell.ts';
 import type { Check } from './check.ts';
@@ -10,6 +10,9 @@ const NODE_MAJOR_MIN = 20;
 /** Enough for two snapshots, and the output of a dozen instances. */
 const DISK_WARN_BYTES = 1024 ** 3;
 const DISK_FAIL_BYTES = 128 * 1024 ** 2;
+
+/** The sysctls below `fs` that keep an instance from blocking or taking over other users' files. */
+const KERNEL_SETTINGS = { 'leases-enable': '0', protected_hardlinks: '1' };
 
 export async function checkMachine(
   shell: Shell,
@@ -26,6 +29,7 @@ export async function checkMachine(
       checkVirtualMachines(shell),
       checkCgroups(),
       checkIsolation(shell),
+      checkKernelSettings(),
       checkLatency(shell),
     ])),
   ];
@@ -120,6 +124,23 @@ async function checkIsolation(shell: Shell): Promise<Check> {
       ? 'Install util-linux. Until then this node runs only containers.'
       : 'Run tendril as root and outside of a container, or run only services that you trust.';
   return { name, result: 'warn', finding, advice };
+}
+
+/** Compares the sysctls in `folder` with those that isolation needs. A kernel may lack some. */
+export async function checkKernelSettings(folder = '/proc/sys/fs'): Promise<Check> {
+  const name = 'kernel';
+  const missing: string[] = [];
+  for (const [setting, wanted] of Object.entries(KERNEL_SETTINGS)) {
+    const actual = await readFile(join(folder, setting), 'utf8').catch(() => wanted);
+    if (actual.trim() !== wanted) missing.push(`fs.${setting}=${wanted}`);
+  }
+  if (missing.length === 0) return { name, result: 'ok', finding: 'no unsafe settings found' };
+  return {
+    name,
+    result: 'warn',
+    finding: "an instance could interfere with other users' files",
+    advice: `Start tendril with its systemd unit, or run sysctl ${missing.join(' ')}.`,
+  };
 }
 
 async function checkLatency(shell: Shell): Promise<Check> {
