@@ -54,7 +54,7 @@ export function register(program: Command, shell: Shell): void {
     .argument('[names...]', 'names of the resources')
     .option('-f, --filename <file>', `delete the resources in these files: ${FILES}`, fileOption)
     .option('--ignore-not-found', 'do not fail if a resource does not exist')
-    .option('-y, --yes', 'sites: do not ask before their projects stop');
+    .option('-y, --yes', 'do not ask before erasing data or stopping sites');
   addProjectOptions(command);
   for (const { kind, deleteOptions = {} } of RESOURCE_ENTRIES)
     for (const [name, help] of Object.entries(deleteOptions))
@@ -76,7 +76,8 @@ export function register(program: Command, shell: Shell): void {
       const options = await checkOptions(called, references);
       await withClient(shell, called, async (client) => {
         const context = { client, shell, command: called };
-        await confirmSites(context, references, flags);
+        const { confirmDeletion } = await import('../confirm-deletion.ts');
+        await confirmDeletion(context, references, flags);
         // Delete namespaces separately and last, because they are empty only once their other
         // resources are gone.
         const namespaces = references.filter((one) => one.kind === 'namespace');
@@ -87,17 +88,6 @@ export function register(program: Command, shell: Shell): void {
       });
     },
   );
-}
-
-async function confirmSites(
-  context: HookContext,
-  references: readonly Reference[],
-  flags: DeleteFlags,
-): Promise<void> {
-  const sites = references.filter(({ kind }) => kind === 'site');
-  if (sites.length === 0) return;
-  const { confirmLostLabels } = await import('../../services/sites/cli/lost-labels.ts');
-  await confirmLostLabels({ ...context, flags }, new Map(sites.map(({ name }) => [name, {}])));
 }
 
 async function waitUntilGone(

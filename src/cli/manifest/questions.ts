@@ -14,10 +14,15 @@ interface Question {
   readonly hint: string;
 }
 
+/** Whether a user is at a terminal. */
+export function canAsk({ stderr, stdin }: Shell): boolean {
+  return Boolean(stdin.setRawMode && stderr.isTTY && !stdin.readableEnded);
+}
+
 /** Throws `invalid_request` if there is no terminal. Anything but a clear answer is asked again. */
 export async function ask(shell: Shell, { facts, hint, text }: Question): Promise<boolean> {
   const { interrupted, stderr, stdin } = shell;
-  if (!stdin.setRawMode || !stderr.isTTY || stdin.readableEnded) {
+  if (!canAsk(shell)) {
     const details = [...facts.split('\n'), text].map((message) => ({ field: '', message }));
     throw new HintedError(
       'invalid_request',
@@ -41,7 +46,7 @@ export async function ask(shell: Shell, { facts, hint, text }: Question): Promis
   throw new Exit('interrupted');
 }
 
-/** Throws unless the user accepts these consequences for an application. A dry run only warns. */
+/** Throws unless the user accepts these consequences for a resource. A dry run only warns. */
 export async function confirmChange(
   { flags, shell }: Pick<Preparation, 'flags' | 'shell'>,
   name: string,

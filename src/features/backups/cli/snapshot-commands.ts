@@ -1,9 +1,8 @@
 /** `tendril volume snapshot`, `snapshots`, `restore` and `verify` */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { Exit } from '../../../cli/exit-codes.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
-import { ask } from '../../../cli/manifest/questions.ts';
+import { confirmChange } from '../../../cli/manifest/questions.ts';
 import { addExamples } from '../../../cli/options.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
 import { formatTable } from '../../../cli/output/table.ts';
@@ -135,8 +134,7 @@ export function addReplaceOptions(command: Command): Command {
 }
 
 export async function confirm(shell: Shell, { yes }: ReplaceFlags, facts: string): Promise<void> {
-  const question = { facts, text: 'Continue?', hint: 'To continue, add --yes.' };
-  if (!yes && !(await ask(shell, question))) throw new Exit('interrupted');
+  if (!yes) await confirmChange({ flags: {}, shell }, '', [facts], 'To continue, add --yes.');
 }
 
 export function describeUndo(

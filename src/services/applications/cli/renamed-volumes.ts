@@ -1,7 +1,7 @@
 /** Finds renames after which a service would start with an empty volume instead of its data. */
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
 import type { Preparation } from '../../../cli/manifest/prepare-applications.ts';
-import { confirmChange } from '../../../cli/manifest/questions.ts';
+import { canAsk, confirmChange } from '../../../cli/manifest/questions.ts';
 import { fullName, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { resolveNames } from '../../../core/kinds/resolve-names.ts';
@@ -154,16 +154,16 @@ function usesOf(application: string, members: readonly ListedMember[]): VolumeUs
 
 /**
  * Finds an application with shared volumes and the same services, because renaming the folder of a
- * Compose project renames the application. A name from `--project-name` is deliberate.
+ * Compose project renames the application. In a script, `--project-name` is deliberate.
  */
 async function findFormerName(
-  { client, flags }: Preparation,
+  { client, flags, shell }: Preparation,
   name: string,
   members: readonly ListedMember[],
   used: ReadonlySet<string>,
 ): Promise<ApplicationView | null> {
   const owners = new Set([...used].map((volume) => volume.split('/')[0]));
-  if (flags.projectName !== undefined || owners.size === 0) return null;
+  if ((flags.projectName !== undefined && !canAsk(shell)) || owners.size === 0) return null;
   const outlineOf = (application: string, services: readonly { readonly name: string }[]) =>
     services
       .map((one) => shortName(one.name).slice(shortName(application).length))

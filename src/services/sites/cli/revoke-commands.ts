@@ -6,9 +6,9 @@ import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { inCluster } from '../../../cli/api/in-cluster.ts';
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
 import { withClient } from '../../../cli/connect.ts';
-import { Exit } from '../../../cli/exit-codes.ts';
+
 import { nameOf } from '../../../cli/kinds.ts';
-import { ask } from '../../../cli/manifest/questions.ts';
+import { canAsk, confirmChange } from '../../../cli/manifest/questions.ts';
 import { addExamples, durationOption } from '../../../cli/options.ts';
 import { formatAge } from '../../../cli/output/age.ts';
 import { section } from '../../../cli/output/fields.ts';
@@ -60,11 +60,11 @@ export function addRevokeCommands(group: Command, shell: Shell): void {
     )
     .argument(...NAME)
     .option('--ttl <duration>', 'time until the token expires (default: 7d)', durationOption)
-    .option('-y, --yes', 'do not ask for confirmation if the site is online');
+    .option('-y, --yes', 'do not ask for confirmation');
   addExamples(replaceCommand, 'tendril site replace garching > token').action(
     (written: string, { ttl = WEEK_MS, yes }: { ttl?: number; yes?: boolean }, called: Command) =>
       atParent(called, written, async (parent, name) => {
-        if (!yes) await confirmIfOnline(shell, parent, name);
+        if (!yes) await confirmReplacement(shell, parent, name);
         shell.stderr.write(await revoke(parent, name));
         const { token } = await parent.createToken({
           role: 'cluster',
@@ -79,12 +79,15 @@ export function addRevokeCommands(group: Command, shell: Shell): void {
 }
 
 /** A mistyped name would cut off a working shop until someone visits it. */
-async function confirmIfOnline(shell: Shell, parent: ApiClient, name: string): Promise<void> {
+async function confirmReplacement(shell: Shell, parent: ApiClient, name: string): Promise<void> {
   const { state } = await parent.child('cluster', name);
-  if (!['ready', 'cordoned', 'draining'].includes(state)) return;
-  const facts = `${name} is online. Replacing it locks its current box out.`;
-  if (!(await ask(shell, { facts, text: 'Continue?', hint: 'To continue, add --yes.' })))
-    throw new Exit('interrupted');
+  const isOnline = ['ready', 'cordoned', 'draining'].includes(state);
+  if (!isOnline && !canAsk(shell)) return;
+  const facts = [
+    isOnline ? `${name} is online.` : `${name} is offline, but its box may still be working.`,
+    'Replacing it locks its current box out until someone enters a token there.',
+  ];
+  await confirmChange({ flags: {}, shell }, name, facts, 'To continue, add --yes.');
 }
 
 /** Resolves with the report for the operator. */

@@ -1,0 +1,33 @@
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { CliRig } from './testing/cli-rig.ts';
+import { childView, NOW_MS, serviceView } from './testing/views.ts';
+
+let rig: CliRig;
+beforeEach(async () => {
+  rig = await CliRig.open();
+});
+afterEach(() => rig.close());
+
+it('asks before a volume is erased, and a script needs --yes for several places', async () => {
+  const volume = { name: 'db/data', instance: null, createdAtMs: NOW_MS };
+  rig.backend.keptVolumes.push({ ...volume, child: 'graz' });
+  const declined = await rig.run('delete volume db/data', { terminal: true, stdin: 'n\n' });
+  expect(declined.stderr).toContain('Nothing was changed.');
+  rig.backend.keptVolumes.push({ ...volume, child: 'ulm' });
+  expect((await rig.run('delete volume db/data')).stderr).toMatch(/erases db.data on graz.* ulm/);
+  expect(rig.backend.keptVolumes).toHaveLength(2);
+  expect((await rig.run('delete volume db/data --yes')).code).toBe(0);
+});
+
+it.each([
+  ['delete service web', 'This stops web at every site.'],
+  ['delete application shop', 'This stops web at every site.'],
+  ['site replace ulm', 'ulm is offline, but its box may still be working.'],
+])('asks in a terminal before %s', async (command, fact) => {
+  const spec = { ...serviceView().spec, replicas: 'per-site' as const };
+  rig.backend.putService(serviceView({ application: 'shop', spec }));
+  rig.backend.stageChild(childView({ name: 'ulm', kind: 'cluster', state: 'silent' }));
+  const { length } = rig.backend.submitted;
+  expect((await rig.run(command, { terminal: true, stdin: 'n\n' })).stderr).toContain(fact);
+  expect(rig.backend.submitted).toHaveLength(length);
+});
