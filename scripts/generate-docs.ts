@@ -123,17 +123,21 @@ ${rows.join('\n')}
 `;
 }
 
-/** The comment above each limit, its lines joined. */
+/** The comment above each limit, its lines joined, both by `name` and by `group.name`. */
 function reasonsIn(source: string): ReadonlyMap<string, string> {
   const reasons = new Map<string, string>();
   let comment: string[] = [];
+  let group = '';
   for (const line of source.split('\n')) {
     const text = /^\s*(?:\/\*\*|\*(?!\/))\s?(.*?)\s*(?:\*\/)?$/.exec(line)?.[1];
     const name = /^\s*(\w+):/.exec(line)?.[1];
+    group = /^export const (\w+)/.exec(line)?.[1] ?? group;
     if (line.startsWith('export const')) comment = [];
     else if (text !== undefined) comment.push(text);
     else if (name !== undefined) {
-      if (comment.length > 0) reasons.set(name, comment.join(' ').trim());
+      if (comment.length > 0)
+        for (const key of [name, `${group}.${name}`])
+          if (!reasons.has(key)) reasons.set(key, comment.join(' ').trim());
       comment = [];
     }
   }

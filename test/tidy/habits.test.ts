@@ -120,11 +120,13 @@ test('no error code is defined twice', () => {
 
 test('every limit limits something', () => {
   const texts = shipped
-    .filter(({ path }) => !/\/core\/(base\/limits\/.*|copies\/)?limits\.ts$/.test(path))
+    .filter(
+      ({ path }) => !/\/core\/(base\/limits\/.*|copies\/|model\/sites\/)?limits\.ts$/.test(path),
+    )
     .map(({ code }) => code);
   expect(
     Object.keys(allLimits).filter(
-      (limit) => !texts.some((code) => new RegExp(`\\b${limit}\\b`).test(code)),
+      (limit) => !texts.some((code) => new RegExp(`\\b${limit.split('.').at(-1)}\\b`).test(code)),
     ),
   ).toEqual([]);
 });
