@@ -5,18 +5,28 @@
 
 import { limits } from '../../base/limits/limits.ts';
 import { keyIdOf, type MemberKey } from '../../model/messages/membership.ts';
-import { managedClusterOf } from '../state/queries.ts';
 import type { OrchestratorState } from '../state/state.ts';
+
+/** Matches a result of `keyIdOf`. The id of a token is shorter. */
+const KEY_ID = /^[0-9a-f]{16}$/;
 
 /** `id` is the id of a token, or a result of `keyIdOf`. */
 export function addRevocation(state: OrchestratorState, id: string): void {
-  const ids = [...state.revocations, id];
-  if (ids.length > limits.revocations) {
-    // Only this list keeps a removed member of the formation out (admission/members-need-no-token).
-    const members = new Set(managedClusterOf(state)?.members.map(keyIdOf));
-    ids.sort((a, b) => Number(members.has(a)) - Number(members.has(b)));
-  }
-  state.revocations = ids.slice(-limits.revocations);
+  const ids = [...state.revocations.filter((one) => one !== id), id];
+  const dropped = ids.length > limits.revocations ? chooseDropped(state, ids) : undefined;
+  state.revocations = ids.filter((one) => one !== dropped);
+}
+
+/**
+ * Any user can revoke any number of tokens, so tokens do not displace the keys in one half of the
+ * list. A key that a formation names goes last, because nothing else keeps its box out.
+ */
+function chooseDropped(state: OrchestratorState, ids: readonly string[]): string | undefined {
+  const tokens = ids.filter((id) => !KEY_ID.test(id));
+  if (tokens.length > limits.revocations / 2) return tokens[0];
+  const members = state.queries.flatMap((feature) => feature.formationMembers?.(state) ?? []);
+  const named = new Set(members.map(keyIdOf));
+  return ids.find((id) => KEY_ID.test(id) && !named.has(id)) ?? tokens[0] ?? ids[0];
 }
 
 /** Whether this orchestrator has removed the member with this key. */

@@ -161,12 +161,14 @@ export const removeChild: RequestHandler<'removeChild'> = (state, { child }, cha
   const member = state.children.get(child);
   const replica = removeReplica(state, child, changes);
   if (replica !== null && !replica.ok) return replica;
-  if (!member) return replica ?? refuseRequest('not_found', `node or site ${child}`);
-  endMembership(state, member, changes);
+  // After `removeFormerKey`, only the volumes of a node are left.
+  if (!member && !state.volumes.hasAnyAt(child))
+    return replica ?? refuseRequest('not_found', `node or site ${child}`);
+  if (member) endMembership(state, member, changes);
   returnToSources(state, child, changes);
   forgetVolumesOf(state, child, changes);
-  revokeMemberKey(state, member.record);
-  spendSerial(state, member.record.name);
+  if (member) revokeMemberKey(state, member.record);
+  spendSerial(state, child);
   return ok({ effect: 'deleted', name: child });
 };
 

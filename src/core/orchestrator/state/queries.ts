@@ -24,6 +24,8 @@ export interface StateQueries {
   blobsInUse?(state: OrchestratorState): Iterable<BlobReference>;
   /** The blobs that a backup includes while it has space, the most important first. */
   optionalBackupBlobs?(state: OrchestratorState): readonly BlobReference[];
+  /** The members of this orchestrator's own formation, and of the clusters that it has formed. */
+  formationMembers?(state: OrchestratorState): ManagedCluster['members'];
   /** This site's copy of its parent's `revocations`. */
   parentRevocations?(state: OrchestratorState): readonly string[];
   /** Returns the stored objects of all namespaces. */

@@ -1,5 +1,6 @@
 /** Runs a `PoolNodeDriver` with real files, HTTP requests to its home, and real parts. */
 import * as z from 'zod/mini';
+import { keyFingerprint } from '../../../adapters/tls/fingerprint.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -16,6 +17,7 @@ import {
 } from '../../../server/up/run-node.ts';
 import { runWorker } from '../../../server/worker/worker.ts';
 import { type Formation, formationResponseSchema, formationSchema } from '../core/formation.ts';
+import { partOf } from '../core/node-part.ts';
 import { ClusterDirectory } from './cluster-directory.ts';
 import { ClusterFolder } from './cluster-folder.ts';
 import { PoolNodeDriver } from './pool-node.ts';
@@ -51,7 +53,8 @@ export async function startPoolNode(
       clock,
       logger,
       formationFile: {
-        read: () => readFormation(store),
+        read: async () =>
+          unlessForFormerKey(await readFormation(store), name, home.identity.keyPem),
         write: (formation) =>
           writeText(store, FORMATION, JSON.stringify({ formation })).then(updateFormationSpare),
         remove: () => store.remove(FORMATION).then(updateFormationSpare),
@@ -96,6 +99,21 @@ export async function startPoolNode(
     home.close();
     throw error;
   }
+}
+
+/**
+ * A worker that has rejoined its home with a new key starts in the pool, and joins its cluster from
+ * there. A voter does not, because it would delete what may be the only copy of the cluster's log.
+ */
+function unlessForFormerKey(
+  formation: Formation | null,
+  node: string,
+  keyPem: string,
+): Formation | null {
+  const part = partOf(formation, node);
+  const isFormer =
+    part.kind === 'worker' && part.member.publicKeyFingerprint !== keyFingerprint(keyPem);
+  return isFormer ? null : formation;
 }
 
 const storedSchema = z.object({ formation: z.nullable(tolerant(formationSchema)) });

@@ -1,8 +1,6 @@
 /** Applies, inside a formed cluster, the formation received from its nodes' home (ADR 0025). */
 
 import { isEqual } from '../../../../core/base/equal.ts';
-import { keyIdOf } from '../../../../core/model/messages/membership.ts';
-import { removeRevocation } from '../../../../core/orchestrator/access/revocations.ts';
 import { removeFormerKey } from '../../../../core/orchestrator/children/child-requests.ts';
 import { noteAdmission } from '../../../../core/orchestrator/children/dedication.ts';
 import type { Changes } from '../../../../core/orchestrator/state/changes.ts';
@@ -31,10 +29,6 @@ export function applyOwnFormation({ changes, state }: ChangeContext, formation: 
     const former = before?.members.find((member) => member.name === name);
     if (former && former.publicKeyFingerprint !== key) removeFormerKey(state, name, changes);
   }
-  // The key of a node that has gone home is revoked here, but the home may send the node back.
-  const formerKeys = new Set(before?.members.map(keyIdOf));
-  for (const key of own.members.map(keyIdOf))
-    if (!formerKeys.has(key)) removeRevocation(state, key);
   for (const child of state.children.values()) {
     const { isFree, kind, name } = child.record;
     if (own.dedicatedTo !== before?.dedicatedTo || !isEqual(own.closed, before?.closed))

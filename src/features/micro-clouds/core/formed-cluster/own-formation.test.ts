@@ -87,7 +87,8 @@ describe('a member of a formed cluster (admission/members-need-no-token)', () =>
   test('stays out once it is removed there, however many revocations follow', () => {
     const site = startCluster();
     site.request({ type: 'removeChild', child: 'b' });
-    for (let id = 0; id < 2 * limits.revocations; id += 1) addRevocation(site.core.state, `${id}`);
+    for (let id = 0; id < 2 * limits.revocations; id += 1)
+      addRevocation(site.core.state, `${id}`.padStart(16, 'a'));
     receive(site, withWorker(2));
     expect(join(site)).toMatchObject(refusal);
   });
@@ -100,6 +101,16 @@ describe('a member of a formed cluster (admission/members-need-no-token)', () =>
     site.pass(2_000, 'a');
     expect([children.has('b'), volumes.hasAnyAt('b')]).toEqual([false, true]);
     receive(site, withWorker(1)); // newer revocations have displaced the key at the home
+    expect(join(site)).toMatchObject(refusal);
+  });
+
+  test('stays out if a rollback names its key again', () => {
+    const site = startCluster();
+    receive(site, withWorker(1), [], [keyIdOf(key)]);
+    site.pass(2_000, 'a');
+    receive(site, formationOf(2, ['a']));
+    for (let id = 0; id < 2 * limits.revocations; id += 1) addRevocation(site.core.state, `u${id}`);
+    receive(site, withWorker(3));
     expect(join(site)).toMatchObject(refusal);
   });
 

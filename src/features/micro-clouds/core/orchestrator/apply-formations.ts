@@ -7,8 +7,10 @@
  *    no node.
  */
 import { isEqual } from '../../../../core/base/equal.ts';
+import { keyIdOf } from '../../../../core/model/messages/membership.ts';
 import {
   isRevokedByParent,
+  removeRevocation,
   revokeMemberKey,
 } from '../../../../core/orchestrator/access/revocations.ts';
 import {
@@ -241,8 +243,12 @@ const HANDLERS: { readonly [T in FormationStep['do']]: StepHandler<T> } = {
     if (key && isRevokedByParent(state, key)) {
       removeFormerKey(state, node, changes);
       revokeMemberKey(state, key);
-    } else if (!member && !state.volumes.hasAnyAt(node))
-      removeChild(state, { type: 'removeChild', child: node }, changes, atMs);
+      return;
+    }
+    if (member || state.volumes.hasAnyAt(node)) return;
+    removeChild(state, { type: 'removeChild', child: node }, changes, atMs);
+    // The node has only returned to the pool, from which its home may send it back.
+    if (key) removeRevocation(state, keyIdOf(key));
   },
 };
 

@@ -18,5 +18,10 @@ export const formationQueries: StateQueries = {
     const isFormerMember = !isMember && formations.formationOf(node) !== null;
     return isReserved || isFormerMember ? { cluster, isReserved, isMember, isFormerMember } : null;
   },
+  formationMembers(state) {
+    const { clusters, own } = state.part(Formations);
+    const formed = [...clusters.values()].flatMap(({ formation }) => formation.members);
+    return [...(own?.members ?? []), ...formed];
+  },
   managedCluster: (state) => state.part(Formations).own,
 };
