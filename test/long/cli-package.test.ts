@@ -51,6 +51,9 @@ test('it deploys, debugs, backs up and upgrades', async () => {
   expect(await tendril('exec web -- echo hello')).toBe('hello\n');
   expect(await tendril('doctor')).not.toContain('This machine');
   await tendril('backup setup --key recovery.key');
+  for (const command of ['backup', 'backup fetch'])
+    await expect(tendril(`${command} recovery.key`)).rejects.toThrow('contains a recovery key');
+  await expect(tendril('backup stauts')).rejects.toThrow('did you mean backup status?');
   await tendril('backup hq.age');
   const withoutNode = await buildPackage('npm', edge.directory);
   expect(await tendril(`upgrade --file ${withoutNode}`)).toContain('1 unchanged');

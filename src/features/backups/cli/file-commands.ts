@@ -4,6 +4,7 @@ import { realpath, stat } from 'node:fs/promises';
 import { basename, posix, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { type Command, InvalidArgumentError } from 'commander';
+import { confirmOverwrite } from '../../../cli/confirm-overwrite.ts';
 import { addExamples } from '../../../cli/options.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { UploadGuard } from '../../../cli/upload-guard.ts';
@@ -92,6 +93,7 @@ function addArchiveCommands(group: Command, shell: Shell): void {
         const path = resolve(shell.cwd, file);
         if (file !== '-' && (await stat(path).catch(() => null))?.isFile() === false)
           throw new InvalidArgumentError(`${file} is not a file; for standard output, use -`);
+        if (file !== '-') await confirmOverwrite(shell, file);
         const archive = client.readFiles({ format: 'export' });
         if (file === '-') return pipeline(archive, shell.stdout, { end: false });
         await replaceFile(path, archive).catch((error: unknown) => {

@@ -2,6 +2,7 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { applyAndWait } from '../../../cli/commands/apply.ts';
+import { confirmOverwrite } from '../../../cli/confirm-overwrite.ts';
 import { withClient } from '../../../cli/connect.ts';
 import type { HookContext } from '../../../cli/feature.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
@@ -54,6 +55,7 @@ function registerCreate(group: Command, shell: Shell): void {
     .option('-y, --yes', 'answer yes to all questions');
   addExamples(create, 'tendril bundle create shop.bundle -f compose.yaml').action(
     async (file: string, flags: CreateFlags, command: Command) => {
+      await confirmOverwrite(shell, file, flags.yes);
       const manifests = await manifestsOf(shell, command, flags.filename);
       await withClient(shell, command, (client) =>
         withPrepared({ client, command, shell }, manifests, flags, async (prepared) => {

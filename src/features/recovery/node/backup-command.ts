@@ -7,10 +7,12 @@ import * as z from 'zod/mini';
 import { accept } from '../../../cli/api/accept.ts';
 import { ApiClient } from '../../../cli/api/api-client.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
+import { confirmOverwrite } from '../../../cli/confirm-overwrite.ts';
 import { withTransport } from '../../../cli/connect.ts';
 import { addExamples, wholeNumber } from '../../../cli/options.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
+import { nearest } from '../../../core/base/nearest.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { replaceFile } from '../../../io/replace-file.ts';
@@ -45,6 +47,8 @@ export function register(program: Command, shell: Shell): void {
   addExamples(backup, 'tendril backup hq.age', 'tendril --site ulm backup ulm.age').action(
     (file: string) =>
       withTransport(shell, backup, async (transport) => {
+        refuseMistypedCommand(backup, file);
+        await confirmOverwrite(shell, file);
         await save(
           await transport.forward('POST', '/v1/backup/file', {}),
           resolve(shell.cwd, file),
@@ -76,6 +80,15 @@ export function register(program: Command, shell: Shell): void {
     shell.stdout.write(formatStatus(await withTransport(shell, status, readStatus)));
   });
   addStoreCommands(backup, shell);
+}
+
+function refuseMistypedCommand(backup: Command, file: string): void {
+  const near = nearest(file, ['--help', ...backup.commands.map((one) => one.name())]);
+  if (near !== undefined && /^[a-z]+$/.test(file))
+    throw new CodedError(
+      'invalid_request',
+      `did you mean backup ${near}? For a file, write ./${file}`,
+    );
 }
 
 function addStoreCommands(backup: Command, shell: Shell): void {
@@ -115,6 +128,7 @@ function addStoreCommands(backup: Command, shell: Shell): void {
   addExamples(fetch, 'tendril backup fetch ulm.age --of ulm').action(
     (file: string, flags: { readonly of?: string; readonly name?: string }) =>
       withTransport(shell, fetch, async (transport) => {
+        await confirmOverwrite(shell, file);
         const body = { site: flags.of, name: flags.name };
         await save(
           await transport.forward('POST', '/v1/backup/stored/file', { body }),
