@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { CliRig } from './testing/cli-rig.ts';
-import { childView, NOW_MS, serviceView } from './testing/views.ts';
+import { childView, NOW_MS, serviceView, tokenView } from './testing/views.ts';
 
 let rig: CliRig;
 beforeEach(async () => {
@@ -22,6 +22,7 @@ it('asks before a volume is erased, and a script needs --yes for several places'
 it.each([
   ['delete service web', 'This stops web at every site.'],
   ['delete application shop', 'This stops web at every site.'],
+  ['stop service web', 'This stops web at every site.'],
   ['site replace ulm', 'ulm is offline, but its box may still be working.'],
 ])('asks in a terminal before %s', async (command, fact) => {
   const spec = { ...serviceView().spec, replicas: 'per-site' as const };
@@ -30,4 +31,15 @@ it.each([
   const { length } = rig.backend.submitted;
   expect((await rig.run(command, { terminal: true, stdin: 'n\n' })).stderr).toContain(fact);
   expect(rig.backend.submitted).toHaveLength(length);
+});
+
+it('names the tokens that the thief of a revoked one may have created', async () => {
+  const { id } = JSON.parse((await rig.run('token create --role admin -o json')).stdout);
+  rig.backend.stagedTokens.push(
+    ...['older', id, 'newer'].map((one, at) =>
+      tokenView({ id: one, role: 'admin', createdAtMs: at }),
+    ),
+    tokenView({ id: 'other', role: 'user', user: 'ada' }),
+  );
+  expect((await rig.run(`token revoke ${id}`)).stderr).toMatch(/newer tokens: newer\n$/);
 });

@@ -1,4 +1,4 @@
-/** Asks before `tendril delete` erases data or stops sites. */
+/** Asks before a command erases data or stops sites. */
 import { listNames } from '../core/base/list-names.ts';
 import { HOST_FOLDERS } from '../core/model/spec/volume.ts';
 import { confirmLostLabels } from '../services/sites/cli/lost-labels.ts';
@@ -17,26 +17,33 @@ export async function confirmDeletion(
     references.flatMap((one) => (one.kind === kind ? one.name : []));
   const sites = new Map(namesOf('site').map((name) => [name, {}]));
   if (sites.size > 0) await confirmLostLabels({ ...context, flags }, sites);
-  const facts = [
-    ...(await describeStops(context, namesOf('service'), namesOf('application'))),
-    ...(await describeErasures(context, namesOf('volume'))),
-  ];
+  await confirmStopsAtAllSites(context, references, flags);
+  const facts = await describeErasures(context, namesOf('volume'));
   if (facts.length > 0)
     await confirmChange({ ...context, flags }, '', facts, 'To continue, add --yes.');
 }
 
-async function describeStops(
-  { client, shell }: HookContext,
-  services: readonly string[],
-  applications: readonly string[],
-): Promise<string[]> {
-  if (!canAsk(shell) || services.length + applications.length === 0) return [];
+/** Asks a user at a terminal before a per-site service stops everywhere. */
+export async function confirmStopsAtAllSites(
+  { client, shell }: Pick<HookContext, 'client' | 'shell'>,
+  references: readonly Reference[],
+  flags: { readonly yes?: boolean },
+): Promise<void> {
+  if (!canAsk(shell) || client.transport.cluster.length > 0) return;
+  const isNamed = (kind: string, name?: string) =>
+    references.some((one) => one.kind === kind && one.name === name);
   const stopped = (await unlessForbidden(client.services(), []))
     .filter(
-      ({ application = '', name }) => services.includes(name) || applications.includes(application),
+      ({ application, name }) => isNamed('service', name) || isNamed('application', application),
     )
     .flatMap(({ name, spec }) => (spec.replicas === 'per-site' ? name : []));
-  return stopped.length > 0 ? [`This stops ${listNames(stopped)} at every site.`] : [];
+  if (stopped.length > 0)
+    await confirmChange(
+      { flags, shell },
+      '',
+      [`This stops ${listNames(stopped)} at every site.`],
+      '',
+    );
 }
 
 async function describeErasures(
@@ -47,7 +54,10 @@ async function describeErasures(
   const erased = names.filter((name) => !name.endsWith(`/${HOST_FOLDERS}`));
   const volumes = erased.length > 0 ? await unlessForbidden(client.volumes(), []) : [];
   return erased.flatMap((name) => {
-    const places = new Set(volumes.flatMap((one) => (one.name === name ? one.child : [])));
+    const copies = volumes.filter((one) => one.name === name);
+    // A copy in use is skipped, but all of them may be about to be released.
+    const unused = copies.filter(({ instance }) => instance === null);
+    const places = new Set((unused.length > 0 ? unused : copies).map(({ child }) => child));
     if (places.size < (canAsk(shell) ? 1 : 2)) return [];
     return `This erases ${name} on ${listNames([...places])}, and cannot be undone.`;
   });

@@ -11,8 +11,10 @@ import {
   TOKEN_ROLES,
   type TokenRole,
 } from '../../core/model/token.ts';
+import type { TokenView } from '../../core/model/views/views.ts';
 import { explainToken } from '../../features/cli.ts';
 import { credentialFor } from '../api/credential.ts';
+import { unlessForbidden } from '../api/unless-forbidden.ts';
 import { withClient, withTransport } from '../connect.ts';
 import { chooseTarget } from '../context/target.ts';
 import { nameOf } from '../kinds.ts';
@@ -103,14 +105,42 @@ function registerListAndRevoke(group: Command, shell: Shell): void {
   addExamples(revoke, 'tendril token revoke 5f3a9c').action(
     async (ids: string[], _flags: unknown, called: Command) => {
       await withClient(shell, called, async (client) => {
+        const before = await unlessForbidden(client.tokens(), []);
         for (const written of ids) {
           const id = nameOf('token', written);
           await client.revokeToken(id);
           shell.stdout.write(`token/${id} revoked\n`);
         }
+        warnOfNewerTokens(
+          shell,
+          before,
+          ids.map((written) => nameOf('token', written)),
+        );
       });
     },
   );
+}
+
+/** Newer tokens stay valid, because users rotate a token by creating its successor with it. */
+function warnOfNewerTokens(
+  shell: Shell,
+  tokens: readonly TokenView[],
+  ids: readonly string[],
+): void {
+  const revoked = tokens.filter(
+    ({ id, role }) => ids.includes(id) && (role === 'user' || role === 'admin'),
+  );
+  const newer = tokens.filter(
+    ({ createdAtMs, id, role, user }) =>
+      !ids.includes(id) &&
+      revoked.some(
+        (one) => one.role === role && one.user === user && one.createdAtMs <= createdAtMs,
+      ),
+  );
+  if (newer.length > 0)
+    shell.stderr.write(
+      `note: after a theft, also revoke this user's newer tokens: ${newer.map(({ id }) => id).join(' ')}\n`,
+    );
 }
 
 function roleOption(text: string): TokenRole {

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { followFor } from '../../../cli/api/follow.ts';
+import { confirmStopsAtAllSites } from '../../../cli/confirm-deletion.ts';
 import { announceSite, withClient } from '../../../cli/connect.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
 import { addExamples, timeoutOption } from '../../../cli/options.ts';
@@ -18,15 +19,21 @@ export function register(program: Command, shell: Shell): void {
         'The instances keep their nodes, volumes and logs. With --site, only that site stops. ' +
         'An offline site stops when it returns (docs/how-to/stop-and-start.md).',
     )
+    .option('-y, --yes', 'do not ask before stopping every site')
     .addOption(timeoutOption('stop waiting after this time'));
   addExamples(command, 'tendril stop web', 'tendril stop db --site ulm').action(
-    (words: string[], { timeout }: { readonly timeout: number }, called: Command) =>
+    (
+      words: string[],
+      flags: { readonly timeout: number; readonly yes?: boolean },
+      called: Command,
+    ) =>
       withClient(shell, called, async (client) => {
         const { kind, name } = await findTarget(client, words);
+        await confirmStopsAtAllSites({ client, shell }, [{ kind, name }], flags);
         announceSite(shell, client.transport);
         await (kind === 'service' ? client.stop(name) : changeApplication(client, name, 'stop'));
         const names = kind === 'service' ? [name] : await listServices(client, name);
-        const views = await untilStopped(client, names, timeout);
+        const views = await untilStopped(client, names, flags.timeout);
         shell.stdout.write(`${kind}/${name} stopped\n`);
         for (const reason of new Set(views.flatMap(({ skipped }) => skipped?.reasons ?? [])))
           shell.stdout.write(`  ${printable(reason)}; it stops when it returns\n`);
