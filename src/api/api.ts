@@ -39,6 +39,7 @@ import {
   checkRoute,
   isBeforeToken,
   MEMBER,
+  refuseLostRights,
 } from './access/authentication.ts';
 import { principalFromParent } from './access/forwarding.ts';
 import { UserBackend } from './access/user-backend.ts';
@@ -298,6 +299,7 @@ function addHooks(
       payload,
       isUnauthenticated ? unauthenticatedLimits : limits,
       context.clock,
+      () => (isBeforeToken(config) ? null : refuseLostRights(request, identify)),
     );
   });
 }

@@ -11,12 +11,12 @@ const request = { headers: {} } as FastifyRequest;
 
 test('complete, incomplete and abandoned bodies leave no timer', async () => {
   const clock = new VirtualClock();
-  const arrived = limitBody(request, Readable.from([Buffer.from('{}')]), limits, clock);
+  const arrived = limitBody(request, Readable.from([Buffer.from('{}')]), limits, clock, () => null);
   expect(await text(arrived)).toBe('{}');
   expect(clock.nextAtMs()).toBe(null);
 
   const leaving = new Readable({ read: () => undefined });
-  const limited = limitBody(request, leaving, limits, clock);
+  const limited = limitBody(request, leaving, limits, clock, () => null);
   expect(clock.nextAtMs()).toBe(limits.requestTimeoutMs);
   const failed = once(limited, 'error');
   leaving.destroy();
@@ -24,7 +24,7 @@ test('complete, incomplete and abandoned bodies leave no timer', async () => {
   expect(clock.nextAtMs()).toBe(null);
 
   // The request waited for an election, and its connection was closed.
-  expect(() => limitBody(request, leaving, limits, clock)).toThrow(
+  expect(() => limitBody(request, leaving, limits, clock, () => null)).toThrow(
     expect.objectContaining({ code: 'invalid_request' }),
   );
   expect(clock.nextAtMs()).toBe(null);

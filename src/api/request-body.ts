@@ -20,12 +20,16 @@ export interface BodyLimits {
   readonly lingerMs: number;
 }
 
-/** Returns the body as a stream that fails with `too_large` or `too_slow` at the limits. */
+/**
+ * Returns the body as a stream that fails with `too_large` or `too_slow` at the limits, or with
+ * the error of `refuseSender`, because a thief can hold a body back until after a revocation.
+ */
 export function limitBody(
   request: FastifyRequest,
   payload: Readable,
   limits: BodyLimits,
   clock: Clock,
+  refuseSender: () => CodedError | null,
 ): Readable {
   const tooLarge = () =>
     new CodedError(
@@ -44,9 +48,10 @@ export function limitBody(
       bytes += chunk.length;
       collector.add(chunk);
       if (bytes > limits.requestBodyBytes) done(tooLarge());
-      else done(null, collector.length < CHUNK_BYTES ? undefined : collector.take());
+      else if (collector.length < CHUNK_BYTES) done();
+      else done(refuseSender(), collector.take());
     },
-    flush: (done) => done(null, collector.take()),
+    flush: (done) => done(refuseSender(), collector.take()),
   });
   const cancelTimer = clock.startTimer(limits.requestTimeoutMs, () => {
     limited.destroy(

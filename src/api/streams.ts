@@ -6,10 +6,10 @@
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { hasAllRightsOf, type Principal } from '../core/access/principal.ts';
+import type { Principal } from '../core/access/principal.ts';
 import { CodedError } from '../core/model/errors.ts';
 import type { Clock } from '../ports/clock.ts';
-import { bearerToken } from './access/authentication.ts';
+import { bearerToken, refuseLostRights } from './access/authentication.ts';
 
 export interface StreamLimits {
   readonly openStreams: number;
@@ -56,6 +56,8 @@ export class OpenStreams {
    * streams are open, in total or for one user.
    */
   enter(reply: FastifyReply): AbortSignal {
+    // No `close` event would free the slot.
+    if (reply.raw.destroyed) throw new CodedError('invalid_request', 'the client has disconnected');
     const { openStreams, openStreamsPerUser } = this.#limits;
     const owner = ownerOf(reply.request);
     if (this.#open.size >= openStreams)
@@ -70,7 +72,7 @@ export class OpenStreams {
     let cancelTimer = () => {};
     const checkLater = () => {
       cancelTimer = this.#components.clock.startTimer(this.#limits.streamRightsMs, () => {
-        if (this.#hasKeptRights(reply.request)) checkLater();
+        if (!refuseLostRights(reply.request, this.#components.identify)) checkLater();
         else controller.abort();
       });
     };
@@ -81,15 +83,6 @@ export class OpenStreams {
       controller.abort();
     });
     return controller.signal;
-  }
-
-  #hasKeptRights(request: FastifyRequest): boolean {
-    try {
-      return hasAllRightsOf(this.#components.identify(request), request.principal);
-    } catch (error) {
-      if (error instanceof CodedError) return false;
-      throw error;
-    }
   }
 
   #countOf(owner: string): number {
@@ -105,9 +98,11 @@ export class OpenStreams {
  * Whose share a stream counts against. Users can create tokens for themselves, so theirs count
  * together. The parent presents no token, because it counts the streams of its own users.
  */
-function ownerOf({ headers, principal: { identity } }: FastifyRequest): string | undefined {
-  const token = bearerToken(headers.authorization);
-  return token !== undefined && identity ? `user ${identity.level} ${identity.name}` : token;
+function ownerOf({ headers, principal: { identity, token } }: FastifyRequest): string | undefined {
+  const text = bearerToken(headers.authorization);
+  if (text === undefined) return undefined;
+  // Several strings are valid for one token.
+  return identity ? `user ${identity.level} ${identity.name}` : (token?.id ?? text);
 }
 
 /**

@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import { readFile, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:https';
+import { createServer, request } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -142,6 +142,30 @@ test('users manage their own tokens, but get no longer life and no other rights'
   ]);
   expect((await runAs(token, 'root', `token revoke ${second.id}`)).exitCode).toBe(0);
 });
+
+test.each(['/v1/tokens', '/v1/clusters/region/api/tokens'])(
+  'a body for %s is refused if it arrives after the revocation of its token',
+  async (path) => {
+    const { id, token } = await deployment.api('root').createToken({ role: 'admin' });
+    const { server } = await deployment.target('root');
+    const headers = {
+      authorization: `Bearer ${token}`,
+      'content-type': 'application/json',
+      expect: '100-continue',
+    };
+    const held = request(new URL(path, server), {
+      method: 'POST',
+      headers,
+      rejectUnauthorized: false,
+    });
+    const responding = once(held, 'response');
+    await once(held, 'continue');
+    await deployment.api('root').revokeToken(id);
+    held.end('{"role":"admin"}');
+    const [response] = await responding;
+    expect(response.resume().statusCode).toBeGreaterThan(400);
+  },
+);
 
 test('a refused role leaves no user, and the last administrator stays', async () => {
   for (const scope of ['--namespace nowhere', '--in-cluster region/nowhere'])

@@ -10,8 +10,8 @@
  * Unknown routes count as `any`, so that an unauthenticated client cannot find out which routes
  * exist. `UserBackend` then checks the namespace of everything that the route reads or changes.
  */
-import type { FastifyContextConfig, RouteOptions } from 'fastify';
-import { isAllowedSomewhere, type Principal } from '../../core/access/principal.ts';
+import type { FastifyContextConfig, FastifyRequest, RouteOptions } from 'fastify';
+import { hasAllRightsOf, isAllowedSomewhere, type Principal } from '../../core/access/principal.ts';
 import { assert } from '../../core/base/assert.ts';
 import { CodedError, ERRORS } from '../../core/model/errors.ts';
 import type { Backend } from '../backend.ts';
@@ -72,6 +72,19 @@ export function checkRoute(principal: Principal, config: FastifyContextConfig): 
   const { permission = 'any', reachesClusters } = config;
   if (permission === 'any' || isAllowedSomewhere(principal, permission)) return;
   if (!reachesClusters || !principal.clusters?.length) checkPermission(principal, permission);
+}
+
+/** Returns why the sender of a request no longer has the rights that it began with, or null. */
+export function refuseLostRights(
+  request: FastifyRequest,
+  identify: (request: FastifyRequest) => Principal,
+): CodedError | null {
+  try {
+    if (hasAllRightsOf(identify(request), request.principal)) return null;
+    return new CodedError('forbidden', 'your roles have changed during the request');
+  } catch (error) {
+    return error instanceof CodedError ? error : new CodedError('internal', '', [], error);
+  }
 }
 
 /** The token in an Authorization header. */

@@ -2,6 +2,7 @@
 
 import type { ClientRequest } from '../../model/requests.ts';
 import type { Sender } from '../../model/views/audit.ts';
+import { refuseRequest } from '../requests/request-handler.ts';
 import { definitionOf } from '../requests/requests.ts';
 import type { RequestResult } from '../state/changes.ts';
 import type { OrchestratorState } from '../state/state.ts';
@@ -39,6 +40,9 @@ export function applyAudited(
   run: () => RequestResult,
 ): RequestResult {
   if (tip) state.audit.witness(tip, state.firstEpoch);
+  // The API has checked the token, but its revocation may have been on its way into the log.
+  if (!sender.parents && state.revocations.includes(sender.token ?? ''))
+    return refuseRequest('token_unknown', '');
   const definition = definitionOf(request);
   const actions = [definition.audit(request)].flat();
   const before = actions.map(({ read }) => read?.(state));

@@ -185,3 +185,20 @@ describe('the audit trail', () => {
     expect(changes[0]?.after).toHaveLength(limits.auditTextLength);
   });
 });
+
+it('refuses a request that follows the revocation of its token in the log', () => {
+  const site = siteWithRecords();
+  site.core.state.revocations = ['stolen'];
+  const send = (name: string, replicas: number) =>
+    site.step({
+      type: 'requestReceived',
+      ticket: 0,
+      request: scale(replicas),
+      sender: { name, token: name },
+    });
+  send('stolen', 5);
+  send('valid', 6);
+  expect(linesOf(site.core.state).filter((line) => /^(stolen|valid)/.test(line))).toEqual([
+    'valid scale service/web',
+  ]);
+});
