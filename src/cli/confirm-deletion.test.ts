@@ -23,6 +23,7 @@ it.each([
   ['delete service web', 'This stops web at every site.'],
   ['delete application shop', 'This stops web at every site.'],
   ['stop service web', 'This stops web at every site.'],
+  ['volume accept-loss db/data', 'without the data of db/data'],
   ['site replace ulm', 'ulm is offline, but its box may still be working.'],
 ])('asks in a terminal before %s', async (command, fact) => {
   const spec = { ...serviceView().spec, replicas: 'per-site' as const };

@@ -191,6 +191,27 @@ test.each([
   expect((await apply(services, '--yes', {}, folder)).code).toBe(0);
 });
 
+test.each([
+  ['data', '/data'],
+  ['/srv/db', '/svr/db'],
+  ['/srv/db', 'data'],
+])('replacing the source %s of a mount with %s needs an answer', async (before, after) => {
+  const declining = { terminal: true, stdin: 'n\n' };
+  await apply({ db: database(before) });
+  rig.backend.keptVolumes.push({
+    name: 'shop/data',
+    id: 'used',
+    child: 'n1',
+    instance: null,
+    createdAtMs: 0,
+  });
+  expect((await apply({ db: database(before) }, '', declining)).code).toBe(0);
+  expect(await apply({ db: database(after) }, '', declining)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('shop-db would no longer have'),
+  });
+});
+
 test('a renamed application pairs the volumes of services with the same name', async () => {
   const services = { db: database('data'), migrate: { image: 'postgres:16' } };
   await apply(services);

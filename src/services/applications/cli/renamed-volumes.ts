@@ -49,6 +49,9 @@ export async function confirmRenames(preparation: Preparation, written: Resource
     });
   if (current) renames.push(...describeCoveredImageVolumes(name, resources, before, used));
   const uncovered = current ? describeUncoveredPaths(current, resources, used) : [];
+  // A host path is often a socket or a config file, so a script may change it.
+  if (current && canAsk(preparation.shell))
+    uncovered.push(...describeLostHostPaths(current, resources));
   if (uncovered.length > 0)
     await confirmChange(
       preparation,
@@ -112,11 +115,7 @@ function describeUncoveredPaths(
   return servicesOf(current.spec.resources).flatMap(({ name, spec }) => {
     const after = next.get(name);
     if (!after || after.runtime !== spec.runtime) return [];
-    const mounts = after.runtime === 'container' ? (after.mounts ?? []) : [];
-    const covers = [
-      ...after.volumes.map(({ path }) => path),
-      ...mounts.map(({ target }) => target),
-    ];
+    const covers = after.volumes.map(({ path }) => path);
     const asFolder = (path: string) => `${toAbsolutePath(path)}/`;
     return spec.volumes.flatMap(({ name: own, owner, path, readOnly }) => {
       const volume = nameOf(owner ?? name, own);
@@ -129,6 +128,26 @@ function describeUncoveredPaths(
       return `${name} would no longer have the volume ${volume} at ${path}.`;
     });
   });
+}
+
+function describeLostHostPaths(
+  current: ApplicationView,
+  members: readonly ListedMember[],
+): string[] {
+  const mountsOf = (spec: ServiceSpec) => (spec.runtime === 'container' && spec.mounts) || [];
+  const next = new Map(servicesOf(members).map(({ name, spec }) => [name, mountsOf(spec)]));
+  // The sources of a per-site project may contain values that only the orchestrator has.
+  const isPerSite = current.spec.source === null;
+  return servicesOf(current.spec.resources).flatMap(({ name, spec }) =>
+    mountsOf(spec).flatMap(({ readOnly, source, target }) => {
+      const isKept = next
+        .get(name)
+        ?.some((one) => one.target === target && (isPerSite || one.source === source));
+      return readOnly || isKept !== false
+        ? []
+        : `${name} would no longer have ${source} at ${target}.`;
+    }),
+  );
 }
 
 function usesOf(application: string, members: readonly ListedMember[]): VolumeUse[] {
