@@ -4,7 +4,7 @@
  * replica that was offline learns of newer members (peer-directory.ts).
  */
 import type { RaftInput } from '../../core/raft/contract.ts';
-import type { ReplicaId } from '../../core/raft/membership.ts';
+import { isOnlyVoter, type ReplicaId } from '../../core/raft/membership.ts';
 import type { PeerMessage, RaftMessage } from '../../core/raft/messages.ts';
 import type { RaftStatus } from '../../core/raft/raft.ts';
 import { PeerDirectory } from './peer-directory.ts';
@@ -12,6 +12,14 @@ import type { PeerReporter } from './peer-reporter.ts';
 import type { RaftLogComponents } from './raft-log-components.ts';
 
 type ConnectionChange = Extract<RaftInput, { readonly peer: ReplicaId }>;
+
+/** The messages that only a leader or a candidate sends. */
+const LEADER_MESSAGES: readonly RaftMessage['type'][] = [
+  'append',
+  'snapshotPiece',
+  'timeoutNow',
+  'voteRequest',
+];
 
 export interface PeerConnectionsComponents extends Pick<RaftLogComponents, 'link' | 'frames'> {
   readonly reporter: PeerReporter;
@@ -24,8 +32,12 @@ export class PeerConnections {
   readonly #components: PeerConnectionsComponents;
   readonly #directory = new PeerDirectory();
   readonly #connected = new Set<ReplicaId>();
+  readonly #ownId: ReplicaId;
+  /** As of the last `update`, because building a status for each message would be slow. */
+  #isOnlyVoter = false;
 
-  constructor(components: PeerConnectionsComponents) {
+  constructor(components: PeerConnectionsComponents, ownId: ReplicaId) {
+    this.#ownId = ownId;
     this.#components = components;
   }
 
@@ -53,7 +65,9 @@ export class PeerConnections {
   /** Connects to the current peers, and announces the members to them. */
   update(): void {
     const { link, status } = this.#components;
-    link.setPeers(this.#directory.peers(status()));
+    const log = status();
+    this.#isOnlyVoter = isOnlyVoter(log.peers, this.#ownId);
+    link.setPeers(this.#directory.peers(log));
     for (const peer of this.#connected) this.#announceMembers(peer);
   }
 
@@ -63,14 +77,23 @@ export class PeerConnections {
   }
 
   #received(from: ReplicaId, frame: Uint8Array): void {
-    const { link, frames, reporter, status, onRaftMessage } = this.#components;
+    const { link, frames, reporter, status } = this.#components;
     const message = frames.decode(frame);
     if (message === null) link.refuse(from);
     else if (message.type === 'reportRequest') reporter.sendReport(from);
     else if (message.type === 'report')
       reporter.receive({ voter: from, attachment: message.attachment });
-    else if (message.type !== 'membership') onRaftMessage(from, message);
+    else if (message.type !== 'membership') this.#raftMessageReceived(from, message);
     else if (this.#directory.receive(from, message, status())) this.update();
+  }
+
+  /**
+   * A sole voter cannot have missed a promotion, so a learner that claims to lead has been stolen.
+   * Any other replica has to follow such a peer (dissertation 4.1).
+   */
+  #raftMessageReceived(from: ReplicaId, message: RaftMessage): void {
+    if (this.#isOnlyVoter && LEADER_MESSAGES.includes(message.type)) return;
+    this.#components.onRaftMessage(from, message);
   }
 
   #announceMembers(peer: ReplicaId): void {

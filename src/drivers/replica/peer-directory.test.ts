@@ -29,3 +29,10 @@ it('ignores announcements of replicas that are no members in its own log', () =>
   expect(directory.receive('d', { version: 10, members: group('d', 'x') }, known)).toBe(false);
   expect(ids(directory.peers(known))).toEqual(['a', 'b', 'd']);
 });
+
+it('forgets what a replica has announced once that replica is removed', () => {
+  const directory = new PeerDirectory();
+  const known = { peers: group('a', 'b'), peersVersion: 4 };
+  directory.receive('b', { version: 2 ** 40, members: group('b', 'x') }, known);
+  expect(ids(directory.peers({ peers: group('a'), peersVersion: 5 }))).toEqual(['a']);
+});

@@ -1,10 +1,10 @@
 /**
  * The replicas to connect to: those in this replica's log, and those that a member in the log has
  * announced. A replica that was offline does not know the newer members, one of which may be the
- * leader, but a member that it knows does. Other replicas are not trusted, because a removed one
- * could announce any replica.
+ * leader, but a member that it knows does. An announcement counts only while its sender is a
+ * member, because a stolen replica could otherwise outlast its own removal (ADR 0143).
  */
-import type { Membership, ReplicaId } from '../../core/raft/membership.ts';
+import { hasReplica, type Membership, type ReplicaId } from '../../core/raft/membership.ts';
 
 /** The peers according to this replica's log (RaftStatus). */
 interface LogMembership {
@@ -12,30 +12,32 @@ interface LogMembership {
   readonly peersVersion: number;
 }
 
-export class PeerDirectory {
-  /** The version of the newest membership that a member has announced. */
-  #version = 0;
-  #members: Membership = [];
+interface Announcement {
+  readonly version: number;
+  readonly members: Membership;
+}
 
-  peers({ peers, peersVersion }: LogMembership): Membership {
-    // Discard the announced members once this replica's own log has caught up with them.
-    if (this.#version <= peersVersion) this.#members = [];
-    return [...peers, ...this.#members.filter(({ id }) => !peers.some((peer) => peer.id === id))];
+export class PeerDirectory {
+  /** The latest announcement of each member. */
+  readonly #announced = new Map<ReplicaId, Announcement>();
+
+  peers(log: LogMembership): Membership {
+    const { peers } = log;
+    for (const id of this.#announced.keys()) if (!hasReplica(peers, id)) this.#announced.delete(id);
+    return [...peers, ...this.#findNewest(log).members.filter(({ id }) => !hasReplica(peers, id))];
   }
 
-  /**
-   * Adopts the membership that `from` announces, if it is newer and `from` is a member. Returns
-   * whether it was adopted.
-   */
-  receive(
-    from: ReplicaId,
-    announced: { readonly version: number; readonly members: Membership },
-    log: LogMembership,
-  ): boolean {
-    const isNewer = announced.version > Math.max(log.peersVersion, this.#version);
-    if (!isNewer || !log.peers.some(({ id }) => id === from)) return false;
-    this.#version = announced.version;
-    this.#members = announced.members;
-    return true;
+  /** Notes what `from` announces, if `from` is a member. Returns whether it is the newest. */
+  receive(from: ReplicaId, announced: Announcement, log: LogMembership): boolean {
+    if (!hasReplica(log.peers, from)) return false;
+    const isNewest = announced.version > this.#findNewest(log).version;
+    this.#announced.set(from, announced);
+    return isNewest;
+  }
+
+  #findNewest({ peers, peersVersion }: LogMembership): Announcement {
+    let newest: Announcement = { version: peersVersion, members: peers };
+    for (const one of this.#announced.values()) if (one.version > newest.version) newest = one;
+    return newest;
   }
 }

@@ -70,6 +70,7 @@ class Running {
     disk = new MemoryDisk(wire.clock),
     leadership: 'standing' | 'on-demand' = 'standing',
     random = new Prng(id.charCodeAt(1)),
+    membership = MEMBERSHIP,
   ) {
     this.disk = disk;
     this.log = new RaftLog(
@@ -85,7 +86,7 @@ class Running {
       },
       {
         id,
-        membership: MEMBERSHIP,
+        membership,
         leadership,
         electionTimeoutMinMs: 150,
         electionTimeoutMaxMs: 3_000,
@@ -304,4 +305,21 @@ it('promotes a learner on demand although preparing it takes longer than the qui
     await until(wire, () => log.status?.isQuiesced === true, 'the group quiesces again');
     reconciler.close();
   }
+});
+
+it('a sole voter does not follow a stolen learner that claims to lead', async () => {
+  const wire = new Wire();
+  const members = MEMBERSHIP.map(
+    (one): Replica => ({ ...one, role: one.id === 'r1' ? 'voter' : 'learner' }),
+  );
+  const { log } = new Running(wire, 'r1', undefined, undefined, undefined, members);
+  await until(wire, () => log.status?.role === 'leader', 'r1 leads');
+  const position = { previousIndex: 0, previousTerm: 0, commit: 0, entries: [] };
+  const timing = { round: 0, sentAtMs: 0, electionTimeoutMs: 150, quiesce: false };
+  wire
+    .link('r2')
+    .send('r1', wire.frames.encode({ type: 'append', term: 9, ...position, ...timing }));
+  const endMs = wire.clock.nowMs() + 100;
+  await until(wire, () => wire.clock.nowMs() > endMs, 'the message has arrived');
+  expect(log.status).toMatchObject({ role: 'leader', term: 1 });
 });

@@ -65,17 +65,20 @@ export class RaftLog implements Log {
       onReport: (name, attachment) => components.onPeerReport?.(name, attachment),
       nameOf: (id) => this.#nameOf(id),
     });
-    this.#peers = new PeerConnections({
-      link: components.link,
-      frames: components.frames,
-      reporter: this.#reporter,
-      status: () => must(this.#raft, 'an open log').status,
-      onChanged: (change) => {
-        this.#queue.add(change);
-        components.onConnectionsChanged?.();
+    this.#peers = new PeerConnections(
+      {
+        link: components.link,
+        frames: components.frames,
+        reporter: this.#reporter,
+        status: () => must(this.#raft, 'an open log').status,
+        onChanged: (change) => {
+          this.#queue.add(change);
+          components.onConnectionsChanged?.();
+        },
+        onRaftMessage: (from, message) => this.#messageReceived(from, message),
       },
-      onRaftMessage: (from, message) => this.#messageReceived(from, message),
-    });
+      init.id,
+    );
     this.#nextNumber = integerBetween(components.random, 1, FIRST_NUMBER_MAX);
     this.#writes = new WriteOrder({
       send: (to, message) => this.#peers.send(to, message),
