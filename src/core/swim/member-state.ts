@@ -25,8 +25,9 @@ const STATUSES = 8;
 export const UNKNOWN = 0;
 export const STATE_MAX = 2 ** 32 - 1;
 
+/** The incarnation saturates, because a hostile member can send the highest one. */
 export function stateOf(incarnation: number, status: Status): number {
-  return incarnation * STATUSES + status;
+  return Math.min(incarnation, incarnationOf(STATE_MAX)) * STATUSES + status;
 }
 
 /** The first state of a member. */

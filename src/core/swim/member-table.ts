@@ -128,7 +128,8 @@ export class MemberTable {
 
   /** Marks a previously unknown member as alive, because another member has heard of it. */
   hearOf(member: number): void {
-    if (member < this.#list.size) this.#set(member, FIRST_ALIVE);
+    if (member < this.#list.size && this.stateOf(member) === UNKNOWN)
+      this.#set(member, FIRST_ALIVE);
   }
 
   /** Suspects a member after this member's own probe of it has failed. */
@@ -217,6 +218,7 @@ export class MemberTable {
       this.#change(member, stateOf(incarnationOf(state), VOUCHED), null);
       return;
     }
+    if (state <= this.stateOf(member)) return; // the incarnation is saturated
     const isFirst = this.stateOf(member) === UNKNOWN && state === FIRST_ALIVE;
     // In a large cluster, do not gossip a member's initial state, because the table exchange
     // spreads it with fewer messages.

@@ -45,6 +45,8 @@ export interface ProbesComponents {
 }
 
 const PING_MAX = 2 ** 32 - 1;
+/** Leaves decades of periods that fit into a frame, whatever a hostile member reports. */
+const PERIOD_HEARD_MAX = 2 ** 30;
 
 export class Probes {
   readonly #components: ProbesComponents;
@@ -104,7 +106,7 @@ export class Probes {
 
   /** Records the period that another member is in. */
   periodHeard(period: number): void {
-    this.#highestPeriod = Math.max(this.#highestPeriod, period);
+    this.#highestPeriod = Math.max(this.#highestPeriod, Math.min(period, PERIOD_HEARD_MAX));
   }
 
   pingRequested(requester: number, ping: number, member: number): void {

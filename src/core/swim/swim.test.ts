@@ -339,3 +339,17 @@ it('an update goes out with a limited number of messages', () => {
   const carriers = cluster.sent.filter(({ message }) => message.updates.length > 0);
   expect(carriers).toHaveLength(4);
 });
+
+it('survives the highest numbers that a hostile member can send', () => {
+  const cluster = new TestCluster('b', 'c');
+  cluster.receive('b', 'news', { receiver: 2 ** 32 - 8, period: 2 ** 32 - 1 });
+  cluster.list = listOf('a', 'b', 'c', 'd');
+  cluster.step({ type: 'membersChanged', members: cluster.list });
+  const table = { type: 'known', bits: Uint8Array.of(255) } as const;
+  cluster.receive('b', 'news', { receiver: stateOf(2, ALIVE), table });
+  cluster.receive('b', 'ping');
+  cluster.nowMs += PROBE_INTERVAL_MS;
+  cluster.step({ type: 'timePassed' });
+  const numbers = cluster.sent.flatMap(({ message }) => [message.sender, message.period]);
+  expect(Math.max(...numbers)).toBe(2 ** 32 - 8);
+});
