@@ -16,6 +16,7 @@ import { withPrepared } from '../../../cli/manifest/prepare-applications.ts';
 import { readManifests } from '../../../cli/manifest/read-manifests.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { formatDetail } from '../../../cli/texts/error-details.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { parseResponse } from '../../../io/api-responses.ts';
@@ -45,6 +46,12 @@ class LeaderTransport extends ApiTransport {
   }
 
   override async json(method: string, path: string, { body }: { readonly body?: unknown } = {}) {
+    // YAML aliases can expand a small file, and the leader parses each request whole.
+    if (
+      !(body instanceof Uint8Array) &&
+      JSON.stringify(body ?? null).length > limits.requestBodyBytes
+    )
+      throw new CodedError('too_large', 'the manifests of this commit');
     const encoded = body instanceof Uint8Array ? Buffer.from(body).toString('base64') : body;
     this.send({ type: 'request', method, path, body: encoded });
     const { status, text } = await this.receive<{ status: number; text: string }>();
