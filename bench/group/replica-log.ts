@@ -62,6 +62,7 @@ export async function startReplicaLog(config: ReplicaLogConfig): Promise<Replica
       link,
       frames: { encode: encodeFrame, decode: decodeFrame },
       attachment: () => null,
+      hasVoterCertificate: () => true,
       onMembershipChanged: () => undefined,
     },
     {

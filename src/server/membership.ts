@@ -10,7 +10,7 @@ import { MqttUplink } from '../adapters/mqtt/uplink.ts';
 import type { Tunnel } from '../adapters/streams/tunnel.ts';
 import type { HttpsCall } from '../adapters/tls/call.ts';
 import { makeKey } from '../adapters/tls/certificate-request.ts';
-import { type ChildIdentity, dialOptions } from '../adapters/tls/dial.ts';
+import { type ChildIdentity, dialAnyReplicaOptions, dialOptions } from '../adapters/tls/dial.ts';
 import { addKey } from '../adapters/tls/key-ring.ts';
 import { Addresses } from '../core/base/addresses.ts';
 import { isServerAddress } from '../core/base/urls.ts';
@@ -288,7 +288,7 @@ export async function openMembership(
       {
         addresses: broker ? new Addresses({ configured: broker, random: systemRandom }) : replicas,
         name,
-        tls: () => dialOptions(identity.present),
+        tls: () => (broker ? dialOptions : dialAnyReplicaOptions)(identity.present),
         search: keepalive,
         headers,
       },

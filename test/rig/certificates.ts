@@ -53,6 +53,7 @@ export class Certificates {
       name,
       id,
       serverNames,
+      lifetimeMs: Number.POSITIVE_INFINITY, // a voter's
       nowMs: Date.now(),
     });
     return { caPem: this.caPem, certificatePem, keyPem };

@@ -32,6 +32,7 @@ export function aloneOn(storage: RaftStorage): RaftLog {
       link: noLink,
       frames: { encode: () => new Uint8Array(0), decode: () => null },
       attachment: () => null,
+      hasVoterCertificate: () => true,
       onMembershipChanged: () => undefined,
     },
     {

@@ -11,7 +11,9 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { isServerAddress } from '../../core/base/urls.ts';
 import { CodedError, ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { LEADER_HEADER } from '../../core/model/messages/leadership.ts';
+import { certifiedRoleOf } from '../../formats/identity-name.ts';
 import { addressOf, dial } from '../../io/dial.ts';
+import { peerCertificateOf } from '../../io/peer-certificate.ts';
 import { ProxyError } from '../../io/proxy-settings.ts';
 import { streamOf } from './web-socket-stream.ts';
 
@@ -82,13 +84,21 @@ function openWebSocket(
     perMessageDeflate: false,
     maxPayload: limits.uplinkMessageBytes + 1024,
   });
+  // A learner only redirects, so one that accepts or rejects a member has been stolen (ADR 0144).
+  const mayBeLearner = () => {
+    const certificate = peerCertificateOf(socket);
+    return certificate === null || certifiedRoleOf(certificate) === 'learner';
+  };
+  webSocket.once('upgrade', () => {
+    faults.isLearner = mayBeLearner();
+    if (faults.isLearner) webSocket.terminate();
+  });
   webSocket.once('unexpected-response', (_request, response) => {
+    const isLearner = mayBeLearner();
     readRefusal(response, (code) => {
-      faults.refused(
-        response.statusCode ?? 0,
-        code,
-        code === 'not_leading' ? leaderIn(response) : null,
-      );
+      const status = response.statusCode ?? 0;
+      if (code === 'not_leading') faults.refused(status, code, leaderIn(response));
+      else faults.refused(status, isLearner ? null : code, null);
       webSocket.terminate();
     });
   });
@@ -142,6 +152,7 @@ class ConnectionDiagnosis {
   readonly #where: string;
   readonly #socket: TLSSocket;
   reached = false;
+  isLearner = false;
   leader: string | null = null;
   #secured = false;
   #first: NodeJS.ErrnoException | null = null;
@@ -171,6 +182,7 @@ class ConnectionDiagnosis {
   }
 
   explain(): string {
+    if (this.isLearner) return `${this.#where} acts as a voter, but has a learner's certificate`;
     if (this.#refusal) return `${this.#where} refused the link ${this.#refusal}`;
     const code = this.#first?.code ?? '';
     const message = this.#first?.message ?? '';

@@ -15,7 +15,7 @@ import * as z from 'zod/mini';
 import { unreachable } from '../../core/base/assert.ts';
 import { ByteReader } from '../../core/base/byte-reader.ts';
 import { ByteWriter, INTEGER_BYTES_MAX } from '../../core/base/byte-writer.ts';
-import { isName } from '../../core/base/ids.ts';
+import { isName, isReplicaId } from '../../core/base/ids.ts';
 import { boundedString, maxItems } from '../../core/base/length-checks.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { SERVER_ADDRESS_FORM } from '../../core/base/urls.ts';
@@ -23,7 +23,6 @@ import { REPLICA_ROLES } from '../../core/model/views/replicas.ts';
 import {
   decodeMembership,
   encodeMembership,
-  isReplicaId,
   type Membership,
   REPLICAS_MAX,
   VOTERS_MAX,

@@ -18,6 +18,7 @@
 import type { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { TLSSocket } from 'node:tls';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { limits } from '../../core/base/limits/limits.ts';
 import type { Random } from '../../core/base/prng.ts';
@@ -33,6 +34,8 @@ import {
   type RouteAnnouncement,
   RouteTable,
 } from '../../core/raft/route-table.ts';
+import { certifiedRoleOf } from '../../formats/identity-name.ts';
+import { peerCertificateOf } from '../../io/peer-certificate.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { PeerLink, PeerListener } from '../../ports/peer-link.ts';
 import { type DialRank, outranks, parseDialNumber } from './dial-rank.ts';
@@ -100,6 +103,7 @@ interface PeerState {
   replica: Replica;
   listedUrl: string;
   socket: PeerSocket | null;
+  hasVoterCertificate: boolean;
   connectedAtMs: number;
   readonly dialRoute: DialRoute;
   dial: Dial | null;
@@ -187,6 +191,21 @@ export class WebSocketPeerLink implements PeerLink {
   refuse(peer: ReplicaId): void {
     const known = this.#peers.get(peer);
     if (known?.socket) this.#end(known, 'invalid_request', 'it sent an invalid frame');
+  }
+
+  /** Whether the peer presented a voter's certificate on its latest connection. */
+  hasVoterCertificate(id: ReplicaId): boolean {
+    return this.#peers.get(id)?.hasVoterCertificate ?? false;
+  }
+
+  /** Replaces all connections, so that the peers see this replica's new certificate. */
+  reconnect(): void {
+    for (const peer of this.#peers.values()) {
+      abandonDial(peer);
+      peer.failures = 0;
+      if (peer.socket) this.#end(peer, 'unavailable', null);
+      else this.#dialLater(peer, 0);
+    }
   }
 
   async close(): Promise<void> {
@@ -326,6 +345,8 @@ export class WebSocketPeerLink implements PeerLink {
       },
     );
     peer.socket = connection;
+    peer.hasVoterCertificate =
+      socket instanceof TLSSocket && certifiedRoleOf(peerCertificateOf(socket)) === 'voter';
     this.#announce(this.#routes.connected(id, path));
     peer.connectedAtMs = clock.elapsedMs();
     peer.lastWarning = '';
@@ -337,12 +358,12 @@ export class WebSocketPeerLink implements PeerLink {
     this.#dialLater(peer, this.#patienceMs);
   }
 
-  #end(peer: PeerState, code: ErrorCode, reason: string): void {
+  #end(peer: PeerState, code: ErrorCode, reason: string | null): void {
     peer.socket?.end(code);
     this.#lost(peer, reason, 0);
   }
 
-  #lost(peer: PeerState, reason: string, silentMs: number): void {
+  #lost(peer: PeerState, reason: string | null, silentMs: number): void {
     const nowMs = this.#components.clock.elapsedMs();
     const lastedMs = nowMs - peer.connectedAtMs;
     peer.socket = null;
@@ -472,6 +493,7 @@ function newPeer(replica: Replica, nowMs: number): PeerState {
     replica,
     listedUrl: replica.url,
     socket: null,
+    hasVoterCertificate: false,
     connectedAtMs: 0,
     dialRoute: new DialRoute(nowMs),
     dial: null,

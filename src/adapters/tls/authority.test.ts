@@ -1,5 +1,6 @@
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { childOf, isOrchestrator, replicaOf } from '../../formats/identity-name.ts';
 import {
   Authority,
   type AuthorityDocuments,
@@ -14,7 +15,6 @@ import {
   publicKeyFingerprint,
   validityOf,
 } from './fingerprint.ts';
-import { childOf, isOrchestrator, replicaOf } from './identity-name.ts';
 import { coversNames, serverNames } from './server-names.ts';
 
 const NOW_MS = Date.UTC(2026, 0, 1);

@@ -19,11 +19,17 @@ import {
 } from 'node:crypto';
 import { isIP } from 'node:net';
 import { assert } from '../../core/base/assert.ts';
-import { isName } from '../../core/base/ids.ts';
+import { isName, isReplicaId } from '../../core/base/ids.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { ChildKind, PresentedKey } from '../../core/model/messages/membership.ts';
-import { isReplicaId } from '../../core/raft/membership.ts';
+import {
+  childUri,
+  NO_EXPIRY,
+  ORCHESTRATOR_URI,
+  type ReplicaName,
+  replicaUri,
+} from '../../formats/identity-name.ts';
 import { makeKey, readRequestedKey } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';
 import {
@@ -32,13 +38,10 @@ import {
   VALID_FROM_MS,
   validityOf,
 } from './fingerprint.ts';
-import { childUri, ORCHESTRATOR_URI, type ReplicaName, replicaUri } from './identity-name.ts';
 import { describeKey } from './key-ring.ts';
 import { isServerName } from './server-names.ts';
 
 const DAY_MS = 86_400_000;
-/** Means "no expiration date" (RFC 5280, section 4.1.2.5). */
-const CA_NOT_AFTER = '9999-12-31T23:59:59Z';
 export const CERTIFICATE_LIFETIME_MS = 90 * DAY_MS;
 
 /** The attribute `description` (RFC 4519, section 2.5). */
@@ -120,7 +123,7 @@ export async function signAuthority(
     issuer: nameOf(issuerKey),
     serialNumber: makeSerialNumber(nowMs),
     notBefore: new Date(VALID_FROM_MS),
-    notAfter: new Date(CA_NOT_AFTER),
+    notAfter: new Date(NO_EXPIRY),
     signingAlgorithm: SIGNING,
     publicKey,
     signingKey: await importSigningKey(issuerKeyPem),

@@ -1,8 +1,8 @@
 /** Determines the client address of a request, even if other replicas have forwarded it. */
 import type { IncomingMessage } from 'node:http';
 import { TLSSocket } from 'node:tls';
-import { replicaOf } from './identity-name.ts';
-import { peerCertificateOf } from './peer-certificate.ts';
+import { replicaOf } from '../../formats/identity-name.ts';
+import { peerCertificateOf } from '../../io/peer-certificate.ts';
 
 /**
  * A replica puts its client's address here when it forwards a request. The header is trusted only

@@ -13,11 +13,11 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { isServerAddress } from '../../core/base/urls.ts';
 import { formerCasSchema } from '../../core/model/messages/join.ts';
 import type { ReplicaId } from '../../core/raft/membership.ts';
+import { certifiedRoleOf, replicaOf } from '../../formats/identity-name.ts';
 import { fingerprintOfCa, lineageOf } from '../../formats/pinned-ca.ts';
+import { parseDerCertificate } from '../../io/peer-certificate.ts';
 import type { ChildIdentity } from './dial.ts';
 import { publicKeyFingerprint } from './fingerprint.ts';
-import { replicaOf } from './identity-name.ts';
-import { parseDerCertificate } from './peer-certificate.ts';
 
 /** Separates these signatures from everything else that a replica's key signs. */
 const CONTEXT = Buffer.from('tendril-discovery-1\n');
@@ -85,7 +85,7 @@ export class DiscoveryMessages {
       if (history && lineageOf(history).length === 0) return null;
       const ca = history ? new X509Certificate(history.caPem) : this.#ca;
       const isAuthentic =
-        certificate.validTo === ca.validTo &&
+        certifiedRoleOf(certificate) === 'voter' &&
         certificate.verify(ca.publicKey) &&
         verify('sha256', signedBytes(query, url), certificate.publicKey, signature);
       return isAuthentic ? { id: replica.id, url } : null;

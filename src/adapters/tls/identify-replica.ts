@@ -1,16 +1,19 @@
 /** Finds out with a TLS handshake which replica of an authority is at an address. */
 import type { X509Certificate } from 'node:crypto';
 import type { ReplicaId } from '../../core/raft/membership.ts';
+import { replicaOf } from '../../formats/identity-name.ts';
 import { addressOf, dial } from '../../io/dial.ts';
-import { type DialOptions, dialOptions, type Trust } from './dial.ts';
-import { replicaOf } from './identity-name.ts';
-import { peerCertificateOf } from './peer-certificate.ts';
+import { peerCertificateOf } from '../../io/peer-certificate.ts';
+import { type DialOptions, dialAnyReplicaOptions, type Trust } from './dial.ts';
 
 const TIMEOUT_MS = 4_000;
 
 /** Resolves to null if the address is unreachable, or if another server responds there. */
 export async function identifyReplica(url: string, trust: Trust): Promise<ReplicaId | null> {
-  return replicaOf((await fetchCertificate(url, dialOptions(trust)))?.subjectAltName)?.id ?? null;
+  return (
+    replicaOf((await fetchCertificate(url, dialAnyReplicaOptions(trust)))?.subjectAltName)?.id ??
+    null
+  );
 }
 
 /** Resolves to null if the handshake fails. */

@@ -23,12 +23,12 @@ import {
 } from '../../core/model/messages/join.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
 import { parseToken } from '../../core/model/token.ts';
+import { childOf, replicaOf } from '../../formats/identity-name.ts';
 import { lineageOf } from '../../formats/pinned-ca.ts';
 import { call, type HttpsCall } from './call.ts';
 import { makeCertificateRequest } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';
 import { certificateFingerprint } from './fingerprint.ts';
-import { childOf, replicaOf } from './identity-name.ts';
 import { successionOf } from './key-ring.ts';
 
 const LEADERLESS: readonly ErrorCode[] = ['unavailable', 'not_leading', 'no_quorum'];

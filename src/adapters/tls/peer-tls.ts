@@ -9,10 +9,10 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { isKeyOf, type PresentedKey } from '../../core/model/messages/membership.ts';
 import { startTls } from '../../io/dial.ts';
+import { peerCertificateOf } from '../../io/peer-certificate.ts';
 import { acceptTls, createServerContext } from './accept-tls.ts';
 import type { ChildIdentity } from './dial.ts';
 import { presentedKeyOf } from './key-ring.ts';
-import { peerCertificateOf } from './peer-certificate.ts';
 
 const WRONG_KEY = "the other node's key does not match the one that its orchestrator reported";
 

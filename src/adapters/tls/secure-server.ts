@@ -36,14 +36,14 @@ import { limits } from '../../core/base/limits/limits.ts';
 import { ERRORS, type ErrorCode } from '../../core/model/errors.ts';
 import { listenError } from '../../core/model/listen-error.ts';
 import type { ChildPeer } from '../../core/model/messages/membership.ts';
+import { childOf, type ReplicaName, replicaOf } from '../../formats/identity-name.ts';
+import { peerCertificateOf } from '../../io/peer-certificate.ts';
 import { serveWithPipelineLimit } from '../../io/pipeline-limit.ts';
 import { acceptTls, createServerContext } from './accept-tls.ts';
 import type { ServerIdentity } from './authority.ts';
 import { chainOf, isFromFormerCa } from './ca-history.ts';
 import { certificateFingerprint } from './fingerprint.ts';
-import { childOf, type ReplicaName, replicaOf } from './identity-name.ts';
 import { presentedKeyOf } from './key-ring.ts';
-import { peerCertificateOf } from './peer-certificate.ts';
 
 export interface SecureServerOptions {
   readonly host: string;
@@ -168,7 +168,7 @@ export class SecureServer {
   readonly #upgrades = new Map<string, UpgradeHandler>();
   /** All connections, including upgraded ones, so that `close` can close them. */
   readonly #sockets = new Set<Socket>();
-  /** The TCP sockets of the connections that have not sent a request yet, by `remoteOf`. */
+  /** The TCP sockets of the connections that have not sent a request yet, by `endpointsOf`. */
   readonly #unused = new Map<string, Socket>();
   /** The part of `#unused` whose handshake has not ended. */
   readonly #handshaking = new Map<string, Socket>();
@@ -274,7 +274,7 @@ export class SecureServer {
   /** Call this when that function has taken over a connection, which counts as one for `path`. */
   noteTakenOver(socket: Socket, child: ChildPeer | null, path: string): void {
     this.noteKnown(socket);
-    for (const map of [this.#unused, this.#handshaking]) map.delete(remoteOf(socket));
+    for (const map of [this.#unused, this.#handshaking]) map.delete(endpointsOf(socket));
     if (child) this.#options.onChildConnection?.(child, path, socket);
   }
 
@@ -342,13 +342,13 @@ export class SecureServer {
       return false;
     }
     this.#sockets.add(socket);
-    const remote = remoteOf(socket);
-    for (const map of [this.#unused, this.#handshaking]) map.set(remote, socket);
+    const endpoints = endpointsOf(socket);
+    for (const map of [this.#unused, this.#handshaking]) map.set(endpoints, socket);
     socket.on('error', () => socket.destroy());
     socket.once('close', () => {
       this.#sockets.delete(socket);
       for (const map of [this.#unused, this.#handshaking])
-        if (map.get(remote) === socket) map.delete(remote);
+        if (map.get(endpoints) === socket) map.delete(endpoints);
       this.#unauthenticatedConnections.release(address, port);
     });
     return true;
@@ -370,7 +370,7 @@ export class SecureServer {
   #handshakeDone(socket: TLSSocket): void {
     // Without this listener, an error on an upgraded or broken connection would crash the process.
     socket.on('error', () => socket.destroy());
-    this.#handshaking.delete(remoteOf(socket));
+    this.#handshaking.delete(endpointsOf(socket));
     const certificate = this.#identity.formerCas && peerCertificateOf(socket);
     if (certificate && this.#identity.isImpostor?.(certificate)) {
       socket.destroy();
@@ -387,10 +387,10 @@ export class SecureServer {
   }
 
   #requestArrived({ socket, url = '' }: IncomingMessage): void {
-    const remote = remoteOf(socket);
-    const tcp = this.#unused.get(remote);
+    const endpoints = endpointsOf(socket);
+    const tcp = this.#unused.get(endpoints);
     if (!tcp) return;
-    this.#unused.delete(remote);
+    this.#unused.delete(endpoints);
     const peer = peerOf(socket);
     if (peer !== null && !('refused' in peer)) this.#options.onChildConnection?.(peer, url, tcp);
   }
@@ -407,8 +407,8 @@ export class SecureServer {
   }
 }
 
-function remoteOf({ remoteAddress, remotePort }: Socket): string {
-  return `${remoteAddress} ${remotePort}`;
+function endpointsOf({ localAddress, remoteAddress, remotePort }: Socket): string {
+  return `${localAddress} ${remoteAddress} ${remotePort}`;
 }
 
 function contextOf(identity: ServerIdentity): SecureContext {

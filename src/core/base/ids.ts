@@ -68,3 +68,11 @@ export function splitLevel(text: string): { readonly name: string; readonly leve
   const [, name = text, level = '0'] = /^(.+)\.(\d+)$/.exec(text) ?? [];
   return { name, level: Number(level) };
 }
+
+/**
+ * Whether `text` is a valid replica id. Ids appear in certificates and URLs, so they contain
+ * nothing that needs escaping.
+ */
+export function isReplicaId(text: string): boolean {
+  return /^[a-z0-9]{1,32}$/.test(text);
+}

@@ -10,14 +10,6 @@ import type { ReplicaRole } from '../model/views/replicas.ts';
 /** The random uid of a replica's data directory. A machine with a new disk is a new replica. */
 export type ReplicaId = string;
 
-/**
- * Whether `text` is a valid replica id. Ids appear in certificates and URLs, so they contain
- * nothing that needs escaping.
- */
-export function isReplicaId(text: string): text is ReplicaId {
-  return /^[a-z0-9]{1,32}$/.test(text);
-}
-
 export interface Replica {
   readonly id: ReplicaId;
   /** The name of the replica's node. */

@@ -10,8 +10,10 @@
  *  - routes/bounded-state: A replica keeps at most `limits.routesPerNeighbour` routes from each
  *    neighbour, in memory, for as long as the neighbour is connected.
  */
+
+import { isReplicaId } from '../base/ids.ts';
 import { limits } from '../base/limits/limits.ts';
-import { isReplicaId, type ReplicaId } from './membership.ts';
+import type { ReplicaId } from './membership.ts';
 
 /** The relays between two replicas, nearest first. The path of a direct connection is empty. */
 export type RelayPath = readonly ReplicaId[];

@@ -8,6 +8,7 @@ import { Condition } from '../../async/condition.ts';
 import { backOffMs } from '../../core/base/back-off.ts';
 import type { ReplicaRecord } from '../../core/model/views/replicas.ts';
 import {
+  isVoter,
   type Membership,
   type MembershipChange,
   type ReplicaId,
@@ -35,6 +36,7 @@ export interface MembershipReconcilerComponents {
    * (artifacts/stored-on-majority).
    */
   readonly prepareVoter: (id: ReplicaId) => Promise<boolean>;
+  readonly hasVoterCertificate: (id: ReplicaId) => boolean;
   readonly onEvent: (message: string, details: Readonly<Record<string, string>>) => void;
 }
 
@@ -81,9 +83,19 @@ export class MembershipReconciler {
       this.#leadIfQuiesced();
       return;
     }
-    const step = nextGroupStep(this.#components.desired(), now);
+    const step = nextGroupStep(this.#listAttainable(now.membership), now);
     if (step !== null) void this.#takeStep(step, now.membership.length === 1);
     else if (!this.#isAsDesired(now.membership)) this.#reconcileLater();
+  }
+
+  /** A promotion waits for a voter's certificate (ADR 0144), but must not hold up other steps. */
+  #listAttainable(membership: Membership): ReplicaRecord[] {
+    const { desired, hasVoterCertificate } = this.#components;
+    return [...desired()].map((one) =>
+      isVoter(membership, one.id) || hasVoterCertificate(one.id)
+        ? one
+        : { ...one, role: 'learner' },
+    );
   }
 
   close(): void {

@@ -4,7 +4,7 @@
  * replica that was offline learns of newer members (peer-directory.ts).
  */
 import type { RaftInput } from '../../core/raft/contract.ts';
-import { isOnlyVoter, type ReplicaId } from '../../core/raft/membership.ts';
+import { isVoter, type ReplicaId } from '../../core/raft/membership.ts';
 import type { PeerMessage, RaftMessage } from '../../core/raft/messages.ts';
 import type { RaftStatus } from '../../core/raft/raft.ts';
 import { PeerDirectory } from './peer-directory.ts';
@@ -13,15 +13,15 @@ import type { RaftLogComponents } from './raft-log-components.ts';
 
 type ConnectionChange = Extract<RaftInput, { readonly peer: ReplicaId }>;
 
-/** The messages that only a leader or a candidate sends. */
-const LEADER_MESSAGES: readonly RaftMessage['type'][] = [
-  'append',
-  'snapshotPiece',
-  'timeoutNow',
-  'voteRequest',
+/** The messages that a replica sends without leading or campaigning. */
+const LEARNER_MESSAGES: readonly RaftMessage['type'][] = [
+  'appendResponse',
+  'readRequest',
+  'snapshotResponse',
 ];
 
-export interface PeerConnectionsComponents extends Pick<RaftLogComponents, 'link' | 'frames'> {
+export interface PeerConnectionsComponents
+  extends Pick<RaftLogComponents, 'link' | 'frames' | 'hasVoterCertificate'> {
   readonly reporter: PeerReporter;
   readonly status: () => RaftStatus;
   readonly onChanged: (change: ConnectionChange) => void;
@@ -32,12 +32,8 @@ export class PeerConnections {
   readonly #components: PeerConnectionsComponents;
   readonly #directory = new PeerDirectory();
   readonly #connected = new Set<ReplicaId>();
-  readonly #ownId: ReplicaId;
-  /** As of the last `update`, because building a status for each message would be slow. */
-  #isOnlyVoter = false;
 
-  constructor(components: PeerConnectionsComponents, ownId: ReplicaId) {
-    this.#ownId = ownId;
+  constructor(components: PeerConnectionsComponents) {
     this.#components = components;
   }
 
@@ -65,9 +61,7 @@ export class PeerConnections {
   /** Connects to the current peers, and announces the members to them. */
   update(): void {
     const { link, status } = this.#components;
-    const log = status();
-    this.#isOnlyVoter = isOnlyVoter(log.peers, this.#ownId);
-    link.setPeers(this.#directory.peers(log));
+    link.setPeers(this.#directory.peers(status()));
     for (const peer of this.#connected) this.#announceMembers(peer);
   }
 
@@ -87,13 +81,16 @@ export class PeerConnections {
     else if (this.#directory.receive(from, message, status())) this.update();
   }
 
-  /**
-   * A sole voter cannot have missed a promotion, so a learner that claims to lead has been stolen.
-   * Any other replica has to follow such a peer (dissertation 4.1).
-   */
   #raftMessageReceived(from: ReplicaId, message: RaftMessage): void {
-    if (this.#isOnlyVoter && LEADER_MESSAGES.includes(message.type)) return;
-    this.#components.onRaftMessage(from, message);
+    if (this.#maySend(from, message)) this.#components.onRaftMessage(from, message);
+  }
+
+  /** Raft trusts every peer, so a stolen learner could otherwise lead, or depose the leader. */
+  #maySend(from: ReplicaId, message: RaftMessage): boolean {
+    if (this.#components.hasVoterCertificate(from)) return true;
+    const { membership, term } = this.#components.status();
+    if (isVoter(membership, from)) return true;
+    return LEARNER_MESSAGES.includes(message.type) && message.term <= term;
   }
 
   #announceMembers(peer: ReplicaId): void {

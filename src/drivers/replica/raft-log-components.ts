@@ -1,6 +1,6 @@
 /** The components that a replica's driver depends on. */
 import type { Random } from '../../core/base/prng.ts';
-import type { Membership } from '../../core/raft/membership.ts';
+import type { Membership, ReplicaId } from '../../core/raft/membership.ts';
 import type { PeerMessage } from '../../core/raft/messages.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { PeerLink } from '../../ports/peer-link.ts';
@@ -11,6 +11,8 @@ export interface RaftLogComponents {
   readonly random: Random;
   readonly storage: RaftStorage;
   readonly link: PeerLink;
+  /** Whether the peer has proved that it is a voter, which the log may not know yet (ADR 0144). */
+  readonly hasVoterCertificate: (peer: ReplicaId) => boolean;
   /**
    * Converts messages to bytes and back. `decode` returns null for bytes that no replica would
    * send.

@@ -23,6 +23,7 @@ const HOP_MS = 1;
 
 /** Frames contain only a number, under which the message is kept. */
 class Wire {
+  readonly voterCertificates = new Set<string>();
   readonly clock = new VirtualClock();
   readonly listeners = new Map<ReplicaId, PeerListener>();
   readonly #messages: RaftMessage[] = [];
@@ -82,6 +83,7 @@ class Running {
         frames: wire.frames,
         attachment: () =>
           leadership === 'standing' ? null : new TextEncoder().encode(`load of ${id}`),
+        hasVoterCertificate: (peer) => wire.voterCertificates.has(peer),
         onMembershipChanged: () => undefined,
       },
       {
@@ -294,7 +296,14 @@ it('promotes a learner on demand although preparing it takes longer than the qui
       MEMBERSHIP.map((one) => ({ ...one, ...joined, role: one.id === 'r3' ? role : one.role }));
     const prepareVoter = () =>
       new Promise<boolean>((resolve) => clock.startTimer(3_000, () => resolve(true)));
-    const components = { clock, log, desired, prepareVoter, onEvent: () => undefined };
+    const components = {
+      clock,
+      log,
+      desired,
+      prepareVoter,
+      hasVoterCertificate: () => true,
+      onEvent: () => undefined,
+    };
     const reconciler = new MembershipReconciler(components, 'r1');
     const hasRole = (): boolean => {
       if (log.status?.role === 'leader') reconciler.changed();
@@ -307,19 +316,49 @@ it('promotes a learner on demand although preparing it takes longer than the qui
   }
 });
 
-it('a sole voter does not follow a stolen learner that claims to lead', async () => {
+it("removes a replica while a promotion waits for a voter's certificate", async () => {
   const wire = new Wire();
   const members = MEMBERSHIP.map(
     (one): Replica => ({ ...one, role: one.id === 'r1' ? 'voter' : 'learner' }),
   );
+  const [first] = members.map(
+    ({ id }) => new Running(wire, id, undefined, undefined, undefined, members),
+  );
+  const { log } = first ?? expect.unreachable('a replica');
+  await until(wire, () => (log.status?.matchIndices.get('r2') ?? 0) > 0, 'r2 has caught up');
+  const joined = { publicKeyFingerprint: '', joinedAtMs: 0, joinedWith: '' };
+  const components = {
+    clock: wire.clock,
+    log,
+    desired: () => MEMBERSHIP.slice(0, 2).map((one) => ({ ...one, ...joined })),
+    prepareVoter: async () => true,
+    hasVoterCertificate: (id: string) => wire.voterCertificates.has(id),
+    onEvent: () => undefined,
+  };
+  new MembershipReconciler(components, 'r1').changed();
+  const roles = () => log.status?.membership.map(({ role }) => role).join();
+  await until(wire, () => roles() === 'voter,learner', 'r3 is removed');
+  wire.voterCertificates.add('r2');
+  await until(wire, () => roles() === 'voter,voter', 'r2 is promoted');
+});
+
+it.each([
+  ['ignores a stolen learner that claims to lead', false, 0],
+  ['follows a leader whose promotion it has missed', true, 9],
+])('a voter %s', async (_, hasVoterCertificate, term) => {
+  const wire = new Wire();
+  if (hasVoterCertificate) wire.voterCertificates.add('r2');
+  const members = MEMBERSHIP.map(
+    (one): Replica => ({ ...one, role: one.id === 'r2' ? 'learner' : 'voter' }),
+  );
   const { log } = new Running(wire, 'r1', undefined, undefined, undefined, members);
-  await until(wire, () => log.status?.role === 'leader', 'r1 leads');
+  await until(wire, () => log.status !== null, 'r1 has started');
   const position = { previousIndex: 0, previousTerm: 0, commit: 0, entries: [] };
   const timing = { round: 0, sentAtMs: 0, electionTimeoutMs: 150, quiesce: false };
-  wire
-    .link('r2')
-    .send('r1', wire.frames.encode({ type: 'append', term: 9, ...position, ...timing }));
+  const link = wire.link('r2');
+  link.send('r1', wire.frames.encode({ type: 'readRequest', term: 8, read: 1 }));
+  link.send('r1', wire.frames.encode({ type: 'append', term: 9, ...position, ...timing }));
   const endMs = wire.clock.nowMs() + 100;
-  await until(wire, () => wire.clock.nowMs() > endMs, 'the message has arrived');
-  expect(log.status).toMatchObject({ role: 'leader', term: 1 });
+  await until(wire, () => wire.clock.nowMs() > endMs, 'the messages have arrived');
+  expect(log.status?.term).toBe(term);
 });

@@ -65,20 +65,18 @@ export class RaftLog implements Log {
       onReport: (name, attachment) => components.onPeerReport?.(name, attachment),
       nameOf: (id) => this.#nameOf(id),
     });
-    this.#peers = new PeerConnections(
-      {
-        link: components.link,
-        frames: components.frames,
-        reporter: this.#reporter,
-        status: () => must(this.#raft, 'an open log').status,
-        onChanged: (change) => {
-          this.#queue.add(change);
-          components.onConnectionsChanged?.();
-        },
-        onRaftMessage: (from, message) => this.#messageReceived(from, message),
+    this.#peers = new PeerConnections({
+      link: components.link,
+      frames: components.frames,
+      hasVoterCertificate: components.hasVoterCertificate,
+      reporter: this.#reporter,
+      status: () => must(this.#raft, 'an open log').status,
+      onChanged: (change) => {
+        this.#queue.add(change);
+        components.onConnectionsChanged?.();
       },
-      init.id,
-    );
+      onRaftMessage: (from, message) => this.#messageReceived(from, message),
+    });
     this.#nextNumber = integerBetween(components.random, 1, FIRST_NUMBER_MAX);
     this.#writes = new WriteOrder({
       send: (to, message) => this.#peers.send(to, message),

@@ -159,7 +159,7 @@ export class ReplicaJoinHandler<Sealed> {
     // (ReplicaMaintenance).
     const sealed = await this.#components.signer.sealSecretsFor(peer.publicKeyPem);
     const { record, role } = this.#member(peer);
-    if (role !== 'voter')
+    if (role !== 'voter' && record.role !== 'voter')
       throw new CodedError('forbidden', `${peer.name} is a ${role}; only voters have the CA key`);
     // A backup has a voter's old key, which must not open the new CA key.
     if (this.#components.records.isPending(record))

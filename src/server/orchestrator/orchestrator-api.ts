@@ -93,7 +93,7 @@ export class OrchestratorApi implements Subsystem {
         ),
       name: () => core.state.name,
       addressOf: clientAddressOf,
-      replicaUrls: () => core.orchestrators(),
+      replicaUrls: () => listVoterUrls(core),
       readInstanceMetrics: (id, signal) => readInstanceMetrics(this.#components, id, signal),
       expectWork: (bytes) => group.log.expectWork?.(bytes),
       gate: (request, response) => this.handle(request, response),
@@ -182,4 +182,10 @@ export class OrchestratorApi implements Subsystem {
     const problem = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#components.logger.error({ where, problem }, 'defect');
   }
+}
+
+/** The command line fails over to these addresses, and must not hand its token to a learner. */
+function listVoterUrls(core: Pick<Orchestrator, 'orchestrators' | 'state'>): readonly string[] {
+  const voters = [...core.state.replicas.values()].filter(({ role }) => role === 'voter');
+  return core.orchestrators().filter((url) => voters.some((voter) => voter.url === url));
 }

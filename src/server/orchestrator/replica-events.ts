@@ -18,6 +18,8 @@ export class ReplicaEvents extends EventEmitter<{
   vouched: [member: string, isAlive: boolean];
   /** This replica has switched to a new CA and a new key. */
   keyRotated: [];
+  /** This replica has exchanged a learner's certificate for a voter's, or the reverse. */
+  certifiedRoleChanged: [];
   /** A child has begun a session with this replica. */
   childConnected: [child: string];
   /** The parent asks this replica to dial a stream with this id. */

@@ -17,8 +17,14 @@ import {
   type SecureServer,
 } from '../../adapters/tls/secure-server.ts';
 import type { ErrorCode } from '../../core/model/errors.ts';
+import type { PeerReport } from '../../core/model/messages/peer-report.ts';
 import type { GroupView } from '../../core/model/views/replicas.ts';
-import type { Membership, Replica, ReplicaId } from '../../core/raft/membership.ts';
+import {
+  isVoter,
+  type Membership,
+  type Replica,
+  type ReplicaId,
+} from '../../core/raft/membership.ts';
 import { MembershipReconciler } from '../../drivers/replica/membership-reconciler.ts';
 import { decodeReport, encodeReport } from '../../drivers/replica/peer-attachment.ts';
 import { PeerSearch } from '../../drivers/replica/peer-search.ts';
@@ -36,6 +42,8 @@ const ELECTION_TIMEOUT_MIN_MS = 150;
 const ELECTION_TIMEOUT_MAX_MS = 3_000;
 /** With on-demand leadership, the group quiesces after this time without a decision. */
 const QUIET_MS = 1_000;
+/** Replaces the report of a learner, which could be forged. */
+const NO_CHILDREN: PeerReport = { load: 0, children: [] };
 
 export interface RaftGroupInit {
   readonly id: string;
@@ -77,6 +85,7 @@ export class RaftGroup extends RaftMembers implements ReplicatedGroup {
       openRelayed: (to) => this.#link.openRelayed(to),
       onChanged: () => events.emit('peersChanged'),
     });
+    events.on('certifiedRoleChanged', () => this.#link.reconnect());
     this.#search = this.#createSearch();
     this.log = this.#createLog();
     this.#reconciler = new MembershipReconciler(
@@ -85,6 +94,7 @@ export class RaftGroup extends RaftMembers implements ReplicatedGroup {
         log: this.log,
         desired: () => core.state.replicas.values(),
         prepareVoter: (id) => this.#prepareVoter(id),
+        hasVoterCertificate: (id) => this.#link.hasVoterCertificate(id),
         onEvent: (message, details) => logger.info(details, message),
       },
       init.id,
@@ -113,6 +123,11 @@ export class RaftGroup extends RaftMembers implements ReplicatedGroup {
       const path = request.url ?? '';
       if (peer !== null) this.#link.passOn({ path, socket, head, refuse }, peer);
     });
+  }
+
+  #mayServeChildren(name: string): boolean {
+    const id = this.replicaNamed(name)?.id ?? '';
+    return this.#link.hasVoterCertificate(id) || isVoter(this.membership, id);
   }
 
   async #prepareVoter(id: ReplicaId): Promise<boolean> {
@@ -217,11 +232,12 @@ export class RaftGroup extends RaftMembers implements ReplicatedGroup {
           reserve.freeUpSpace(bytes),
         ),
         link: this.#link,
+        hasVoterCertificate: (peer) => this.#link.hasVoterCertificate(peer),
         frames: { encode: encodeFrame, decode: decodeFrame },
         attachment: () =>
           leadership === 'on-demand' ? encodeReport(core.peerReport(clock.nowMs())) : null,
         onPeerReport: (replica, attachment) => {
-          const report = decodeReport(attachment);
+          const report = this.#mayServeChildren(replica) ? decodeReport(attachment) : NO_CHILDREN;
           if (report) events.emit('peerReported', replica, report);
           else logger.warn({ replica }, 'a replica sent an invalid report about its children');
         },

@@ -17,7 +17,6 @@ import {
   publicKeyFingerprint,
   validityOf,
 } from '../../adapters/tls/fingerprint.ts';
-import { replicaOf } from '../../adapters/tls/identity-name.ts';
 import { addKey, keysOf, presentedKeyOf, successionOf } from '../../adapters/tls/key-ring.ts';
 import { openSealed, sealFor } from '../../adapters/tls/sealing.ts';
 import { coversNames } from '../../adapters/tls/server-names.ts';
@@ -35,6 +34,7 @@ import {
 import { isKeyOf } from '../../core/model/messages/membership.ts';
 import { renewAtMs } from '../../core/model/messages/renewal.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import { certifiedRoleOf, replicaOf } from '../../formats/identity-name.ts';
 import type { Store } from '../../ports/store.ts';
 import { authorityOf, generationOf } from '../../services/authority/core/state.ts';
 import { readTogether, writeText, writeTogether } from '../documents.ts';
@@ -84,6 +84,8 @@ export class ReplicaIdentity {
   #keyPem: string;
   #history: CaHistory;
   #issued: IssuedCertificates | null;
+  /** The role in `#issued`. Cached, because it is read after every change of the state. */
+  #certified: ReturnType<typeof certifiedRoleOf> = null;
   #authority: Authority | null = null;
   /** The CA key of each generation, newest first. It may be ahead of `#history`. */
   #caKeys: readonly string[] = [];
@@ -255,6 +257,11 @@ export class ReplicaIdentity {
     };
   }
 
+  get hasVoterCertificate(): boolean {
+    this.#certified ??= certifiedRoleOf(new X509Certificate(this.#certificates.certificatePem));
+    return this.#certified === 'voter';
+  }
+
   get publicKeyFingerprint(): string {
     return publicKeyFingerprint(new X509Certificate(this.#certificates.certificatePem));
   }
@@ -302,6 +309,7 @@ export class ReplicaIdentity {
       ...documentsOf({ ...issued, ...history }),
     });
     [this.#keyPem, this.#history, this.#issued] = [keyPem, history, issued];
+    this.#certified = null;
     this.#authority = authority;
   }
 
@@ -368,8 +376,8 @@ export class ReplicaIdentity {
       createPrivateKey(this.#keyPem),
     );
     const isDue = renewAtMs(this.validity, 0) <= nowMs;
-    const expires = validityOf(certificatePem).notAfterMs < validityOf(this.caPem).notAfterMs;
-    return isPaired && !isDue && !expires && coversNames(certificatePem, this.#init.serverNames);
+    const hasNames = coversNames(certificatePem, this.#init.serverNames);
+    return isPaired && !isDue && this.hasVoterCertificate && hasNames;
   }
 }
 
@@ -387,7 +395,7 @@ export async function issueCertificates(
     /**
      * Whether the replica holds the CA key. If so, its certificate never expires, so that clients
      * accept it whatever their clock says (ADR 0054). Expiry would not help, because the replica's
-     * key also unlocks the CA key.
+     * key also unlocks the CA key. Such a certificate proves that the replica may lead (ADR 0144).
      */
     readonly holdsAuthority?: boolean;
   },

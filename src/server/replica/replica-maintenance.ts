@@ -8,7 +8,6 @@ import type { TLSSocket } from 'node:tls';
 import * as z from 'zod/mini';
 import { call } from '../../adapters/tls/call.ts';
 import { presentedKeyOf } from '../../adapters/tls/key-ring.ts';
-import { peerCertificateOf } from '../../adapters/tls/peer-certificate.ts';
 import { replicaPeerOf } from '../../adapters/tls/secure-server.ts';
 import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
@@ -23,6 +22,7 @@ import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { managedClusterOf } from '../../core/orchestrator/state/queries.ts';
 import type { LeaderAddress } from '../../core/raft/membership.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
+import { peerCertificateOf } from '../../io/peer-certificate.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import { CONFIRM_KEY_PATH } from '../../services/authority/core/message-fields.ts';
@@ -70,6 +70,8 @@ export class ReplicaMaintenance implements Subsystem {
   #cancelAddressCheck: () => void = () => undefined;
   #loggedProblem = '';
   #cutOffs: number | undefined;
+  /** Whether the open connections to the peers were made with a voter's certificate. */
+  #isShownAsVoter: boolean;
 
   /** `id` is this replica's id. */
   constructor(
@@ -79,6 +81,7 @@ export class ReplicaMaintenance implements Subsystem {
   ) {
     this.#components = components;
     this.#id = id;
+    this.#isShownAsVoter = components.identity.hasVoterCertificate;
     this.#version = { protocol, software };
   }
 
@@ -139,6 +142,7 @@ export class ReplicaMaintenance implements Subsystem {
     return (
       this.#lacksSecrets() ||
       this.#hasNeedlessSecrets() ||
+      this.#presentsWrongRole() ||
       this.#isAnnouncementDue() ||
       this.#isKeyUnconfirmed() ||
       this.#needsNewKey()
@@ -168,14 +172,20 @@ export class ReplicaMaintenance implements Subsystem {
     this.#cutOffs = cutOffs;
   }
 
+  /** A learner needs the secrets before its promotion, for a voter's certificate (ADR 0144). */
+  #needsSecrets(): boolean {
+    const { core, group } = this.#components;
+    return group.isVoter || core.state.replicas.get(this.#id)?.role === 'voter';
+  }
+
   #lacksSecrets(): boolean {
-    const { identity, group, parent } = this.#components;
-    return group.isVoter && (identity.cipher === null || parent.lacksIdentity);
+    const { identity, parent } = this.#components;
+    return this.#needsSecrets() && (identity.cipher === null || parent.lacksIdentity);
   }
 
   #hasNeedlessSecrets(): boolean {
     const { identity, group } = this.#components;
-    return identity.authority !== null && group.log.status !== null && !group.isVoter;
+    return identity.authority !== null && group.log.status !== null && !this.#needsSecrets();
   }
 
   /** Whether any of the details that this replica announces are missing from the log. */
@@ -207,7 +217,7 @@ export class ReplicaMaintenance implements Subsystem {
   }
 
   async #fulfil(): Promise<void> {
-    const { clock, identity, parent, port, logger } = this.#components;
+    const { identity, parent, logger } = this.#components;
     if (this.#needsNewKey() && !this.#isKeyUnconfirmed()) await this.#rotate();
     if (this.#isKeyUnconfirmed()) await this.#confirmKey();
     if (this.#lacksSecrets()) {
@@ -215,14 +225,28 @@ export class ReplicaMaintenance implements Subsystem {
       await identity.takeSecrets(secrets);
       await parent.start();
       logger.info({}, 'this replica now has the CA key and can issue certificates');
-      await identity.renew(clock.nowMs()); // for a certificate that does not expire
-      port.server.replaceIdentity(identity.replica);
     }
     if (this.#hasNeedlessSecrets() && (await this.#doesAnotherVoterHoldSecrets())) {
       await identity.dropSecrets();
       logger.info({}, 'this replica is no longer a voter and has discarded the CA key');
     }
+    if (this.#presentsWrongRole()) await this.#exchangeCertificate();
     if (this.#isAnnouncementDue()) await this.#announce();
+  }
+
+  #presentsWrongRole(): boolean {
+    const { authority, hasVoterCertificate } = this.#components.identity;
+    const hasKey = authority !== null;
+    return hasVoterCertificate !== hasKey || this.#isShownAsVoter !== hasKey;
+  }
+
+  async #exchangeCertificate(): Promise<void> {
+    const { clock, events, identity, port } = this.#components;
+    if (identity.hasVoterCertificate !== (identity.authority !== null))
+      await identity.renew(clock.nowMs(), (request) => this.requestCertificates(request));
+    port.server.replaceIdentity(identity.replica);
+    this.#isShownAsVoter = identity.hasVoterCertificate;
+    events.emit('certifiedRoleChanged');
   }
 
   async #rotate(): Promise<void> {

@@ -33,6 +33,8 @@ export class GroupWorld extends NodeWorld<GroupKnobs> {
   readonly checkers: GroupCheckers;
   readonly replicas: GroupReplicaMachine[] = [];
   readonly nodes: GroupNode[] = [];
+  /** The ids of the replicas that have a voter's certificate (ADR 0144). */
+  readonly voterCertificates = new Set<string>();
   readonly parent: GroupParent | null;
   protected readonly command: string;
   #created = 0;

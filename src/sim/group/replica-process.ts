@@ -10,6 +10,7 @@ import { integerBetween, Prng } from '../../core/base/prng.ts';
 import type { Leadership } from '../../core/model/messages/leadership.ts';
 import type { DownMessage } from '../../core/model/messages/messages.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
+import { isVoter } from '../../core/raft/membership.ts';
 import { CombinedDownlink } from '../../drivers/orchestrator/combined-downlink.ts';
 import { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { parentOfLocalNode } from '../../drivers/replica/local-parent.ts';
@@ -71,6 +72,7 @@ export class ReplicaProcess extends RaftMembers {
         log: this.log,
         desired: () => this.driver.core.state.replicas.values(),
         prepareVoter: async () => true, // there are no artifacts in this simulation
+        hasVoterCertificate: (id) => group.voterCertificates.has(id),
         onEvent: (message, details) => machine.note(`${message} ${JSON.stringify(details)}`),
       },
       self.id,
@@ -106,6 +108,7 @@ export class ReplicaProcess extends RaftMembers {
           this.driver.peerReported(name, must(decodeReport(attachment), 'a valid report'));
           this.router.peerReported(name);
         },
+        hasVoterCertificate: (peer) => group.voterCertificates.has(peer),
         onMembershipChanged: (membership) => {
           machine.note(
             `members ${membership.map(({ id, role }) => (role === 'voter' ? id : `(${id})`)).join(' ')}`,
@@ -169,7 +172,10 @@ export class ReplicaProcess extends RaftMembers {
         machine.note(leads ? `leads term ${term}` : `term ${term} of ${leader}`);
         this.#followGroup();
       },
-      onStateChanged: () => this.reconciler.changed(),
+      onStateChanged: () => {
+        this.#exchangeCertificate();
+        this.reconciler.changed();
+      },
       group: this.log,
       policyModule:
         group.knobs.hasPolicyModule && simulatedPolicyModule(this.#clock, this.#newRandom()),
@@ -215,8 +221,21 @@ export class ReplicaProcess extends RaftMembers {
       }
       this.#uplink.switchTo(this.#remote.uplink, `${parent.name} serves it`);
     }
+    this.#exchangeCertificate();
     this.router.groupChanged();
     this.reconciler.changed();
+  }
+
+  /** As in ReplicaMaintenance, a replica gives up its certificate only if a voter confirms it. */
+  #exchangeCertificate(): void {
+    const { group, self } = this.machine;
+    const isCertified = ({ driver, membership }: ReplicaProcess) =>
+      isVoter(membership, self.id) || driver.core.state.replicas.get(self.id)?.role === 'voter';
+    const voters = this.otherVoters.flatMap(
+      ({ id }) => group.replicas.find((one) => one.self.id === id)?.process ?? [],
+    );
+    if (isCertified(this)) group.voterCertificates.add(self.id);
+    else if (!voters.every(isCertified)) group.voterCertificates.delete(self.id);
   }
 
   #observed(downlink: Downlink): Downlink {

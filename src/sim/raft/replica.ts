@@ -65,6 +65,7 @@ export class LogReplicaMachine extends Machine {
         link: this.#observed(network.link(this.name), suspender),
         frames,
         attachment: () => (this.#init.leadership === 'standing' ? null : LOAD),
+        hasVoterCertificate: () => true,
         onMembershipChanged: (membership) =>
           this.note(`members ${membership.map(({ id, role }) => `${id} ${role}`).join(', ')}`),
       },

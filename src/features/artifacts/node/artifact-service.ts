@@ -266,11 +266,11 @@ export class ArtifactService implements Subsystem, BlobService {
    */
   #sourcesOf(wanted: BlobReference): readonly BlobSource[] {
     const { group, identity, parent } = this.#components;
-    const trust = identity.replica;
     const replicas = group.membership.filter(({ id }) => id !== this.#id);
     const others: BlobSource[] = replicas.map((replica) => ({
       read: ({ bytes, sha256 }, from) => {
         const path = `/v1/replicas/blobs/${sha256}?bytes=${bytes}&from=${from}`;
+        const trust = { ...identity.replica, replica: replica.id };
         return download({ url: group.dialUrl(replica), path, trust });
       },
     }));

@@ -97,7 +97,7 @@ export class UpgradeService implements UpgradeRouter {
     if (node === this.#init.profile.name) return this.carryOut(order);
     const replica = group.replicaNamed(node);
     if (replica !== null) {
-      const [url, trust] = [group.dialUrl(replica), identity.replica];
+      const [url, trust] = [group.dialUrl(replica), { ...identity.replica, replica: replica.id }];
       const path = '/v1/replicas/upgrade';
       const response = await call({ url, method: 'POST', path, trust, body: order });
       const report = validate(tolerant(upgradeReportSchema), response);

@@ -3,12 +3,12 @@
 import type { TLSSocket } from 'node:tls';
 import { issuerGenerationOf } from '../../../adapters/tls/ca-history.ts';
 import { certificateFingerprint } from '../../../adapters/tls/fingerprint.ts';
-import { peerCertificateOf } from '../../../adapters/tls/peer-certificate.ts';
 import { must } from '../../../core/base/assert.ts';
 import { ok } from '../../../core/base/result.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { type ChildPeer, isKeyOf, isMember } from '../../../core/model/messages/membership.ts';
 import { replicaNamed } from '../../../core/orchestrator/state/apply-replicas.ts';
+import { peerCertificateOf } from '../../../io/peer-certificate.ts';
 import type {
   ReplicaFeature,
   ReplicaFeatureComponents,

@@ -7,8 +7,8 @@
  */
 import { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
-import { listElements, readElement, SEQUENCE } from '../../formats/der.ts';
-import { toSafePem } from '../../formats/public-keys.ts';
+import { listElements, readElement, SEQUENCE } from '../formats/der.ts';
+import { toSafePem } from '../formats/public-keys.ts';
 
 /** The tag of the peer's certificate in a session that OpenSSL has encoded (`ssl_asn1.c`). */
 const SESSION_PEER = 0xa3;

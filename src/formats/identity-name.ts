@@ -7,9 +7,8 @@
  * `tendril://replica/<name>/<id>`, by which replicas recognise each other.
  */
 import type { X509Certificate } from 'node:crypto';
-import { isName } from '../../core/base/ids.ts';
-import { CHILD_KINDS, type ChildKind } from '../../core/model/messages/membership.ts';
-import { isReplicaId, type ReplicaId } from '../../core/raft/membership.ts';
+import { isName, isReplicaId } from '../core/base/ids.ts';
+import { CHILD_KINDS, type ChildKind } from '../core/model/messages/membership.ts';
 
 export const ORCHESTRATOR_URI = 'tendril://orchestrator';
 
@@ -35,7 +34,7 @@ export function isOrchestrator(subjectAltName: string | undefined): boolean {
 export interface ReplicaName {
   /** The name of its node. */
   readonly name: string;
-  readonly id: ReplicaId;
+  readonly id: string;
 }
 
 export function replicaUri({ name, id }: ReplicaName): string {
@@ -56,6 +55,20 @@ export function replicaOf(subjectAltName: string | undefined): ReplicaName | nul
     isName(name) &&
     isReplicaId(id);
   return isGood ? { name, id } : null;
+}
+
+/** Means "no expiration date" (RFC 5280, section 4.1.2.5). */
+export const NO_EXPIRY = '9999-12-31T23:59:59Z';
+
+/**
+ * The role that a replica's certificate proves, or null for any other certificate. Only a replica
+ * with the CA key can obtain a certificate that never expires (ADR 0144).
+ */
+export function certifiedRoleOf(
+  certificate: Pick<X509Certificate, 'subjectAltName' | 'validTo'> | null,
+): 'voter' | 'learner' | null {
+  if (certificate === null || replicaOf(certificate.subjectAltName) === null) return null;
+  return Date.parse(certificate.validTo) === Date.parse(NO_EXPIRY) ? 'voter' : 'learner';
 }
 
 /**
