@@ -3,6 +3,7 @@
  * and a description. Names come from the orchestrator, if it responds quickly.
  */
 import type { Argument, Command, Option } from 'commander';
+import { isIdentifier } from '../core/model/views/identifier.ts';
 import { ApiClient } from './api/api-client.ts';
 import { ApiTransport } from './api/transport.ts';
 import { loadConfig } from './context/config-file.ts';
@@ -138,7 +139,8 @@ async function names(shell: Shell, command: Command, kind: KindName): Promise<st
       const entries = await source.load(client, [], undefined, []);
       return entries
         .filter((entry) => (entry.namespace ?? namespace) === namespace)
-        .map(({ name }) => namesOfKind(kind)?.short(name) ?? name);
+        .map(({ name }) => namesOfKind(kind)?.short(name) ?? name)
+        .filter(isIdentifier);
     } finally {
       await client.close();
     }

@@ -76,7 +76,7 @@ test('a run is described with the result of each part', async () => {
 
 test('the name and the version of a node cannot control the terminal', async () => {
   rig.backend.stageChild(childView({ name: 'n7', software: '0.1\u001b[2J\u001b[8m' }));
-  rig.backend.stageChild(childView({ name: 'n8\u001b[2J' }));
   expect(await ok('describe node n7')).toContain('0.1\u{fffd}[2J\u{fffd}[8m\n');
-  expect(await ok('get nodes -o name')).toContain('n8\u{fffd}[2J\n');
+  rig.backend.stageChild(childView({ name: 'n8\u001b[2J' }));
+  expect(await rig.run('get nodes -o name')).toMatchObject({ code: 5, stdout: '' });
 });

@@ -38,6 +38,7 @@ import { nameSchema, positionSchema, prioritySchema } from '../spec/service.ts';
 import { storedSpecSchema, writeSpec } from '../spec/stored-spec.ts';
 import { variantNameSchema } from '../spec/variant-schema.ts';
 import { traceContextSchema } from '../trace.ts';
+import { identifierCheck } from '../views/identifier.ts';
 import { diskQuotasSchema } from './disk-quotas.ts';
 import { handoverOrderSchema } from './handover.ts';
 import { inventoryPartSchema } from './inventory.ts';
@@ -109,7 +110,7 @@ export const instanceReportSchema = z.strictObject({
    * The path from the child to the node that runs the instance: empty for a node, `n2` for a
    * cluster.
    */
-  node: boundedString(limits.nodePathLength).check(printable),
+  node: boundedString(limits.nodePathLength).check(identifierCheck),
   endpoints: z.array(endpointSchema).check(maxItems(limits.ports)),
   restarts: z.int().check(z.minimum(0)),
   /** When this state began, on the child's clock. */

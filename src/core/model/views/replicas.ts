@@ -2,6 +2,7 @@
 
 import * as z from 'zod/mini';
 import type { MemberKey, PresentedKey } from '../messages/membership.ts';
+import { identifierSchema } from './identifier.ts';
 
 /**
  * The roles of a replica. RODS (chapter 3) calls a voter a "candidate", and a learner a "replica".
@@ -57,7 +58,7 @@ export interface ReplicaPeer extends PresentedKey {
 
 export const replicaViewSchema = z.strictObject({
   id: z.string(),
-  name: z.string(),
+  name: identifierSchema,
   url: z.string(),
   /** The observed role, or null if the replica is not in the group yet. */
   role: z.nullable(z.enum(REPLICA_ROLES)),

@@ -16,6 +16,7 @@ import { backupStatusSchema, undoSnapshotSchema } from '../messages/volume-ids.t
 import { openPortSchema } from '../spec/publish.ts';
 import { nameSchema, serviceSpecSchema, variantsSpecSchema } from '../spec/service.ts';
 import { TOKEN_ROLES } from '../token.ts';
+import { identifierSchema } from './identifier.ts';
 import { trafficSchema } from './link-traffic.ts';
 import { groupViewSchema } from './replicas.ts';
 
@@ -38,7 +39,7 @@ export const SERVICE_PHASES = [
 const shownSpecSchema = z.discriminatedUnion('runtime', [serviceSpecSchema, variantsSpecSchema]);
 
 export const serviceViewSchema = z.strictObject({
-  name: z.string(),
+  name: identifierSchema,
   labels: labelsSchema,
   /**
    * Who owns the service: `user` if it was declared here, or `parent` if it was
@@ -48,7 +49,7 @@ export const serviceViewSchema = z.strictObject({
   /** With the owner `parent`: how many levels above this orchestrator the service was declared. */
   level: z.optional(z.int().check(z.minimum(1), z.maximum(99))),
   /** The application that owns the service. */
-  application: z.optional(z.string()),
+  application: z.optional(identifierSchema),
   /** A counter that increases with each change of the spec. */
   generation: z.int(),
   phase: z.enum(SERVICE_PHASES),
@@ -125,8 +126,8 @@ export const refusalViewSchema = z.strictObject({
 export type RefusalView = z.output<typeof refusalViewSchema>;
 
 export const instanceViewSchema = z.strictObject({
-  id: z.string(),
-  service: z.string(),
+  id: identifierSchema,
+  service: identifierSchema,
   /**
    * If the instance's service belongs to the parent: the id of the corresponding instance at the
    * parent.
@@ -136,9 +137,9 @@ export const instanceViewSchema = z.strictObject({
   state: z.enum(INSTANCE_STATES),
   reason: z.string(),
   /** The child to which the instance is assigned, or null if it has not been placed yet. */
-  child: z.nullable(z.string()),
+  child: z.nullable(identifierSchema),
   /** The path to the instance's node, such as `n2` or `garching/n2`. Empty until it is known. */
-  node: z.string(),
+  node: identifierSchema,
   /** The path of the offline site or node that keeps the instance from stopping, if any. */
   awaitedChild: z.optional(z.string()),
   /** Set if the instance is assigned to a cluster that runs several copies for it. */
@@ -189,7 +190,7 @@ export const CHILD_STATES = [
 /** A node or a cluster. */
 export const childViewSchema = z.strictObject({
   /** The child's path: `n2`, or `garching/n2` in a recursive list. */
-  name: z.string(),
+  name: identifierSchema,
   kind: z.enum(['node', 'cluster']),
   /**
    * - `silent`: disconnected.
@@ -226,7 +227,7 @@ export type ChildView = z.output<typeof childViewSchema>;
 /** A free node that a query has found. */
 export const freeNodeViewSchema = z.strictObject({
   /** The node's path, as in `ChildView`. */
-  name: z.string(),
+  name: identifierSchema,
   /**
    * The node's labels, including the machine's properties: os, arch, cores, memory, disk and gpu.
    */
@@ -256,7 +257,7 @@ const tokenUseSchema = z.strictObject({ address: z.string(), atMs: z.number() })
 export type TokenUse = z.output<typeof tokenUseSchema>;
 
 export const tokenViewSchema = z.strictObject({
-  id: z.string(),
+  id: identifierSchema,
   role: z.enum(TOKEN_ROLES),
   /** The user of a token with the role `user`: `alice`, or `alice of the parent`. */
   user: z.optional(z.string()),
@@ -277,7 +278,7 @@ export const volumeViewSchema = z.strictObject({
    * The volume's name, such as `db/data`. In a cluster, a volume of the parent's service `db` is
    * called `db.1/data`.
    */
-  name: z.string(),
+  name: identifierSchema,
   /** The node or cluster that stores the volume. */
   child: nameSchema,
   /** The instance that is using the volume, or null if there is none. */
@@ -303,9 +304,9 @@ export const volumeViewSchema = z.strictObject({
   /** Present if a node has a snapshot from before an update of this application or service. */
   beforeUpdate: z.optional(
     z.strictObject({
-      application: z.string(),
+      application: identifierSchema,
       /** For each node that has rolled back: the data from when its current version last ran. */
-      undo: z.array(z.strictObject({ node: z.string(), snapshot: undoSnapshotSchema })),
+      undo: z.array(z.strictObject({ node: identifierSchema, snapshot: undoSnapshotSchema })),
     }),
   ),
 });

@@ -21,7 +21,7 @@ test.each(['run -- uptime', 'task wait job-1', 'describe run job-1'])(
     const rig = await CliRig.open();
     onTestFinished(() => rig.close());
     rig.backend.run = () => ({
-      id: `job-1${CLEAR}`,
+      id: 'job-1',
       name: 'job',
       state: 'FAILED',
       createdAtMs: 0,
@@ -29,7 +29,7 @@ test.each(['run -- uptime', 'task wait job-1', 'describe run job-1'])(
       parts: [part, part],
     });
     const { stdout, stderr } = await rig.run(words);
-    expect(stdout).toContain('\u{fffd}[2J');
+    expect(stdout + stderr).toContain('\u{fffd}[2J');
     expect(stdout + stderr).not.toContain(CLEAR);
   },
 );

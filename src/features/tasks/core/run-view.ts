@@ -1,5 +1,6 @@
 /** Runs of tasks as users see them. */
 import * as z from 'zod/mini';
+import { identifierSchema } from '../../../core/model/views/identifier.ts';
 import { TASK_STATES } from './task.ts';
 
 const state = z.enum(TASK_STATES);
@@ -31,7 +32,7 @@ const partViewSchema = z.strictObject({
 export type PartView = z.output<typeof partViewSchema>;
 
 export const runViewSchema = z.strictObject({
-  id: z.string(),
+  id: identifierSchema,
   /** The name of the run's task or program. */
   name: z.string(),
   state,
