@@ -148,6 +148,13 @@ describe('context add', () => {
     const caPem = '-----BEGIN CERTIFICATE-----';
     const other = { name: 'desk', server: rig.url, token: 'only', caPem };
     await saveContext(other, { makeCurrent: false }, rig.place);
-    expect((await add('desk', ADMIN)).stderr).toContain('desk belongs to another orchestrator');
+    expect((await add('desk', ADMIN)).stderr).toContain('desk may belong to another orchestrator');
   });
+});
+
+it.each(['x$(id)', 'x\nnode/bonn'])("keeps a site's node %j away from the shell", async (name) => {
+  rig.backend.stageChild(childView({ name: 'n1' }));
+  eu.backend.putChild(name, 'node');
+  expect((await rig.run('get nodes -o name')).stdout).toBe('node/n1\n');
+  expect((await rig.run('__complete --site eu node remove x')).stdout).toBe('');
 });

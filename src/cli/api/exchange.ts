@@ -8,6 +8,8 @@ import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { isSiteToken, parseToken } from '../../core/model/token.ts';
+import { isOrchestrator } from '../../formats/identity-name.ts';
+import { isPinnedCa } from '../../formats/pinned-ca.ts';
 import { BodyTooLarge, createAgent, readBody, sendRequest } from '../../io/http-client.ts';
 import type { ClusterPath } from '../context/cluster-path.ts';
 import { Exit } from '../exit-codes.ts';
@@ -45,12 +47,6 @@ export interface ServerCertificate {
   readonly notAfterMs: number;
 }
 
-/**
- * The identity in an orchestrator's certificate. The address proves nothing, because it changes at
- * the edge, and an orchestrator behind NAT does not know it.
- */
-const ORCHESTRATOR_URI = 'URI:tendril://orchestrator';
-
 interface OutgoingRequest {
   readonly method: string;
   readonly path: string;
@@ -65,6 +61,8 @@ export interface Connector {
 }
 
 export class Exchange {
+  /** The CA that verifies the server. Null before the first request. */
+  trustedCaPem: string | null = null;
   readonly #trust: ServerTrust;
   readonly #ended: AbortSignal;
   readonly #headers: RequestOptions['headers'];
@@ -162,6 +160,7 @@ export class Exchange {
     const credential = await this.#chooseCredential(server, timeouts);
     if (credential === null)
       throw new Failure('unsent', new CodedError('wrong_ca', this.describe(server)));
+    this.trustedCaPem = credential.caPem;
     const agent = createAgent('https:', {
       keepAlive: true,
       minVersion: 'TLSv1.3',
@@ -173,10 +172,7 @@ export class Exchange {
 
   #checkIdentity(host: string, certificate: PeerCertificate): Error | undefined {
     this.certificate = { notAfterMs: Date.parse(certificate.valid_to) };
-    // Do not trust a list with quotes: Node quotes unusual names (CVE-2021-44532), and a quoted
-    // name may contain the separator.
-    const names = certificate.subjectaltname ?? '';
-    if (!names.includes('"') && names.split(', ').includes(ORCHESTRATOR_URI)) return undefined;
+    if (isOrchestrator(certificate.subjectaltname)) return undefined;
     return checkServerIdentity(host, certificate);
   }
 
@@ -191,19 +187,31 @@ export class Exchange {
     const parsed = parseToken(token);
     const expected = parsed.ok ? parsed.value.caFingerprint : caFingerprint;
     if (expected === undefined) return { token, caPem: null };
-    const answer = await this.#fetchCa(server, timeouts);
     const { caOfToken, credentialAfterRotation } = await import('./ca-of-token.ts');
-    const rotated =
-      site && !isSiteToken(token)
-        ? null
-        : credentialAfterRotation(token, caPem ?? expected, answer);
-    if (rotated || caPem !== null) return rotated ?? known;
-    const fetched = caOfToken(this.#trust, expected, answer);
-    return fetched === null ? null : credentialFor(token, fetched);
+    const choose = (response: unknown) => {
+      const mayRotate = !site || isSiteToken(token);
+      const rotated = mayRotate && credentialAfterRotation(token, caPem ?? expected, response);
+      if (rotated || caPem !== null) return rotated || known;
+      const fetched = caOfToken(this.#trust, expected, response);
+      return fetched === null ? null : credentialFor(token, fetched);
+    };
+    const chosen = choose(await this.#fetchCa(server, timeouts));
+    if (chosen === null || chosen === known) return chosen;
+    if (!site && caPem === null && isPinnedCa(chosen.caPem, expected)) return chosen;
+    // A site can endorse another orchestrator's CA, or sign it as its successor, and then relay the
+    // connection there. The holder of the CA therefore has to make the same claim.
+    const confirmed = choose(await this.#fetchCa(server, timeouts, chosen.caPem));
+    return confirmed?.caPem === chosen.caPem ? chosen : null;
   }
 
-  async #fetchCa(server: string, timeouts: RequestTimeouts): Promise<unknown> {
-    const agent = createAgent('https:', { minVersion: 'TLSv1.3', rejectUnauthorized: false });
+  /** Accepts any server, unless `ca` is given. */
+  async #fetchCa(server: string, timeouts: RequestTimeouts, ca?: string): Promise<unknown> {
+    const agent = createAgent('https:', {
+      minVersion: 'TLSv1.3',
+      ca,
+      rejectUnauthorized: ca !== undefined,
+      checkServerIdentity: (host, certificate) => this.#checkIdentity(host, certificate),
+    });
     try {
       const request = { method: 'GET', path: '/v1/ca', headers: {} };
       const response = await this.#successful(

@@ -11,7 +11,7 @@
  *  - cli-retry/explain-waiting: After one second, the user sees once what the command is waiting
  *    for. If the orchestrator was asked to wait for an event, that second begins when the wait is
  *    over.
- *  - cli-retry/last-replica-first: Each response lists the addresses of all replicas. The replica
+ *  - cli-retry/last-replica-first: Each response lists the addresses of all voters. The replica
  *    that responded last is tried first.
  */
 
@@ -176,6 +176,18 @@ export class ApiTransport {
 
   get certificate(): ServerCertificate | null {
     return this.#exchange.certificate;
+  }
+
+  /** The CA that verifies the server. Null before the first request. */
+  get trustedCaPem(): string | null {
+    return this.#exchange.trustedCaPem;
+  }
+
+  /** A transport to the same replicas that trusts only `caPem`. The caller closes it. */
+  withoutToken(caPem: string): ApiTransport {
+    const { origin, server } = this.#target;
+    const target = { origin, server, servers: this.#known, caPem, token: '' };
+    return new ApiTransport(target, this.#ending.signal);
   }
 
   /** The addresses of the replicas to save, or null if they have not changed. */

@@ -76,7 +76,7 @@ export function register(program: Command, shell: Shell): void {
       const options = await checkOptions(called, references);
       await withClient(shell, called, async (client) => {
         const context = { client, shell, command: called };
-        const { confirmDeletion } = await import('../confirm-deletion.ts');
+        const { confirmDeletion } = await import('../confirm/confirm-deletion.ts');
         await confirmDeletion(context, references, flags);
         // Delete namespaces separately and last, because they are empty only once their other
         // resources are gone.

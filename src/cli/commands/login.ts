@@ -9,10 +9,11 @@
  */
 import { type Command, InvalidArgumentError } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
-import { type CaHistory, caResponseSchema } from '../../core/model/messages/join.ts';
+import type { CaHistory } from '../../core/model/messages/join.ts';
 import { defaultClientId, oidcClientSchema } from '../../core/model/oidc.ts';
 import { fingerprintOfCa, lineageOf } from '../../formats/pinned-ca.ts';
 import { accept } from '../api/accept.ts';
+import { fetchCaHistory } from '../api/ca-history.ts';
 import { ApiTransport } from '../api/transport.ts';
 import {
   CONTEXT_NAME_LENGTH,
@@ -180,7 +181,7 @@ async function checkAudience(shell: Shell, { ca, given, name, named }: LoginChec
 async function askOrchestrator(shell: Shell, target: OrchestratorTarget) {
   const transport = new ApiTransport({ ...target, cluster: [] }, shell.interrupted);
   try {
-    const history = accept(caResponseSchema, await transport.json('GET', '/v1/ca'));
+    const history = await fetchCaHistory(transport);
     return { history, client: accept(oidcClientSchema, await transport.json('GET', '/v1/login')) };
   } catch (error) {
     if (error instanceof CodedError && error.code === 'wrong_ca') {

@@ -159,7 +159,12 @@ export async function changeConfig(
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const unlock = await lock(`${path}.lock`);
   try {
-    await save(path, `${JSON.stringify(change(await loadConfig(place)), null, 2)}\n`);
+    // Tokens and addresses come from servers, and an invalid one would make the file unreadable.
+    const config = change(await loadConfig(place));
+    const checked = validate(configSchema, config);
+    if (!checked.ok)
+      throw new CodedError('invalid_request', `${path} was left unchanged`, checked.error);
+    await save(path, `${JSON.stringify(config, null, 2)}\n`);
   } finally {
     await unlock();
   }

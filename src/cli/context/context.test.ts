@@ -88,6 +88,13 @@ describe('the file of contexts', () => {
     expect((await chooseTarget(place(), {})).servers).toEqual([moved.server, 'https://a:7443']);
   });
 
+  it('stays readable if a server returns an oversized token', async () => {
+    await saveContext(context('a'), { makeCurrent: true }, place());
+    const huge = { ...context('b'), token: 'x'.repeat(2 ** 20) };
+    await expect(saveContext(huge, { makeCurrent: true }, place())).rejects.toThrow('unchanged');
+    expect((await loadConfig(place())).contexts).toEqual([context('a')]);
+  });
+
   it('keeps all of several parallel changes', async () => {
     const names = Array.from({ length: 12 }, (_, i) => `c${i}`);
     await Promise.all(
@@ -231,7 +238,9 @@ describe('the chosen orchestrator', () => {
       await expect(chooseTarget(place({ TENDRIL_SERVER: text }), {})).rejects.toThrow(
         `TENDRIL_SERVER: ${what}`,
       );
-      await saveContext({ ...context('file'), server: text }, { makeCurrent: true }, place());
+      const path = await saveContext(context('file'), { makeCurrent: true }, place());
+      const contexts = [{ ...context('file'), server: text }];
+      await writeFile(path, JSON.stringify({ currentContext: 'file', contexts }));
       await expect(chooseTarget(place(), {})).rejects.toMatchObject({ code: 'invalid_config' });
     },
   );

@@ -1,11 +1,13 @@
 /** Creates the context for `tendril context add`. */
 
 import { CodedError } from '../../core/model/errors.ts';
-import { type CaHistory, caResponseSchema } from '../../core/model/messages/join.ts';
+import { caResponseSchema, type Endorsement } from '../../core/model/messages/join.ts';
 import { isTokenOfUser } from '../../core/model/token.ts';
+import { leadsToCa } from '../../formats/endorsements.ts';
 import { fingerprintOfCa, followRotations, lineageOf } from '../../formats/pinned-ca.ts';
 import { accept } from '../api/accept.ts';
 import { ApiClient } from '../api/api-client.ts';
+import { fetchCaHistory } from '../api/ca-history.ts';
 import { credentialFor } from '../api/credential.ts';
 import { inCluster } from '../api/in-cluster.ts';
 import { ApiTransport } from '../api/transport.ts';
@@ -43,15 +45,30 @@ export async function newContext(
     throw new HintedError('conflict', 'a login cannot be copied to another context', [], hint);
   }
   const status = await client.status();
-  const name = request.name ?? status.name;
-  const [own, ofServer] = await Promise.all([caOf(client), inCluster(client, [], caOf)]);
+  // A site may be hostile, so neither the name nor the CA that it reports is taken on trust.
+  const name = request.name ?? cluster.at(-1) ?? target.site?.at(-1) ?? status.name;
+  const ofServer = await inCluster(client, [], ({ transport }) => fetchCaHistory(transport));
+  const serverCas = lineageOf(ofServer);
+  const own = cluster.length === 0 ? ofServer : await caOf(client);
   const ownCa = own.caPem;
-  await checkName(shell, name, own, { ...ofServer, cluster: cluster.join('/') });
-
   const group = cluster.length === 0 ? null : status.group;
-  const servers = group?.replicas.map(({ url }) => url) ?? [];
+  const servers =
+    group?.replicas.filter(({ role }) => role === 'voter').map(({ url }) => url) ?? [];
   const [server] = servers;
-  if (server !== undefined && (await answers(shell, { server, servers, caPem: ownCa }))) {
+  const endorsements = server
+    ? await fetchEndorsements(shell, { server, servers, caPem: ownCa })
+    : [];
+  const isTheSite = serverCas.some((fingerprint) =>
+    leadsToCa({ fingerprint, path: cluster }, ownCa, endorsements, Date.now()),
+  );
+  const siteCas = isTheSite ? lineageOf(own) : [];
+  await checkName(shell, name, (before) => {
+    const ca = fingerprintOfCa(before.caPem) ?? '';
+    if ((before.cluster ?? '') === cluster.join('/')) return serverCas.includes(ca);
+    return before.cluster === undefined && siteCas.includes(ca);
+  });
+
+  if (server !== undefined && isTheSite) {
     const direct =
       isTokenOfUser(target.token) && !isViewer
         ? credentialFor(target.token, ownCa)
@@ -73,7 +90,7 @@ export async function newContext(
   };
 }
 
-async function caOf({ transport }: ApiClient): Promise<CaHistory> {
+async function caOf({ transport }: ApiClient) {
   return accept(caResponseSchema, await transport.json('GET', '/v1/ca'));
 }
 
@@ -84,8 +101,7 @@ async function caOf({ transport }: ApiClient): Promise<CaHistory> {
 async function checkName(
   shell: Shell,
   name: string,
-  own: CaHistory,
-  indirect: CaHistory & { readonly cluster: string },
+  isSameOrchestrator: (before: Context) => boolean,
 ): Promise<void> {
   if (name.length === 0 || name.length > CONTEXT_NAME_LENGTH)
     throw new CodedError(
@@ -93,30 +109,23 @@ async function checkName(
       `the context name must be 1 to ${CONTEXT_NAME_LENGTH} characters long`,
     );
   const before = (await loadConfig(shell)).contexts.find((context) => context.name === name);
-  if (before === undefined) return;
-  const trusts = (ca: CaHistory) =>
-    before.caPem === ca.caPem || lineageOf(ca).includes(fingerprintOfCa(before.caPem) ?? '');
-  const isSame =
-    before.cluster === undefined
-      ? trusts(own)
-      : before.cluster === indirect.cluster && trusts(indirect);
-  if (isSame) return;
+  if (before === undefined || isSameOrchestrator(before)) return;
   const hint = `Choose another name, or delete it first: tendril context delete ${name}`;
-  throw new HintedError('conflict', `context ${name} belongs to another orchestrator`, [], hint);
+  throw new HintedError('conflict', `context ${name} may belong to another orchestrator`, [], hint);
 }
 
-async function answers(
+/** Asks the holder of the CA which site it is. Empty if the address is unreachable. */
+async function fetchEndorsements(
   shell: Shell,
   address: Pick<OrchestratorTarget, 'server' | 'servers' | 'caPem'>,
-): Promise<boolean> {
+): Promise<readonly Endorsement[]> {
   const target = { ...address, origin: '--site', token: '' };
   const options = { retryMs: DIRECT_TIMEOUT_MS };
   const client = new ApiClient(new ApiTransport(target, shell.interrupted, options));
   try {
-    await caOf(client);
-    return true;
+    return (await caOf(client)).endorsements ?? [];
   } catch (error) {
-    if (error instanceof CodedError) return false;
+    if (error instanceof CodedError) return [];
     throw error;
   } finally {
     await client.close();

@@ -55,6 +55,16 @@ export async function confirmChange(
 ): Promise<void> {
   if (!flags.yes && flags.onUnconfirmed)
     return flags.onUnconfirmed(name, [...facts, hint].join(' '));
+  await confirmFacts(shell, facts, flags, hint);
+}
+
+/** Like `confirmChange`, for a command that applies no manifest. */
+export async function confirmFacts(
+  shell: Preparation['shell'],
+  facts: readonly string[],
+  flags: Pick<Preparation['flags'], 'dryRun' | 'yes'> = {},
+  hint = 'To continue, add --yes.',
+): Promise<void> {
   if (flags.yes || flags.dryRun) {
     for (const fact of facts) shell.stderr.write(`warning: ${printable(fact)}\n`);
     return;

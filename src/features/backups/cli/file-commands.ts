@@ -4,7 +4,7 @@ import { realpath, stat } from 'node:fs/promises';
 import { basename, posix, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { type Command, InvalidArgumentError } from 'commander';
-import { confirmOverwrite } from '../../../cli/confirm-overwrite.ts';
+import { confirmOverwrite } from '../../../cli/confirm/confirm-overwrite.ts';
 import { addExamples } from '../../../cli/options.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { UploadGuard } from '../../../cli/upload-guard.ts';

@@ -2,7 +2,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { HintedError } from '../../../cli/hinted-error.ts';
-import { confirmChange } from '../../../cli/manifest/questions.ts';
+import { confirmFacts } from '../../../cli/manifest/questions.ts';
 import { addExamples } from '../../../cli/options.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
 import { formatTable } from '../../../cli/output/table.ts';
@@ -134,7 +134,7 @@ export function addReplaceOptions(command: Command): Command {
 }
 
 export async function confirm(shell: Shell, { yes }: ReplaceFlags, facts: string): Promise<void> {
-  if (!yes) await confirmChange({ flags: {}, shell }, '', [facts], 'To continue, add --yes.');
+  if (!yes) await confirmFacts(shell, [facts]);
 }
 
 export function describeUndo(

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { applyAndWait } from '../../../cli/commands/apply.ts';
-import { confirmOverwrite } from '../../../cli/confirm-overwrite.ts';
+import { confirmOverwrite } from '../../../cli/confirm/confirm-overwrite.ts';
 import { withClient } from '../../../cli/connect.ts';
 import type { HookContext } from '../../../cli/feature.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';

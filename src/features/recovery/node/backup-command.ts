@@ -6,15 +6,19 @@ import type { Command } from 'commander';
 import * as z from 'zod/mini';
 import { accept } from '../../../cli/api/accept.ts';
 import { ApiClient } from '../../../cli/api/api-client.ts';
+import { fetchCaHistory } from '../../../cli/api/ca-history.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
-import { confirmOverwrite } from '../../../cli/confirm-overwrite.ts';
+import { confirmOverwrite } from '../../../cli/confirm/confirm-overwrite.ts';
 import { withTransport } from '../../../cli/connect.ts';
+import { loadConfig } from '../../../cli/context/config-file.ts';
+import { HintedError } from '../../../cli/hinted-error.ts';
 import { addExamples, wholeNumber } from '../../../cli/options.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { nearest } from '../../../core/base/nearest.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { fingerprintOfCa, lineageOf } from '../../../formats/pinned-ca.ts';
 import { replaceFile } from '../../../io/replace-file.ts';
 import { systemCode } from '../../../io/system-code.ts';
 import {
@@ -156,11 +160,22 @@ async function save(response: AsyncIterable<Uint8Array>, path: string): Promise<
   });
 }
 
-async function setUp(transport: ApiTransport, shell: Shell, flags: SetupFlags): Promise<void> {
-  const { authority, name, settings } = await readStatus(transport);
-  // A stolen site must not get its authority endorsed under the name of the root.
+/** A stolen site must not get its authority endorsed under the name of the root. */
+async function checkClaimedName(transport: ApiTransport, shell: Shell, name: string) {
   const site = transport.cluster.at(-1) ?? name;
   if (site !== name) throw new CodedError('conflict', `the site ${site} claims to be ${name}`);
+  const known = (await loadConfig(shell)).contexts.find((context) => context.name === name);
+  if (transport.cluster.length > 0 || !known || known.cluster) return;
+  const history = await fetchCaHistory(transport);
+  if (lineageOf(history).includes(fingerprintOfCa(known.caPem) ?? '')) return;
+  const what = `the server claims to be ${name}, but context ${name} has another CA`;
+  const hint = `Use --context ${name}, or delete that context if it is out of date.`;
+  throw new HintedError('conflict', what, [], hint);
+}
+
+async function setUp(transport: ApiTransport, shell: Shell, flags: SetupFlags): Promise<void> {
+  const { authority, name, settings } = await readStatus(transport);
+  await checkClaimedName(transport, shell, name);
   const path = resolve(shell.cwd, flags.key);
   const mayChangeKey = settings === null || flags.replaceKey;
   if (mayChangeKey && !existsSync(path)) {

@@ -1,6 +1,7 @@
 /** `tendril token rotate` */
 import type { Command } from 'commander';
-import { accept } from '../../../cli/api/accept.ts';
+import { fetchCaHistory } from '../../../cli/api/ca-history.ts';
+import { credentialFor } from '../../../cli/api/credential.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { withClient } from '../../../cli/connect.ts';
 import { changeConfig, loadConfig } from '../../../cli/context/config-file.ts';
@@ -8,7 +9,7 @@ import { chooseTarget, type OrchestratorTarget } from '../../../cli/context/targ
 import { addExamples } from '../../../cli/options.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { type CaHistory, caResponseSchema } from '../../../core/model/messages/join.ts';
+import type { CaHistory } from '../../../core/model/messages/join.ts';
 import { isSiteToken, isTokenOfUser, parseToken } from '../../../core/model/token.ts';
 import { fingerprintOfCa, followRotations, lineageOf } from '../../../formats/pinned-ca.ts';
 
@@ -22,7 +23,7 @@ export function register(group: Command, shell: Shell): void {
   addExamples(rotate, 'tendril token rotate').action(async () => {
     const target = await chooseTarget(shell, rotate.optsWithGlobals());
     const old = parseToken(target.token);
-    if (!old.ok || isSiteToken(target.token) || target.cluster?.length || target.site)
+    if (!old.ok || isSiteToken(target.token) || !isIssuer(target))
       throw new CodedError(
         'invalid_request',
         'only a token can be rotated, and only at the orchestrator that created it',
@@ -54,7 +55,7 @@ export async function switchToken(
   const isAlike = !target.freshToken && isTokenOfUser(token) === isTokenOfUser(target.token);
   const { contexts } = await loadConfig(shell);
   const names = contexts
-    .filter((one) => isAlike && secretOf(one.token) === secretOf(target.token))
+    .filter((one) => isAlike && isIssuer(target) && secretOf(one.token) === secretOf(target.token))
     .map(({ name }) => name);
   if (names.length > 0) {
     await changeConfig(shell, (config) => ({
@@ -68,9 +69,15 @@ export async function switchToken(
   return names.length > 0;
 }
 
+/** Whether the target created its token. A site gets a derived one, and must not replace it. */
+function isIssuer({ caPem, cluster, site, token }: OrchestratorTarget): boolean {
+  if (cluster?.length || site) return false;
+  return caPem === null || (credentialFor(token, caPem)?.token ?? token) === token;
+}
+
 /** Makes the contexts of this orchestrator stop trusting its former CAs. */
 export async function pinCurrentCa(shell: Shell, transport: ApiTransport): Promise<CaHistory> {
-  const history = accept(caResponseSchema, await transport.json('GET', '/v1/ca'));
+  const history = await fetchCaHistory(transport);
   const former = lineageOf(history).slice(0, -1);
   const isOutdated = ({ caPem }: { caPem: string }) =>
     former.includes(fingerprintOfCa(caPem) ?? '');

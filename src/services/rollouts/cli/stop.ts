@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { followFor } from '../../../cli/api/follow.ts';
-import { confirmStopsAtAllSites } from '../../../cli/confirm-deletion.ts';
+import { confirmStopsAtAllSites } from '../../../cli/confirm/confirm-deletion.ts';
 import { announceSite, withClient } from '../../../cli/connect.ts';
 import { HintedError } from '../../../cli/hinted-error.ts';
 import { addExamples, timeoutOption } from '../../../cli/options.ts';

@@ -6,9 +6,8 @@ import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { inCluster } from '../../../cli/api/in-cluster.ts';
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
 import { withClient } from '../../../cli/connect.ts';
-
 import { nameOf } from '../../../cli/kinds.ts';
-import { canAsk, confirmChange } from '../../../cli/manifest/questions.ts';
+import { canAsk, confirmFacts } from '../../../cli/manifest/questions.ts';
 import { addExamples, durationOption } from '../../../cli/options.ts';
 import { formatAge } from '../../../cli/output/age.ts';
 import { section } from '../../../cli/output/fields.ts';
@@ -87,7 +86,7 @@ async function confirmReplacement(shell: Shell, parent: ApiClient, name: string)
     isOnline ? `${name} is online.` : `${name} is offline, but its box may still be working.`,
     'Replacing it locks its current box out until someone enters a token there.',
   ];
-  await confirmChange({ flags: {}, shell }, name, facts, 'To continue, add --yes.');
+  await confirmFacts(shell, facts);
 }
 
 /** Resolves with the report for the operator. */

@@ -1,7 +1,7 @@
 /** `tendril volume accept-loss VOLUME` */
 import type { Command } from 'commander';
 import { withClient } from '../../../cli/connect.ts';
-import { canAsk, confirmChange } from '../../../cli/manifest/questions.ts';
+import { canAsk, confirmFacts } from '../../../cli/manifest/questions.ts';
 import { fullNameIn } from '../../../cli/namespaces.ts';
 import { addExamples } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
@@ -27,7 +27,7 @@ export function addAcceptLoss(group: Command, shell: Shell): void {
           `Services will start without the data of ${volume}.`,
           'If there is a backup, use tendril volume restore instead.',
         ];
-        if (!yes && canAsk(shell)) await confirmChange({ flags: {}, shell }, volume, facts, '');
+        if (!yes && canAsk(shell)) await confirmFacts(shell, facts);
         const { name } = await client.acceptVolumeLoss(fullNameIn(client, 'volume', volume), on);
         shell.stdout.write(`volume/${name} loss accepted: its service starts without that data\n`);
       }),

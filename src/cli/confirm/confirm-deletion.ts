@@ -1,11 +1,11 @@
 /** Asks before a command erases data or stops sites. */
-import { listNames } from '../core/base/list-names.ts';
-import { HOST_FOLDERS } from '../core/model/spec/volume.ts';
-import { confirmLostLabels } from '../services/sites/cli/lost-labels.ts';
-import { unlessForbidden } from './api/unless-forbidden.ts';
-import type { HookContext } from './feature.ts';
-import type { Reference } from './kinds.ts';
-import { canAsk, confirmChange } from './manifest/questions.ts';
+import { listNames } from '../../core/base/list-names.ts';
+import { HOST_FOLDERS } from '../../core/model/spec/volume.ts';
+import { confirmLostLabels } from '../../services/sites/cli/lost-labels.ts';
+import { unlessForbidden } from '../api/unless-forbidden.ts';
+import type { HookContext } from '../feature.ts';
+import type { Reference } from '../kinds.ts';
+import { canAsk, confirmFacts } from '../manifest/questions.ts';
 
 /** Throws unless the user agrees. A script needs `--yes` only for effects that it has not named. */
 export async function confirmDeletion(
@@ -19,8 +19,7 @@ export async function confirmDeletion(
   if (sites.size > 0) await confirmLostLabels({ ...context, flags }, sites);
   await confirmStopsAtAllSites(context, references, flags);
   const facts = await describeErasures(context, namesOf('volume'));
-  if (facts.length > 0)
-    await confirmChange({ ...context, flags }, '', facts, 'To continue, add --yes.');
+  if (facts.length > 0) await confirmFacts(context.shell, facts, flags);
 }
 
 /** Asks a user at a terminal before a per-site service stops everywhere. */
@@ -38,12 +37,7 @@ export async function confirmStopsAtAllSites(
     )
     .flatMap(({ name, spec }) => (spec.replicas === 'per-site' ? name : []));
   if (stopped.length > 0)
-    await confirmChange(
-      { flags, shell },
-      '',
-      [`This stops ${listNames(stopped)} at every site.`],
-      '',
-    );
+    await confirmFacts(shell, [`This stops ${listNames(stopped)} at every site.`], flags);
 }
 
 async function describeErasures(

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { CliRig } from './testing/cli-rig.ts';
-import { childView, NOW_MS, serviceView, tokenView } from './testing/views.ts';
+import { CliRig } from '../testing/cli-rig.ts';
+import { childView, NOW_MS, serviceView, tokenView } from '../testing/views.ts';
 
 let rig: CliRig;
 beforeEach(async () => {

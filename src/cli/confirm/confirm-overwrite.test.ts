@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { CliRig } from './testing/cli-rig.ts';
+import { CliRig } from '../testing/cli-rig.ts';
 
 let rig: CliRig;
 beforeEach(async () => {
