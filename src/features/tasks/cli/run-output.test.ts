@@ -15,24 +15,25 @@ const part: PartView = {
   ranMs: 1,
 };
 
-test.each(['run -- uptime', 'task wait job-1', 'describe run job-1'])(
-  '%s prints no control characters of other machines',
-  async (words) => {
-    const rig = await CliRig.open();
-    onTestFinished(() => rig.close());
-    rig.backend.run = () => ({
-      id: 'job-1',
-      name: 'job',
-      state: 'FAILED',
-      createdAtMs: 0,
-      endedAtMs: 1,
-      parts: [part, part],
-    });
-    const { stdout, stderr } = await rig.run(words);
-    expect(stdout + stderr).toContain('\u{fffd}[2J');
-    expect(stdout + stderr).not.toContain(CLEAR);
-  },
-);
+test.each([
+  ['run -- uptime', 'job-1', '\u{fffd}[2J'],
+  ['describe run job-1', 'job-1', '\u{fffd}[2J'],
+  ['task wait job-1', `job-1${CLEAR}`, 'id: has an invalid format'],
+])('%s prints no control characters of other machines', async (words, id, expected) => {
+  const rig = await CliRig.open();
+  onTestFinished(() => rig.close());
+  rig.backend.run = () => ({
+    id,
+    name: 'job',
+    state: 'FAILED',
+    createdAtMs: 0,
+    endedAtMs: 1,
+    parts: [part, part],
+  });
+  const { stdout, stderr } = await rig.run(words);
+  expect(stdout + stderr).toContain(expected);
+  expect(stdout + stderr).not.toContain(CLEAR);
+});
 
 async function rigWith(...parts: readonly Partial<PartView>[]): Promise<CliRig> {
   const rig = await CliRig.open();
