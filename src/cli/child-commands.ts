@@ -7,6 +7,7 @@ import { registerNodeLink } from '../services/links/cli/node-link.ts';
 import { addRevokeCommands } from '../services/sites/cli/revoke-commands.ts';
 import { followDrain } from '../services/volume-moves/cli/follow-moves.ts';
 import type { ApiClient } from './api/api-client.ts';
+import { isStoreLocal } from './api/backup-store.ts';
 import { inCluster } from './api/in-cluster.ts';
 import { type GetFlags, show } from './commands/get.ts';
 import { withClient } from './connect.ts';
@@ -96,8 +97,27 @@ export function registerChildCommands(program: Command, shell: Shell, init: Chil
     'remove',
     `Removes the ${word} and revokes its certificate. Its instances are replaced elsewhere. To avoid downtime, drain it first. If it has volumes or host folders, the command lists them and fails, unless you add --accept-loss.`,
     'removed',
-    (client, child, { acceptLoss }) => client.removeChild(kind, child, acceptLoss),
+    (client, child, flags) => removeChild(shell, client, { ...flags, kind, child }),
   ).option('--accept-loss', 'give up its data: services start elsewhere with empty volumes');
+}
+
+async function removeChild(
+  shell: Shell,
+  client: ApiClient,
+  { acceptLoss, child, kind }: VerbFlags & { kind: ChildKind; child: string },
+): Promise<void> {
+  // A failed check must not keep a stolen machine in the group.
+  const isStore = kind === 'node' && (await mayHoldBackups(client, child).catch(() => false));
+  await client.removeChild(kind, child, acceptLoss);
+  if (isStore)
+    shell.stderr.write(
+      `warning: backups stored while ${child} was the leader are only on its disk\n  hint: Make new backups before you wipe it: docs/how-to/backup-stores.md\n`,
+    );
+}
+
+async function mayHoldBackups(client: ApiClient, node: string): Promise<boolean> {
+  const { replicas } = await client.group();
+  return replicas.some(({ name }) => name === node) && isStoreLocal(client);
 }
 
 function registerDrain(group: Command, shell: Shell, { kind, word, example }: ChildCommands): void {

@@ -161,7 +161,7 @@ const table = {
   not_a_member: {
     status: 403,
     message: 'This node is not a member of the orchestrator',
-    hint: 'The node was removed, or the orchestrator was restored from a backup made before the node joined. To rejoin, use a new token: tendril up --join URL --token-file FILE.',
+    hint: 'The node was removed, or the orchestrator was restored from a backup made before the node joined. To rejoin, use a new token: tendril up --join URL --token-file FILE (at a site, --parent URL).',
   },
   identity_in_use: {
     status: 409,
@@ -202,7 +202,7 @@ const table = {
   would_lose_data: {
     status: 409,
     message: 'This would give up data',
-    hint: 'Bring the node back or back up its data first; for a site with a dead box, use tendril site replace. To give the data up, add --accept-loss. No file is deleted.',
+    hint: 'Back up the data first, or wait for an offline node; for a site with a dead box, use tendril site replace. To give the data up, add --accept-loss. No file is deleted.',
   },
   would_stop_services: {
     status: 409,

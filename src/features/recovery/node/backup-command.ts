@@ -3,9 +3,9 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import * as z from 'zod/mini';
 import { accept } from '../../../cli/api/accept.ts';
 import { ApiClient } from '../../../cli/api/api-client.ts';
+import { isStoreLocal } from '../../../cli/api/backup-store.ts';
 import { fetchCaHistory } from '../../../cli/api/ca-history.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { confirmOverwrite } from '../../../cli/confirm/confirm-overwrite.ts';
@@ -27,10 +27,6 @@ import {
   storedBackupsSchema,
 } from '../core/schema.ts';
 import { createRecoveryKey, endorseAuthority, readRecoveryKey } from './recovery-key.ts';
-
-const storeListSchema = z.object({
-  items: z.array(z.object({ spec: z.object({ s3: z.optional(z.unknown()) }) })),
-});
 
 interface SetupFlags {
   readonly key: string;
@@ -209,11 +205,6 @@ async function setUp(transport: ApiTransport, shell: Shell, flags: SetupFlags): 
     shell.stderr.write(
       `warning: scheduled backups are stored on ${name}, and would be lost with it\n  hint: Store them in S3: docs/how-to/backup-stores.md\n`,
     );
-}
-
-async function isStoreLocal(client: ApiClient): Promise<boolean> {
-  const { items } = accept(storeListSchema, await client.transport.json('GET', '/v1/backupstores'));
-  return items[0] ? !items[0].spec.s3 : (await client.status()).parent === null;
 }
 
 function formatStatus({
