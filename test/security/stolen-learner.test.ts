@@ -46,6 +46,8 @@ test('a voter neither follows it nor gives it the CA key', async () => {
   const position = { previousIndex: 0, previousTerm: 0, commit: 0, entries: [] };
   const timing = { round: 0, sentAtMs: 0, electionTimeoutMs: 150, quiesce: false };
   link.send(encodeFrame({ type: 'append', term: FORGED_TERM, ...position, ...timing }));
+  const members = [{ id: 'zz', name: 'zz', url: 'https://[', role: 'voter' }] as const;
+  link.send(encodeFrame({ type: 'membership', term: 0, version: 2 ** 40, members }));
   link.ping();
   await once(link, 'pong');
   await group.site.apply('root', 'after-the-attack', { replicas: 0 });
@@ -53,6 +55,25 @@ test('a voter neither follows it nor gives it the CA key', async () => {
 
   const secrets = call({ url, trust, method: 'POST', path: '/v1/replicas/secrets', body: {} });
   await expect(secrets).rejects.toMatchObject({ code: 'forbidden' });
+});
+
+test('it cannot announce an address that the voters could not pass on', async () => {
+  const path = '/v1/replicas/move';
+  const request = { url: urlOf(await group.leader()), trust: readStolen(), path };
+  const move = (host: string) =>
+    call({
+      ...request,
+      method: 'POST',
+      body: { url: `https://${host}:1`, software: '0.1.0', protocol: 1 },
+    });
+  for (const host of ['a'.repeat(291), '\u4f8b.example', 'a"b'])
+    await expect(move(host)).rejects.toMatchObject({ code: 'invalid_request' });
+  await move('127.0.0.1');
+});
+
+test('its removal warns that it may have the only copies of backups', async () => {
+  const { stderr } = await group.site.cli('--context', 'root', 'node', 'remove', 'n3');
+  expect(stderr).toContain('backups stored while n3 was the leader are only on its disk');
 });
 
 test("a worker sends it nothing when it takes a voter's address", async () => {

@@ -132,8 +132,7 @@ function codeOf(text: string): ErrorCode | null {
 
 function leaderIn({ headers }: IncomingMessage): string | null {
   const leader = headers[LEADER_HEADER];
-  if (typeof leader !== 'string' || leader.length > limits.addressLength) return null;
-  return isServerAddress(leader) ? leader : null;
+  return typeof leader === 'string' && isServerAddress(leader) ? leader : null;
 }
 
 /** The TLS alerts for a refused client certificate (RFC 8446, section 6.2). */

@@ -18,7 +18,7 @@ import { ByteWriter, INTEGER_BYTES_MAX } from '../../core/base/byte-writer.ts';
 import { isName, isReplicaId } from '../../core/base/ids.ts';
 import { boundedString, maxItems } from '../../core/base/length-checks.ts';
 import { limits } from '../../core/base/limits/limits.ts';
-import { SERVER_ADDRESS_FORM } from '../../core/base/urls.ts';
+import { SERVER_ADDRESS_FORM, SERVER_ADDRESS_LENGTH } from '../../core/base/urls.ts';
 import { REPLICA_ROLES } from '../../core/model/views/replicas.ts';
 import {
   decodeMembership,
@@ -64,7 +64,7 @@ const membershipSchema = z
     z.object({
       id: z.string().check(z.refine(isReplicaId)),
       name: z.string().check(z.refine(isName)),
-      url: boundedString(300).check(z.regex(SERVER_ADDRESS_FORM)),
+      url: boundedString(SERVER_ADDRESS_LENGTH).check(z.regex(SERVER_ADDRESS_FORM)),
       role: z.enum(REPLICA_ROLES),
     }),
   )

@@ -438,7 +438,7 @@ function idempotencyHeader(isRead: boolean): Readonly<Record<string, string>> {
 }
 
 function isServer(text: string | null): text is string {
-  return text !== null && text.length <= limits.addressLength && isServerAddress(text);
+  return text !== null && isServerAddress(text);
 }
 
 /**

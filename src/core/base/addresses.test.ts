@@ -127,7 +127,7 @@ describe('the next address', () => {
   it('does not follow an endless chain of hints (failover/follow-leader-hint)', () => {
     let count = 0;
     const { tried } = round(of(three), () => `https://endless-${count++}:1`);
-    expect(tried.length).toBeLessThanOrEqual(limits.orchestratorAddresses + three.length + 1);
+    expect(tried.length).toBe(2 * (three.length + 1));
   });
 
   it('can always be the configured one; the number of addresses is limited (failover/keep-configured-address)', () => {

@@ -11,7 +11,8 @@
  *    grow when connections to the same replica repeatedly close early, as when two children with
  *    the same name replace each other's connection.
  *  - failover/follow-leader-hint: A replica can name the leader as a hint. The hint is tried next
- *    unless it was already tried in this round, because two replicas may name each other.
+ *    unless it was already tried in this round, because two replicas may name each other. One
+ *    unknown address cannot lead to another, or a stolen replica could keep a client busy.
  *  - failover/keep-configured-address: The configured address is always kept, because the addresses
  *    that replicas announce may not be reachable from here.
  *  - failover/candidates-first: Addresses that a search has found are tried before the other
@@ -146,10 +147,9 @@ export class Addresses {
   failed(hint: string | null = null): NextAddress {
     this.#tried.add(this.#current);
     const untried = this.#all.filter((address) => !this.#tried.has(address));
+    const isKnown = (one: string) => this.#all.includes(one) || this.#candidates.includes(one);
     const isHintUseful =
-      // Try the hinted leader next, unless it was already tried in this round
-      // (failover/follow-leader-hint).
-      hint !== null && !this.#tried.has(hint) && this.#tried.size < limits.orchestratorAddresses;
+      hint !== null && !this.#tried.has(hint) && (isKnown(hint) || isKnown(this.#current));
     const preferred = isHintUseful ? hint : this.#candidates.find((one) => !this.#tried.has(one));
     if (preferred !== undefined || untried.length > 0) {
       this.#current = preferred ?? pick(this.#random, untried);

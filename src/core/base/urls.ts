@@ -49,9 +49,16 @@ export function hasLogin({ password, username }: ParsedUrl): boolean {
  */
 export const SERVER_ADDRESS_FORM = /^https:\/\/[^\s/\\?#@]+$/;
 
-/** Whether `text` is `https://HOST` or `https://HOST:PORT`, so that a path can be appended. */
+/** Enough for the longest DNS name. Replicas reject a membership with a longer address. */
+export const SERVER_ADDRESS_LENGTH = 300;
+
+/**
+ * Whether `text` is `https://HOST` or `https://HOST:PORT`, so that a path can be appended. The host
+ * must be in ASCII, because addresses also travel in HTTP headers.
+ */
 export function isServerAddress(text: string): boolean {
-  return SERVER_ADDRESS_FORM.test(text) && parseUrl(text) !== null;
+  const isPlain = text.length <= SERVER_ADDRESS_LENGTH && /^https:\/\/[\w.:[\]-]+$/.test(text);
+  return isPlain && parseUrl(text) !== null;
 }
 
 /** Removes the brackets that an IPv6 address has in a URL. */

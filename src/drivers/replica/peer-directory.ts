@@ -4,6 +4,8 @@
  * leader, but a member that it knows does. An announcement counts only while its sender is a
  * member, because a stolen replica could otherwise outlast its own removal (ADR 0143).
  */
+
+import { isServerAddress } from '../../core/base/urls.ts';
 import { hasReplica, type Membership, type ReplicaId } from '../../core/raft/membership.ts';
 
 /** The peers according to this replica's log (RaftStatus). */
@@ -31,7 +33,8 @@ export class PeerDirectory {
   receive(from: ReplicaId, announced: Announcement, log: LogMembership): boolean {
     if (!hasReplica(log.peers, from)) return false;
     const isNewest = announced.version > this.#findNewest(log).version;
-    this.#announced.set(from, announced);
+    const members = announced.members.filter(({ url }) => isServerAddress(url));
+    this.#announced.set(from, { ...announced, members });
     return isNewest;
   }
 

@@ -1,5 +1,5 @@
 /** Where a replica listens, and the URL by which others reach it. */
-import { parseUrl } from '../../core/base/urls.ts';
+import { isServerAddress, parseUrl } from '../../core/base/urls.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Membership } from '../../core/raft/membership.ts';
 import { ownAddress } from './own-address.ts';
@@ -45,7 +45,8 @@ export function urlOf(host: string, port: number): string {
 /** Parses the replica's public URL. Throws `invalid_request` if it is invalid. */
 export function parsePublicUrl(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : null;
-  if (url?.protocol === 'https:' && url.origin === text.replace(/\/$/, '')) return url.origin;
+  if (url && isServerAddress(url.origin) && url.origin === text.replace(/\/$/, ''))
+    return url.origin;
   throw new CodedError(
     'invalid_request',
     `--public-url ${text}: expected an address such as https://203.0.113.7:17443`,
