@@ -48,7 +48,9 @@ export class ByteReader {
     for (let scale = 1; ; scale *= 0x80) {
       const byte = this.byte();
       value += (byte & 0x7f) * scale;
-      if (value > max || (byte === 0 && scale > 1)) this.#isBad = true;
+      // An unlimited scale would become infinite, and the value NaN, which passes every bound.
+      const isOverlong = scale > Number.MAX_SAFE_INTEGER || (byte === 0 && scale > 1);
+      if (value > max || isOverlong) this.#isBad = true;
       if (this.#isBad) return 0;
       if (byte < 0x80) return value;
     }
