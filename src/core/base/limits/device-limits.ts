@@ -10,6 +10,8 @@ export const deviceLimits = {
    * a cluster's totals omit kinds that operators have named.
    */
   deviceKinds: 32,
+  /** Device kinds that a parent uses from one child's summary. Protects the parent's CPU. */
+  summaryDeviceKinds: 128,
   /**
    * Variants of one service. Protects the log, and the messages to children, which carry all
    * variants.

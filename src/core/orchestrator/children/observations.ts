@@ -23,6 +23,7 @@
 import { idleHeartbeatMs } from '../../../services/links/core/heartbeats.ts';
 import { backOffMs } from '../../base/back-off.ts';
 import { limits } from '../../base/limits/limits.ts';
+import { limitDeviceKinds } from '../../capacity/summary-kinds.ts';
 import { observedFieldsOf } from '../../model/messages/feature-fields.ts';
 import { HEARTBEAT_MS } from '../../model/messages/heartbeat.ts';
 import type { Hello, InstanceReport, Report } from '../../model/messages/messages.ts';
@@ -177,7 +178,7 @@ export class Observations {
     noteContents(link, hello.contents);
     link.sentContents.clear();
     for (const { digest, id } of link.contents.values()) link.sentContents.set(id, digest);
-    link.summary = hello.summary;
+    link.summary = limitDeviceKinds(hello.summary);
     link.volumes = hello.volumes;
     link.isRecovering = hello.isRecovering;
     link.lastHeardMs = link.confirmedMs = nowMs;
@@ -227,7 +228,7 @@ export class Observations {
     link.version = Math.max(link.version, report.version);
     if (report.heartbeatMs !== undefined)
       link.heartbeatMs = Math.max(report.heartbeatMs, link.sentHeartbeatMs);
-    if (report.summary) link.summary = report.summary;
+    if (report.summary) link.summary = limitDeviceKinds(report.summary);
     else if (report.load !== undefined && link.summary)
       link.summary = { ...link.summary, load: report.load };
     const fields = observedFieldsOf(report);
