@@ -144,12 +144,11 @@ test('a change of leader among the voters of a site is neither a copy nor a move
   await edge.enter(a, 'ulm');
   for (const box of [b, c])
     await box.start(['--name', box.name, ...(await joinFlags('voter', a, 'a'))]);
-  for (const { directory } of [b, c])
-    await edge.until(
-      'the voter has the identity',
-      () => readFileSync(join(directory, 'documents/member.pem')),
-      WAIT_MS,
-    );
+  const countPromotions = () =>
+    [a, b, c].flatMap(({ log }) => log).filter(({ change }) => /is a voter$/.test(`${change}`))
+      .length;
+  await edge.until('both are voters', () => countPromotions() === 2, WAIT_MS);
+  await tendril('--site ulm namespace create committed-after-the-promotions');
   await network.unplug('a');
   await edge.until('another voter connects', () => [b, c].some(countSessions), WAIT_MS);
   expect(await tendril('get enrolments -o name')).toBe('');
