@@ -157,7 +157,8 @@ export function attemptId({ index, part, run }: PartOfRun, attempt = part.attemp
   return `${run.id}.${index}.${attempt}`;
 }
 
-const ATTEMPT = /^(.+)\.(\d+)\.(\d+)$/;
+/** Without leading zeros, so that a child cannot report one attempt under thousands of ids. */
+const ATTEMPT = /^(.+)\.(0|[1-9]\d*)\.(0|[1-9]\d*)$/;
 
 /** Parses an attempt id, or returns null if it is invalid. */
 export function parseAttemptId(

@@ -89,8 +89,8 @@ function rig(others: readonly BlobSource[] = [], diskReserveBytes = 0) {
     },
     artifacts: { copyToMajority: async () => null },
   });
-  /** The child reports this result of the run. Resolves to what is recorded. */
-  return (name: string, run: string, result: Partial<TaskReport>): Promise<TaskReport> => {
+  /** The child reports these results of the run. Resolves when the last one is recorded. */
+  return (name: string, run: string, ...results: Partial<TaskReport>[]): Promise<TaskReport> => {
     const spec = { runtime: 'process', command: ['true'], outputs: [{ path: 'o', object: 'o' }] };
     const changes = new TaskChanges();
     const queue = state.part(TaskQueue);
@@ -98,7 +98,9 @@ function rig(others: readonly BlobSource[] = [], diskReserveBytes = 0) {
     queue.lease(must(queue.find(`${run}.0.0`), 'a part'), name, changes);
     const id = `${run}.0.1`;
     return new Promise((resolve) => {
-      void fetcher.fetch(name, { id, outcome: 'succeeded', ...result }, resolve);
+      const record = (one: TaskReport) => one.revision === results.at(-1)?.revision && resolve(one);
+      for (const result of results)
+        void fetcher.fetch(name, { id, outcome: 'succeeded', ...result }, record);
     });
   };
 }
@@ -209,4 +211,25 @@ test('a full disk fails the task after five minutes', async () => {
     reason: expect.stringContaining('disk is full'),
   });
   expect(clock.nowMs()).toBe(5 * 60_000);
+});
+
+test('of many revisions, only the first and the newest are fetched', async () => {
+  const asked = new Set<string>();
+  await child('ulm', (response, from, path) => {
+    asked.add(path);
+    (path.includes(fileOf(TEXT).sha256) ? send : lost)(response, from, path);
+  });
+  const interim = Array.from({ length: 100 }, (_, revision) => ({
+    outcome: 'pending' as const,
+    revision,
+    outputs: [fileOf(`${revision}`)],
+  }));
+  expect(await rig()('ulm', 'a', ...interim, { outputs })).toMatchObject({ outputs });
+  expect(asked.size).toBe(2);
+});
+
+test('an attempt has only one id, and so only one fetch', async () => {
+  await rig()('ulm', 'a', {});
+  const ids = ['a.0.1', 'a.00.1', 'a.0.01'];
+  expect(ids.filter((id) => state.part(TaskQueue).find(id))).toEqual(['a.0.1']);
 });

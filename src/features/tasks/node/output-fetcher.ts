@@ -3,6 +3,7 @@
  * recorded (ADR 0030).
  */
 import { Condition } from '../../../async/condition.ts';
+import { must } from '../../../core/base/assert.ts';
 import { CodedError, type ErrorCode } from '../../../core/model/errors.ts';
 import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { RequestRefusal } from '../../../core/model/requests.ts';
@@ -47,8 +48,8 @@ const LASTING_MAX_MS = 5 * 60_000;
 
 export class OutputFetcher {
   readonly #components: OutputFetcherComponents;
-  /** By attempt and revision. */
-  readonly #fetches = new Map<string, OutputFetch>();
+  /** The newest report of each attempt whose files are being fetched. */
+  readonly #newest = new Map<string, TaskReport>();
   readonly #stop = new Condition();
   #isStopped = false;
 
@@ -58,27 +59,29 @@ export class OutputFetcher {
 
   /**
    * Fetches a report's output files, and calls `record` with the result once they are all stored or
-   * lost. Does nothing if the report is already being fetched.
+   * lost. An attempt has one fetch at a time, because a site can report any number of revisions.
+   * The call that is under way continues with the newest one, which includes the earlier ones.
    */
   async fetch(
     child: string,
     report: TaskReport,
     record: (result: TaskReport) => void,
   ): Promise<void> {
-    const key = `${report.id} ${report.revision}`;
-    if (this.#fetches.has(key)) return;
-    // The nodes of a cluster often report the same file.
-    const files = new Map(filesOf(report).map((file) => [`${file.sha256} ${file.bytes}`, file]));
-    const offers = [...files.values()].map((file) => new BlobOffer(child, blobOf(file)));
-    const fetch = { child, report, offers, lost: new Set<string>() };
-    this.#fetches.set(key, fetch);
+    const { id } = report;
+    const known = this.#newest.get(id);
+    const isNewest = !known || (known.revision ?? Infinity) < (report.revision ?? Infinity);
+    if (isNewest) this.#newest.set(id, report);
+    if (known) return;
     try {
-      const stored = await this.#store(fetch);
-      if (stored !== null) record(stored);
+      for (let fetched: TaskReport | undefined; fetched !== this.#newest.get(id); ) {
+        fetched = must(this.#newest.get(id), 'a report');
+        const stored = await this.#store(createFetch(child, fetched));
+        if (stored !== null) record(stored);
+      }
     } catch (error) {
-      logDefect(this.#components.logger, error, `the output files of ${report.id}`);
+      logDefect(this.#components.logger, error, `the output files of ${id}`);
     } finally {
-      this.#fetches.delete(key);
+      this.#newest.delete(id);
     }
   }
 
@@ -108,6 +111,7 @@ export class OutputFetcher {
         'cannot fetch the output files yet',
       );
       await this.#stop.wait(clock, RETRY_MS);
+      if (this.#newest.get(report.id) !== report) break;
     }
     return null;
   }
@@ -133,6 +137,13 @@ export class OutputFetcher {
       return new CodedError('internal', String(error), [], error);
     }
   }
+}
+
+function createFetch(child: string, report: TaskReport): OutputFetch {
+  // The nodes of a cluster often report the same file.
+  const files = new Map(filesOf(report).map((file) => [`${file.sha256} ${file.bytes}`, file]));
+  const offers = [...files.values()].map((file) => new BlobOffer(child, blobOf(file)));
+  return { child, report, offers, lost: new Set() };
 }
 
 /**
