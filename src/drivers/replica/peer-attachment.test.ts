@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { must } from '../../core/base/assert.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import { mergeSummaries } from '../../core/capacity/summaries.ts';
 import { taskLimits } from '../../features/tasks/core/limits.ts';
 import type { TaskReport } from '../../features/tasks/core/task-messages.ts';
 import { decodeReport, encodeReport } from './peer-attachment.ts';
@@ -44,4 +45,15 @@ test('without the results of its nodes, a run keeps its outcome but not its file
   expect(sent({ ...result, places: places([file]) })).toMatchObject([
     { outcome: 'failed', reason },
   ]);
+});
+
+test('an oversized child does not push out the others', () => {
+  const session = { session: 's', software: '0.1.0', protocol: 1, version: 0, heardAgoMs: 0 };
+  const child = { ...session, summary: mergeSummaries([]), instances: [], runningForMs: {} };
+  const features = { padding: 'x'.repeat(limits.peerAttachmentBytes) };
+  const children = [
+    { ...child, name: 'a', features },
+    { ...child, name: 'b' },
+  ];
+  expect(decodeReport(encodeReport({ load: 0, children }))?.children).toEqual([children[1]]);
 });

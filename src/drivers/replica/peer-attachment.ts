@@ -7,8 +7,8 @@ import { type PeerReport, peerReportSchema } from '../../core/model/messages/pee
 import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
 
 /**
- * Encodes the report in at most `maxBytes`, dropping children that do not fit. The leader places no
- * instances on children that it has not heard about.
+ * Encodes the report in at most `maxBytes`. The leader takes an omitted child for offline, so the
+ * largest children are dropped first, and a hostile one cannot push out the others.
  */
 export function encodeReport(
   report: PeerReport,
@@ -17,10 +17,16 @@ export function encodeReport(
   const fitted = { ...report };
   for (const feature of ORCHESTRATOR_FEATURES)
     Object.assign(fitted, feature.fitPeerReport?.(report, { maxBytes, sizeOf }));
-  for (let { children } = report; ; children = children.slice(0, Math.floor(children.length / 2))) {
-    const bytes = Buffer.from(JSON.stringify({ ...fitted, children }));
-    if (bytes.length <= maxBytes || children.length === 0) return bytes;
+  const whole = Buffer.from(JSON.stringify(fitted));
+  if (whole.length <= maxBytes) return whole;
+  let leftBytes = maxBytes - sizeOf({ ...fitted, children: [] });
+  const sized = report.children.map((child) => ({ child, bytes: sizeOf(child) + 1 }));
+  const children: PeerReport['children'] = [];
+  for (const { bytes, child } of sized.sort((a, b) => a.bytes - b.bytes)) {
+    leftBytes -= bytes;
+    if (leftBytes >= 0) children.push(child);
   }
+  return Buffer.from(JSON.stringify({ ...fitted, children }));
 }
 
 /** Decodes the report attached to a vote, or returns null if it is invalid. */
