@@ -3,6 +3,8 @@ export const copyLimits = {
   copyChunkBytes: 512 * 1024,
   /** Concurrent backup requests of one child. Protects the memory of its parent. */
   copyRequestsPerChild: 128,
+  /** Unfinished S3 requests of one type that a site may have given up. Protects memory. */
+  abandonedCopyRequests: 16,
   /** The size of one file in a backup store. Protects uploads to S3, which have this limit. */
   copyFileBytes: 5 * 1024 ** 3,
   /** The size of the file list of one copy. Protects the memory of a backup store. */

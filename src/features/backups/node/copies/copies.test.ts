@@ -449,3 +449,28 @@ test('archives of orchestrators follow the same rules', async () => {
   await flipBit(at('root/south.ulm/_archives/may/archive'));
   expect(await codeOf(read('may'))).toBe('snapshot_damaged');
 });
+
+test('a site cannot pile up work by abandoning its requests', async () => {
+  const store = tree.storeOf('root');
+  const data = Buffer.from('x');
+  const file = { path: 'archive', sha256: hashOf(data), bytes: 1 };
+  const write = (site: string, until: AbortSignal) =>
+    codeOf(
+      store.handleUntilAborted(
+        { type: 'write', site, to: 'store', application, repository, file, offset: 0, data },
+        until,
+      ),
+    );
+  for (let count = 0; count < copyLimits.abandonedCopyRequests; count++) {
+    const caller = new AbortController();
+    void write('south/ulm', caller.signal);
+    caller.abort();
+  }
+  const outcomes = await Promise.all([
+    write('south/ulm/invented', signal),
+    write('south/bonn', signal),
+  ]);
+  expect(outcomes).toEqual(['unreachable', 'ok']);
+  expect(await codeOf(readFile(at(`${STORED}/archive`)))).toBe('ENOENT');
+  expect(await write('south/ulm', signal)).toBe('ok');
+});

@@ -127,8 +127,8 @@ export class CopyService {
     const s3 = declaredStoreOf(this.#components.core.state)?.s3;
     const folder: CopyPlace = {
       name: 'folder',
-      send: async (call) => {
-        const reply = await this.#folder.handle(call);
+      send: async (call, signal) => {
+        const reply = await this.#folder.handle(call, signal);
         if (reply.type === 'list' && !s3 && this.#isStore && this.#isReplicated)
           reply.problems.push(
             'backup store: copies in the folders of other replicas are not listed',
@@ -140,7 +140,7 @@ export class CopyService {
     return [
       {
         name: 's3',
-        send: async (call, signal) => untilAborted(this.#bucketFor(s3).handle(call), signal),
+        send: async (call, signal) => this.#bucketFor(s3).handleUntilAborted(call, signal),
       },
       folder,
     ];
@@ -218,14 +218,4 @@ export class CopyService {
     if (cipher === null) throw new CodedError('not_leading', 'only voters have the backup keys');
     return cipher;
   }
-}
-
-/** The work itself continues, so that a repeated request finds it done. */
-function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = () => reject(new CodedError('unreachable', 'S3 did not respond in time'));
-    if (signal.aborted) abort();
-    signal.addEventListener('abort', abort);
-    void work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-  });
 }

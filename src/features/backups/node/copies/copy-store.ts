@@ -65,6 +65,8 @@ export class CopyStore {
   /** Orders the commits and sweeps of all sites below one child. */
   readonly #sites = new KeyedQueue();
   readonly #files = new KeyedQueue();
+  /** The budget of each call that continues without its caller. */
+  readonly #abandoned = new Map<Promise<CopyReply>, string>();
   readonly #sweptAtMs = new Map<string, number>();
   /** The files of the copies that were read last, by the keys of their records. */
   readonly #opened = new Map<string, { repository: string; paths: ReadonlySet<string> }>();
@@ -78,12 +80,36 @@ export class CopyStore {
     this.#rules = { assertInCharge, isAbandoned };
   }
 
-  /** The caller has checked the request's `site` and `scope`. */
-  async handle(call: CopyCall): Promise<CopyReply> {
+  /**
+   * Like `handle`, but rejects as soon as the caller gives up. Work that has begun continues, so
+   * that a repeated request finds it done, and a site with too much of it has to wait.
+   */
+  handleUntilAborted(call: CopyCall, signal: AbortSignal): Promise<CopyReply> {
+    // Each type has its own budget, so that stuck uploads do not block a restore.
+    const budget = `${this.#components.quotaHolderOf(call.site)} ${call.type}`;
+    const own = [...this.#abandoned.values()].filter((one) => one === budget);
+    if (signal.aborted || own.length >= copyLimits.abandonedCopyRequests)
+      return Promise.reject(createTimeoutError());
+    const work = this.handle(call, signal);
+    return new Promise((resolve, reject) => {
+      const abandon = () => {
+        this.#abandoned.set(work, budget);
+        reject(createTimeoutError());
+      };
+      signal.addEventListener('abort', abandon);
+      void work.then(resolve, reject).finally(() => {
+        signal.removeEventListener('abort', abandon);
+        this.#abandoned.delete(work);
+      });
+    });
+  }
+
+  /** The caller has checked `site` and `scope`. A call is skipped if aborted before its turn. */
+  async handle(call: CopyCall, signal?: AbortSignal): Promise<CopyReply> {
     const { clock, history } = this.#components;
     history.read(clock.nowMs(), clock.elapsedMs());
     try {
-      return await this.#dispatch(call);
+      return await this.#dispatch(call, signal);
     } catch (error) {
       if (error instanceof CodedError || !systemCode(error)) throw error;
       const code = isDiskFull(error) ? 'backup_store_full' : 'backup_store_refused';
@@ -91,14 +117,20 @@ export class CopyStore {
     }
   }
 
-  #dispatch(call: CopyCall): Promise<CopyReply> {
+  #dispatch(call: CopyCall, signal?: AbortSignal): Promise<CopyReply> {
+    const unlessAborted = (action: () => Promise<CopyReply>) => () =>
+      signal?.aborted ? Promise.reject(createTimeoutError()) : action();
     const own = new ApplicationCopies(this.#components.storage, call.site, call.application);
     switch (call.type) {
       case 'commit':
-        return this.#exclusively(call.site, () => this.#commit(own, call.copy));
+        return this.#exclusively(
+          call.site,
+          unlessAborted(() => this.#commit(own, call.copy)),
+        );
       case 'write':
-        return this.#files.run(own.keyOf(call.repository, call.file.path), () =>
-          this.#write(own, call),
+        return this.#files.run(
+          own.keyOf(call.repository, call.file.path),
+          unlessAborted(() => this.#write(own, call)),
         );
       case 'check':
         return this.#check(own, call);
@@ -416,4 +448,8 @@ function newestWithin(entries: readonly RecordEntry[], room: number): RecordEntr
       weight += weightOf(entry);
       return weight <= room;
     });
+}
+
+function createTimeoutError(): CodedError {
+  return new CodedError('unreachable', 'the backup store did not respond in time');
 }
