@@ -272,3 +272,13 @@ test('evicts a blob that was stored while the clock was years ahead, but not ear
   clock.advance(5_000);
   expect(await upload('the new')).toBe(7);
 });
+
+test('keeps no draft for a size that a child has invented', async () => {
+  const blob = blobOf('one two');
+  const root = cacheWith([machineWith(['one two']).source]).cache;
+  await root.obtain(blob);
+  const site = cacheWith([root]);
+  for (const bytes of [6, 8])
+    await expect(site.cache.obtain({ ...blob, bytes })).rejects.toThrow('another size');
+  expect(await site.store.list()).toEqual([]);
+});

@@ -232,6 +232,9 @@ export class BlobCache {
   async read(blob: BlobReference, from: number): Promise<AsyncIterable<Uint8Array>> {
     // A delta arrives a segment at a time, for which a client on a slow link would not wait.
     const fetch = await this.#fetch(blob);
+    // The reader keeps a draft for each size that its child claims, so a wrong one gets no data.
+    if (!fetch && (await this.#components.store.sizeOf(blob.sha256)) !== blob.bytes)
+      throw new CodedError('artifact_damaged', `blob ${blob.sha256} has another size`);
     if (from < blob.bytes) await fetch?.untilBeyond(from);
     return this.#follow(blob, from, fetch);
   }

@@ -161,9 +161,10 @@ export class DeltaSender {
     await fetch?.untilBeyond(at + bytes - 1);
     const isArchive = bases.length > 0 && isTarHeader(await readUpTo(read(0), TAR_BLOCK));
     if (isArchive || at + bytes === blob.bytes) await fetch?.ended;
-    // Otherwise, each size that a child claims would give another last segment to encode.
+    // Otherwise, each size that a child claims would give another last segment to encode, and
+    // another draft at the receiver.
     if (
-      at + bytes === blob.bytes &&
+      (!fetch || at + bytes === blob.bytes) &&
       (await this.#components.store.sizeOf(blob.sha256)) !== blob.bytes
     )
       throw new CodedError('artifact_damaged', `blob ${blob.sha256} has another size`);
