@@ -1,6 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../adapters/memory/clock.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { ChildStreams } from './child-streams.ts';
 
 function setUp() {
@@ -59,4 +60,13 @@ it('leaves no timer behind when it stops', async () => {
   await expect(dialled).rejects.toThrow('shutting down');
   await expect(streams.dial('n1')).rejects.toThrow('shutting down');
   expect(timers).toBe(0);
+});
+
+it('does not let a silent child use up the requests of the others', async () => {
+  const { streams, requested } = setUp();
+  const [oldest] = Array.from({ length: limits.openStreams }, () => streams.dial('silent'));
+  await expect(streams.dial('silent')).rejects.toMatchObject({ code: 'limit_reached' });
+  void streams.dial('n1');
+  expect(streams.expects(requested.at(-1) ?? '', 'n1')).toBe(true);
+  await expect(oldest).rejects.toMatchObject({ code: 'unavailable' });
 });

@@ -44,7 +44,7 @@ export class ChildStreams {
   dial(child: string): Promise<Duplex> {
     const { clock, newId, request } = this.#components;
     if (this.#isStopped) return Promise.reject(new CodedError('unavailable', STOPPING));
-    if (this.#pending.size >= limits.openStreams)
+    if (this.#pending.size >= limits.openStreams && !this.#makeRoomFor(child))
       return Promise.reject(
         new CodedError(
           'limit_reached',
@@ -71,6 +71,18 @@ export class ChildStreams {
       });
       request(child, id);
     });
+  }
+
+  /** Drops a request to the child with the most, so that one child cannot block the others. */
+  #makeRoomFor(child: string): boolean {
+    const counts = new Map<string, number>();
+    for (const one of this.#pending.values())
+      counts.set(one.child, (counts.get(one.child) ?? 0) + 1);
+    const most = Math.max(...counts.values());
+    if (most <= (counts.get(child) ?? 0) + 1) return false;
+    const oldest = [...this.#pending.values()].find((one) => counts.get(one.child) === most);
+    oldest?.failed(`${oldest.child} has not responded to ${most} requests`);
+    return true;
   }
 
   /** Rejects all pending and future requests, whose timers would keep the process alive. */
