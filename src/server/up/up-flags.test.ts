@@ -19,3 +19,10 @@ test.each(['join', 'parent'])('a token in the place of the address is not repeat
   const token = `tdl1.${'a'.repeat(64)}.abcd.${'s'.repeat(43)}`;
   expect(() => parseFlags({ ...flags, [flag]: token })).toThrow(/^(?!.*tdl1).*--token-file/s);
 });
+
+test('an advertised name has to fit into an address', () => {
+  const advertise = ['hq.example', '192.0.2.1', '2001:db8::1'];
+  expect(parseFlags({ ...flags, advertise })).toMatchObject({ advertise });
+  for (const host of ['b\u00fcro.example', 'hq:7443'])
+    expect(() => parseFlags({ ...flags, advertise: [host] })).toThrow('--advertise');
+});

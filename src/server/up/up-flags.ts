@@ -30,7 +30,7 @@ import {
   type ReplicaRole,
 } from '../../core/model/views/replicas.ts';
 import { type DnsFlags, parseDnsFlags } from '../../services/self-organising/node/dns-settings.ts';
-import { parsePublicUrl } from './listen.ts';
+import { parsePublicUrl, urlOf } from './listen.ts';
 import { type LogFlags, parseLogFlags } from './log-settings.ts';
 import { addOidcFlags, type OidcFlags } from './oidc-settings.ts';
 import {
@@ -262,7 +262,7 @@ export function parseFlags(
     tokenFile: flags.tokenFile,
     works: flags.worker ? undefined : false,
     listen: flags.listen,
-    advertise: flags.advertise,
+    advertise: checkAdvertised(flags),
     publicUrl: ifGiven(flags.publicUrl, parsePublicUrl),
     broker: flags.broker,
     log: parseLogFlags(flags),
@@ -322,6 +322,14 @@ function parseEnrolUrl(text: string): string {
   const origin = parseUrl(text)?.origin ?? '';
   if (isServerAddress(origin)) return origin;
   throw new CodedError('invalid_request', '--enrol takes an address such as https://HOST:7443');
+}
+
+/** Without `--public-url`, the first name becomes this machine's address. */
+function checkAdvertised({ advertise, publicUrl }: UpFlags): string[] | undefined {
+  const [host] = advertise ?? [];
+  if (host === undefined || publicUrl || isServerAddress(urlOf(host, 1))) return advertise;
+  const what = `--advertise ${host}: expected an address or a host name in ASCII, without a port`;
+  throw new CodedError('invalid_request', what);
 }
 
 function replicaRole(text: string): ReplicaRole {
