@@ -11,8 +11,8 @@
  *    grow when connections to the same replica repeatedly close early, as when two children with
  *    the same name replace each other's connection.
  *  - failover/follow-leader-hint: A replica can name the leader as a hint. The hint is tried next
- *    unless it was already tried in this round, because two replicas may name each other. One
- *    unknown address cannot lead to another, or a stolen replica could keep a client busy.
+ *    unless it was already tried in this round, because two replicas may name each other. Within
+ *    a round, one unknown address cannot lead to another, or a thief could keep a client busy.
  *  - failover/keep-configured-address: The configured address is always kept, because the addresses
  *    that replicas announce may not be reachable from here.
  *  - failover/candidates-first: Addresses that a search has found are tried before the other
