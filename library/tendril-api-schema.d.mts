@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 609108a2784c31aa220332cee02a926b81477ab1c9171c55563e71498f56b4f9
+// 7588fcd7894d1d85030a356ac4f3370d46f5e1b4caa20e433a9b279eea9bd115
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -7283,7 +7283,7 @@ export interface components {
       bits: number;
       cells: components["schemas"]["Shared_06177a68"][];
     };
-    Shared_e28dcf18: {
+    Shared_f220e13e: {
       id: string;
       name: string;
       state: "QUEUED" | "RUNNING" | "SUCCEEDED" | "FAILED" | "TIMED_OUT" | "MISSED" | "CANCELLED";
@@ -15787,7 +15787,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_e28dcf18"][];
+            items: components["schemas"]["Shared_f220e13e"][];
           };
         };
       };
@@ -16624,7 +16624,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_e28dcf18"];
+          "application/json": components["schemas"]["Shared_f220e13e"];
         };
       };
       default: {
