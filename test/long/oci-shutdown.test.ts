@@ -27,7 +27,7 @@ const DATABASE = `trap 'echo stopping >>/events; sleep 2; echo saved >>/events; 
 sleep 999 & wait`;
 const SET_UP = `mkdir /etc/systemd/system/tendril.service.d; cd /etc/systemd/system/tendril.service.d
 printf '%s\\n' [Service] ExecStart= 'ExecStart=/node /program.mjs' StandardOutput=append:/events \\
-  'ExecStopPost=/bin/sh -c "sleep 1; echo down"' >test.conf
+  StandardError=journal 'ExecStopPost=/bin/sh -c "sleep 1; echo down"' >test.conf
 systemd-run -r -p Before=network.target -p Wants=network.target \\
   -p 'ExecStop=/bin/sh -c "echo offline >>/events"' true
 systemctl start tendril`;
