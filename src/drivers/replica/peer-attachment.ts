@@ -7,7 +7,7 @@ import { type PeerReport, peerReportSchema } from '../../core/model/messages/pee
 import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
 
 /**
- * Encodes the report in at most `maxBytes`. The leader takes an omitted child for offline, so the
+ * Encodes the report in at most `maxBytes`. The leader treats an omitted child as offline, so the
  * largest children are dropped first, and a hostile one cannot push out the others.
  */
 export function encodeReport(

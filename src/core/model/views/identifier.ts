@@ -2,7 +2,7 @@ import * as z from 'zod/mini';
 
 const IDENTIFIER = /^[\w./@:+-]*$/;
 
-/** For a reported string that a view repeats, or one report could make a whole list invalid. */
+/** Checks reported strings that appear in views, so that one report cannot invalidate a list. */
 export const identifierCheck = z.regex(IDENTIFIER);
 
 /**
