@@ -15,6 +15,7 @@ import {
   incarnationOf,
   isPresent,
   LEFT,
+  STATE_MAX,
   SUSPECTED,
   stateOf,
   UNKNOWN,
@@ -218,7 +219,8 @@ export class MemberTable {
       this.#change(member, stateOf(incarnationOf(state), VOUCHED), null);
       return;
     }
-    if (state <= this.stateOf(member)) return; // the incarnation is saturated
+    const isSaturated = incarnationOf(state) === incarnationOf(STATE_MAX);
+    if (isSaturated && state <= this.stateOf(member)) return;
     const isFirst = this.stateOf(member) === UNKNOWN && state === FIRST_ALIVE;
     // In a large cluster, do not gossip a member's initial state, because the table exchange
     // spreads it with fewer messages.
