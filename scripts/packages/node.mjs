@@ -6,7 +6,7 @@ import { ARCHITECTURES } from './architectures.mjs';
 import { unpackOnce } from './downloads.mjs';
 
 /** A release with long-term support. Packages accept no older major version. */
-const NODE_VERSION = '24.24.0';
+export const NODE_VERSION = '24.24.0';
 const RELEASES = process.env.NODEJS_ORG_MIRROR ?? 'https://nodejs.org/dist';
 
 /** What the official builds and Tendril's native modules expect of a system, besides the loader. */

@@ -1,7 +1,7 @@
 /** Runs the tests of `test:fast` on the version of Node that the packages contain. */
 import { dirname } from 'node:path';
 import { ARCHITECTURES } from '../packages/architectures.mjs';
-import { downloadNode, inspectNode } from '../packages/node.mjs';
+import { downloadNode, inspectNode, NODE_VERSION } from '../packages/node.mjs';
 import { run } from './run.mjs';
 
 /** Resolves with the exit code. */
@@ -11,7 +11,7 @@ export async function testOnPackagedNode(filters) {
     node = findPackagedNode().files.get('bin/node');
   } catch (error) {
     process.stderr.write(
-      `Node 24 for ${process.arch} is missing (${error.message}).\nAdd an installation of it to TENDRIL_TEST_NODES.\n`,
+      `Node ${NODE_VERSION} for ${process.arch} is missing (${error.message}).\nAdd an installation of it to TENDRIL_TEST_NODES.\n`,
     );
     return 1;
   }
@@ -20,11 +20,12 @@ export async function testOnPackagedNode(filters) {
   return await run('env', ['-u', 'TENDRIL_TEST_SERIES', path, ...command]);
 }
 
+/** Accepts only the exact version, because minor releases have changed the behaviour of TLS. */
 export function findPackagedNode() {
   const isOwn = ({ cpu }) => cpu === process.arch;
   const named = process.env.TENDRIL_TEST_NODES?.split(':').map(inspectNode);
   return (
-    named?.find(({ architecture }) => isOwn(architecture)) ??
+    named?.find(({ architecture, version }) => isOwn(architecture) && version === NODE_VERSION) ??
     downloadNode(ARCHITECTURES.find(isOwn))
   );
 }

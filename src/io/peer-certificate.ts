@@ -34,7 +34,7 @@ export function peerCertificateOf(socket: TLSSocket): X509Certificate | null {
 }
 
 function readSession(session: Buffer | undefined): X509Certificate | null {
-  const der = listElements(readElement(session, SEQUENCE)?.content)?.find(
+  const der = listElements(readElement(withoutHeader(session), SEQUENCE)?.content)?.find(
     ({ tag }) => tag === SESSION_PEER,
   )?.content;
   try {
@@ -42,4 +42,17 @@ function readSession(session: Buffer | undefined): X509Certificate | null {
   } catch {
     return null;
   }
+}
+
+/**
+ * Recent releases of Node put a header with the server's name before a client's session. The name
+ * is UTF-8, in which no byte from 0x80 to 0xbf follows an ASCII character, so the first such pair
+ * is the tag and the length of the session, and never something that the peer has put inside it.
+ */
+function withoutHeader(session: Buffer | undefined): Buffer | undefined {
+  if (session?.[0] !== 0) return session;
+  const start = session.findIndex(
+    (byte, at) => byte === SEQUENCE && ((session[at + 1] ?? 0) & 0xc0) === 0x80,
+  );
+  return start < 0 ? undefined : session.subarray(start);
 }
