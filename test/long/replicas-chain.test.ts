@@ -48,7 +48,8 @@ describe.each(LEADERSHIP_MODES)('a chain with %s leadership', (leadership) => {
     const { site } = group;
     // Only the two ends vote, so every commit has to cross the whole chain.
     for (const [at, name] of CHAIN.slice(1).entries())
-      await group.join(name, name === 'n5' ? 'voter' : 'learner', [], CHAIN[at]);
+      await group.join(name, 'learner', [], CHAIN[at]);
+    await group.setRole('n5', 'voter');
     await group.run('on-n5', { placement: { node: 'n5' } });
     await site.apply('n5', 'along-the-chain', { replicas: 0 });
     await untilPath('root', 'n5', 'n2, n3, n4');

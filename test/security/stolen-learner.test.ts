@@ -1,4 +1,6 @@
 /** What the files of a learner give a thief, in a group with two voters (ADR 0144). */
+
+import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
@@ -9,6 +11,7 @@ import { encodeFrame } from '../../src/adapters/peer/frames.ts';
 import { openPeerWebSocket } from '../../src/adapters/peer/peer-dial.ts';
 import { call } from '../../src/adapters/tls/call.ts';
 import { dialOptions } from '../../src/adapters/tls/dial.ts';
+import { joinGroup } from '../../src/adapters/tls/join-client.ts';
 import { type Group, startGroup } from '../rig/group.ts';
 
 const FORGED_TERM = 1_000;
@@ -69,6 +72,29 @@ test('it cannot announce an address that the voters could not pass on', async ()
   for (const host of ['a'.repeat(291), '\u4f8b.example', 'a"b'])
     await expect(move(host)).rejects.toMatchObject({ code: 'invalid_request' });
   await move('127.0.0.1');
+});
+
+test('it sees no token of a joining voter, and cannot tell a joining learner who votes', async () => {
+  const { site } = group;
+  await site.node('n3').start();
+  onTestFinished(async () => void (await site.node('n3').stop()));
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const joinAs = async (role: 'voter' | 'learner') =>
+    joinGroup({
+      at: urlOf('n3'),
+      token: await site.token('root', role),
+      role,
+      id: 'n4',
+      name: 'n4',
+      url: 'https://127.0.0.1:1',
+      works: false,
+      serverNames: ['127.0.0.1'],
+      keyPem: String(privateKey.export({ type: 'pkcs8', format: 'pem' })),
+      nowMs: Date.now(),
+    });
+  await expect(joinAs('voter')).rejects.toThrow('tendril node promote n4');
+  const joined = await joinAs('learner');
+  expect(joined.group.map(({ role }) => role)).toEqual(Array(4).fill('learner'));
 });
 
 test('its removal warns that it may have the only copies of backups', async () => {

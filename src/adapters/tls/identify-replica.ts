@@ -1,7 +1,7 @@
 /** Finds out with a TLS handshake which replica of an authority is at an address. */
 import type { X509Certificate } from 'node:crypto';
 import type { ReplicaId } from '../../core/raft/membership.ts';
-import { replicaOf } from '../../formats/identity-name.ts';
+import { certifiedRoleOf, replicaOf } from '../../formats/identity-name.ts';
 import { addressOf, dial } from '../../io/dial.ts';
 import { peerCertificateOf } from '../../io/peer-certificate.ts';
 import { type DialOptions, dialAnyReplicaOptions, type Trust } from './dial.ts';
@@ -14,6 +14,13 @@ export async function identifyReplica(url: string, trust: Trust): Promise<Replic
     replicaOf((await fetchCertificate(url, dialAnyReplicaOptions(trust)))?.subjectAltName)?.id ??
     null
   );
+}
+
+/** Like `identifyReplica`, but also resolves to null for a voter. */
+export async function identifyLearner(url: string, trust: Trust): Promise<ReplicaId | null> {
+  const certificate = await fetchCertificate(url, dialAnyReplicaOptions(trust));
+  if (certifiedRoleOf(certificate) !== 'learner') return null;
+  return replicaOf(certificate?.subjectAltName)?.id ?? null;
 }
 
 /** Resolves to null if the handshake fails. */

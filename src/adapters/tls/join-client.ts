@@ -29,6 +29,7 @@ import { call, type HttpsCall } from './call.ts';
 import { makeCertificateRequest } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';
 import { certificateFingerprint } from './fingerprint.ts';
+import { identifyLearner } from './identify-replica.ts';
 import { successionOf } from './key-ring.ts';
 
 const LEADERLESS: readonly ErrorCode[] = ['unavailable', 'not_leading', 'no_quorum'];
@@ -97,7 +98,10 @@ export async function joinParent(input: JoinInput): Promise<JoinResponse> {
   return { ...response, caPem };
 }
 
-/** Joins as a replica of the orchestrator. Throws the same errors as `joinParent`. */
+/**
+ * Joins as a replica of the orchestrator. Throws the same errors as `joinParent`, and
+ * `invalid_request` instead of sending a voter's token to a learner (ADR 0144).
+ */
 export async function joinGroup({
   at,
   caFingerprint,
@@ -106,6 +110,13 @@ export async function joinGroup({
 }: ReplicaJoinInput): Promise<ReplicaJoinResponse & CaHistory> {
   const { nowMs, token } = request;
   const { caPem, formerCas } = await fetchAuthority(at, { caFingerprint, token }, nowMs);
+  const learner = await identifyLearner(at, { caPem });
+  if (learner !== null && request.role === 'voter')
+    throw new CodedError(
+      'invalid_request',
+      `${at} is a learner, which must not see a voter's token; use a voter's address, or join ` +
+        `with --role learner and a learner's token, and then run: tendril node promote ${request.name}`,
+    );
   const body: ReplicaJoinRequest = {
     ...request,
     token: request.token.trim(),
@@ -116,7 +127,7 @@ export async function joinGroup({
       url: at,
       method: 'POST',
       path: '/v1/replicas/join',
-      trust: { caPem },
+      trust: learner === null ? { caPem } : { caPem, replica: learner },
       body,
     },
     body.token,
@@ -128,7 +139,11 @@ export async function joinGroup({
       'internal',
       'the orchestrator returned a certificate for a different node',
     );
-  return { ...response, caPem, formerCas };
+  // A learner could list itself as a voter. The real voters prove their role with certificates.
+  const group = response.group.map((one) =>
+    learner === null ? one : { ...one, role: 'learner' as const },
+  );
+  return { ...response, group, caPem, formerCas };
 }
 
 /**

@@ -6,6 +6,7 @@
 import { assert, must } from '../base/assert.ts';
 import { limits } from '../base/limits/limits.ts';
 import type { ReplicaId } from './membership.ts';
+import { votersOf } from './membership.ts';
 import { piecesOf, type RaftMessageOf, type SnapshotMetadata } from './messages.ts';
 import type { Progress } from './progress.ts';
 import type { ReplicaState } from './replica-state.ts';
@@ -30,7 +31,9 @@ export class SnapshotSender {
     );
     if (index <= (snapshot?.index ?? 0) || this.#isNeededByFollower(index)) return null;
     const term = must(log.termAt(index), `term at ${index}`);
-    return { index, term, membership: memberships.at(index), bytes };
+    const membership = memberships.at(index);
+    // Peers would reject the initial membership of a replica that has joined at a learner.
+    return votersOf(membership).length === 0 ? null : { index, term, membership, bytes };
   }
 
   /**

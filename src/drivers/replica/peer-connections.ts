@@ -4,7 +4,7 @@
  * replica that was offline learns of newer members (peer-directory.ts).
  */
 import type { RaftInput } from '../../core/raft/contract.ts';
-import { isVoter, type ReplicaId } from '../../core/raft/membership.ts';
+import { isVoter, type ReplicaId, votersOf } from '../../core/raft/membership.ts';
 import type { PeerMessage, RaftMessage } from '../../core/raft/messages.ts';
 import type { RaftStatus } from '../../core/raft/raft.ts';
 import { PeerDirectory } from './peer-directory.ts';
@@ -95,6 +95,8 @@ export class PeerConnections {
 
   #announceMembers(peer: ReplicaId): void {
     const { peers: members, peersVersion: version, term } = this.#components.status();
-    if (members.length > 0) this.send(peer, { type: 'membership', term, version, members });
+    // A replica that has joined at a learner knows no voter until it receives the log.
+    if (votersOf(members).length > 0)
+      this.send(peer, { type: 'membership', term, version, members });
   }
 }
