@@ -22,6 +22,11 @@ export const alertLimits = {
    * report may take half, and one site or region only a part of that.
    */
   problems: 4_000,
+  /**
+   * Recent alerts about its own nodes and resources that are tracked for one site or region,
+   * counted once for each site. Protects the memory of the leader.
+   */
+  childSightings: 20_000,
   /** Sites that one default alert names. Protects the size of snapshots. */
   problemSources: 1_000,
   /**

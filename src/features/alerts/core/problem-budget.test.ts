@@ -73,6 +73,19 @@ test('alerts/bounded-per-child: offline sites fill neither the table nor an entr
   expect(root.problems.get('TaskFailed:real:below')?.sources).toEqual(['ulm/a', 'ulm/b']);
 });
 
+test('only a limited number of the alerts that one child invents is tracked', () => {
+  Object.assign(alertLimits, { childSightings: 5 });
+  const root = new Root();
+  root.say('south', ['x'], alertsOf('NodeWarning', numbered('n', 50)));
+  root.say('south', [''], alertsOf('ServiceDown', ['till'], 1));
+  root.say('ulm', [''], alertsOf('NodeFault', ['box']));
+  root.wait(20_000);
+  expect(root.problems.size).toBe(5 + 2);
+  root.say('south', ['x'], alertsOf('NodeFault', ['real']));
+  root.wait(60_000);
+  expect(root.problems.has('NodeFault:south/x/real:below')).toBe(true);
+});
+
 test('invented sites do not displace another site from an alert', () => {
   Object.assign(alertLimits, { problemSources: 3 });
   const root = new Root();

@@ -15,6 +15,7 @@ import { type AlertStep, AlertTable } from './alerts.ts';
 import { alertLimits } from './limits.ts';
 import { childOf, ProblemBudget } from './problem-budget.ts';
 import {
+  BELOW,
   idOf,
   isInVolumeRecords,
   OWN_SOURCE,
@@ -103,7 +104,14 @@ export class ProblemTracker {
   /** Returns the current symptoms by problem and source. */
   #noteSymptoms(): Map<string, Map<string, Symptom>> {
     const present = new Map<string, Map<string, Symptom>>();
+    const counts = this.#countSightings();
     for (const symptom of this.finder.find(this.#views())) {
+      const { level, source } = symptom;
+      if (level === BELOW && !this.#tracked.get(idOf(symptom))?.bySource.has(source)) {
+        const count = counts.get(childOf(source)) ?? 0;
+        if (count >= alertLimits.childSightings) continue;
+        counts.set(childOf(source), count + 1);
+      }
       const sighting = this.#sightingOf(symptom, symptom.source);
       if (symptom.delayMs < sighting.delayMs) {
         sighting.delayMs = symptom.delayMs;
@@ -116,6 +124,15 @@ export class ProblemTracker {
       present.set(idOf(symptom), bySource);
     }
     return present;
+  }
+
+  /** Counts, for each child, the sightings of the alerts whose names the child could invent. */
+  #countSightings(): Map<string, number> {
+    const counts = new Map<string, number>();
+    for (const { bySource, subject } of this.#tracked.values())
+      for (const source of subject.level === BELOW ? bySource.keys() : [])
+        counts.set(childOf(source), (counts.get(childOf(source)) ?? 0) + 1);
+    return counts;
   }
 
   #sightingOf({ level, name, type }: ProblemSubject, source: string): Sighting {
