@@ -1,6 +1,7 @@
 import { Duplex, duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { beforeAll, expect, test } from 'vitest';
+import { TLSSocket } from 'node:tls';
+import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Certificates } from '../../../test/rig/certificates.ts';
 import { nestCertificate } from '../../../test/rig/forged-certificates.ts';
 import type { ChildIdentity } from './dial.ts';
@@ -24,6 +25,22 @@ test('nodes of different authorities connect if both have the expected keys', as
   ]);
   sender.end('hello');
   expect(await text(receiver)).toBe('hello');
+});
+
+test('a key is found behind the header that newer releases of Node give a session', async () => {
+  const header = Buffer.from(`\0nodejs:tls:session:2\0\x01\0\x30${'0é'.repeat(16)}`);
+  const { getSession } = TLSSocket.prototype;
+  const spy = vi.spyOn(TLSSocket.prototype, 'getSession');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(function (this: TLSSocket) {
+    return Buffer.concat([header, getSession.call(this) ?? Buffer.alloc(0)]);
+  });
+  const [near, far] = duplexPair();
+  const sockets = Promise.all([
+    secureAsClient(near, client, keyFingerprint(server.keyPem)),
+    secureAsServer(far, server, [keyFingerprint(client.keyPem)]),
+  ]);
+  await expect(sockets).resolves.toHaveLength(2);
 });
 
 test('a node with another key is refused on both sides', async () => {
