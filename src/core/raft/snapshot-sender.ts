@@ -5,8 +5,7 @@
  */
 import { assert, must } from '../base/assert.ts';
 import { limits } from '../base/limits/limits.ts';
-import type { ReplicaId } from './membership.ts';
-import { votersOf } from './membership.ts';
+import { type ReplicaId, votersOf } from './membership.ts';
 import { piecesOf, type RaftMessageOf, type SnapshotMetadata } from './messages.ts';
 import type { Progress } from './progress.ts';
 import type { ReplicaState } from './replica-state.ts';
