@@ -1,5 +1,6 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { expect, test } from 'vitest';
+import { listElements, readElement, SEQUENCE } from './der.ts';
 import { parseHostKey } from './host-keys.ts';
 
 const rsa = generateKeyPairSync('rsa', { modulusLength: 4096 }).privateKey;
@@ -28,9 +29,16 @@ test.each(['PRIVATE', 'RSA PRIVATE', 'EC PRIVATE', 'DSA PRIVATE'])(
   },
 );
 
-test.each(['n', 'p', 'dp'])('an RSA key with an oversized %s is refused', (name) => {
-  const key = { ...rsa.export({ format: 'jwk' }), [name]: '_'.repeat(700) };
-  const pem = pemOf(createPrivateKey({ key, format: 'jwk' }));
+// The key is encoded by hand, because newer versions of Node refuse to create it.
+test.each(Object.entries({ n: 1, p: 4, dp: 6 }))('an oversized RSA %s is refused', (_, at) => {
+  const encode = (tag: number, content: Buffer) =>
+    Buffer.concat([Buffer.of(tag, 0x82, content.length >> 8, content.length & 0xff), content]);
+  const key = readElement(rsa.export({ type: 'pkcs1', format: 'der' }), SEQUENCE);
+  const numbers = (listElements(key?.content) ?? []).map(({ content, tag }, index) =>
+    index === 0 ? Buffer.of(tag, 1, 0) : encode(tag, index === at ? Buffer.alloc(525, 1) : content),
+  );
+  const base64 = encode(SEQUENCE, Buffer.concat(numbers)).toString('base64');
+  const pem = `-----BEGIN RSA PRIVATE KEY-----\n${base64}\n-----END RSA PRIVATE KEY-----`;
   // Newer versions of OpenSSL refuse some of these themselves.
   expect(() => parseHostKey(pem)).toThrow(/the key is not|unsupported/);
 });
