@@ -285,7 +285,7 @@ function planCluster(
 ): PlannedCluster {
   const place = { topology, region, cluster };
   const members = nodes.map(({ name, publicKeyFingerprint }) => {
-    const own = spec.nodes[name];
+    const own = Object.hasOwn(spec.nodes, name) ? spec.nodes[name] : undefined;
     return {
       node: name,
       name: own?.name ?? name,
