@@ -91,10 +91,13 @@ export class TestOrchestrator {
 
   step(input: OrchestratorInput): void {
     const inputs = [input];
+    const entriesMax = this.entries.length + 1_000;
     const elapsedMs = this.#clockStepsMs === null ? undefined : this.nowMs - this.#clockStepsMs;
     for (let next = inputs.shift(); next !== undefined; next = inputs.shift()) {
       for (const effect of this.core.step(this.nowMs, next, elapsedMs)) this.#take(effect, inputs);
       if (this.isChecked) assertState(this.core.state);
+      if (this.entries.length > entriesMax)
+        throw new Error(`one input causes entries without end: ${this.entries.slice(-3)}`);
     }
   }
 

@@ -25,6 +25,7 @@ import { refuseMixedPriorities, refusePriority } from '../../preemption/core/adm
 import { providersOf, resourcesUsedBy } from '../../reconcile/core/contents.ts';
 import { growthOfApply } from '../../reconcile/core/requests.ts';
 import { checkServices, refuseOversized } from '../../reconcile/core/service-requests.ts';
+import { refuseEndOfPins } from '../../waves/core/pin-admission.ts';
 import { applicationLimits } from './limits.ts';
 import {
   describeMember,
@@ -77,6 +78,7 @@ export function checkMembers(
       reserveVersion(state, name, members, budget) ??
       refuseMixedPriorities(services) ??
       checkRollouts(services) ??
+      findFirst(isRollback ? [] : services, (one) => refuseEndOfPins(state, one)) ??
       checkHostPorts(services) ??
       checkSpreadDependencies(services) ??
       checkServiceMembers(state, name, services),

@@ -89,6 +89,7 @@ export function isJointUpdate({ context, service }: ServicePlan): boolean {
 export function hasMissedUpdate(plan: ServicePlan, instance: InstanceRecord): boolean {
   const { isStaging, place, replaces, since } = instance;
   if (!plan.service.isArriving || isStaging || replaces !== null || since > 0) return false;
+  if (instance.generation !== plan.generation) return false;
   return isLocalPlace(plan.context.state, place) && isJointUpdate(plan);
 }
 

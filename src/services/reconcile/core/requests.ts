@@ -35,6 +35,7 @@ import { startService, stopService } from '../../rollouts/core/stop-requests.ts'
 import { replicasAfterRollback, specOf } from '../../rollouts/core/versions.ts';
 import { refuseGrowth, sizeOfSpec } from '../../scheduling/core/assignment-sizes.ts';
 import { withoutPatches } from '../../values/core/site-patches.ts';
+import { refuseEndOfPins } from '../../waves/core/pin-admission.ts';
 import { withContents } from './contents.ts';
 import {
   applyService,
@@ -58,6 +59,7 @@ export const SERVICE_REQUESTS = {
     audit: ofService,
     refuse: (state, request) =>
       refusePriority(state, request.name, request.spec) ??
+      refuseEndOfPins(state, request) ??
       refuseOversized(state, [request], new StorageBudget(state, request.name)),
     quota: (state, request) =>
       checkGrowth(state, namespaceOf(request.name), () => growthOfApply(state, request)),

@@ -396,7 +396,9 @@ export class ServicePlan {
     const { state } = this.context;
     const instance = { id, service: key, target, addition };
     const isOrdered = state.assignmentOf(instance)?.isStaging || (isUpdate && this.isStopFirst);
-    const isNew = isUpdate || (replaces === null && this.service.isArriving === true);
+    // `startArrival` would stop an arrival that is kept on an earlier version.
+    const isArrival = this.service.isArriving === true && generation === this.generation;
+    const isNew = isUpdate || (replaces === null && isArrival);
     // The place is checked first, because `isJointUpdate` visits the instances of all members.
     const mustWait = () =>
       this.awaitsSwitch
@@ -524,7 +526,8 @@ export class ServicePlan {
   #generationFor(replaces: InstanceRecord | null, place?: string): number {
     const { context, generation, service } = this;
     const kept = isLocalPlace(context.state, place) && keptOwnGeneration(context.state, service);
-    if (kept) return kept;
+    // An instance that only moves keeps its version, or its successor would count as an update.
+    if (kept) return replaces?.stays ? replaces.generation : kept;
     if (!this.isCanaryWaiting) return this.servingGeneration ?? generation;
     const old = replaces ?? this.kept.find((one) => !this.hasCurrentVersion(one));
     return old?.generation ?? generation;

@@ -347,6 +347,8 @@ export const migrateInstance: RequestHandler<'migrateInstance'> = (
     return request.live
       ? refuseRequest('conflict', `instance ${instance.id} has data; migrate it without --live`)
       : migrateWithData(state, { instance, wanted: target }, changes, atMs);
+  if (instance.isStaging)
+    return refuseRequest('conflict', `instance ${instance.id} has not started, so it cannot move`);
   const { application } = state.specOf(instance);
   const service = must(state.services.get(instance.service), 'a service');
   if (isColocated(state.specOf(instance)) && siblingsOf(state, service).length > 0)

@@ -25,6 +25,7 @@ import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import type { PlacementResult } from '../../scheduling/core/placer.ts';
 import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 import { isRestoredWithoutData } from '../../volumes/core/shared-folders.ts';
+import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { mayStayAtCluster } from './site-updates.ts';
 import { stopOf } from './stops.ts';
@@ -57,8 +58,9 @@ export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void
   const place = plan.placeOf(instance);
   const request = { service, instance: id, replaces, target, avoid, place, addition };
   const take = ({ child, displaces, facts: seen }: ChosenChild, isStaging?: true) => {
-    if (old?.child !== child || !leaveToCluster(plan, instance, old))
-      decisions.push({ do: 'place', instance: id, child, seen, displaces, isStaging });
+    if (old?.child === child && leaveToCluster(plan, instance, old)) return;
+    if (isStaging && awaitsVolumes(plan, instance, child)) return;
+    decisions.push({ do: 'place', instance: id, child, seen, displaces, isStaging });
   };
   const free = isBound ? null : context.findPlace(spec, request);
   if (free) take(free, mustMakeWay(plan, instance, old, free.child) || undefined);
@@ -73,6 +75,13 @@ export function placeInstance(plan: ServicePlan, instance: InstanceRecord): void
   const instead = vacated && context.findPreemption(spec, request, vacated);
   const taken = instead ?? (isBound ? null : context.findPreemption(spec, request));
   if (taken) take(taken, instead ? true : undefined);
+}
+
+/** `tryPlaceOf` ignores the volumes at a cluster, but the log would reject such a placement. */
+function awaitsVolumes({ context }: ServicePlan, instance: InstanceRecord, child: string): boolean {
+  const record = context.state.children.get(child)?.record;
+  if (record?.kind !== 'cluster') return false;
+  return findVolumeConflict(context.state, { ...instance, isStaging: true }, record) !== null;
 }
 
 interface ChosenChild extends Omit<PlacementResult, 'facts'> {

@@ -364,10 +364,7 @@ export function updateOutdated(plan: ServicePlan): void {
       continue;
     }
     const successor = successors.get(instance.id);
-    // While a canary is waiting, instances still move with the version that they have.
-    const keepsSuccessor =
-      successor !== undefined &&
-      (plan.hasCurrentVersion(successor) || plan.isCanaryWaiting || hasSwitched(plan, successor));
+    const keepsSuccessor = successor !== undefined && isWantedSuccessor(plan, successor);
     if (successor && !keepsSuccessor) {
       if (plan.isReady(successor) && awaitsLocks(plan, [successor])) {
         plan.replacedNow.add(successor.id); // it gets no successor of its own meanwhile
@@ -381,6 +378,12 @@ export function updateOutdated(plan: ServicePlan): void {
     plan.create(instance, { generation: plan.generation });
     slots -= 1;
   }
+}
+
+/** While a canary or a switch is waiting, instances still move with the version that serves. */
+function isWantedSuccessor(plan: ServicePlan, successor: InstanceRecord): boolean {
+  if (plan.isCanaryWaiting || successor.generation === plan.servingGeneration) return true;
+  return plan.hasCurrentVersion(successor) || hasSwitched(plan, successor);
 }
 
 /**

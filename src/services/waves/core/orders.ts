@@ -8,9 +8,11 @@ import type { RolloutOrders } from '../../../core/model/rollouts/orders.ts';
 import { REMAINING_WAVE } from '../../../core/model/rollouts/policy.ts';
 import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
-import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { currentSpecOf } from '../../applications/core/members.ts';
 import { lastWorking } from '../../rollouts/core/versions.ts';
 import { pathOfChild } from '../../values/core/child-specs.ts';
 import type { RolloutRecord } from './records.ts';
@@ -24,12 +26,20 @@ export function ordersOf(state: OrchestratorState, service: ServiceRecord): Roll
   if (service.owner === 'parent') return service.parentOrders ?? NO_ORDERS;
   const rollout = rolloutOf(state, service);
   if (!rollout) return NO_ORDERS;
+  // An automatic rollback can return to a version that does not run per site.
+  if (rollout.pins.length > 0 && !canBePinned(currentSpecOf(service), service.replicas))
+    return deriveOrders(state, { ...rollout, pins: [] }, service.key);
   const known = ordersByRollout.get(rollout) ?? new Map<string, RolloutOrders>();
   const cached = known.get(service.key);
   if (cached) return cached;
   const orders = deriveOrders(state, rollout, service.key);
   ordersByRollout.set(rollout, known.set(service.key, orders));
   return orders;
+}
+
+/** A counted service would replace a pinned instance again and again, because it is outdated. */
+export function canBePinned(spec: ServiceSpec, replicas: number): boolean {
+  return isForEachPlace(spec) || replicas === 0;
 }
 
 function deriveOrders(state: OrchestratorState, rollout: RolloutRecord, key: string) {

@@ -6,7 +6,7 @@ import type { Result } from '../../../core/base/result.ts';
 import { ok, refused } from '../../../core/base/result.ts';
 import type { RequestRefusal } from '../../../core/model/requests.ts';
 import { splitSitePath } from '../../../core/model/sites/site-path.ts';
-import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-count.ts';
+import { OWN_NODES } from '../../../core/model/spec/replica-count.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { currentSpecOf } from '../../applications/core/members.ts';
 import { historyOf } from '../../applications/core/records.ts';
@@ -16,7 +16,7 @@ import { declaredSite } from '../../sites/core/declared-sites.ts';
 import { storedStatusOf } from '../../sites/core/site-index.ts';
 import { problemAtChild } from '../../values/core/child-specs.ts';
 import { withCurrentValues } from '../../values/core/earlier-specs.ts';
-import { clusterOfInstance } from './orders.ts';
+import { canBePinned, clusterOfInstance } from './orders.ts';
 import type { RolloutRecord, RolloutTarget, SitePin } from './records.ts';
 import { servicesOfRollout } from './records.ts';
 
@@ -35,7 +35,7 @@ export function createPin(
   const refuse = (code: RequestRefusal['code'], what: string) =>
     refused({ code, what, details: [] });
   const services = servicesOfRollout(state, rollout);
-  if (services.some((one) => !isForEachPlace(currentSpecOf(one)) && one.replicas > 0))
+  if (services.some((one) => !canBePinned(currentSpecOf(one), one.replicas)))
     return refuse('conflict', `${name} does not run per site, so no site can be pinned`);
   if (site !== state.name && !storedStatusOf(state, site) && !declaredSite(state, site))
     return refuse('not_found', `site ${site}`);

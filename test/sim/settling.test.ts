@@ -1,0 +1,123 @@
+/**
+ * Whatever a user requests, and however quickly, the orchestrators must come to rest.
+ * `TestOrchestrator` throws if one input causes log entries without end.
+ */
+import { expect, test } from 'vitest';
+import { Prng, pick } from '../../src/core/base/prng.ts';
+import type { ClientRequest } from '../../src/core/model/requests.ts';
+import { web } from '../../src/core/orchestrator/testing/site.ts';
+import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
+import { TestTree } from '../../src/services/sites/core/testing/tree.ts';
+import { series } from '../rig/series.ts';
+
+const PER_SITE = { replicas: 'per-site' };
+const AT_ULM = { replicas: 1, placement: { cluster: 'ulm' } };
+const VOLUME = { volumes: [{ name: 'data', path: 'data' }] };
+const APPROVED = { waves: [{ name: 'all', approval: 'manual' }] };
+const SERVICE = { kind: 'Service', name: 'web' } as const;
+const APPLICATION = { kind: 'Application', name: 'shop' } as const;
+
+/** A request, or the milliseconds to wait. */
+type Step = ClientRequest | number;
+
+/** Runs the steps at a root that has a node, a site and a region. Returns the last response. */
+function play(steps: readonly Step[]) {
+  const tree = new TestTree();
+  const { root } = tree;
+  root.node('own');
+  tree.add('south', 'region');
+  for (const path of ['south/graz', 'ulm']) tree.add(path);
+  for (const step of [3_000, ...steps, 3_000])
+    if (typeof step !== 'number') root.request(step);
+    else
+      for (let ms = 0; ms < step; ms += 500) {
+        root.converge('own');
+        tree.pass(500);
+      }
+  return root.answers.at(-1);
+}
+
+test.each([
+  [SERVICE, (spec: object) => web(spec)],
+  [APPLICATION, (till: object) => applicationRequest('shop', { till })],
+])('a pin of %j refuses a fixed number of replicas', (target, apply) => {
+  const pin = { type: 'pinSite', ...target, site: 'ulm', version: 1 } as const;
+  expect(play([apply(PER_SITE), 3_000, pin, apply(AT_ULM)])).toMatchObject({
+    error: { what: expect.stringContaining(`rollout unpin ${target.name} --site ulm`) },
+  });
+});
+
+test.each<[string, Step[]]>([
+  [
+    'a pinned service returns to a fixed number of replicas',
+    [
+      web(AT_ULM),
+      3_000,
+      web({ ...PER_SITE, env: { VERSION: '2' } }),
+      5_000,
+      { type: 'pinSite', ...SERVICE, site: 'ulm', version: 2 },
+      { type: 'rollbackService', name: 'web', to: 1 },
+    ],
+  ],
+  [
+    'a removed member is added again behind an approval',
+    [
+      applicationRequest('shop', { till: PER_SITE }),
+      applicationRequest('shop', { db: PER_SITE }),
+      applicationRequest('shop', { till: { ...PER_SITE, env: { VERSION: '2' } } }, false, APPROVED),
+    ],
+  ],
+  [
+    'a volume returns while its instance moves',
+    [
+      web(VOLUME),
+      web({ ports: [{ hostPort: 8080 }] }),
+      { type: 'migrateInstance', instance: 'web-1', node: 'own' },
+      web({ ...VOLUME, env: { VERSION: '3' } }),
+      { type: 'steerRollout', ...SERVICE, action: 'abort' },
+    ],
+  ],
+])('the root settles if %s', (_, steps) => {
+  expect(play(steps)).toMatchObject({ ok: true });
+});
+
+function drawSteps(seed: number): Step[] {
+  const random = new Prng(seed);
+  const any = <const T>(...items: T[]) => pick(random, items);
+  const target = pick(random, [SERVICE, APPLICATION]);
+  const { kind, name } = target;
+  const apply = () => {
+    const replicas = pick(random, [1, 2, 'per-site', 'per-site', 'per-node']);
+    const rollout = typeof replicas === 'string' ? any(undefined, APPROVED) : undefined;
+    const drawSpec = () => ({
+      replicas,
+      env: { VERSION: any('1', '2', '3') },
+      update: { strategy: any('rolling', 'rolling', 'recreate') },
+      ...any<object>({}, VOLUME),
+      ...any<object>({}, { placement: AT_ULM.placement }, { resources: { cpu: '600m' } }),
+    });
+    if (kind === 'Service') return web({ ...drawSpec(), rollout });
+    const members = any<string[]>(['db'], ['till'], ['db', 'till']).map((one) => [one, drawSpec()]);
+    return applicationRequest(name, Object.fromEntries(members), false, rollout);
+  };
+  const site = () => any('root', 'ulm', 'south', 'south/graz');
+  const draws: (() => Step)[] = [
+    apply,
+    apply,
+    () => any(500, 1_000, 4_000),
+    () => ({ type: `rollback${kind}`, name, to: any(1, 2, 3) }),
+    () => ({ type: `${any('restart', 'stop', 'start')}${kind}`, name }),
+    () => ({ type: 'steerRollout', ...target, action: any('pause', 'resume', 'promote', 'abort') }),
+    () => ({ type: 'pinSite', ...target, site: site(), version: any(1, 2, 3) }),
+    () => ({ type: 'migrateInstance', instance: `web-${any(1, 2, 3, 4)}` }),
+    () => ({ type: 'unpinSite', ...target, site: site() }),
+  ];
+  return Array.from({ length: 40 }, () => pick(random, draws)());
+}
+
+test.each([...Array(series(20, 500)).keys()])(
+  'all settle after the requests of seed %i',
+  (seed) => {
+    expect(() => play(drawSteps(seed))).not.toThrow();
+  },
+);
