@@ -118,3 +118,8 @@ test('a replacement box waits for its data, and gets it from the root', async ()
   expect(inVolume('cat owned')).toBe('old\n');
   expect(await volume('snapshots till')).toMatch(/ulm .* manual .* local,store/);
 });
+
+test("errors about the orchestrator's backups say what to do next", async () => {
+  const backup = (words: string) => edge.cli('--context', 'root', 'backup', ...words.split(' '));
+  expect((await backup('fetch ulm.age --of ulm')).stderr).toMatch(/hint: .* backup list --of ulm/);
+});

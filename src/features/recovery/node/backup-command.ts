@@ -17,7 +17,7 @@ import { formatTable } from '../../../cli/output/table.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { nearest } from '../../../core/base/nearest.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
-import { CodedError } from '../../../core/model/errors.ts';
+import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
 import { fingerprintOfCa, lineageOf } from '../../../formats/pinned-ca.ts';
 import { replaceFile } from '../../../io/replace-file.ts';
 import { systemCode } from '../../../io/system-code.ts';
@@ -130,13 +130,23 @@ function addStoreCommands(backup: Command, shell: Shell): void {
       withTransport(shell, fetch, async (transport) => {
         await confirmOverwrite(shell, file);
         const body = { site: flags.of, name: flags.name };
-        await save(
-          await transport.forward('POST', '/v1/backup/stored/file', { body }),
-          resolve(shell.cwd, file),
-        );
+        const response = await transport
+          .forward('POST', '/v1/backup/stored/file', { body })
+          .catch((error: unknown) => {
+            throw explainMissingBackup(error, transport, flags.of);
+          });
+        await save(response, resolve(shell.cwd, file));
         shell.stdout.write(`Wrote ${file}.\n`);
       }),
   );
+}
+
+function explainMissingBackup(error: unknown, { program }: ApiTransport, site?: string): unknown {
+  if (!(error instanceof CodedError) || error.code !== 'not_found') return error;
+  if (!error.message.endsWith('in the backup store')) return error; // such as an unknown --site
+  const list = `${program} backup list${site ? ` --of ${site}` : ''}`;
+  const hint = `Only scheduled backups are stored (backup setup --schedule). List them: ${list}`;
+  return new HintedError(error.code, withoutTitle(error.code, error.message), [], hint);
 }
 
 async function readStatus(transport: ApiTransport): Promise<OrchestratorBackupStatus> {
