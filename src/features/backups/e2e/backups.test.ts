@@ -122,4 +122,6 @@ test('a replacement box waits for its data, and gets it from the root', async ()
 test("errors about the orchestrator's backups say what to do next", async () => {
   const backup = (words: string) => edge.cli('--context', 'root', 'backup', ...words.split(' '));
   expect((await backup('fetch ulm.age --of ulm')).stderr).toMatch(/hint: .* backup list --of ulm/);
+  await backup('setup --key recovery.key');
+  expect((await backup('setup --key typo.key')).stderr).toContain('hint: Pass the current key');
 });

@@ -190,14 +190,17 @@ async function setUp(transport: ApiTransport, shell: Shell, flags: SetupFlags): 
       `Created ${flags.key}. Keep it secret, and away from the orchestrator: no backup opens without it.\n`,
     );
   }
+  const hint = 'Pass the current key with --key, or add --replace-key to change the key.';
   if (!existsSync(path))
-    throw new CodedError(
+    throw new HintedError(
       'conflict',
-      `${name} has a recovery key, but ${flags.key} does not exist; to create a new key, add --replace-key`,
+      `${flags.key} does not exist, and ${name} already has a recovery key`,
+      [],
+      hint,
     );
   const key = await readRecoveryKey(path);
   if (!mayChangeKey && key.recipient !== settings.recipient)
-    throw new CodedError('conflict', `${name} has another recovery key; add --replace-key`);
+    throw new HintedError('conflict', `${name} has another recovery key`, [], hint);
   const before = settings?.schedule;
   const {
     keep = before?.keep ?? 14,
