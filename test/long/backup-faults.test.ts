@@ -151,6 +151,7 @@ test.each([
   await box.startTendril();
   await waitFor('the till resumes', () => !isFrozen());
   expect(await interrupted).toContain('the node may have restarted');
+  expect(await interrupted).toContain('hint: The job may not have finished');
   await tendril(`volume verify till ${await takeSnapshot()}`);
   // The leftovers must not count as damage, which would cost a complete upload.
   expect(await sh('ls backups/till/*.password | wc -l')).toBe('1');

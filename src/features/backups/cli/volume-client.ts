@@ -7,6 +7,7 @@ import type { Command } from 'commander';
 import { accept } from '../../../cli/api/accept.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { withTransport } from '../../../cli/connect.ts';
+import { HintedError } from '../../../cli/hinted-error.ts';
 import { fullNameIn } from '../../../cli/namespaces.ts';
 import { showProgress } from '../../../cli/output/progress.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
@@ -100,6 +101,13 @@ export class VolumeClient {
           [status, isAnswered] = [job.step, true];
         } catch (error) {
           const code = error instanceof CodedError ? error.code : null;
+          if (code === 'not_found' && String(error).includes('the job;'))
+            throw new HintedError(
+              code,
+              `the ${action.type} job on ${job.on}; the node may have restarted`,
+              [],
+              'The job may not have finished. Check the data, and run the command again.',
+            );
           if (code !== 'unreachable' && code !== 'unavailable') throw error;
           status = `${job.on} is not responding; the job continues if the node is up`;
           await sleep(RETRY_MS);
