@@ -485,3 +485,9 @@ test('the listings of c12s apply, and the operation is found by its labels', asy
   expect(JSON.stringify(await get('/v1/operations?selector=l1%3Dv2'))).not.toContain('mytopology');
   expect((await root('get', 'runs', '-l', 'a=b')).stderr).toContain('a run has no labels');
 });
+
+test('a refused scale to 0 suggests stop', async () => {
+  await site.apply('root', 'everywhere', { replicas: 'per-site' });
+  expect((await root('scale', 'everywhere', '0')).stderr).toContain('stop service everywhere');
+  await site.remove('root', 'everywhere');
+});

@@ -46,7 +46,10 @@ export function register(program: Command, shell: Shell): void {
         const { effect } = await client.scale(name, replicas).catch((error: unknown) => {
           if (!(error instanceof CodedError) || error.code !== 'conflict') throw error;
           const { code, details, message } = error;
-          const hint = `Check the current state: ${client.transport.program} describe service ${name}`;
+          const hint =
+            replicas === 0 && !message.includes('the parent owns')
+              ? `To stop its instances: ${client.transport.program} stop service ${name}`
+              : `Check the current state: ${client.transport.program} describe service ${name}`;
           throw new HintedError(code, withoutTitle(code, message), details, hint);
         });
         shell.stdout.write(
