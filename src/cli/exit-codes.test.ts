@@ -97,6 +97,7 @@ describe('exit codes and errors', () => {
       'error: Not found: service nope\n  hint: List them: tendril get services\n',
     ],
     ['delete svc nope', 3, ''],
+    ['user delete nope --yes', 3, ''],
     [
       'delete svc web --orphan',
       2,

@@ -1,5 +1,5 @@
 /** `tendril user create | list | delete | grant | revoke` */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { describeBinding } from '../../core/access/describe-binding.ts';
 import { formatDuration } from '../../core/base/duration.ts';
 import { userKind } from '../../core/kinds/user/kind.ts';
@@ -43,7 +43,9 @@ export function register(program: Command, shell: Shell): void {
   const remove = group
     .command('delete')
     .description('Deletes users with their tokens and roles. Their services keep running.')
-    .argument('<names...>', 'names of users');
+    .argument('<names...>', 'names of users')
+    // Nothing is asked, but `tendril delete user` accepts the flag too.
+    .addOption(new Option('-y, --yes').hideHelp());
   addExamples(remove, 'tendril user delete alice').action(
     (names: string[], _flags: unknown, called: Command) =>
       withClient(shell, called, async (client) => {
