@@ -27,6 +27,10 @@ describe('exit codes and errors', () => {
     });
   });
 
+  it('image push with a path suggests --archive', async () => {
+    expect((await rig.run('image push ./till.tar')).stderr).toContain('IMAGE --archive FILE');
+  });
+
   it.each<[string, number, string]>([
     ['gte', 2, "error: unknown command 'gte'\n(Did you mean get?)\n  hint: tendril --help\n"],
     ['get svc --bogus', 2, "error: unknown option '--bogus'\n  hint: tendril get --help\n"],

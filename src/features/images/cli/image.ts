@@ -20,8 +20,8 @@ export function register(program: Command, shell: Shell): void {
   for (const add of [registerPush, registerPull, registerList, registerRemove]) add(group, shell);
 }
 
-function parseName(text: string): string {
-  if (!isImageName(text)) throw new InvalidArgumentError(`Expected ${IMAGE_NAME_HINT}.`);
+function parseName(text: string, advice = ''): string {
+  if (!isImageName(text)) throw new InvalidArgumentError(`Expected ${IMAGE_NAME_HINT}.${advice}`);
   return normaliseImage(text);
 }
 
@@ -31,7 +31,9 @@ function registerPush(group: Command, shell: Shell): void {
     .description(
       'Uploads an image from Docker, Podman or an archive, without a registry. Services get it with the next apply.',
     )
-    .argument('<image>', 'name and tag, as services will write them', parseName)
+    .argument('<image>', 'name and tag, as services will write them', (text) =>
+      parseName(text, ' For a file, run: tendril image push IMAGE --archive FILE'),
+    )
     .option('--archive <file>', 'output of docker save, or an OCI archive; - for standard input');
   addExamples(
     push,
@@ -67,7 +69,7 @@ function registerPull(group: Command, shell: Shell): void {
     .description(
       'Makes the orchestrator fetch the current image of a tag from its registry. Services get it with the next apply.',
     )
-    .argument('<image>', 'name and tag', parseName)
+    .argument('<image>', 'name and tag', (text) => parseName(text))
     .option('--login <secret>', 'secret with the username and password for the registry');
   addExamples(pull, 'tendril image pull postgres:16').action(
     (name: string, { login }: { readonly login?: string }, command: Command) =>
