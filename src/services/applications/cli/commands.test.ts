@@ -280,3 +280,9 @@ test.each([[['data:/dta']], [[]]])(
     expect((await change(volumes, '--yes')).code).toBe(0);
   },
 );
+
+test('a missing variable suggests --per-site, unless the flag is given', async () => {
+  const services = { web: { image: `web:\${TAG:?}` } };
+  expect((await apply(services)).stderr).toMatch(/needs the variable TAG.*add --per-site/);
+  expect((await apply(services, '--per-site')).stderr).not.toContain('add --per-site');
+});
