@@ -491,3 +491,15 @@ test('a refused scale to 0 suggests stop', async () => {
   expect((await root('scale', 'everywhere', '0')).stderr).toContain('stop service everywhere');
   await site.remove('root', 'everywhere');
 });
+
+test('diff omits the hidden source of a per-site project', async () => {
+  const run = (command: string, tag: number) => {
+    const file = `services: { web: { image: "web:${tag}", pull_policy: never } }`;
+    const words = `--context root ${command} -f - -p kiosk --per-site -l tier=none`;
+    return site.cliWithInput(file, ...words.split(' '));
+  };
+  expect(await run('apply', 1)).toMatchObject({ exitCode: 0 });
+  const { stdout } = await run('diff', 2);
+  expect(stdout).toContain('+  source: a new source');
+  expect(stdout).not.toContain('source: null');
+});

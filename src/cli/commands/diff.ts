@@ -77,10 +77,10 @@ function partsToCompare({ before, kind, members, name }: ApplyResult, after: Man
     );
     return found && { labels: found.metadata.labels, spec: found.spec };
   };
-  const alone = ({ labels, spec }: ManifestService) => ({
-    labels,
-    spec: { ...(spec as object), resources: [] },
-  });
+  const alone = ({ labels, spec }: ManifestService) => {
+    const { source, ...rest } = spec as ApplicationView['spec'];
+    return { labels, spec: { ...rest, ...(source && { source }), resources: [] } };
+  };
   return [
     { kind, name, before: before && alone(before), after: alone(after) },
     ...members.map((one) => ({ ...one, before: find(before, one), after: find(after, one) })),
