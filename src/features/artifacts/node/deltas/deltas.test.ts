@@ -297,8 +297,12 @@ test('a site passes incompressible bytes on while they arrive, and keeps the con
   const root = new Box();
   const blob = await root.put(randomBytes(2 * SEGMENT_BYTES));
   const site = new Box(root);
+  let resume = () => {};
+  const resumed = new Promise<void>((resolve) => {
+    resume = resolve;
+  });
   site.onDelta = async (chunk) =>
-    site.received > 1.5 * SEGMENT_BYTES ? new Promise(() => {}) : chunk;
+    site.received > 1.5 * SEGMENT_BYTES ? resumed.then(() => chunk) : chunk;
   const read = (from: number) => site.cache.readDelta(blob, from, { bases: [] }, 'node');
   expect((await readUpTo(await read(0), SEGMENT_BYTES)).length).toBe(SEGMENT_BYTES);
   const waiting = readUpTo(await read(SEGMENT_BYTES), 1);
@@ -306,4 +310,7 @@ test('a site passes incompressible bytes on while they arrive, and keeps the con
   site.clock.advance(limits.blobIdleMs / 2);
   expect([...(await waiting)]).toEqual([RECORDS.wait]);
   expect(root.store.patches + site.store.patches).toBe(0);
+  // An unfinished download would leave its files open.
+  resume();
+  await site.obtain(blob);
 });
