@@ -12,6 +12,7 @@ import { openPeerWebSocket } from '../../src/adapters/peer/peer-dial.ts';
 import { call } from '../../src/adapters/tls/call.ts';
 import { dialOptions } from '../../src/adapters/tls/dial.ts';
 import { joinGroup } from '../../src/adapters/tls/join-client.ts';
+import { CliRig } from '../../src/cli/testing/cli-rig.ts';
 import { type Group, startGroup } from '../rig/group.ts';
 
 const FORGED_TERM = 1_000;
@@ -33,6 +34,19 @@ const readStolen = () => ({
   caPem: read('n3', 'ca.pem'),
   certificatePem: read('n3', 'replica.pem'),
   keyPem: read('n3', 'replica-key.pem'),
+});
+
+test("only a learner's join command names its address", async () => {
+  const rig = await CliRig.open();
+  onTestFinished(() => rig.close());
+  await group.site.node('n3').start();
+  const { token = '' } = await group.site.target('root');
+  const options = { terminal: true, env: { TENDRIL_SERVER: urlOf('n3'), TENDRIL_TOKEN: token } };
+  const findUrl = async (role: string) =>
+    /--join (\S+)/.exec((await rig.run(`token create --role ${role}`, options)).stderr)?.[1];
+  expect([urlOf('root'), urlOf('n2')]).toContain(await findUrl('worker'));
+  expect(await findUrl('learner')).toBe(urlOf('n3'));
+  await group.site.node('n3').stop();
 });
 
 test('a voter neither follows it nor gives it the CA key', async () => {

@@ -1,5 +1,6 @@
 /** The shell command that installs and joins a machine (install/verify-before-use). */
 import { accept } from '../../../cli/api/accept.ts';
+import { ApiClient } from '../../../cli/api/api-client.ts';
 import type { ApiTransport } from '../../../cli/api/transport.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -42,8 +43,9 @@ export async function printInstallCommand(
   try {
     const { packages, scriptSha256, urls } = await readInstaller(transport);
     if (packages.length === 0 && !stderr.isTTY) return;
-    const known =
-      transport.cluster.length === 0 ? [new URL(transport.server).origin, ...urls] : urls;
+    const known = (await canJoinAtServer(transport, role, urls))
+      ? [new URL(transport.server).origin, ...urls]
+      : urls;
     const url = known.find((one) => !LOOPBACK_URL.test(one)) ?? known[0];
     if (!url?.startsWith('https://'))
       throw new CodedError('unavailable', 'the site advertises no address');
@@ -73,6 +75,14 @@ export async function printInstallCommand(
     if (!(error instanceof CodedError)) throw error;
     stderr.write(`warning: no install command: ${printable(error.message)}\n`);
   }
+}
+
+/** Only a learner can join at a learner (ADR 0144). */
+async function canJoinAtServer(transport: ApiTransport, role: TokenRole, voterUrls: string[]) {
+  if (transport.cluster.length > 0) return false;
+  if (role === 'learner' || voterUrls.includes(transport.server)) return true;
+  const { replicas } = await new ApiClient(transport).group();
+  return !replicas.some((one) => one.self && [one.role, one.wanted].includes('learner'));
 }
 
 /** Words come from the server, which may be a compromised site. Brackets enclose IPv6 addresses. */
