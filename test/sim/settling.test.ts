@@ -38,7 +38,7 @@ function play(steps: readonly Step[]) {
 }
 
 test.each([
-  [SERVICE, (spec: object) => web(spec)],
+  [SERVICE, (spec: object) => web({ ...spec })],
   [APPLICATION, (till: object) => applicationRequest('shop', { till })],
 ])('a pin of %j refuses a fixed number of replicas', (target, apply) => {
   const pin = { type: 'pinSite', ...target, site: 'ulm', version: 1 } as const;

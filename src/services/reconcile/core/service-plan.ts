@@ -372,7 +372,7 @@ export class ServicePlan {
       avoid = null,
       addition = this.#additionFor(replaces),
       place = replaces ? this.placeOf(replaces) : undefined,
-      generation = this.#generationFor(replaces, place),
+      generation = this.generationFor(replaces, place),
       isLive,
     }: NewInstance = {},
   ): void {
@@ -464,7 +464,7 @@ export class ServicePlan {
   add(addition: Addition, avoid: string | null): boolean {
     if (!this.context.mayAddInstance()) return false;
     const { key, specs } = this.service;
-    const generation = this.#generationFor(null);
+    const generation = this.generationFor(null);
     const { id, number } = this.#nextInstance(null);
     const request = { service: key, instance: id, target: null, avoid, addition };
     const found = this.context.tryPlace(must(specs.get(generation), 'spec'), request);
@@ -523,7 +523,7 @@ export class ServicePlan {
    * Chooses the generation of a new instance. Until a canary is promoted, only the canary itself
    * gets the new version.
    */
-  #generationFor(replaces: InstanceRecord | null, place?: string): number {
+  generationFor(replaces: InstanceRecord | null, place?: string): number {
     const { context, generation, service } = this;
     const kept = isLocalPlace(context.state, place) && keptOwnGeneration(context.state, service);
     // An instance that only moves keeps its version, or its successor would count as an update.

@@ -364,7 +364,7 @@ export function updateOutdated(plan: ServicePlan): void {
       continue;
     }
     const successor = successors.get(instance.id);
-    const keepsSuccessor = successor !== undefined && isWantedSuccessor(plan, successor);
+    const keepsSuccessor = successor !== undefined && isWantedSuccessor(plan, instance, successor);
     if (successor && !keepsSuccessor) {
       if (plan.isReady(successor) && awaitsLocks(plan, [successor])) {
         plan.replacedNow.add(successor.id); // it gets no successor of its own meanwhile
@@ -380,10 +380,14 @@ export function updateOutdated(plan: ServicePlan): void {
   }
 }
 
-/** While a canary or a switch is waiting, instances still move with the version that serves. */
-function isWantedSuccessor(plan: ServicePlan, successor: InstanceRecord): boolean {
-  if (plan.isCanaryWaiting || successor.generation === plan.servingGeneration) return true;
-  return plan.hasCurrentVersion(successor) || hasSwitched(plan, successor);
+/** While an update is held, instances still move, with the version that `create` gives them. */
+function isWantedSuccessor(
+  plan: ServicePlan,
+  old: InstanceRecord,
+  successor: InstanceRecord,
+): boolean {
+  if (successor.generation === plan.generationFor(old, plan.placeOf(old))) return true;
+  return plan.isCanaryWaiting || plan.hasCurrentVersion(successor) || hasSwitched(plan, successor);
 }
 
 /**
