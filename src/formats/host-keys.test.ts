@@ -1,4 +1,4 @@
-import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
+import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { listElements, readElement, SEQUENCE } from './der.ts';
 import { parseHostKey } from './host-keys.ts';

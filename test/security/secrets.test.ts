@@ -68,10 +68,11 @@ function hasValues(token: string | undefined): boolean {
 const inMemory = () =>
   memoryFolders('secrets').map((folder) => join(folder, site.node('garching-1').uid ?? ''));
 
-/** All files of all data directories. */
-function* files(): Generator<readonly [string, string]> {
-  for (const entry of readdirSync(site.directory, { recursive: true, withFileTypes: true })) {
-    const path = join(entry.parentPath, entry.name);
+/** All files of all data directories. With `recursive`, Node 24 would follow links into memory. */
+function* files(folder = site.directory): Generator<readonly [string, string]> {
+  for (const entry of readdirSync(folder, { withFileTypes: true })) {
+    const path = join(folder, entry.name);
+    if (entry.isDirectory()) yield* files(path);
     if (entry.isFile()) yield [path, readFileSync(path, 'latin1')];
   }
 }
