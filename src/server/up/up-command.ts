@@ -1,5 +1,6 @@
 /** `tendril up` */
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Command } from 'commander';
 import { chooseDataDirectory } from '../../adapters/file-store/choose-directory.ts';
 import {
@@ -60,7 +61,7 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
   if (shell.interrupted.aborted) stopped.abort(new Exit('ok'));
   const launch = takeLaunch();
   const { previous } = launch;
-  if (previous !== undefined) stopWithLauncher(() => stopped.abort());
+  if (previous !== undefined) await stopWithLauncher(() => stopped.abort());
   let replaceProcess = (): void => undefined;
   const restart = (replace: () => never) => {
     replaceProcess = replace;
@@ -121,7 +122,10 @@ function forceExitLater(shell: Shell): void {
 }
 
 /** Calls `stop` when the launcher exits, because a version on trial must not run unsupervised. */
-function stopWithLauncher(stop: () => void): void {
+async function stopWithLauncher(stop: () => void): Promise<void> {
+  // Node 24 loads modules without polling for I/O, and only two turns are sure to include a poll.
+  await nextTurn();
+  await nextTurn();
   // The launcher may have exited while this program was loading. Its replacement needs the lock.
   if (process.connected === false) throw new Exit('ok');
   process.once('disconnect', stop);
