@@ -20,7 +20,7 @@ const APPLICATION = { kind: 'Application', name: 'shop' } as const;
 /** A request, or the milliseconds to wait. */
 type Step = ClientRequest | number;
 
-/** Runs the steps at a root that has a node, a site and a region. Returns the last response. */
+/** Runs the steps at a root that has a node, a site and a region. Returns the outcome. */
 function play(steps: readonly Step[]) {
   const tree = new TestTree();
   const { root } = tree;
@@ -34,17 +34,26 @@ function play(steps: readonly Step[]) {
         root.converge('own');
         tree.pass(500);
       }
-  return root.answers.at(-1);
+  return { ...root.answers.at(-1), instances: [...root.core.state.instances.values()] };
 }
 
 test.each([
   [SERVICE, (spec: object) => web({ ...spec })],
   [APPLICATION, (till: object) => applicationRequest('shop', { till })],
 ])('a pin of %j refuses a fixed number of replicas', (target, apply) => {
-  const pin = { type: 'pinSite', ...target, site: 'ulm', version: 1 } as const;
-  expect(play([apply(PER_SITE), 3_000, pin, apply(AT_ULM)])).toMatchObject({
-    error: { what: expect.stringContaining(`rollout unpin ${target.name} --site ulm`) },
-  });
+  const pin = { type: 'pinSite', ...target, site: 'ulm', version: 2 } as const;
+  const { kind, name } = target;
+  const pinned = [apply(AT_ULM), 3_000, apply(PER_SITE), 5_000, pin];
+  const service = kind === 'Service' ? name : 'shop-till';
+  const attempts: Step[][] = [
+    [apply(AT_ULM)],
+    [{ type: `rollback${kind}`, name, to: 1 }],
+    [apply({ replicas: 0 }), { type: 'scaleService', name: service, replicas: 1 }],
+  ];
+  for (const steps of attempts)
+    expect(play([...pinned, ...steps])).toMatchObject({
+      error: { what: expect.stringContaining(`rollout unpin ${name} --site ulm`) },
+    });
 });
 
 test.each<[string, Step[]]>([
@@ -52,11 +61,15 @@ test.each<[string, Step[]]>([
     'a pinned service returns to a fixed number of replicas',
     [
       web(AT_ULM),
-      3_000,
-      web({ ...PER_SITE, env: { VERSION: '2' } }),
+      60_000,
+      web({
+        ...PER_SITE,
+        env: { VERSION: '2' },
+        rollout: { waves: [{ name: 'all', soak: '1h' }] },
+      }),
       5_000,
       { type: 'pinSite', ...SERVICE, site: 'ulm', version: 2 },
-      { type: 'rollbackService', name: 'web', to: 1 },
+      { type: 'steerRollout', ...SERVICE, action: 'abort' },
     ],
   ],
   [
@@ -78,7 +91,9 @@ test.each<[string, Step[]]>([
     ],
   ],
 ])('the root settles if %s', (_, steps) => {
-  expect(play(steps)).toMatchObject({ ok: true });
+  const { instances, ok } = play(steps);
+  expect(ok).toBe(true);
+  expect(instances.filter(({ stays }) => stays === 'pinned')).toEqual([]);
 });
 
 function drawSteps(seed: number): Step[] {
@@ -92,7 +107,7 @@ function drawSteps(seed: number): Step[] {
     const drawSpec = () => ({
       replicas,
       env: { VERSION: any('1', '2', '3') },
-      update: { strategy: any('rolling', 'rolling', 'recreate') },
+      update: { provenAfter: '1s', strategy: any('rolling', 'rolling', 'recreate') },
       ...any<object>({}, VOLUME),
       ...any<object>({}, { placement: AT_ULM.placement }, { resources: { cpu: '600m' } }),
     });

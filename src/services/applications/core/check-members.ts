@@ -26,6 +26,7 @@ import { providersOf, resourcesUsedBy } from '../../reconcile/core/contents.ts';
 import { growthOfApply } from '../../reconcile/core/requests.ts';
 import { checkServices, refuseOversized } from '../../reconcile/core/service-requests.ts';
 import { refuseEndOfPins } from '../../waves/core/pin-admission.ts';
+import { findRollout } from '../../waves/core/records.ts';
 import { applicationLimits } from './limits.ts';
 import {
   describeMember,
@@ -49,7 +50,7 @@ export function checkMembers(
   state: OrchestratorState,
   name: string,
   members: readonly MemberRequest[],
-  { isRollback = false } = {},
+  { isAutomatic = false, isRollback = false } = {},
 ): RequestRefusal | null {
   const { applications } = applicationLimits;
   const isNew = !state.resource(APPLICATION_KIND, name);
@@ -59,6 +60,7 @@ export function checkMembers(
   if (foreign) return foreign;
   const resources = members.filter(isResourceMember);
   const services = members.filter(isServiceMember);
+  const rollout = findRollout(state, { kind: 'Application', name });
   const budget = new StorageBudget(state, name, { isRollback });
   const changed = resources
     .map((resource) => ({ resource, present: state.resource(resource.kind, resource.name) }))
@@ -78,7 +80,9 @@ export function checkMembers(
       reserveVersion(state, name, members, budget) ??
       refuseMixedPriorities(services) ??
       checkRollouts(services) ??
-      findFirst(isRollback ? [] : services, (one) => refuseEndOfPins(state, one)) ??
+      findFirst(isAutomatic ? [] : services, (one) =>
+        refuseEndOfPins(state, one.name, one.spec.replicas, rollout),
+      ) ??
       checkHostPorts(services) ??
       checkSpreadDependencies(services) ??
       checkServiceMembers(state, name, services),

@@ -120,7 +120,8 @@ function failTrial(
   const target = earlier.findLast(({ outcome }) => outcome === 'worked') ?? earlier.at(-1);
   const members = withCurrentPriorities(state, restoreMembers(state, target));
   // Something else may have taken a name or the quota since, and the services return regardless.
-  if (target && checkMembers(state, key, members, { isRollback: true }) === null) {
+  const cause = { isAutomatic: true, isRollback: true };
+  if (target && checkMembers(state, key, members, cause) === null) {
     const update = new ApplicationUpdate(state, { name: key, members }, atMs, changes);
     update.storeContents();
     returnAll();

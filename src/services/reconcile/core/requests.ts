@@ -59,7 +59,7 @@ export const SERVICE_REQUESTS = {
     audit: ofService,
     refuse: (state, request) =>
       refusePriority(state, request.name, request.spec) ??
-      refuseEndOfPins(state, request) ??
+      refuseEndOfPins(state, request.name, request.spec.replicas) ??
       refuseOversized(state, [request], new StorageBudget(state, request.name)),
     quota: (state, request) =>
       checkGrowth(state, namespaceOf(request.name), () => growthOfApply(state, request)),
@@ -79,6 +79,7 @@ export const SERVICE_REQUESTS = {
     since: 1,
     needs,
     audit: (request) => ({ ...ofService(request), action: 'scale' }),
+    refuse: (state, { name, replicas }) => refuseEndOfPins(state, name, replicas),
     quota: (state, { name, replicas }) =>
       checkGrowth(state, namespaceOf(name), () => growthOfService(state, name, replicas)),
     createsIn: null,
@@ -104,6 +105,7 @@ export const SERVICE_REQUESTS = {
       const spec = specOf(service, target);
       return (
         refusePriority(state, name, spec) ??
+        refuseEndOfPins(state, name, spec.replicas) ??
         refuseGrowth(state, new Map([[service, sizeOfSpec(spec)]])) ??
         refuseIfOverBudget(state, { name })
       );
