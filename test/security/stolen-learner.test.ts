@@ -93,11 +93,11 @@ test('it sees no token of a joining voter, and cannot tell a joining learner who
   await site.node('n3').start();
   onTestFinished(async () => void (await site.node('n3').stop()));
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  const joinAs = async (role: 'voter' | 'learner') =>
+  const joinWithTokenOf = async (role: 'voter' | 'learner') =>
     joinGroup({
       at: urlOf('n3'),
       token: await site.token('root', role),
-      role,
+      role: 'learner',
       id: 'n4',
       name: 'n4',
       url: 'https://127.0.0.1:1',
@@ -106,8 +106,8 @@ test('it sees no token of a joining voter, and cannot tell a joining learner who
       keyPem: String(privateKey.export({ type: 'pkcs8', format: 'pem' })),
       nowMs: Date.now(),
     });
-  await expect(joinAs('voter')).rejects.toThrow('tendril node promote n4');
-  const joined = await joinAs('learner');
+  await expect(joinWithTokenOf('voter')).rejects.toThrow('tendril node promote n4');
+  const joined = await joinWithTokenOf('learner');
   expect(joined.group.map(({ role }) => role)).toEqual(Array(4).fill('learner'));
 });
 

@@ -201,7 +201,7 @@ export const BROKEN_RAFTS: Readonly<Record<string, BrokenRaft>> = {
   'takes snapshots without members': {
     rule: 'a snapshot holds the members at its end (5.1)',
     file: 'src/core/raft/snapshot-sender.ts',
-    find: 'membership: memberships.at(index), bytes }',
+    find: 'membership, bytes }',
     replace: 'membership: [], bytes }',
     run: 'anyFault',
     seed: 7,

@@ -22,7 +22,7 @@ import {
   replicaJoinResponseSchema,
 } from '../../core/model/messages/join.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
-import { parseToken } from '../../core/model/token.ts';
+import { isTokenOfLearner, parseToken } from '../../core/model/token.ts';
 import { childOf, replicaOf } from '../../formats/identity-name.ts';
 import { lineageOf } from '../../formats/pinned-ca.ts';
 import { call, type HttpsCall } from './call.ts';
@@ -64,6 +64,8 @@ export interface JoinInput {
 export interface ReplicaJoinInput extends Omit<ReplicaJoinRequest, 'csrPem'> {
   /** The address of any replica. */
   readonly at: string;
+  /** The only external broker that a learner may report. */
+  readonly broker?: string | undefined;
   /** See `JoinInput`. */
   readonly caFingerprint?: string | undefined;
   readonly keyPem: string;
@@ -104,6 +106,7 @@ export async function joinParent(input: JoinInput): Promise<JoinResponse> {
  */
 export async function joinGroup({
   at,
+  broker,
   caFingerprint,
   keyPem,
   ...request
@@ -111,10 +114,10 @@ export async function joinGroup({
   const { nowMs, token } = request;
   const { caPem, formerCas } = await fetchAuthority(at, { caFingerprint, token }, nowMs);
   const learner = await identifyLearner(at, { caPem });
-  if (learner !== null && request.role === 'voter')
+  if (learner !== null && !isTokenOfLearner(token))
     throw new CodedError(
       'invalid_request',
-      `${at} is a learner, which must not see a voter's token; use a voter's address, or join ` +
+      `${at} is a learner, which may see only a learner's token; use a voter's address, or join ` +
         `with --role learner and a learner's token, and then run: tendril node promote ${request.name}`,
     );
   const body: ReplicaJoinRequest = {
@@ -139,10 +142,14 @@ export async function joinGroup({
       'internal',
       'the orchestrator returned a certificate for a different node',
     );
+  if (learner === null) return { ...response, caPem, formerCas };
+  if (response.broker !== undefined && response.broker !== broker)
+    throw new CodedError(
+      'invalid_request',
+      `the learner at ${at} reports an external broker; confirm its address with --broker`,
+    );
   // A learner could list itself as a voter. The real voters prove their role with certificates.
-  const group = response.group.map((one) =>
-    learner === null ? one : { ...one, role: 'learner' as const },
-  );
+  const group = response.group.map((one) => ({ ...one, role: 'learner' as const }));
   return { ...response, group, caPem, formerCas };
 }
 

@@ -7,7 +7,7 @@ import { isAllowed, ownUserOf, type Principal } from '../../core/access/principa
 import { formatDuration } from '../../core/base/duration.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { USER_TOKEN_PREFIX } from '../../core/model/token.ts';
+import { idPrefixOfToken } from '../../core/model/token.ts';
 import { createdTokenSchema, createTokenBodySchema } from '../../core/model/token-schemas.ts';
 import { type Api, type RouteContext, submit } from '../context.ts';
 import { invalid } from '../errors.ts';
@@ -51,7 +51,7 @@ export function tokenRoutes(api: Api, context: RouteContext): void {
       config: { permission: 'any', errors: ['conflict', 'limit_reached', 'not_found'] },
     },
     async (request) => {
-      const idPrefix = request.body.role === 'user' ? USER_TOKEN_PREFIX : '';
+      const idPrefix = idPrefixOfToken(request.body.role);
       const { id, secretHash, siteKey, text } = await context.mintToken(idPrefix);
       const terms = termsOf(request.principal, request.body, context.clock.nowMs());
       const write = { type: 'createToken', id, secretHash, siteKey, ...terms } as const;

@@ -48,8 +48,20 @@ export function formatToken(token: Token): string {
   return text;
 }
 
-/** The prefix of the id of a user's token. Other ids consist of hex digits. */
 export const USER_TOKEN_PREFIX = 'u';
+const LEARNER_TOKEN_PREFIX = 'r';
+
+/** What precedes the hex digits of a token's id, and tells a client who may see the token. */
+export function idPrefixOfToken(role: TokenRole): string {
+  if (role === 'learner') return LEARNER_TOKEN_PREFIX;
+  return role === 'user' ? USER_TOKEN_PREFIX : '';
+}
+
+/** Whether the token admits only a learner, and may therefore be sent to one (ADR 0144). */
+export function isTokenOfLearner(text: string): boolean {
+  const token = parseToken(text);
+  return token.ok && token.value.id.startsWith(LEARNER_TOKEN_PREFIX);
+}
 
 /** Whether the token belongs to a user. Only such a token gives access to the clusters below. */
 export function isTokenOfUser(text: string): boolean {

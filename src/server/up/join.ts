@@ -89,6 +89,7 @@ export async function joinAsReplica(
   const { joinGroup } = await import('../../adapters/tls/join-client.ts');
   const answer = await joinGroup({
     at,
+    broker: profile.broker,
     caFingerprint,
     token,
     id,
