@@ -91,8 +91,8 @@ test.each<[string, Step[]]>([
     ],
   ],
 ])('the root settles if %s', (_, steps) => {
-  const { instances, ok } = play(steps);
-  expect(ok).toBe(true);
+  const { instances, ...response } = play(steps);
+  expect(response).toMatchObject({ ok: true });
   expect(instances.filter(({ stays }) => stays === 'pinned')).toEqual([]);
 });
 
