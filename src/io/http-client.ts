@@ -157,7 +157,8 @@ class SecureAgent extends HttpsAgent {
    */
   #resumable: { readonly name: string; readonly session: Buffer } | null = null;
 
-  override createConnection(options: RequestOptions): Duplex {
+  override createConnection({ checkServer, ...options }: SecureOptions): Duplex {
+    if (checkServer) options.checkServerIdentity ??= checkServer;
     const name = this.getName(options);
     const session = this.#resumable?.name === name ? this.#resumable.session : undefined;
     const socket = dial(options as TcpNetConnectOpts, { session });
@@ -169,6 +170,21 @@ class SecureAgent extends HttpsAgent {
     });
     return socket;
   }
+}
+
+interface SecureOptions extends RequestOptions {
+  readonly checkServer?: ConnectionOptions['checkServerIdentity'];
+}
+
+/**
+ * Node 24 never reuses the connection of a request that has its own `checkServerIdentity`, so the
+ * check reaches the agent under another name. Requests that share a pool, an address and their
+ * certificates must therefore expect the same server.
+ */
+function withTls(options: RequestOptions, tls: ConnectionOptions = {}): SecureOptions {
+  if (!(options.agent instanceof SecureAgent)) return { ...tls, ...options };
+  const { checkServerIdentity: checkServer, ...others } = tls;
+  return { ...others, ...options, checkServer };
 }
 
 function openRequest(request: HttpRequest): ClientRequest {
@@ -185,7 +201,7 @@ function openRequest(request: HttpRequest): ClientRequest {
   const isSecure = to instanceof URL && to.protocol === 'https:';
   options.agent = request.agent ?? createAgent(isSecure ? 'https:' : 'http:');
   if (!(to instanceof URL)) return httpRequest({ ...options, socketPath: to.socketPath });
-  if (isSecure) return httpsRequest(to, { ...request.tls, ...options });
+  if (isSecure) return httpsRequest(to, withTls(options, request.tls));
   return httpRequest(to, request.isExternal ? addressToProxy(to, options) : options);
 }
 

@@ -1,6 +1,8 @@
 /** Certificates that look out of date. Issuing them in the past has the effect of a clock ahead. */
 import { once } from 'node:events';
+import { createServer as createHttpsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { createServer } from 'node:tls';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { nestCertificate } from '../../../test/rig/forged-certificates.ts';
@@ -8,6 +10,7 @@ import { dial } from '../../io/dial.ts';
 import { Authority, makeAuthority } from './authority.ts';
 import { makeCertificateRequest, makeKey } from './certificate-request.ts';
 import { type DialOptions, dialOptions, dialReplicaOptions } from './dial.ts';
+import { download } from './download.ts';
 
 const DAY_MS = 86_400_000;
 let authority: Authority;
@@ -94,4 +97,20 @@ it('tls/check-proven-certificate: a genuine certificate inside another one is re
   const forged = await nestCertificate(await learner(0), keyPem);
   expect.soft(await isAccepted(forged, dialReplicaOptions(await member(0), 'r2'))).toBe(false);
   expect(await isAccepted(forged, dialOptions(await member(200)))).toBe(false);
+});
+
+it('downloads check the server, and share one connection', async () => {
+  const tls = { cert: await learner(0), key: keyPem };
+  const server = createHttpsServer(tls, ({ socket }, response) =>
+    response.end(String(socket.remotePort)),
+  );
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const readPort = async (replica: string) =>
+    text(await download({ url, path: '/', trust: { caPem: authority.caPem, replica } }));
+  await expect(readPort('r3')).rejects.toThrow('r3 was expected');
+  const first = await readPort('r2');
+  await new Promise(setImmediate);
+  expect(await readPort('r2')).toBe(first);
 });
