@@ -113,7 +113,7 @@ test(
       ];
       const output = await curl(urlOf('ulm', '/a'), ...flags, '-T', join(site.directory, 'body'));
       const [seen = '', used] = output.split('\n');
-      expect(used, output).toBe(version);
+      expect(used, output).toBe('1.1');
       expect(JSON.parse(seen)).toMatchObject({
         site: 'ulm',
         sha256: createHash('sha256').update(body).digest('hex'),

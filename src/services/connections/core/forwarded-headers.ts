@@ -26,7 +26,7 @@ const SET_BY_ROUTE =
 
 export interface ForwardedClient {
   readonly address: string;
-  /** The `Host` or `:authority` of the request. */
+  /** The `Host` of the request. */
   readonly authority: string;
   readonly port: number;
 }
@@ -54,7 +54,7 @@ function copyEndToEnd(from: HeaderFields, to: HeaderFields, dropped: RegExp | nu
     .split(',')
     .map((name) => name.trim());
   for (const name of Object.keys(from)) {
-    const isLocal = name.startsWith(':') || HOP_BY_HOP.has(name) || named.includes(name);
+    const isLocal = HOP_BY_HOP.has(name) || named.includes(name);
     if (!isLocal && !dropped?.test(name)) to[name] = from[name];
   }
 }

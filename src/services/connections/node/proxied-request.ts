@@ -6,8 +6,7 @@
  */
 import { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { Http2ServerRequest, type Http2ServerResponse } from 'node:http2';
-import type { Duplex, Writable } from 'node:stream';
+import type { Duplex } from 'node:stream';
 import { join } from '../../../adapters/streams/join.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { type StreamedRequest, streamRequest } from '../../../io/http-client.ts';
@@ -21,32 +20,24 @@ import {
 } from '../core/forwarded-headers.ts';
 import type { BackendPool } from './backend-pool.ts';
 
-export type UserRequest = IncomingMessage | Http2ServerRequest;
-export type UserResponse = ServerResponse | Http2ServerResponse;
-
 export interface ProxiedRequestComponents {
   readonly clock: Clock;
   readonly pool: BackendPool;
   readonly connect: () => Promise<Duplex>;
-  readonly request: UserRequest;
-  readonly response: UserResponse;
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
 }
 
 /** A request with one of these methods and no body may be sent twice (RFC 9110, section 9.2.2). */
 const REPEATABLE = ['GET', 'HEAD', 'OPTIONS'];
 
 export function respondWith(
-  response: UserResponse,
+  response: ServerResponse,
   status: number,
   text: string,
   headers: Record<string, string> = {},
 ): void {
   const length = Buffer.byteLength(text);
-  // No limit counts a refused request, so the client must not be able to keep it in memory.
-  if (windowOf(response) < length) {
-    response.destroy(new Error('the client accepts no response'));
-    return;
-  }
   response.req.resume();
   try {
     response.writeHead(status, {
@@ -56,16 +47,9 @@ export function respondWith(
     });
     response.end(text);
   } catch {
-    // The stream has been reset, or a header repeats a character that only the parser allows.
+    // A header repeats a character that only the parser allows.
     response.destroy(new Error('no response is possible'));
   }
-}
-
-/** How many bytes of a new response the flow control of HTTP/2 lets through. */
-function windowOf(response: UserResponse): number {
-  if (!('stream' in response)) return Number.POSITIVE_INFINITY;
-  const { remoteSettings, state } = response.stream.session ?? {};
-  return Math.min(remoteSettings?.initialWindowSize ?? 0, state?.remoteWindowSize ?? 0);
 }
 
 /** Emits `close` once, when it has ended in any way. */
@@ -88,7 +72,7 @@ export class ProxiedRequest extends EventEmitter {
     this.#components = components;
     this.#client = client;
     this.#framing = framingOf(request);
-    this.#isUpgrade = !(request instanceof Http2ServerRequest) && isUpgrade(request);
+    this.#isUpgrade = isUpgrade(request);
     response.once('close', () => this.#close());
   }
 
@@ -215,9 +199,7 @@ export class ProxiedRequest extends EventEmitter {
     outgoing.on('drain', awaitClient);
     request.once('end', () => {
       this.#cancelUploadTimer();
-      // An HTTP/2 request also emits `end` after a reset.
-      if (request instanceof Http2ServerRequest && request.aborted) this.destroy();
-      else outgoing.end();
+      outgoing.end();
     });
     outgoing.flushHeaders();
     awaitClient();
@@ -231,18 +213,17 @@ export class ProxiedRequest extends EventEmitter {
       if (statusCode < 200) throw new Error('not a final status');
       response.writeHead(statusCode, responseHeaders(headers));
       // The first bytes of an event stream may take a while.
-      if (!headers['content-length'] && 'flushHeaders' in response) response.flushHeaders();
+      if (!headers['content-length']) response.flushHeaders();
     } catch {
       this.destroy();
       return;
     }
-    const body: Writable = response;
     incoming.on('data', (bytes: Buffer) => {
-      if (this.#isClosed || body.write(bytes)) return;
+      if (this.#isClosed || response.write(bytes)) return;
       incoming.pause();
       this.#limitDownload();
     });
-    body.on('drain', () => {
+    response.on('drain', () => {
       if (!incoming.readableEnded) this.#cancelDownloadTimer();
       incoming.resume();
     });
@@ -250,7 +231,7 @@ export class ProxiedRequest extends EventEmitter {
       // Node takes a broken connection for the end of a response that has no length.
       const { 'content-length': length, 'transfer-encoding': coding } = incoming.headers;
       if (!length && !coding && connection.errored) this.destroy();
-      else body.end();
+      else response.end();
       this.#limitDownload();
     });
   }
@@ -268,10 +249,8 @@ export class ProxiedRequest extends EventEmitter {
   }
 }
 
-function framingOf(request: UserRequest): HeaderFields | null {
+function framingOf(request: IncomingMessage): HeaderFields | null {
   const { 'content-length': length, 'transfer-encoding': coding } = request.headers;
   if (length !== undefined) return Number(length) === 0 ? null : { 'content-length': length };
-  const hasBody =
-    request instanceof Http2ServerRequest ? !request.stream.endAfterHeaders : coding !== undefined;
-  return hasBody ? { 'transfer-encoding': 'chunked' } : null;
+  return coding === undefined ? null : { 'transfer-encoding': 'chunked' };
 }

@@ -1,7 +1,6 @@
 /** Routes over real sockets on loopback, with a virtual clock for their timeouts. */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import { type ClientHttp2Session, connect as connectHttp2, constants } from 'node:http2';
 import { type AddressInfo, connect, createServer as listen, type Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
@@ -72,8 +71,7 @@ async function start(handler: Handler = echo) {
   ]);
   const options = { ca: identity.caPem, servername: HOST };
   const open = () => connectTls({ ...options, host: '127.0.0.1', port }).on('error', () => {});
-  const http2 = () => connectHttp2(`https://127.0.0.1:${port}`, options).on('error', () => {});
-  return { clock, http2, open, options, plainPort, port, program, route, routes, seen };
+  return { clock, open, options, plainPort, port, program, route, routes, seen };
 }
 
 const head = (line: string, ...headers: string[]) =>
@@ -88,10 +86,6 @@ function exchange(socket: Duplex, request: string): Promise<string> {
   });
   socket.write(request);
   return new Promise((resolve) => socket.once('close', () => resolve(received)));
-}
-
-function send(session: ClientHttp2Session, headers: object, endStream = true) {
-  return session.request({ ':authority': HOST, ...headers }, { endStream }).on('error', () => {});
 }
 
 test('https/own-forwarded-headers: a client cannot set or remove them', async () => {
@@ -111,10 +105,8 @@ test('https/own-forwarded-headers: a client cannot set or remove them', async ()
 });
 
 test('https/host-is-server-name: another host is misdirected', async () => {
-  const { http2, open, seen } = await start();
+  const { open, seen } = await start();
   expect(await exchange(open(), get('/').replace('shop', 'blog'))).toContain(' 421 ');
-  const [response] = await once(send(http2(), { ':authority': 'blog.example.org' }), 'response');
-  expect(response[':status']).toBe(421);
   expect(seen.targets).toEqual([]);
 });
 
@@ -133,20 +125,22 @@ test.each([
 });
 
 test('https/own-framing: a body is never read as a request', async () => {
-  const { http2, open, seen } = await start();
+  const { open, seen } = await start();
   const body = get('/smuggled');
   const headers = [`Content-Length: ${body.length}`, 'Connection: close, content-length'];
   expect(await exchange(open(), head('GET /', ...headers) + body)).toContain('"body":"GET /smug');
-  expect(JSON.parse(await text(send(http2(), {}, false).end(body)))).toMatchObject({ body });
+  const chunked = head('GET /', 'Transfer-Encoding: chunked', 'Connection: close');
+  const chunks = `${body.length.toString(16)}\r\n${body}\r\n0\r\n\r\n`;
+  expect(await exchange(open(), chunked + chunks)).toContain('"body":"GET /smug');
   const upgrade = head('GET /', 'Connection: upgrade', 'Upgrade: websocket');
   expect(await exchange(open(), upgrade + body)).toContain(' 200 ');
   expect(seen.requests.map(({ url }) => url)).toEqual(['/', '/', '/']);
 });
 
 test('https/own-framing: an upload that breaks off does not look complete', async () => {
-  const { http2, seen } = await start();
-  const stream = send(http2(), { ':method': 'POST' }, false);
-  stream.write('half');
+  const { open, seen } = await start();
+  const stream = open();
+  stream.write(`${head('POST /', 'Transfer-Encoding: chunked')}4\r\nhalf\r\n`);
   const request = await vi.waitUntil(() => seen.requests[0], WAIT);
   stream.destroy(new Error('gone'));
   await vi.waitUntil(() => request.destroyed, WAIT);
@@ -154,19 +148,10 @@ test('https/own-framing: an upload that breaks off does not look complete', asyn
 });
 
 test('https/own-framing: a response streams, and does not look complete if it breaks off', async () => {
-  const { http2, seen } = await start((_, response) => response.write('half'));
-  const stream = send(http2(), {});
-  expect(String(await once(stream, 'data'))).toBe('half');
-  seen.requests[0]?.socket.destroy();
-  await vi.waitUntil(() => stream.closed, WAIT);
-  expect(stream.rstCode).toBe(constants.NGHTTP2_INTERNAL_ERROR);
-});
-
-test('HTTP/2 refuses huge headers', async () => {
-  const { http2, seen } = await start();
-  const stream = send(http2(), { cookie: 'a'.repeat(limits.routeHeaderBytes) }).resume();
-  await vi.waitUntil(() => stream.closed, WAIT);
-  expect(seen.requests).toEqual([]);
+  const { open, seen } = await start((_, response) => response.write('half'));
+  const socket = open();
+  socket.on('data', (bytes) => bytes.includes('half') && seen.requests[0]?.socket.destroy());
+  expect(await exchange(socket, get('/'))).toMatch(/chunked.*\r\n4\r\nhalf\r\n$/s);
 });
 
 test('https/drain-before-stop: a connection is reused, but not for long', async () => {
@@ -207,15 +192,16 @@ test('a request waits for an instance, but not forever', async () => {
 
 test('slow clients are disconnected, but a slow program is waited for', async () => {
   const responses: ServerResponse[] = [];
-  const { clock, http2, open, seen } = await start(({ url }, response) => {
+  const { clock, open, seen } = await start(({ url }, response) => {
     if (url === '/poll') responses.push(response);
     if (url === '/large') response.write(Buffer.alloc(32 * 2 ** 20));
   });
   const slowHeaders = exchange(open(), 'GET / HTTP/1.1\r\n');
   const slowBody = exchange(open(), `${head('POST /', 'Content-Length: 9')}a`);
-  const slowReader = send(http2(), { ':path': '/large' });
+  const slowReader = open();
+  slowReader.write(get('/large'));
   const polling = exchange(open(), get('/poll'));
-  await once(slowReader, 'response');
+  await once(slowReader, 'readable');
   await vi.waitUntil(() => seen.requests.length === 3, WAIT);
   const closed = () => seen.requests.filter(({ socket }) => socket.destroyed).map(({ url }) => url);
   await vi.waitUntil(() => {
@@ -227,34 +213,17 @@ test('slow clients are disconnected, but a slow program is waited for', async ()
   expect(await polling).toContain('news');
 });
 
-test('an HTTP/2 client that accepts no data cannot keep its requests open', async () => {
-  const { clock, http2, seen } = await start();
-  const session = http2();
-  await new Promise((resolve) => session.settings({ initialWindowSize: 0 }, resolve));
-  const refused = send(session, { ':method': 'x', ':path': '/' }, false).resume();
-  await vi.waitUntil(() => refused.closed, WAIT);
-  const served = send(session, { ':path': '/' }).resume();
-  await once(served, 'response');
-  await vi.waitUntil(() => {
-    clock.advance(limits.routeStallMs);
-    return served.closed;
-  }, WAIT);
-  expect(seen.requests).toHaveLength(1);
-});
-
 test('a flood of requests to one service leaves the other routes alone', async () => {
-  const { http2, open, seen } = await start();
+  const { open, seen } = await start();
   seen.isDown = true;
-  const { routeClientRequests, routeRequests } = limits;
-  for (let sent = 0; sent < routeRequests; sent += routeClientRequests) {
-    const session = http2();
-    for (let count = 0; count < routeClientRequests; count += 1) send(session, {});
-  }
+  const { routeRequests } = limits;
+  for (let sent = 0; sent < routeRequests; sent += 1)
+    await new Promise((resolve) => open().write(get('/'), resolve));
   await vi.waitUntil(() => seen.targets.length === routeRequests, WAIT);
   seen.isDown = false;
   expect(await exchange(open(), get('/'))).toContain('too many requests');
   expect(await exchange(open(), get('/api'))).toContain(' 200 ');
-}, 30_000);
+});
 
 test('a WebSocket passes both ways, and outlasts the timeouts', async () => {
   const { clock, options, port, program } = await start();
@@ -295,21 +264,10 @@ test('a route keeps its certificate if the next one is unusable, but passes it t
   ]);
 });
 
-test('an HTTP/2 client that resets each stream at once is disconnected', async () => {
-  const { options, port, seen } = await start(() => undefined);
-  const frame = (type: number, flags: number, stream: number, body: readonly number[] = []) =>
-    Buffer.from([0, 0, body.length, type, flags, 0, 0, stream >> 8, stream & 255, ...body]);
-  const [HEADERS, RESET, SETTINGS, COMPLETE, CANCEL] = [1, 3, 4, 5, 8];
-  const getRoot = [0x82, 0x87, 0x84, 1, HOST.length, ...Buffer.from(HOST)]; // in HPACK
-  const pairs = Array.from({ length: 3 * limits.routeClientRequests }, (_, at) => [
-    frame(HEADERS, COMPLETE, 2 * at + 1, getRoot),
-    frame(RESET, 0, 2 * at + 1, [0, 0, 0, CANCEL]),
-  ]);
-  const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
-  const socket = connectTls({ ...options, ALPNProtocols: ['h2'], host: '127.0.0.1', port });
-  socket
-    .on('error', () => {})
-    .write(Buffer.concat([preface, frame(SETTINGS, 0, 0), ...pairs.flat()]));
-  await exchange(socket, '');
-  expect(seen.targets).toHaveLength(2 * limits.routeClientRequests);
+test('a client that prefers HTTP/2 gets HTTP/1.1 (ADR 0145)', async () => {
+  const { options, port } = await start();
+  const ALPNProtocols = ['h2', 'http/1.1'];
+  const socket = connectTls({ ...options, ALPNProtocols, host: '127.0.0.1', port });
+  expect(await exchange(socket, get('/'))).toContain('HTTP/1.1 200 ');
+  expect(socket.alpnProtocol).toBe('http/1.1');
 });

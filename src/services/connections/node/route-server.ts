@@ -1,13 +1,17 @@
 /**
- * Serves the routes of this replica: terminates TLS, reads HTTP/1.1 and HTTP/2, and on plain HTTP
+ * Serves the routes of this replica: terminates TLS, reads HTTP/1.1 (ADR 0145), and on plain HTTP
  * ports redirects and responds to HTTP-01 challenges (ADR 0115).
  *
  *  - https/host-is-server-name: A request reaches only the routes of the host for which its TLS
  *    connection was opened.
  */
 import { X509Certificate } from 'node:crypto';
-import { createServer as createHttpServer, type Server as HttpServer } from 'node:http';
-import { createServer as createHttp2Server, Http2ServerRequest } from 'node:http2';
+import {
+  createServer as createHttpServer,
+  type Server as HttpServer,
+  type IncomingMessage,
+  type ServerResponse,
+} from 'node:http';
 import type { Duplex } from 'node:stream';
 import { createServer as createTlsServer, type Server, type TLSSocket } from 'node:tls';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -21,19 +25,13 @@ import type { SecretCipher } from '../../../core/model/spec/secrets.ts';
 import { openTexts } from '../../../drivers/secrets/sealed-texts.ts';
 import { HOST_CERTIFICATE_RULES, parseHostCertificate } from '../../../formats/host-keys.ts';
 import { serveWithPipelineLimit } from '../../../io/pipeline-limit.ts';
-import { createTurnBudget } from '../../../io/turn-budget.ts';
 import { respondToUpgrade } from '../../../io/web-socket-proxy.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { hostOfAuthority, matchRoute } from '../core/match-route.ts';
 import { targetOfPort } from '../core/site-scope.ts';
 import { BackendPool } from './backend-pool.ts';
 import type { HttpRoutes, UserConnection } from './port-publisher.ts';
-import {
-  ProxiedRequest,
-  respondWith,
-  type UserRequest,
-  type UserResponse,
-} from './proxied-request.ts';
+import { ProxiedRequest, respondWith } from './proxied-request.ts';
 
 const CHALLENGE_PATH = '/.well-known/acme-challenge/';
 
@@ -53,13 +51,7 @@ interface RouteClient {
   /** The server name. Null on a plain HTTP port. */
   readonly host: string | null;
   readonly requests: Set<ProxiedRequest>;
-  readonly close: () => void;
   cancelIdleTimer: () => void;
-  /**
-   * An HTTP/2 client that resets each stream at once never reaches the limit on concurrent streams
-   * (CVE-2023-44487). Like nginx, allow twice that limit in one turn of the event loop.
-   */
-  readonly admitStream: () => boolean;
 }
 
 export class RouteServer implements HttpRoutes {
@@ -72,21 +64,13 @@ export class RouteServer implements HttpRoutes {
   #lastUsable = new Map<string, Server>();
   /** By `targetOfPort`. */
   #pools = new Map<string, BackendPool>();
-  /** By the socket, or the HTTP/2 session. */
-  readonly #clients = new WeakMap<object, RouteClient>();
+  readonly #clients = new WeakMap<Duplex, RouteClient>();
   readonly #plain = this.#createHttpServer();
-  readonly #http1 = this.#createHttpServer();
-  readonly #http2 = createHttp2Server({
-    settings: {
-      maxConcurrentStreams: limits.routeClientRequests,
-      maxHeaderListSize: limits.routeHeaderBytes,
-    },
-  });
+  readonly #secure = this.#createHttpServer();
 
   constructor(components: RouteServerComponents) {
     this.#components = components;
-    this.#http2.on('request', (request, response) => this.#serve(request, response));
-    this.#http1.on(
+    this.#secure.on(
       'upgrade',
       respondToUpgrade((request, response) => this.#serve(request, response)),
     );
@@ -128,7 +112,7 @@ export class RouteServer implements HttpRoutes {
   }
 
   servePlain(port: number, user: UserConnection): void {
-    this.#addClient(user, user, port, null);
+    this.#addClient(user, port, null);
     this.#plain.emit('connection', user);
   }
 
@@ -157,7 +141,7 @@ export class RouteServer implements HttpRoutes {
       const { cert: pem, key } = parseHostCertificate(open()[0] ?? {});
       if (new X509Certificate(pem).checkHost(host) === undefined)
         return `its certificate is not for ${host}`;
-      const ALPNProtocols = ['h2', 'http/1.1'];
+      const ALPNProtocols = ['http/1.1'];
       const handshakeTimeout = limits.clientHelloMs;
       const server = createTlsServer({ ALPNProtocols, cert: pem, handshakeTimeout, key });
       server.on('tlsClientError', (_, socket) => socket.destroy());
@@ -170,14 +154,8 @@ export class RouteServer implements HttpRoutes {
   #accept(socket: TLSSocket, port: number, host: string): void {
     socket.on('error', () => socket.destroy());
     socket.disableRenegotiation();
-    if (socket.alpnProtocol !== 'h2') {
-      this.#addClient(socket, socket, port, host);
-      this.#http1.emit('connection', socket);
-      return;
-    }
-    socket.allowHalfOpen = false;
-    this.#http2.once('session', (session) => this.#addClient(session, socket, port, host));
-    this.#http2.emit('connection', socket);
+    this.#addClient(socket, port, host);
+    this.#secure.emit('connection', socket);
   }
 
   #createHttpServer(): HttpServer {
@@ -190,27 +168,16 @@ export class RouteServer implements HttpRoutes {
     return server;
   }
 
-  #addClient(
-    carrier: { destroy(): unknown },
-    socket: UserConnection,
-    port: number,
-    host: string | null,
-  ): void {
-    const close = (): void => {
-      carrier.destroy();
-      socket.destroy();
-    };
+  #addClient(socket: UserConnection, port: number, host: string | null): void {
     const client: RouteClient = {
       socket,
       address: socket.remoteAddress ?? '',
       port,
       host,
       requests: new Set(),
-      close,
       cancelIdleTimer: () => undefined,
-      admitStream: createTurnBudget(2 * limits.routeClientRequests),
     };
-    this.#clients.set(carrier, client);
+    this.#clients.set(socket, client);
     this.#restartIdleTimer(client);
     socket.once('close', () => {
       for (const request of client.requests) request.destroy();
@@ -222,17 +189,15 @@ export class RouteServer implements HttpRoutes {
   #restartIdleTimer(client: RouteClient): void {
     client.cancelIdleTimer();
     if (client.requests.size === 0 && !client.socket.destroyed)
-      client.cancelIdleTimer = this.#components.clock.startTimer(limits.routeIdleMs, client.close);
+      client.cancelIdleTimer = this.#components.clock.startTimer(limits.routeIdleMs, () =>
+        client.socket.destroy(),
+      );
   }
 
-  #serve(request: UserRequest, response: UserResponse): void {
-    const isHttp2 = request instanceof Http2ServerRequest;
-    const client = this.#clients.get((isHttp2 ? request.stream.session : request.socket) ?? {});
-    if (!client || (isHttp2 && !client.admitStream())) {
-      client?.close();
-      return;
-    }
-    const authority = (isHttp2 ? request.authority : request.headers.host) ?? '';
+  #serve(request: IncomingMessage, response: ServerResponse): void {
+    const client = this.#clients.get(request.socket);
+    if (!client) return;
+    const authority = request.headers.host ?? '';
     const host = hostOfAuthority(authority);
     const routes = this.#routes.get(keyOf(client.port, host ?? '')) ?? [];
     if (host === null) respondWith(response, 400, 'The request names no host.\n');
@@ -248,8 +213,8 @@ export class RouteServer implements HttpRoutes {
     client: RouteClient,
     route: PublishedPort | 'ambiguous' | undefined,
     authority: string,
-    request: UserRequest,
-    response: UserResponse,
+    request: IncomingMessage,
+    response: ServerResponse,
   ): void {
     if (route === 'ambiguous') {
       respondWith(response, 400, 'The path is ambiguous.\n');
@@ -283,7 +248,7 @@ function keyOf(port: number, host = ''): string {
 function servePlainRequest(
   redirects: readonly PublishedPort[],
   target: string,
-  response: UserResponse,
+  response: ServerResponse,
 ): void {
   const { host, redirectTo } = redirects.find((one) => one.redirectTo) ?? {};
   if (!redirectTo || !target.startsWith('/'))
