@@ -42,7 +42,11 @@ export function createPin(
   if (rollout.pins.filter((one) => one.site !== site).length >= limits.pins)
     return refuse('limit_reached', `${name} can have at most ${limits.pins} pinned sites`);
   const members = findPinnedMembers(state, request);
-  if (!members) return refuse('not_found', `version ${version} of ${name} with all its services`);
+  if (!members)
+    return refuse(
+      'not_found',
+      `version ${version} of ${name}, or a service of that version that has since been removed`,
+    );
   for (const { generation, key } of members) {
     const service = must(state.services.get(key), key);
     const path = site === state.name ? OWN_NODES : site;
