@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { Agent } from 'node:https';
 import { connect as connectPlain, type Socket } from 'node:net';
+import { PassThrough } from 'node:stream';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -164,6 +165,16 @@ describe('the one TLS port', () => {
     // A later connection, which the server sees after the others.
     (await dial(site)).destroy();
     await settled(() => expect(site.server.unauthenticatedConnections).toBe(0));
+  });
+
+  it('keeps one connection of a client that reuses its port (tls/limit-unauthenticated)', async () => {
+    const { server } = await open();
+    const source = { remoteAddress: '192.0.2.1', remotePort: 4_000 };
+    const streams = [1, 2, 3].map(() => Object.assign(new PassThrough(), source));
+    for (const stream of streams) server.serve(stream);
+    await new Promise(setImmediate);
+    expect(streams.map(({ destroyed }) => destroyed)).toEqual([true, true, false]);
+    expect(server.unauthenticatedConnections).toBe(1);
   });
 
   it('disconnects slow clients: no request, headers or a body without end (tls/limit-unauthenticated)', async () => {

@@ -173,6 +173,8 @@ export class SecureServer {
   /** The part of `#unused` whose handshake has not ended. */
   readonly #handshaking = new Map<string, Socket>();
   readonly #unauthenticatedConnections: FairLimit;
+  /** The latest connection from each address and port, which is the one that this limit counts. */
+  readonly #latest = new Map<string, Socket>();
   readonly #admit = shareConnections(limits.connections);
   readonly #newConnections = new FairQueue(setImmediate);
   #sort: ConnectionSorter = (_socket, beginTls) => beginTls();
@@ -334,6 +336,9 @@ export class SecureServer {
       this.#options.onRefused('too many connections without a certificate or a token', address);
       socket.destroy();
     };
+    // Node can miss a reset, so a client that reuses its port would pile up uncounted sockets.
+    const source = `${address} ${port}`;
+    if (port !== 0 && this.isUnauthenticated(socket)) this.#latest.get(source)?.destroy();
     if (
       !this.#admit(socket) ||
       !this.#unauthenticatedConnections.admit(address, port, performance.now(), end)
@@ -342,6 +347,7 @@ export class SecureServer {
       return false;
     }
     this.#sockets.add(socket);
+    this.#latest.set(source, socket);
     const endpoints = endpointsOf(socket);
     for (const map of [this.#unused, this.#handshaking]) map.set(endpoints, socket);
     socket.on('error', () => socket.destroy());
@@ -349,6 +355,8 @@ export class SecureServer {
       this.#sockets.delete(socket);
       for (const map of [this.#unused, this.#handshaking])
         if (map.get(endpoints) === socket) map.delete(endpoints);
+      if (this.#latest.get(source) !== socket) return;
+      this.#latest.delete(source);
       this.#unauthenticatedConnections.release(address, port);
     });
     return true;
