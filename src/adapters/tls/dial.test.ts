@@ -109,8 +109,8 @@ it('downloads check the server, and share one connection', async () => {
   const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const readPort = async (replica: string) =>
     text(await download({ url, path: '/', trust: { caPem: authority.caPem, replica } }));
-  await expect(readPort('r3')).rejects.toThrow('r3 was expected');
   const first = await readPort('r2');
   await new Promise(setImmediate);
   expect(await readPort('r2')).toBe(first);
+  await expect(readPort('r3')).rejects.toThrow('r3 was expected');
 });
