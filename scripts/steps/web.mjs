@@ -69,7 +69,16 @@ const withOwnErrors = {
   },
 };
 
-const NODE_LIMITS = /\/(disk|etcd|gossip|migration|oidc|quota|version)-limits\.ts$/;
+const NODE_LIMITS = /\/(connection|disk|etcd|gossip|migration|oidc|quota|version)-limits\.ts$/;
+/** The limits in those files that manifests are validated against. */
+const MANIFEST_LIMITS = [
+  'usedServices',
+  'usedServiceNames',
+  'servicePublishedPorts',
+  'publishedPlaces',
+  'publishedAddresses',
+  'routePathLength',
+];
 
 /** Removes the limits that only nodes use, and fails the build if the bundle reads one. */
 const withoutNodeLimits = {
@@ -77,7 +86,8 @@ const withoutNodeLimits = {
   setup({ onEnd, onLoad }) {
     const removed = [];
     onLoad({ filter: NODE_LIMITS }, ({ path }) => {
-      const contents = readFileSync(path, 'utf8').replace(/^ {2}(\w+): .*,$/gm, (_, name) => {
+      const contents = readFileSync(path, 'utf8').replace(/^ {2}(\w+): .*,$/gm, (line, name) => {
+        if (MANIFEST_LIMITS.includes(name)) return line;
         removed.push(name);
         return '';
       });

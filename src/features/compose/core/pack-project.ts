@@ -1,6 +1,6 @@
 /** Packs what a per-site project reads on the user's machine, for the orchestrator to convert. */
 import { isEqual } from '../../../core/base/equal.ts';
-import { ok, type Result, refused } from '../../../core/base/result.ts';
+import { ok, type Result } from '../../../core/base/result.ts';
 import type { FileTree } from '../../../core/model/file-tree.ts';
 import type { ProjectSource } from '../../../services/applications/core/project-source.ts';
 import { type ComposeApplication, type ComposeInput, convertCompose } from './convert.ts';
@@ -31,7 +31,7 @@ export function packProject(input: ComposeInput): Result<PackedProject, readonly
   const survey = convertCompose({ ...recorded, standIn: STAND_IN }, used);
   const outcome = plain.ok ? plain : survey;
   if (!outcome.ok) return input.target?.isPerSite ? survey : plain;
-  if (!outcome.value.isPerSite) return plain.ok ? plain : refused(suggestPerSite(plain.error));
+  if (!outcome.value.isPerSite) return plain;
   const { labels, project, secret } = outcome.value;
   const { shell = {} } = input.variables;
   const values = [...used].sort().flatMap((name) => {
@@ -89,12 +89,4 @@ export function unpackTree({ tree }: ProjectSource): FileTree | null {
     factsOf: (path) => entries.get(path)?.facts ?? null,
     readText: (path) => entries.get(path)?.text ?? null,
   };
-}
-
-function suggestPerSite(problems: readonly ComposeFinding[]): ComposeFinding[] {
-  const first = problems.find(({ message }) => message.startsWith('needs the variable'));
-  const advice = "set it in your shell or .env, or add --per-site to use each site's value";
-  return problems.map((one) =>
-    one === first ? { ...one, message: `${one.message}; ${advice}` } : one,
-  );
 }
