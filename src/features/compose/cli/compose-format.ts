@@ -29,7 +29,8 @@ export const composeFormat: ProjectFormat = {
       target: { ...(flags.perSite && { isPerSite: true }), labels: flags.label ?? {} },
     });
     await folder?.checkReads();
-    if (!outcome.ok) return refused(outcome.error.map(shown));
+    if (!outcome.ok)
+      return refused((flags.perSite ? outcome.error : suggestPerSite(outcome.error)).map(shown));
     const application = outcome.value;
     const problems = application.builds.flatMap(({ isNamed, place }) =>
       isNamed || folder ? [] : { ...place, message: NEEDS_IMAGE },
@@ -125,4 +126,12 @@ async function describeUploads({ uploads }: ComposeApplication, folder: LocalFol
     artifacts.push({ resource, contentsPath, place });
   }
   return artifacts;
+}
+
+function suggestPerSite<T extends { readonly message: string }>(problems: readonly T[]): T[] {
+  const first = problems.find(({ message }) => message.startsWith('needs the variable'));
+  const advice = "set it in your shell or .env, or add --per-site to use each site's value";
+  return problems.map((one) =>
+    one === first ? { ...one, message: `${one.message}; ${advice}` } : one,
+  );
 }
