@@ -14,6 +14,7 @@ import { canProgress } from '../../rollouts/core/availability.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { pathOfChild, problemAtChild } from '../../values/core/child-specs.ts';
 import { withCurrentValues } from '../../values/core/earlier-specs.ts';
+import { hasVolumes } from '../../volumes/core/volumes.ts';
 import {
   clusterOfInstance,
   heldGenerationOf,
@@ -88,8 +89,12 @@ export function supplyEmptySites(plan: ServicePlan): void {
 /** Gives a removed member to the sites that stay on a version which still has it. */
 export function supplyRemovedMember(plan: ServicePlan): void {
   const { state } = plan.context;
-  const { kept, service, siblings, spec } = plan;
-  const covered = new Set(kept.map((one) => clusterOfInstance(state, one)));
+  const { group, service, siblings, spec } = plan;
+  // The log would reject a placement while a stopping instance still has the volumes.
+  const present = group.instances.filter(
+    (one) => one.leaving === null || (one.leaving !== 'deleting' && hasVolumes(state, one)),
+  );
+  const covered = new Set(present.map((one) => clusterOfInstance(state, one)));
   const isHeld = ordersOf(state, service).released !== undefined;
   for (const sibling of siblings.filter((one) => isSamePlace(one.spec, spec)))
     for (const { child, stays } of sibling.kept) {
