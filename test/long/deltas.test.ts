@@ -104,6 +104,8 @@ test(
       return trafficOf(() => tendril('upgrade', '--file', file));
     };
     const first = await upgradeTo('8.0.0');
+    const isBack = async () => (await site.api('root').clusters())[0]?.state === 'ready';
+    await site.until('the shop has reconnected to the upgraded root', isBack, WAIT_MS);
     const second = await upgradeTo('8.0.1');
     expect(second).toBeLessThan(first / 4);
   },
