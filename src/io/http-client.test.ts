@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import {
@@ -29,6 +29,37 @@ test.each([
   const to = await serve((request, response) => request.pipe(response));
   const response = await sendRequest({ to, method: 'DELETE', body: body() });
   expect(await text(response)).toBe('GET /smuggled');
+});
+
+test.each([undefined, 'abc', '\ufffd'])(
+  'the length of the body %j is not taken on trust',
+  async (body) => {
+    const to = await serve((request, response) => request.pipe(response));
+    const headers = { 'content-length': 1 };
+    const response = await sendRequest({
+      to,
+      method: 'POST',
+      headers,
+      body,
+      idleTimeoutMs: 10_000,
+    });
+    expect(await text(response)).toBe(body ?? '');
+  },
+);
+
+test('a stream cannot exceed its declared length', async () => {
+  const paths: unknown[] = [];
+  const to = await serve(({ url }, response) => {
+    paths.push(url);
+    if (url === '/') body.write('bGET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n');
+    else response.end();
+  });
+  const body = new PassThrough();
+  body.write('a');
+  const headers = { 'content-length': 2, connection: 'keep-alive' };
+  await expect(sendRequest({ to, method: 'POST', headers, body })).rejects.toThrow('exceeds');
+  await text(await sendRequest({ to, path: '/later' }));
+  expect(paths).toEqual(['/', '/later']);
 });
 
 test('a body may reach its limit, but not exceed it', async () => {

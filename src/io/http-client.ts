@@ -91,10 +91,22 @@ export function sendRequest(request: HttpRequest): Promise<IncomingMessage> {
     // This only rejects before the response arrives. Later errors go to the reader of the response.
     outgoing.on('error', reject);
     outgoing.once('close', () => hasResponse || reject(new NoResponse('no response')));
-    if (body instanceof Readable)
-      body.on('error', (error) => outgoing.destroy(error)).pipe(outgoing);
+    if (body instanceof Readable) pipeBody(body, outgoing);
     else outgoing.end(body);
   });
+}
+
+/** Node would send whatever exceeds the declared length, as the next request. */
+function pipeBody(body: Readable, outgoing: ClientRequest): void {
+  let bytesLeft = Number(outgoing.getHeader('content-length') ?? Number.POSITIVE_INFINITY);
+  // This listener precedes that of `pipe`, so the excess is never written.
+  const count = (chunk: string | Uint8Array): void => {
+    bytesLeft -= Buffer.byteLength(chunk);
+    if (bytesLeft < 0) outgoing.destroy(new Error('the body exceeds its Content-Length'));
+  };
+  outgoing.once('unpipe', () => body.off('data', count));
+  body.on('data', count);
+  body.on('error', (error) => outgoing.destroy(error)).pipe(outgoing);
 }
 
 /**
@@ -221,10 +233,12 @@ function addressToProxy(to: URL, options: RequestOptions): RequestOptions {
  * privileges (RFC 9112, section 11.2).
  */
 function withFraming({ body, headers = {} }: HttpRequest): OutgoingHttpHeaders {
-  if (body === undefined || headers['content-length'] !== undefined) return headers;
-  return body instanceof Readable
-    ? { ...headers, 'transfer-encoding': 'chunked' }
-    : { ...headers, 'content-length': Buffer.byteLength(body) };
+  const hasLength = headers['content-length'] !== undefined;
+  if (body instanceof Readable)
+    return hasLength ? headers : { ...headers, 'transfer-encoding': 'chunked' };
+  if (body === undefined && !hasLength) return headers;
+  // The given length may be a client's, from before the body was decoded or dropped.
+  return { ...headers, 'content-length': Buffer.byteLength(body ?? '') };
 }
 
 export type StreamedRequest = ClientRequest;

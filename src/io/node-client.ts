@@ -62,7 +62,8 @@ export async function callChild(dial: DialChild, call: ChildCall): Promise<Incom
   call.signal.addEventListener('abort', end, { once: true });
   connection.once('close', () => call.signal.removeEventListener('abort', end));
   const { body, child, method, path } = call;
-  const headers = { host: child, ...call.headers };
+  // The child trusts this connection, so it must not parse a second request on it.
+  const headers = { host: child, connection: 'close', ...call.headers };
   try {
     return await sendRequest({ to: { connection }, method, path, headers, body });
   } catch (error) {
