@@ -2,6 +2,8 @@
  * An orchestrator of several replicas, which are real processes and workers too: `root` is the
  * first, and n2, n3 ... join it.
  */
+
+import { randomUUID } from 'node:crypto';
 import type {
   GroupView,
   LeadershipMode,
@@ -188,6 +190,16 @@ export class Group {
   async faults(writers: Writers): Promise<readonly string[]> {
     const acknowledged = await writers.stop();
     const api = this.site.api(await this.leader());
+    if (writers.mayBeBehind) {
+      // A replica that shows a later write must also show all earlier ones.
+      const marker = `marker-${randomUUID().slice(0, 8)}`;
+      await writers.write(marker, 1);
+      await this.site.until(
+        'the replica has caught up',
+        () => api.service(marker).catch(() => null),
+        SETTLED_MS,
+      );
+    }
     const wrong: string[] = [];
     for (const [service, generation] of acknowledged) {
       const { generation: there } = await api.service(service);

@@ -24,7 +24,7 @@ interface Writer {
 
 export class Writers {
   readonly #replicas: () => readonly ReplicaClient[];
-  readonly #mayBeBehind: boolean;
+  readonly mayBeBehind: boolean;
   readonly #writers: Writer[] = [];
   /** Stale reads, and answers that show that a write was applied twice. */
   readonly violations: string[] = [];
@@ -45,7 +45,7 @@ export class Writers {
     mayBeBehind: boolean,
   ) {
     this.#replicas = replicas;
-    this.#mayBeBehind = mayBeBehind;
+    this.mayBeBehind = mayBeBehind;
     this.#lastMs = performance.now();
     for (let number = 1; number <= count; number++) {
       const writer: Writer = {
@@ -88,16 +88,21 @@ export class Writers {
     return new Map(this.#writers.map(({ service, acknowledged }) => [service, acknowledged]));
   }
 
+  /** Tries the replicas in turn until one acknowledges the write. */
+  async write(service: string, generation: number): Promise<void> {
+    const key = randomUUID();
+    await until(
+      `${service} has generation ${generation}`,
+      () => this.#tryWrite(service, generation, key),
+      WRITE_LIMIT_MS,
+    );
+  }
+
   async #run(writer: Writer): Promise<void> {
     const { service } = writer;
     while (!this.#isOver) {
       const generation = writer.acknowledged + 1;
-      const key = randomUUID();
-      await until(
-        `${service} has generation ${generation}`,
-        () => this.#write(service, generation, key),
-        WRITE_LIMIT_MS,
-      );
+      await this.write(service, generation);
       const nowMs = performance.now();
       this.longestGapMs = Math.max(this.longestGapMs, nowMs - this.#lastMs);
       this.#lastMs = nowMs;
@@ -107,7 +112,7 @@ export class Writers {
     }
   }
 
-  async #write(service: string, generation: number, key: string): Promise<boolean> {
+  async #tryWrite(service: string, generation: number, key: string): Promise<boolean> {
     const spec = {
       runtime: 'process',
       command: ['sleep', '1'],
@@ -132,7 +137,7 @@ export class Writers {
     const replica = this.#next();
     const read = await replica.service(service).catch(() => null);
     if (read === null || read.generation === acknowledged) return;
-    if (this.#mayBeBehind && read.generation < acknowledged) return;
+    if (this.mayBeBehind && read.generation < acknowledged) return;
     this.violations.push(
       `${service}: ${acknowledged} was acknowledged, ${replica.server} shows generation ${read.generation}`,
     );
