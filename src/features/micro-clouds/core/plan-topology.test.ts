@@ -31,6 +31,12 @@ describe('a plan of a topology', () => {
     });
   });
 
+  test('keeps the name of a node that is called constructor', () => {
+    expect(plan({ north: { m1: select(1) } }, [freeNode('constructor')])).toMatchObject({
+      value: [{ members: [{ name: 'constructor' }] }],
+    });
+  });
+
   test('keeps the nodes that a cluster has (topology/stable-clusters)', () => {
     const used = { cluster: 'milan-north-m1', topology: 'milan', isConnected: false };
     const pool = [...free, freeNode('x', { ...used, labels: null }), freeNode('y', used)];
