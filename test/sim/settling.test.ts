@@ -90,10 +90,37 @@ test.each<[string, Step[]]>([
       { type: 'steerRollout', ...SERVICE, action: 'abort' },
     ],
   ],
+  [
+    'an instance at a site moves during a pause',
+    [
+      applicationRequest('shop', { db: AT_ULM }),
+      2_000,
+      applicationRequest(
+        'shop',
+        { db: { replicas: 1, env: { VERSION: '2' }, update: { strategy: 'recreate' } } },
+        true,
+      ),
+      { type: 'steerRollout', ...APPLICATION, action: 'pause' },
+      { type: 'migrateInstance', instance: 'shop-db-1' },
+    ],
+  ],
 ])('the root settles if %s', (_, steps) => {
   const { instances, ...response } = play(steps);
   expect(response).toMatchObject({ ok: true });
   expect(instances.filter(({ stays }) => stays === 'pinned')).toEqual([]);
+});
+
+test('a region settles if it gets a counted version of a member that a pin omits', () => {
+  const tree = new TestTree();
+  const region = tree.add('south', 'region');
+  tree.add('south/graz');
+  tree.pass(3_000);
+  tree.root.request(web({ replicas: 1 }));
+  // The root sends this only after a long history of holds and rollbacks.
+  for (const assignment of tree.root.saidToChildren.flatMap(({ set }) => set))
+    Object.assign(assignment, { orders: { pins: [{ site: 'graz', version: null }] } });
+  tree.pass(3_000);
+  expect([region.core.state.services.size, region.core.state.instances.size]).toEqual([1, 0]);
 });
 
 function drawSteps(seed: number): Step[] {

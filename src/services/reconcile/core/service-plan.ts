@@ -391,8 +391,13 @@ export class ServicePlan {
       place,
       addition,
     };
+    // During a hold, a move may get the version that serves instead of the one that was sent.
+    const isHeldMove = avoid !== null && generation !== this.generation;
     const isUpdate =
-      replaces !== null && this.isHere(replaces) && replaces.generation !== generation;
+      replaces !== null &&
+      this.isHere(replaces) &&
+      replaces.generation !== generation &&
+      !isHeldMove;
     const { state } = this.context;
     const instance = { id, service: key, target, addition };
     const isOrdered = state.assignmentOf(instance)?.isStaging || (isUpdate && this.isStopFirst);
