@@ -21,6 +21,7 @@ import type {
 } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import { sha256 } from '../../drivers/sha256.ts';
 import type { LogEntry } from '../../ports/log.ts';
+import { LOOP_WARNING } from '../../services/reconcile/core/loop-back-off.ts';
 import { serviceView } from '../../services/reconcile/core/service-views.ts';
 import { SimulationFailure } from '../kernel/failure.ts';
 import type { OrchestratorMachine } from '../node-machine.ts';
@@ -56,6 +57,7 @@ export class DeploymentCheckers {
   readonly #world: DeploymentWorld;
   readonly #records = new Map<OrchestratorMachine, OrchestratorRecord>();
   #events = 0;
+  #loop: string | null = null;
 
   constructor(world: DeploymentWorld) {
     this.#world = world;
@@ -81,7 +83,9 @@ export class DeploymentCheckers {
       changed: (changes) => {
         for (const change of changes) this.#changed(machine, driver, change);
       },
-      happened: () => undefined,
+      happened: ({ message, subject }) => {
+        if (message === LOOP_WARNING) this.#loop = `${machine.name}: ${subject} is in a loop`;
+      },
     });
   }
 
@@ -96,6 +100,7 @@ export class DeploymentCheckers {
   }
 
   checkAfterEvent(): void {
+    if (this.#loop !== null) throw new SimulationFailure(this.#loop);
     this.#events += 1;
     const interval = this.isIdle ? EVENTS_PER_IDLE_CHECK : EVENTS_PER_PLACER_CHECK;
     for (const [machine, record] of this.#records) {

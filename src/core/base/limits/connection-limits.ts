@@ -95,7 +95,7 @@ export const connectionLimits = {
   routeCertificateBytes: 2 * 1024 * 1024,
   /** The headers of a request or a response at a route. Protects memory. */
   routeHeaderBytes: 32 * 1024,
-  /** Concurrent requests on one connection to a route. Protects memory. */
+  /** Pipelined requests on one connection to a route. Protects memory. */
   routeClientRequests: 100,
   /** Segments of a path that a route has to decode. Protects the CPU. */
   routePathSegments: 128,

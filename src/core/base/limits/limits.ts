@@ -298,6 +298,8 @@ export const limits = {
    * `logEntryBytes`.
    */
   decisionsPerRound: 256,
+  /** The wait between two rounds for a service in a reconciliation loop. Protects the disk. */
+  reconcileBackOffMs: 10_000,
   /**
    * Instances of one service that are placed together with the instances of other services
    * (`near`); the rest are placed afterwards. Protects the orchestrator from long rounds.

@@ -1,6 +1,7 @@
 /** An orchestrator without log, links and time of its own, for tests of the core. */
 
 import type { FeatureEffect } from '../../../features/orchestrator.ts';
+import { LOOP_WARNING } from '../../../services/reconcile/core/loop-back-off.ts';
 import { assert, must } from '../../base/assert.ts';
 import { mergeSummaries, summaryOfNode } from '../../capacity/summaries.ts';
 import type { InstanceState } from '../../model/instance-state.ts';
@@ -115,6 +116,8 @@ export class TestOrchestrator {
         proposal: effect.proposal,
       });
     }
+    if (effect.type === 'happened' && effect.event.message === LOOP_WARNING)
+      throw new Error(`${effect.event.subject} is in a loop: ${this.entries.slice(-3)}`);
     if (effect.type === 'answer') this.answers.push(effect.answer);
     if (effect.type === 'featureEffect') this.featureEffects.push(effect.effect);
     if (effect.type === 'askPolicyModule') {

@@ -32,6 +32,7 @@ import { hasClosedLocks } from '../../update-locks/core/handshake.ts';
 import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.ts';
 import { isSoaking } from '../../waves/core/soak-failures.ts';
 import { FailedSearches } from './failed-searches.ts';
+import { LoopBackOff } from './loop-back-off.ts';
 import { reconcileService } from './reconcile.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
 
@@ -75,6 +76,7 @@ export class ReconcileQueue {
   /** Dirty services whose `near` partners have been added, and that wait for a later step. */
   readonly #postponed = new Set<string>();
   readonly #searches: FailedSearches;
+  readonly #backOff: LoopBackOff;
   /** Services that may be in the middle of an update. */
   readonly #updating = new Set<string>();
   /** Services with `replicas: per-node` or `per-site`. */
@@ -103,6 +105,7 @@ export class ReconcileQueue {
     this.#scores = placer.module?.scores;
     this.#feed = feed;
     this.#searches = new FailedSearches(components, placer);
+    this.#backOff = new LoopBackOff(state);
     feed.subscribe({
       serviceChanged: (key) => {
         this.#dirty.add(key);
@@ -135,6 +138,7 @@ export class ReconcileQueue {
     this.#dirty.clear();
     this.#postponed.clear();
     this.#searches.reset();
+    this.#backOff.reset();
     this.#updating.clear();
     this.#forEachPlace.clear();
     this.#waiting.clear();
@@ -148,6 +152,7 @@ export class ReconcileQueue {
     this.#dirty.delete(service);
     this.#postponed.delete(service);
     this.#searches.forget(service);
+    this.#backOff.forget(service);
     this.#updating.delete(service);
     this.#forEachPlace.delete(service);
     this.#waiting.delete(service);
@@ -202,10 +207,11 @@ export class ReconcileQueue {
   next(nowMs: number, unseenLostAfterMs: number): Decision[] {
     const isIdle = this.#dirty.size === 0 && !this.#scores?.due.length;
     if ((isIdle && !this.#searches.isAnyUnfinished) || this.#state.epoch === '') return [];
-    const { budget } = this.#components;
+    const { budget, clock } = this.#components;
     let number = this.#state.nextNumber;
     this.#placer.beginRound(nowMs);
     this.#searches.beginRound(nowMs);
+    this.#backOff.beginRound(clock.steadyMs);
     this.#addPartners();
     this.#addSiblings();
     for (const key of this.#dirty) this.#postponed.add(key);
@@ -225,7 +231,7 @@ export class ReconcileQueue {
         this.#searches.forget(key);
         continue;
       }
-      if (this.#isPausing(key, nowMs) || decided.has(service.application)) {
+      if (this.#isPausing(service, nowMs) || decided.has(service.application)) {
         this.#postponed.delete(key);
         continue;
       }
@@ -251,6 +257,11 @@ export class ReconcileQueue {
     return decisions;
   }
 
+  /** Returns the services that the committed round has shown to be in a loop. */
+  roundCommitted(): ServiceRecord[] {
+    return this.#backOff.roundCommitted(this.#components.clock.steadyMs);
+  }
+
   #takeTurn(service: ServiceRecord, round: RoundContext, isInGroup: boolean): Decision[] {
     const { key } = service;
     this.#postponed.delete(key);
@@ -262,6 +273,7 @@ export class ReconcileQueue {
     const places = this.#forEachPlace.has(key) ? this.#state.children.size : 0;
     this.#components.budget.spend(Math.max(this.#state.countOf(key), places));
     const steps = reconcileService(service, this.#contextFor(key, round));
+    this.#backOff.noteTurn(service, steps.length);
     const isFull = steps.length >= round.placementBudget;
     const isUnfinished = this.#searches.endTurn(key, isFull || this.#isAwaitingScores(key));
     const { isPreparing } = this.#placer;
@@ -341,7 +353,9 @@ export class ReconcileQueue {
       : count >= LARGE_SERVICE_INSTANCES;
   }
 
-  #isPausing(key: string, nowMs: number): boolean {
+  #isPausing(service: ServiceRecord, nowMs: number): boolean {
+    const { key } = service;
+    if (this.#backOff.isWaiting(service)) return true;
     if (this.#components.isOverloaded) return this.#settledAtMs.has(key);
     const agoMs = nowMs - (this.#settledAtMs.get(key) ?? Number.NEGATIVE_INFINITY);
     return agoMs >= 0 && agoMs < PAUSE_MS_PER_INSTANCE * this.#state.countOf(key);

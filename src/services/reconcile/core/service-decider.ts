@@ -10,6 +10,7 @@ import { unseenLostAfterMs } from '../../../core/orchestrator/children/failure-d
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { Decider } from '../../../core/orchestrator/rounds.ts';
 import type { Command } from '../../../core/orchestrator/state/commands.ts';
+import { LOOP_WARNING } from './loop-back-off.ts';
 import type { ReconcileQueue } from './reconcile-queue.ts';
 
 export class ServiceDecider implements Decider {
@@ -31,6 +32,15 @@ export class ServiceDecider implements Decider {
     const decisions = this.#queue.next(nowMs, this.#unseenLostAfterMs);
     if (decisions.length === 0) return null;
     return { type: 'decide', by: this.#decidedBy(), tip: state.decisions.tip, decisions };
+  }
+
+  roundCommitted(): void {
+    for (const { key } of this.#queue.roundCommitted())
+      this.#context.addEvent({
+        level: 'warning',
+        subject: `service/${key}`,
+        message: LOOP_WARNING,
+      });
   }
 
   roundDropped(): void {
