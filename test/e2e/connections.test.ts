@@ -173,6 +173,9 @@ test('users reach a service at each orchestrator that publishes it', async () =>
       (await answerTo(() => connectSecurely({ ...host, port: tlsPort }))).includes('QUIT'),
     20_000,
   );
+  // `--listen 127.0.0.1` closes these ports on every other address.
+  for (const one of [port, tlsPort])
+    await expect(text(connect(one, '127.0.0.2').end())).rejects.toThrow('ECONNREFUSED');
   const described = await site.cli('--context', 'root', 'describe', 'service', 'shop');
   expect(described.stdout).toMatch(new RegExp(`milan +127.0.0.1:${tlsPort} +shop.example.org`));
   // The instance has a closed port, so DNS sends its users to a published one.

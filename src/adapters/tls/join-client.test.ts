@@ -1,13 +1,18 @@
+import { once } from 'node:events';
 import { createServer } from 'node:http';
+import { createServer as createHttpsServer } from 'node:https';
 import { type AddressInfo, createServer as createTcpServer } from 'node:net';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { TlsSite } from '../../../test/rig/tls-site.ts';
 import type { TokenRecord } from '../../core/model/messages/membership.ts';
+import { idPrefixOfToken } from '../../core/model/token.ts';
+import { Authority, makeAuthority } from './authority.ts';
 import { call } from './call.ts';
 import { makeCertificateRequest, makeKey } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';
 import { certificateFingerprint, keyFingerprint, validityOf } from './fingerprint.ts';
-import { type JoinInput, joinParent, renewAtParent } from './join-client.ts';
+import { type JoinInput, joinGroup, joinParent, renewAtParent } from './join-client.ts';
+import { makeToken } from './token-secret.ts';
 
 describe('joining', () => {
   let site: TlsSite;
@@ -275,6 +280,42 @@ describe('joining', () => {
     });
     await expect(join()).rejects.toMatchObject({ code: 'internal' });
   });
+});
+
+it('a joining replica accepts only a confirmed broker from a learner (ADR 0144)', async () => {
+  const nowMs = Date.now();
+  const authority = new Authority(await makeAuthority(nowMs));
+  const keyPem = await makeKey();
+  const replica = { id: 'r2', name: 'n2', serverNames: [], nowMs };
+  const request = { ...replica, csrPem: makeCertificateRequest(keyPem, 'n2') };
+  const joined = {
+    certificatePem: await authority.signReplica(request),
+    nodeCertificatePem: await authority.signChild({ ...request, kind: 'node' }),
+    orchestratorName: 'root',
+    broker: 'mqtts://reported:8883',
+    leadership: 'standing',
+    group: [],
+  };
+  const cert = await authority.signReplica({ ...request, id: 'r1', name: 'n1' });
+  const learner = createHttpsServer({ cert, key: keyPem }, ({ url }, response) =>
+    response.end(JSON.stringify(url === '/v1/ca' ? { caPem: authority.caPem, nowMs } : joined)),
+  );
+  onTestFinished(() => learner.close().closeAllConnections());
+  await once(learner.listen(0, '127.0.0.1'), 'listening');
+  const joinWith = (broker: string | undefined) =>
+    joinGroup({
+      ...replica,
+      at: `https://127.0.0.1:${(learner.address() as AddressInfo).port}`,
+      token: makeToken(authority.caFingerprint, idPrefixOfToken('learner')).text,
+      role: 'learner',
+      url: 'https://n2:7443',
+      works: false,
+      keyPem,
+      broker,
+    });
+  for (const broker of [undefined, 'mqtts://other:8883'])
+    await expect(joinWith(broker)).rejects.toThrow('confirm its address with --broker');
+  expect(await joinWith(joined.broker)).toMatchObject({ broker: joined.broker });
 });
 
 describe('calls', () => {

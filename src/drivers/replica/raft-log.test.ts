@@ -362,3 +362,34 @@ it.each([
   await until(wire, () => wire.clock.nowMs() > endMs, 'the messages have arrived');
   expect(log.status?.term).toBe(term);
 });
+
+it.each([
+  ['announces its members and takes a snapshot if it knows a voter', 'voter', true],
+  ['announces no members and takes no snapshot while it knows no voter', 'learner', false],
+] as const)('a learner %s', async (_, role, expected) => {
+  const wire = new Wire();
+  wire.voterCertificates.add('r2');
+  const members = MEMBERSHIP.map(
+    (one): Replica => ({ ...one, role: one.id === 'r2' ? role : 'learner' }),
+  );
+  const received = new Set<string | undefined>();
+  const link = wire.link('r2');
+  link.open({
+    connected: () => undefined,
+    received: (_from, frame) => void received.add(wire.frames.decode(frame)?.type),
+    disconnected: () => undefined,
+  });
+  const { disk, log } = new Running(wire, 'r1', undefined, undefined, undefined, members);
+  await until(wire, () => log.status !== null, 'r1 has started');
+  const entries = [{ index: 1, term: 1, kind: 'data', data: Uint8Array.of(1) }] as const;
+  const position = { previousIndex: 0, previousTerm: 0, commit: 1, entries };
+  const timing = { round: 0, sentAtMs: 0, electionTimeoutMs: 150, quiesce: false };
+  link.send('r1', wire.frames.encode({ type: 'append', term: 1, ...position, ...timing }));
+  await until(wire, () => received.has('appendResponse'), 'r1 has the entry');
+  expect.soft(received.has('membership'), 'announced').toBe(expected);
+
+  await settled(wire, log.compact(Uint8Array.of(1), 1));
+  await settled(wire, log.close());
+  const { snapshot } = await settled(wire, new MemoryRaftStorage(disk).load());
+  expect(snapshot !== null, 'has a snapshot').toBe(expected);
+});
