@@ -108,19 +108,22 @@ test.each<[string, Step[]]>([
   const { instances, ...response } = play(steps);
   expect(response).toMatchObject({ ok: true });
   expect(instances.filter(({ stays }) => stays === 'pinned')).toEqual([]);
+  const later = play([...steps, 20_000]).instances;
+  expect(instances.map(({ id }) => id)).toEqual(expect.arrayContaining(later.map(({ id }) => id)));
 });
 
-test('a region settles if it gets a counted version of a member that a pin omits', () => {
+test('a region places a counted member only at the sites whose pin does not omit it', () => {
   const tree = new TestTree();
   const region = tree.add('south', 'region');
-  tree.add('south/graz');
+  for (const path of ['south/graz', 'south/linz']) tree.add(path);
   tree.pass(3_000);
-  tree.root.request(web({ replicas: 1 }));
+  tree.root.request(web({ replicas: 2 }));
   // The root sends this only after a long history of holds and rollbacks.
   for (const assignment of tree.root.saidToChildren.flatMap(({ set }) => set))
     Object.assign(assignment, { orders: { pins: [{ site: 'graz', version: null }] } });
   tree.pass(3_000);
-  expect([region.core.state.services.size, region.core.state.instances.size]).toEqual([1, 0]);
+  const children = [...region.core.state.instances.values()].map(({ child }) => child);
+  expect(children).toEqual(['linz', 'linz']);
 });
 
 function drawSteps(seed: number): Step[] {

@@ -87,7 +87,6 @@ import {
   supplyEmptySites,
   supplyRemovedMember,
 } from '../../waves/core/held-sites.ts';
-import { ordersOf } from '../../waves/core/orders.ts';
 import { judgeSoak } from '../../waves/core/soak-failures.ts';
 import { groupsOf, selfOrganisingRules } from './assignments.ts';
 import { matchPlaces } from './places.ts';
@@ -347,9 +346,6 @@ function matchCount(plan: ServicePlan): void {
   const counted = plan.kept.filter((instance) => doesCount(plan, instance));
   const have = counted.length;
   if (have < wanted && (isRecreating(plan) || awaitsRelease(plan))) return;
-  // A held region can get a counted version. A pin that omits the service would stop each instance.
-  const { pins = [] } = ordersOf(plan.context.state, plan.service);
-  if (have < wanted && pins.some(({ version }) => version === null)) return;
   enforceMaximum(plan, wanted);
   for (
     let missing = wanted - have - stillStopping(plan);

@@ -151,7 +151,9 @@ function isOutdatedBeside(plan: ServicePlan, one: InstanceRecord, old: InstanceR
 function mayStopFirst(plan: ServicePlan, successor: InstanceRecord, old: InstanceRecord): boolean {
   const { state, tryPlaceOf } = plan.context;
   const isUpdate = old.id === successor.replaces && old.generation !== successor.generation;
-  if (!isUpdate || old.lost) return false;
+  // During a hold, a move may get the version that serves instead of the one that was sent.
+  const isHeldMove = successor.avoid !== null && successor.generation !== plan.generation;
+  if (!isUpdate || isHeldMove || old.lost) return false;
   // An automatic rollback has no deadline, so `start-first` would keep the failed version forever.
   const isOrdered = state.specOf(successor).update.order !== undefined;
   if (isOrdered && !isFallback(versionOf(plan.service, successor.generation))) return false;

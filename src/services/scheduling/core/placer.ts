@@ -29,7 +29,7 @@ import { POLICIES } from '../../../core/placement/policies.ts';
 import { type RankedChoice, Ranking } from '../../../core/placement/ranking.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import { checkSatisfiable } from '../../../core/placement/satisfiable.ts';
-import { refusalsOf, reserveDemand } from '../../../core/placement/scoring.ts';
+import { reserveDemand } from '../../../core/placement/scoring.ts';
 import { ApplicationHomes } from '../../applications/core/homes.ts';
 import { findReplacedChildren } from '../../applications/core/members.ts';
 import { vacate } from '../../applications/core/switch-capacity.ts';
@@ -54,11 +54,12 @@ import {
 import { excludeClosedChildren } from '../../volumes/core/closed-children.ts';
 import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
 import { VolumePlacer } from '../../volumes/core/volume-placer.ts';
+import { excludeOmittingChildren } from '../../waves/core/orders.ts';
 import { AssignmentSizes } from './assignment-sizes.ts';
 import { Candidates } from './candidates.ts';
 import { DemandCache, type PlacementDemand, waiveDisk } from './demands.ts';
 import { EXCLUDED_BY_MODULE, type ModulePlacer } from './module-placer.ts';
-import { counted, RankingCache } from './ranking-cache.ts';
+import { chooseByPolicy, counted, RankingCache } from './ranking-cache.ts';
 
 /**
  * After this many steps, a single step does all the remaining work. Otherwise a service with more
@@ -345,7 +346,8 @@ export class Placer {
     );
     const allowed = this.#homes.restrict(request, lacking, all());
     if (!allowed.ok) return allowed;
-    const open = excludeClosedChildren(this.#state, request.service, spec, allowed.value);
+    const unpinned = excludeOmittingChildren(this.#state, request.service, allowed.value);
+    const open = excludeClosedChildren(this.#state, request.service, spec, unpinned);
     const fitting = this.#sizes.restrict(
       request.service,
       open,
@@ -588,13 +590,4 @@ export class Placer {
     this.#counts.set(serviceKey, counts);
     return counts;
   }
-}
-
-function chooseByPolicy(
-  { demand, policy }: PlacementDemand,
-  candidates: readonly Candidate[],
-  exclude: ReadonlyMap<string, string>,
-): Result<RankedChoice, readonly RefusalView[]> {
-  const found = Ranking.of(demand, policy, candidates).best(exclude);
-  return found ? ok(found) : refused(refusalsOf({ ...demand, exclude }, candidates));
 }

@@ -4,10 +4,12 @@
  * the service that used it last. For the next service, only the children of those two services are
  * rescored.
  */
+
 import { must } from '../../../core/base/assert.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { RefusalView } from '../../../core/model/views/views.ts';
-import { Ranking } from '../../../core/placement/ranking.ts';
+import { type RankedChoice, Ranking } from '../../../core/placement/ranking.ts';
 import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
 import { refusalsOf } from '../../../core/placement/scoring.ts';
 import type { Candidates } from './candidates.ts';
@@ -135,4 +137,14 @@ export class RankingCache {
 export function counted(candidate: Candidate, counts: InstanceCounts): Candidate {
   const instancesOfService = counts.get(candidate.name) ?? 0;
   return instancesOfService === 0 ? candidate : { ...candidate, instancesOfService };
+}
+
+/** Ranks the candidates once, without the cache. */
+export function chooseByPolicy(
+  { demand, policy }: PlacementDemand,
+  candidates: readonly Candidate[],
+  exclude: ReadonlyMap<string, string>,
+): Result<RankedChoice, readonly RefusalView[]> {
+  const found = Ranking.of(demand, policy, candidates).best(exclude);
+  return found ? ok(found) : refused(refusalsOf({ ...demand, exclude }, candidates));
 }

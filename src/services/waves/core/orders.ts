@@ -165,3 +165,20 @@ export function isOmittedAt(state: OrchestratorState, service: ServiceRecord, pl
   if (pathOfChild(state, place) === '') return keptOwnGeneration(state, service) === null;
   return pinOfChild(state, service, place)?.version === null;
 }
+
+/**
+ * Adds the children whose pin omits the service, and would stop each instance that is placed there.
+ * Only a held region has such a pin for a service with a fixed number of replicas.
+ */
+export function excludeOmittingChildren(
+  state: OrchestratorState,
+  serviceKey: string,
+  excluded: ReadonlyMap<string, string>,
+): ReadonlyMap<string, string> {
+  const service = state.services.get(serviceKey);
+  if (!service?.parentOrders?.pins?.some(({ version }) => version === null)) return excluded;
+  const all = new Map(excluded);
+  for (const child of state.children.keys())
+    if (isOmittedAt(state, service, child)) all.set(child, 'is pinned to a version without it');
+  return all;
+}
