@@ -94,6 +94,7 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
 
     it('is found by doctor', async () => {
       expect(await diagnoseEngine({ DOCKER_HOST: rig.dockerHost })).toEqual({
+        advice: expect.toBeOneOf([undefined, expect.stringMatching(/^runc 1/)]),
         finding: expect.stringMatching(`^${name} \\d.* at ${rig.socketPath}`),
       });
     });

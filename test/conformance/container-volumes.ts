@@ -21,7 +21,8 @@ async function importImage(rig: EngineRig | OciRig): Promise<() => Promise<void>
   const script = `mkdir -m 700 app; mkdir state; echo hello >app/page; echo seed >state/log
     ln app/page app/same; ln -s page app/link; mkdir app/dev; mknod app/dev/null c 1 3
     chown -hR 999:999 app
-    tar --numeric-owner -rf ${tar} ./app ./state`;
+    ln -s /dev to-dev; ln -s / to-root; ln -s app to-app
+    tar --numeric-owner -rf ${tar} ./app ./state ./to-*`;
   execFileSync('sh', ['-ec', script], { cwd: scratch });
   if ('addImage' in rig) await rig.addImage(IMAGE, [tar], { Volumes: { '/state': {} } });
   else await rig.docker('import', '--change', 'VOLUME /state', tar, IMAGE);
@@ -95,6 +96,37 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig | OciRi
       const rig = rigOf();
       if ('docker' in rig)
         expect(await rig.docker('ps', '-aq', '--filter', 'name=db-2-check')).toBe('');
+    });
+
+    it.each(['/dev', '/to-dev', '/to-dev/pts', '/to-root', '/to-root/proc/sys'])(
+      'refuses a volume or a host folder at %s (docker/kernel-mounts-stay)',
+      async (path) => {
+        const volumes = [{ name: 'data', path, noCopy: true }];
+        await expect(run('db-1', 'true', { volumes })).rejects.toThrow('would replace');
+        const mounts = [{ source: join(directory, 'data'), target: path }];
+        await expect(run('db-2', 'true', { mounts })).rejects.toThrow('would replace');
+      },
+    );
+
+    it.each(['/new', '/state/new'])(
+      'finds a link that the last run has left in %s',
+      async (folder) => {
+        const volumes = [{ name: 'data', path: `${folder}/in`, noCopy: true }];
+        const script = `mv ${folder} ${folder}2 && mkdir ${folder} && ln -s /dev ${folder}/in`;
+        expect(await run('db-1', script, { volumes })).toBe('');
+        await node.runtime.stop('db-1', 0);
+        await expect(run('db-1', 'true', { volumes })).rejects.toThrow('would replace');
+      },
+    );
+
+    it('mounts through a harmless link, and host paths over kernel files', async () => {
+      const volumes = [{ name: 'data', path: '/to-app', noCopy: true }];
+      const mounts = [
+        { source: '/dev/urandom', target: '/dev/random' },
+        { source: directory, target: '/sys/class', readOnly: true },
+      ];
+      await run('db-1', 'touch /app/new', { mounts, volumes });
+      expect(await readdir(join(directory, 'data'))).toEqual(['new']);
     });
 
     it('a start refuses a missing host path, and does not create it', async () => {

@@ -1,4 +1,5 @@
 /** Hostile images, crashes, health checks and copies, for containers without an engine. */
+
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import {
   mkdirSync,
@@ -16,6 +17,7 @@ import { buffer, text } from 'node:stream/consumers';
 import { afterEach, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { ContainerCgroups } from '../../src/adapters/oci/container-cgroups.ts';
 import { ContainerFolders } from '../../src/adapters/oci/container-folders.ts';
+import { findOciProgram } from '../../src/adapters/oci/machine-support.ts';
 import { startMonitor } from '../../src/adapters/oci/monitor.ts';
 import { isEnded, readOrNull, readStat } from '../../src/adapters/shared/linux/proc.ts';
 import { LogFile } from '../../src/adapters/shared/supervisor/logs/log-file.ts';
@@ -279,6 +281,24 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     );
   });
 
+  test.each(['crun', 'runc'])('oci/check-before-run: a link appears as %s starts', async (name) => {
+    const [outer, inner] = [mkdtempSync(`${tmpdir()}/outer-`), mkdtempSync(`${tmpdir()}/inner-`)];
+    onTestFinished(() => void execFileSync('rm', ['-r', outer, inner]));
+    onTestFinished(chooseOciProgram(name));
+    // The wrapper stands for another container that wins the race.
+    const wrapper = `#!/bin/sh\nln -sfn /dev ${outer}/in; exec ${findOciProgram()} "$@"`;
+    writeFileSync(join(outer, name), wrapper, { mode: 0o755 });
+    process.env.PATH = `${outer}:${process.env.PATH}`;
+    const mounts = [
+      { source: outer, target: '/v', readOnly: false },
+      { source: inner, target: '/v/in', readOnly: false },
+    ];
+    await expect(start('a-1', { ...sh('touch /v/ran'), mounts })).rejects.toThrow(
+      '/v/in was replaced while the container was starting',
+    );
+    expect(readdirSync(outer)).not.toContain('ran');
+  });
+
   test.each(['crun', 'runc'])('%s refuses socketcall, which hides the family', async (program) => {
     const probe = join(import.meta.dirname, '../rig/socketcall-probe.c');
     const spec = await withImage(`PATH=/usr/bin gcc -static -o probe ${probe}`);
@@ -371,6 +391,7 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
       graceMs: 0,
       input: 'closed',
       log: new LogFile(directory, 1_000),
+      onCreated: () => undefined,
       onStarted: (monitor) => monitor.stdio[3]?.destroy(), // as if tendril had crashed
     });
     const pid = Number(readFileSync(join(bundle, 'pid'), 'utf8'));

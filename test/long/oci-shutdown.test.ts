@@ -18,7 +18,8 @@ await new ShutdownUnit('box').install();
 const bundle = '/run/tendril/containers/box/bundles/db';
 if (mkdirSync(bundle, { recursive: true }))
   await startMonitor(systemClock, {
-    id: 'db', bundle, runtime: ['sh', '-c', 'sh /db.sh & echo $! >pid'], exitFile: '/exit',
+    id: 'db', bundle, exitFile: '/exit', onCreated() {},
+    runtime: ['sh', '-c', '[ $0 = start ] || { sh /db.sh & echo $! >pid; }'],
     stopSignal: 10, graceMs: 60000, input: 'closed', log: new LogFile('/', 1000), onStarted() {},
   });
 console.log('up');

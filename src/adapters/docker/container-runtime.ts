@@ -8,7 +8,7 @@
  * command does not exist.
  *
  *  - docker/minimal-calls: A start makes only the calls that the engine needs: create, inspect
- *    (docker/inspect-before-start) and start, and a look at its image.
+ *    (docker/inspect-before-start, docker/kernel-mounts-stay) and start, and a look at its image.
  *    An image is pulled only if the engine reports that it is missing, or if its spec says so. The
  *    first start of an image also reads its files (docker/no-image-devices), and a host path that
  *    the node cannot see is looked up through the engine. Networks need calls of their own.
@@ -23,7 +23,7 @@ import { assert } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
 import { requirePath } from '../../core/model/spec/paths.ts';
-import type { InstanceFile, PortSpec } from '../../core/model/spec/service.ts';
+import type { PortSpec } from '../../core/model/spec/service.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type {
   CommandRequest,
@@ -169,19 +169,24 @@ export class ContainerRuntime implements Runtime {
   async detect(): Promise<Detection> {
     if (this.#unsupported !== null) return { available: false, detail: this.#unsupported };
     try {
-      const { name, api } = await this.#engine.version();
+      const { name, api, warning } = await this.#engine.version();
       const { osType, memoryLimit, cpuLimit } = await this.#engineInfo();
       if (osType !== 'linux')
         return { available: false, detail: `${name} runs ${osType} containers only` };
       const missing = [memoryLimit ? '' : 'memory', cpuLimit ? '' : 'cpu'].filter(
         (limit) => limit !== '',
       );
-      const warning =
+      const unenforced =
         missing.length === 0
           ? ''
           : `; the kernel does not enforce limits on ${missing.join(' and ')}`;
-      const detail = `${name}, API ${api}${warning}`;
-      return { available: true, detail, ...(!memoryLimit && { lacksMemoryLimits: true }) };
+      const detail = `${name}, API ${api}${unenforced}`;
+      return {
+        available: true,
+        detail,
+        ...(!memoryLimit && { lacksMemoryLimits: true }),
+        ...(warning && { warning }),
+      };
     } catch (error) {
       return { available: false, detail: error instanceof Error ? error.message : String(error) };
     }
@@ -265,7 +270,7 @@ export class ContainerRuntime implements Runtime {
           !hasSubpaths(spec) &&
           !this.#imageVolumes.needsClaim(id);
         const instance = isReady ? known : await create();
-        const run = () => this.#run(instance, spec.files, attachment, create);
+        const run = () => this.#run(instance, spec, attachment, create);
         return await startBehindFirewall(this, request, run, attachment.subnets);
       } finally {
         this.#networks.release(id);
@@ -447,10 +452,11 @@ export class ContainerRuntime implements Runtime {
 
   async #run(
     first: ContainerInstance,
-    files: readonly InstanceFile[],
+    { files, mounts }: ContainerSpec,
     attachment: NetworkAttachment,
     recreate: () => Promise<ContainerInstance>,
   ): Promise<readonly Endpoint[]> {
+    const { checkAndStart } = await import('./checked-start.ts');
     let instance = first;
     for (;;) {
       if (instance.phase === 'running') return instance.endpoints;
@@ -463,7 +469,7 @@ export class ContainerRuntime implements Runtime {
       instance.pid = 0;
       const outcome = await this.#files
         .put(instance.containerId, files)
-        .then(() => this.#engine.startContainer(instance.containerId))
+        .then(() => checkAndStart(this.#engine, instance.containerId, mounts))
         .catch((error: unknown) => {
           instance.phase = 'ended';
           throw error;

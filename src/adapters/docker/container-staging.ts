@@ -2,6 +2,7 @@
  * Checks that a new instance's mounts are available: while the instance that it replaces is still
  * running, and again before its container is created.
  */
+
 import { CodedError } from '../../core/model/errors.ts';
 import { requirePath } from '../../core/model/spec/paths.ts';
 import { syncFileSystem } from '../../io/sync-files.ts';
@@ -14,6 +15,7 @@ import {
 } from '../shared/containers/container-mounts.ts';
 import type { ContainerSpec } from '../shared/containers/container-settings.ts';
 import { mountSubpaths, unmountSubpaths } from '../shared/containers/container-subpaths.ts';
+import { checkAndStart } from './checked-start.ts';
 import type { EngineApi } from './engine/engine-api.ts';
 import type { InspectedImage } from './engine/engine-schemas.ts';
 import { helperConfig } from './helper-config.ts';
@@ -117,6 +119,9 @@ async function tryToCreate(
   const name = `${container}-check`;
   await engine.removeContainer(name); // a crash may have left it behind
   await engine.createContainer(name, helperConfig(image, hostConfig));
-  if (shouldStart) await engine.startContainer(name);
-  await engine.removeContainer(name);
+  try {
+    if (shouldStart) await checkAndStart(engine, name);
+  } finally {
+    await engine.removeContainer(name);
+  }
 }

@@ -3,6 +3,7 @@
  * their own volumes, so tendril has the engine fill such a volume, backed by a temporary folder,
  * for a container that never runs.
  */
+
 import { CodedError } from '../../core/model/errors.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import {
@@ -17,6 +18,7 @@ import {
   uncoveredPaths,
   type VolumeBackend,
 } from '../shared/containers/prepare-volumes.ts';
+import { checkAndStart } from './checked-start.ts';
 import { type ContainerConfig, withImageVolumes } from './container-config.ts';
 import { isAbsentForEngine } from './container-staging.ts';
 import type { EngineApi } from './engine/engine-api.ts';
@@ -68,7 +70,7 @@ async function fillEngineVolume(
     throw new CodedError('runtime_failed', `the engine did not create the container ${name}`);
   // Podman copies the files only when the container starts. The start itself then fails, because
   // the program does not exist.
-  if ((await engine.version()).isPodman) await engine.startContainer(name);
+  if ((await engine.version()).isPodman) await checkAndStart(engine, name);
 }
 
 /** Removes the container and the engine's volume. The files in the folder stay. */

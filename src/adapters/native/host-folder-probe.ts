@@ -1,10 +1,12 @@
 /** Finds out whether a host folder has files, and which file system it is on. Writes nothing. */
+
 import type { BigIntStats } from 'node:fs';
 import { opendir, readFile, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { isEqual } from '../../core/base/equal.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import { type MountEntry, parseMountTable } from '../../formats/mount-table.ts';
 import type {
   FolderLocation,
   HostFolderOnDisk,
@@ -20,12 +22,7 @@ const VOLATILE_TYPES = ['tmpfs', 'ramfs', 'overlay'];
 const FAT_TYPES = ['vfat', 'exfat'];
 const ATTEMPTS = 3;
 
-interface Mount {
-  readonly point: string;
-  /** The folder of the file system that appears at `point`: `/`, except for a bind mount. */
-  readonly root: string;
-  readonly type: string;
-}
+type Mount = Pick<MountEntry, 'point' | 'root' | 'type'>;
 
 const UNKNOWN: HostFolderOnDisk = { content: 'unknown' };
 
@@ -114,25 +111,14 @@ async function readMountTable(): Promise<string> {
   }
 }
 
-/** `table` is in the format of proc_pid_mountinfo(5). */
-function parseMounts(table: string): Mount[] {
-  return table.split('\n').map((line) => {
-    const fields = line.split(' ');
-    const point = (fields[4] ?? '').replace(/\\([0-7]{3})/g, (_, octal: string) =>
-      String.fromCharCode(Number.parseInt(octal, 8)),
-    );
-    return { point, root: fields[3] ?? '', type: fields[fields.indexOf('-') + 1] ?? '' };
-  });
-}
-
 export async function listMountPoints(): Promise<string[]> {
-  return parseMounts(await readMountTable()).flatMap(({ point }) => point || []);
+  return parseMountTable(await readMountTable()).map(({ point }) => point);
 }
 
 /** Returns the innermost mount that contains `path`. */
 function findMount(table: string, path: string): Mount {
   let found: Mount = { point: '/', root: '/', type: '' };
-  for (const mount of parseMounts(table)) {
+  for (const mount of parseMountTable(table)) {
     const contains = mount.point === '/' || `${path}/`.startsWith(`${mount.point}/`);
     if (contains && mount.point.length >= found.point.length) found = mount;
   }

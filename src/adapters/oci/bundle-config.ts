@@ -22,7 +22,7 @@ import type { findDevices } from './bundle-devices.ts';
 import { sortMounts } from './container-root.ts';
 import type { programOf } from './image-settings.ts';
 import { findInstalled, isCgroupV2 } from './machine-support.ts';
-import { resolveMounts } from './mount-points.ts';
+import { type BundleMount, resolveMounts } from './mount-points.ts';
 import type { AttachedNetwork } from './networks/network-provider.ts';
 import { seccompOf } from './seccomp.ts';
 
@@ -62,7 +62,7 @@ export interface BundleParts {
   readonly resources: object;
 }
 
-export function bundleConfigOf(parts: BundleParts): object {
+export function bundleConfigOf(parts: BundleParts) {
   const { cgroupsPath, devices, network, program, resources, root, spec } = parts;
   const security = securityOptionsOf(spec) ?? [];
   const isConfined = (option: string) => !spec.privileged && !security.includes(option);
@@ -175,7 +175,7 @@ function sysctlsOf(spec: ContainerSpec): Record<string, string> {
   return Object.fromEntries(Object.entries(all).map(([name, value]) => [name, String(value)]));
 }
 
-function allMountsOf({ hostnameFile, mounts, network, root, spec }: BundleParts): object[] {
+function allMountsOf({ hostnameFile, mounts, network, root, spec }: BundleParts): BundleMount[] {
   const access = spec.privileged ? 'rw' : 'ro';
   const shm =
     spec.ipc === 'host'

@@ -123,7 +123,7 @@ export class ContainerPreparer {
       resources: cgroups.resourcesOf(spec),
     });
     writeFileSync(join(folders.bundle, 'config.json'), formatConfig(config));
-    return { endpoints: network.endpoints, spec, state };
+    return { config, endpoints: network.endpoints, spec, state };
   }
 
   async #prepareMounts(

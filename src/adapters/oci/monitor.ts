@@ -24,19 +24,19 @@ import { MONITOR_SYSCALLS, STANDARD_PATH } from './machine-support.ts';
 
 /** Descriptor 3 is a socket to tendril. Constants are numbers, because modules cost memory. */
 const MONITOR = String.raw`
-my ($name, $prctl, $recvmsg, $exit_file, $stop_signal, $grace, $input, @runtime) = @ARGV;
+my ($name, $prctl, $recvmsg, $exit_file, $stop_signal, $grace, $input, $bundle, @runtime) = @ARGV;
 $0 = "tendril-monitor $name";
 opendir my $inherited, '/proc/self/fd';
 my @descriptors = grep { $_ > 3 } readdir $inherited;
 closedir $inherited;
 for (@descriptors) { open my $file, '<&=', $_ }
 open my $tendril, '+<&=', 3;
-sub fail { syswrite $tendril, "failed: @_"; exit 125 }
+my ($pid, $is_running, $status, $interrupted, $console, $bytes);
+sub fail { syswrite $tendril, "failed: @_"; kill 'KILL', $pid if $pid; exit 125 }
 
-my ($pid, $status, $interrupted, $console, $bytes);
 $SIG{PIPE} = $SIG{HUP} = $SIG{CHLD} = sub {};
 $SIG{ALRM} = sub { kill 'KILL', $pid if $pid };
-sub stop { kill $stop_signal, $pid and alarm $grace if $pid }
+sub stop { kill $stop_signal, $pid and alarm $grace if $pid and $is_running }
 $SIG{TERM} = sub { $interrupted or stop; $interrupted = ' interrupted' };
 { open my $own, '>', 'monitor'; syswrite $own, "$$\n" }
 syscall($prctl, 36, 1, 0, 0, 0) == 0 or fail "prctl: $!"; # PR_SET_CHILD_SUBREAPER
@@ -48,19 +48,25 @@ if ($input eq 'terminal') {
   bind $console, pack 'S Z*', 1, 'console' and listen $console, 1 or fail "console: $!";
 }
 
-my $child = fork // fail "fork: $!";
-if (!$child) {
-  $input eq 'open' ? open STDIN, '<&', $open_input : open STDIN, '<', '/dev/null';
-  open STDOUT, '>&', $writer;
-  open STDERR, '>&', $writer;
-  exec @runtime or die "$runtime[0]: $!\n";
+sub run_runtime {
+  my ($from, $to, @words) = @_;
+  my $child = fork // fail "fork: $!";
+  if (!$child) {
+    $input eq 'open' ? open STDIN, '<&', $open_input : open STDIN, '<', '/dev/null';
+    open STDOUT, '>&', $to;
+    open STDERR, '>&', $to;
+    exec @runtime, @words, $name or die "$runtime[0]: $!\n";
+  }
+  close $to;
+  waitpid $child, 0;
+  if ($?) { sysread $from, $bytes, 2000; fail $bytes }
 }
-close $writer;
-waitpid $child, 0;
-if ($?) { sysread $output, $bytes, 2000; fail $bytes }
+sub report { syswrite $tendril, shift; <$tendril> or kill('KILL', $pid), exit 125 }
+
+my @terminal = $console ? ('--console-socket', 'console') : ();
+run_runtime $output, $writer, 'create', '--pid-file', "$bundle/pid", @terminal;
 open my $pid_file, '<', 'pid';
 $pid = int <$pid_file> or fail 'no process id';
-stop if $interrupted;
 if ($console) {
   # The runtime has sent the terminal as SCM_RIGHTS: see cmsg(3).
   accept my $connection, $console;
@@ -70,8 +76,11 @@ if ($console) {
   syscall($recvmsg, fileno $connection, $message, 0) > 0 or fail "recvmsg: $!";
   open $output, '<&=', (unpack 'L! i i i', $control)[3];
 }
-syswrite $tendril, 'started';
-<$tendril> or kill 'KILL', $pid and exit 125;
+report "ok $pid";
+{ pipe my $from, my $to or fail "pipe: $!"; run_runtime $from, $to, 'start' }
+$is_running = 1;
+stop if $interrupted;
+report "ok $pid";
 
 sub copy_output {
   vec(my $ready, fileno $output, 1) = 1;
@@ -107,6 +116,8 @@ export interface MonitorRequest {
   readonly graceMs: number;
   readonly input: 'closed' | 'open' | 'terminal';
   readonly log: LogFile;
+  /** Called before the program runs, which throwing prevents. */
+  readonly onCreated: (pid: number) => void;
   /** Writes the record. */
   readonly onStarted: (monitor: ChildProcess) => void;
 }
@@ -119,23 +130,19 @@ export async function startMonitor(clock: Clock, request: MonitorRequest): Promi
   const socket = monitor.stdio[3];
   assert(socket instanceof Duplex, 'the pipes of a child are sockets');
   let cancelTimer = () => {};
+  const failure = new Promise<string>((resolve) => {
+    cancelTimer = clock.startTimer(limits.containerStartMs, () => resolve('the start timed out'));
+    socket.on('error', () => undefined);
+    socket.once('close', () => resolve("the container's monitor has exited"));
+  });
+  const readReport = async () => {
+    const report = new Promise<Buffer>((resolve) => socket.once('data', resolve));
+    return parseReport(String(await Promise.race([report, failure])));
+  };
   try {
-    const response = await new Promise<string>((resolve) => {
-      cancelTimer = clock.startTimer(limits.containerStartMs, () => resolve('the start timed out'));
-      socket.on('error', () => undefined).once('data', (bytes) => resolve(String(bytes)));
-      socket.once('close', () => resolve("the container's monitor has exited"));
-    });
-    if (response !== 'started') {
-      const message = response
-        .replace(/^failed: /, '')
-        .replace(/^time=\S+ level=\w+ msg="(.*)"$/gm, '$1')
-        .replaceAll('\\"', '"')
-        .trim();
-      throw new CodedError(
-        isMissingProgram(message) ? 'command_not_found' : 'runtime_failed',
-        message,
-      );
-    }
+    request.onCreated(await readReport());
+    socket.write('\n');
+    await readReport();
     request.onStarted(monitor);
     await new Promise((resolve) => socket.write('\n', resolve));
   } catch (error) {
@@ -146,6 +153,17 @@ export async function startMonitor(clock: Clock, request: MonitorRequest): Promi
     cancelTimer();
     socket.destroy();
   }
+}
+
+/** Returns the process id of the container, or throws the reason for a failure. */
+function parseReport(report: string): number {
+  if (report.startsWith('ok ')) return Number(report.slice(3));
+  const message = report
+    .replace(/^failed: /, '')
+    .replace(/^time=\S+ level=\w+ msg="(.*)"$/gm, '$1')
+    .replaceAll('\\"', '"')
+    .trim();
+  throw new CodedError(isMissingProgram(message) ? 'command_not_found' : 'runtime_failed', message);
 }
 
 function spawnMonitor({
@@ -159,13 +177,11 @@ function spawnMonitor({
   stopSignal,
 }: MonitorRequest): ChildProcess {
   const syscalls = must(MONITOR_SYSCALLS[process.arch], 'a supported architecture');
-  const terminal = input === 'terminal' ? ['--console-socket', 'console'] : [];
-  const run = [...runtime, 'run', '--detach', '--pid-file', `${bundle}/pid`, ...terminal, id];
   const graceSeconds = Math.max(1, Math.ceil(graceMs / 1_000));
-  const words = [id, ...syscalls, exitFile, stopSignal, graceSeconds, input, ...run].map(String);
+  const words = [id, ...syscalls, exitFile, stopSignal, graceSeconds, input, bundle].map(String);
   const output = log.openForAppend();
   try {
-    return spawn('perl', ['-e', MONITOR, '--', ...words], {
+    return spawn('perl', ['-e', MONITOR, '--', ...words, ...runtime], {
       cwd: bundle,
       env: hostEnvironment(),
       detached: true,

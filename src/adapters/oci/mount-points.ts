@@ -4,14 +4,17 @@
  *  - oci/kernel-mounts-stay: Neither an image nor a volume replaces /proc, /sys, /dev or a standard
  *    device. The OCI runtime trusts these paths while it still has all of root's rights.
  */
+
 import { CodedError } from '../../core/model/errors.ts';
+import {
+  describeReplacement,
+  isReserved,
+  KERNEL_FOLDERS,
+  mayCoverReserved,
+} from '../shared/containers/kernel-mounts.ts';
 import { ContainerRoot } from './container-root.ts';
 
-const KERNEL_FOLDERS = ['/dev', '/proc', '/sys'];
-const DEVICES = 'console core fd full null ptmx pts random stderr stdin stdout tty urandom zero';
-const RESERVED_TREES = ['/proc', '/sys', ...DEVICES.split(' ').map((name) => `/dev/${name}`)];
-
-interface BundleMount {
+export interface BundleMount {
   readonly type: string;
   readonly source: string;
   readonly destination: string;
@@ -37,22 +40,14 @@ export function resolveMounts(
   return mounts.map((mount) => {
     const { destination: given, source, type } = mount;
     const destination = view.resolve(given);
-    const isChosen = destination === given && (type !== 'bind' || hostTargets.includes(given));
+    const isChosen = () =>
+      destination === given &&
+      (type !== 'bind' || (hostTargets.includes(given) && mayCoverReserved(source, given)));
     // After a missing folder, `..` can lead to a link that has not been followed.
-    if (!isChosen && (isReserved(destination) || view.resolve(destination) !== destination))
-      throw new CodedError(
-        'runtime_failed',
-        `cannot mount ${given}, because it would replace the container's ${destination}`,
-      );
+    if ((isReserved(destination) || view.resolve(destination) !== destination) && !isChosen())
+      throw new CodedError('runtime_failed', describeReplacement(given, destination));
     if (type === 'bind') view.add({ Source: source, Target: destination, ReadOnly: true });
     else hide(destination);
     return { ...mount, destination };
   });
-}
-
-function isReserved(path: string): boolean {
-  if (path === '/sys/fs/cgroup') return false; // a `VOLUME` of most images with systemd
-  return (
-    ['/', '/dev'].includes(path) || RESERVED_TREES.some((tree) => `${path}/`.startsWith(`${tree}/`))
-  );
 }

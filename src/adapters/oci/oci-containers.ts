@@ -1,4 +1,5 @@
 /** The operations on a node's containers. `OciRuntime` loads them with the first container. */
+
 import type { ChildProcess } from 'node:child_process';
 import { createReadStream, mkdirSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -36,6 +37,7 @@ import { ContainerCgroups } from './container-cgroups.ts';
 import { ContainerFolders } from './container-folders.ts';
 import { ContainerPreparer } from './container-preparer.ts';
 import { ContainerRoot } from './container-root.ts';
+import { checkCreatedContainer } from './created-container.ts';
 import { HealthWatch } from './health-watch.ts';
 import { LayerStore } from './layers/layer-store.ts';
 import { startMonitor } from './monitor.ts';
@@ -117,7 +119,7 @@ export class OciContainers {
     await this.#kill(id);
     try {
       mkdirSync(instance.folders.own, { recursive: true, mode: 0o700 });
-      const { endpoints, spec, state } = await this.preparer.prepare(request, folders);
+      const { config, endpoints, spec, state } = await this.preparer.prepare(request, folders);
       await this.#shutdownUnit
         .install()
         .catch(() =>
@@ -139,6 +141,7 @@ export class OciContainers {
           stopSignal: state.stopSignal,
           graceMs: spec.stopGrace,
           input: spec.tty ? 'terminal' : spec.stdinOpen ? 'open' : 'closed',
+          onCreated: (pid) => checkCreatedContainer(pid, config),
           onStarted: (monitor) => {
             this.#cgroups.shortenCpuPeriod(id, spec);
             onSpawned(instance, monitor, scope, endpoints);

@@ -12,7 +12,7 @@ type Variables = Readonly<Record<string, string | undefined>>;
 
 export interface EngineDiagnosis {
   readonly finding: string;
-  /** Undefined if the engine works. */
+  /** Undefined if the engine works and is safe. */
   readonly advice?: string;
 }
 
@@ -29,8 +29,8 @@ export async function diagnoseEngine(env: Variables): Promise<EngineDiagnosis> {
   const http = new EngineHttp(path);
   try {
     const reply = await http.call({ method: 'GET', path: '/version', idleTimeoutMs: TIMEOUT_MS });
-    const { name } = chooseVersion(parseReply(versionSchema, succeeded(reply).text));
-    return { finding: `${name} at ${place}` };
+    const { name, warning } = chooseVersion(parseReply(versionSchema, succeeded(reply).text));
+    return { finding: `${name} at ${place}`, ...(warning && { advice: warning }) };
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
     if (error.code === 'unavailable')

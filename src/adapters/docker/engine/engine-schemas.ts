@@ -11,7 +11,9 @@ export const versionSchema = z.looseObject({
   Version: text,
   ApiVersion: text,
   MinAPIVersion: z.optional(text),
-  Components: z.optional(z.nullable(z.array(z.looseObject({ Name: text })))),
+  Components: z.optional(
+    z.nullable(z.array(z.looseObject({ Name: text, Version: z.optional(text) }))),
+  ),
 });
 
 /** GET /info */

@@ -112,10 +112,14 @@ export function hasUncoveredVolume(paths: readonly string[], spec: ContainerSpec
   return paths.some((path) => !covered.includes(toAbsolutePath(path)));
 }
 
-export function isVisible(path: string): Promise<boolean> {
-  const found = lookups.run(() => access(path)).then(() => true);
-  const timedOut = once(AbortSignal.timeout(limits.hostFolderTimeoutMs), 'abort').then(() => false);
-  return Promise.race([found, timedOut]).catch(() => false);
+/** Runs a lookup in a host folder. Resolves to null if the file system does not respond in time. */
+export function lookUpOnHost<T>(lookUp: () => Promise<T>): Promise<T | null> {
+  const timedOut = once(AbortSignal.timeout(limits.hostFolderTimeoutMs), 'abort').then(() => null);
+  return Promise.race([lookups.run(lookUp), timedOut]);
+}
+
+export async function isVisible(path: string): Promise<boolean> {
+  return (await lookUpOnHost(() => access(path)).catch(() => null)) !== null;
 }
 
 /**

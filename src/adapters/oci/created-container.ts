@@ -1,0 +1,66 @@
+/**
+ * Checks a container that the OCI runtime has set up, before its program runs. The runtime follows
+ * paths that another container can change meanwhile, through a shared volume or a descriptor of the
+ * root, so no earlier check can be sure of the result (ADR 0147).
+ *
+ *  - oci/check-before-run: A program runs only with each mount where the bundle has it, the
+ *    kernel's settings read-only, and no file as a standard stream.
+ */
+import { existsSync, readFileSync, statSync } from 'node:fs';
+import { CodedError } from '../../core/model/errors.ts';
+import { type MountEntry, parseMountTable } from '../../formats/mount-table.ts';
+import type { BundleMount } from './mount-points.ts';
+
+interface BundleLayout {
+  readonly mounts: readonly BundleMount[];
+  readonly linux: {
+    readonly maskedPaths?: readonly string[];
+    readonly readonlyPaths?: readonly string[];
+  };
+}
+
+/** Throws `runtime_failed` if the container of this process differs from its bundle. */
+export function checkCreatedContainer(pid: number, { linux, mounts }: BundleLayout): void {
+  const table = parseMountTable(readFileSync(`/proc/${pid}/mountinfo`, 'utf8'));
+  const changed =
+    findMisplaced(mounts, table) ??
+    findUnprotected([...(linux.readonlyPaths ?? []), ...(linux.maskedPaths ?? [])], table) ??
+    (hasFileAsStream(pid) ? '/dev/null' : undefined);
+  if (changed !== undefined)
+    throw new CodedError(
+      'runtime_failed',
+      `${changed} was replaced while the container was starting; check the services that share its volumes`,
+    );
+}
+
+function findMisplaced(mounts: readonly BundleMount[], table: readonly MountEntry[]) {
+  const unmatched = [...table];
+  for (const { destination, type } of mounts) {
+    const index = unmatched.findIndex(
+      (entry) =>
+        entry.point.toLowerCase() === destination.toLowerCase() && // FAT ignores the case
+        ['bind', 'cgroup', entry.type].includes(type),
+    );
+    if (index === -1) return destination;
+    unmatched.splice(index, 1);
+  }
+  return undefined;
+}
+
+/** The runtime skips a path that is missing, as it is while /proc has been renamed. */
+function findUnprotected(paths: readonly string[], table: readonly MountEntry[]) {
+  const procIds = table.filter(({ type }) => type === 'proc').map(({ id }) => id);
+  const covered = table
+    .filter((entry) => procIds.includes(entry.parentId))
+    .filter(({ isReadOnly, type }) => isReadOnly || type !== 'proc')
+    .map(({ point }) => point);
+  return paths.find(
+    (path) => path.startsWith('/proc/') && !covered.includes(path) && existsSync(path),
+  );
+}
+
+function hasFileAsStream(pid: number): boolean {
+  return [0, 1, 2]
+    .map((fd) => statSync(`/proc/${pid}/fd/${fd}`))
+    .some((stream) => !stream.isFIFO() && !stream.isCharacterDevice());
+}
