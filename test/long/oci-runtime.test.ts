@@ -2,8 +2,10 @@
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import {
+  closeSync,
   mkdirSync,
   mkdtempSync,
+  openSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -14,7 +16,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
-import { afterEach, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { ContainerCgroups } from '../../src/adapters/oci/container-cgroups.ts';
 import { ContainerFolders } from '../../src/adapters/oci/container-folders.ts';
 import { findOciProgram } from '../../src/adapters/oci/machine-support.ts';
@@ -281,22 +283,71 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     );
   });
 
-  test.each(['crun', 'runc'])('oci/check-before-run: a link appears as %s starts', async (name) => {
-    const [outer, inner] = [mkdtempSync(`${tmpdir()}/outer-`), mkdtempSync(`${tmpdir()}/inner-`)];
-    onTestFinished(() => void execFileSync('rm', ['-r', outer, inner]));
-    onTestFinished(chooseOciProgram(name));
-    // The wrapper stands for another container that wins the race.
-    const wrapper = `#!/bin/sh\nln -sfn /dev ${outer}/in; exec ${findOciProgram()} "$@"`;
-    writeFileSync(join(outer, name), wrapper, { mode: 0o755 });
-    process.env.PATH = `${outer}:${process.env.PATH}`;
-    const mounts = [
-      { source: outer, target: '/v', readOnly: false },
-      { source: inner, target: '/v/in', readOnly: false },
-    ];
-    await expect(start('a-1', { ...sh('touch /v/ran'), mounts })).rejects.toThrow(
-      '/v/in was replaced while the container was starting',
+  describe.each(['crun', 'runc'])('while %s starts a container', (name) => {
+    let shared: string;
+    const mountAt = (target: string, readOnly = false) => ({ source: shared, target, readOnly });
+    /** A wrapper stands for another container that wins the race. */
+    const aroundCreate = (before: string, after = '') => {
+      const run = `${findOciProgram()} "$@"`;
+      const lines = [
+        '#!/bin/sh',
+        `[ $3 = create ] || exec ${run}`,
+        before,
+        `${run} || exit`,
+        after,
+      ];
+      writeFileSync(join(shared, name), lines.join('\n'), { mode: 0o755 });
+      process.env.PATH = `${shared}:${process.env.PATH}`;
+    };
+
+    beforeEach(() => {
+      shared = mkdtempSync(join(tmpdir(), 'tendril-shared-'));
+      onTestFinished(() => rmSync(shared, { recursive: true }));
+      onTestFinished(chooseOciProgram(name));
+    });
+
+    test.each(['/', '/dev', '/proc/sys/net'])(
+      'oci/mount-by-descriptor: a link to %s',
+      async (to) => {
+        aroundCreate(`ln -s ${to} ${shared}/in`);
+        await expect(
+          start('a-1', { ...BASE, mounts: [mountAt('/v'), mountAt('/v/in')] }),
+        ).rejects.toThrow('cannot mount /v/in: a link appeared');
+        expect(readdirSync(shared).sort()).toEqual([name, 'in'].sort());
+      },
     );
-    expect(readdirSync(outer)).not.toContain('ran');
+
+    test('oci/check-before-run: a mount point is renamed', async () => {
+      aroundCreate('', `mv ${shared}/in ${shared}/out`);
+      const spec = { ...sh('touch /v/ran'), mounts: [mountAt('/v'), mountAt('/v/in')] };
+      await expect(start('a-1', spec)).rejects.toThrow('/v/in was replaced');
+      expect(readdirSync(shared)).not.toContain('ran');
+    });
+
+    test("a descriptor of the last run's root cannot replace /dev", async () => {
+      await start('a-1', BASE);
+      const fd = openSync(`/proc/${(await processesOf('a-1')).pid}/root`, 'r');
+      onTestFinished(() => closeSync(fd));
+      await node.runtime.stop('a-1', 0);
+      const dev = `/proc/${process.pid}/fd/${fd}/dev`;
+      aroundCreate(`rmdir ${dev} && ln -s ${shared} ${dev} || exit`);
+      expect(await (await start('a-1', BASE))('stat -c %F /dev')).toBe('directory');
+      expect(readdirSync(shared)).toEqual([name]);
+    });
+
+    test("moved mounts keep their options, and the hook ignores the container's variables", async () => {
+      const run = await start('a-1', {
+        ...BASE,
+        env: { PERL5OPT: '-Mmissing' },
+        readOnlyRoot: true,
+        workingDir: '/t/rw/new',
+        tmpfs: [{ path: '/t', options: ['ro'] }],
+        mounts: [mountAt('/t/rw'), mountAt('/ro', true)],
+      });
+      expect(
+        await run('for d in / /t /ro /t/rw .; do touch $d/x 2>/dev/null && echo $d; done'),
+      ).toBe('/t/rw .');
+    });
   });
 
   test.each(['crun', 'runc'])('%s refuses socketcall, which hides the family', async (program) => {

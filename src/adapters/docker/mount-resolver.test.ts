@@ -33,6 +33,7 @@ it.each([
 
 it("stops at the kernel's links", async () => {
   expect(await resolve('ln -s /proc/self/root/../../../a lower/b', '/b')).toEqual(['/proc']);
+  expect(await resolve('ln -s a/etc/mtab/../../dev lower/b', '/b')).toContain('/proc');
 });
 
 it("never follows a link on the node's own file system", async () => {

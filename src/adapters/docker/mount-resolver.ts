@@ -92,6 +92,7 @@ export class MountResolver {
         continue;
       }
       const { folders, targets } = await lookUp(at.folders, name);
+      if (name === 'mtab') targets.add('/proc/mounts'); // Podman creates this link during the start
       for (const target of targets) {
         const rest = [...partsOf(target), ...names.slice(index + 1)];
         await this.#walk(search, target.startsWith('/') ? this.#root : at, rest);

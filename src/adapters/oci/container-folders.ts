@@ -10,11 +10,13 @@
  *  - oci/start-from-any-state: Nothing here is synced or locked. A start rebuilds whatever is
  *    missing or torn, so a power cut cannot block it.
  */
+
 import { execFile } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
 import { rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod/mini';
+import { KeyedQueue } from '../../async/keyed-queue.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { removeFolder } from '../../io/remove-folder.ts';
@@ -42,6 +44,9 @@ const stateSchema = z.object({
   isRoot: z.boolean(),
 });
 export type StoredContainer = z.output<typeof stateSchema>;
+
+/** A copy of files can mount a root while a start replaces it. */
+const mounting = new KeyedQueue();
 
 export class ContainerFolders {
   readonly name: string;
@@ -95,7 +100,16 @@ export class ContainerFolders {
   }
 
   /** Mounts the root, unless it is mounted. Changes that were made to other layers are dropped. */
-  async mount(layers: readonly string[]): Promise<void> {
+  mount(layers: readonly string[]): Promise<void> {
+    return mounting.run(this.root, () => this.#mount(layers));
+  }
+
+  /** Like `mount`, but no descriptor from an earlier run belongs to the resulting mount. */
+  remount(layers: readonly string[]): Promise<void> {
+    return mounting.run(this.root, () => this.unmount().then(() => this.#mount(layers)));
+  }
+
+  async #mount(layers: readonly string[]): Promise<void> {
     const namesOf = (paths: readonly string[]) => paths.map((path) => basename(path)).join();
     const before = this.readState()?.layers;
     if (!before || namesOf(before) !== namesOf(layers)) {

@@ -49,6 +49,7 @@ import {
 } from './image-settings.ts';
 import type { LayerStore } from './layers/layer-store.ts';
 import { detectOci, findOciProgram } from './machine-support.ts';
+import { withMountHook } from './mount-hook.ts';
 import type { NetworkProvider } from './networks/network-provider.ts';
 import { copyFromRoot, writeFiles } from './root-files.ts';
 
@@ -87,7 +88,7 @@ export class ContainerPreparer {
     const layers = await this.#components.layers.unpack(image, dirname(folders.writable));
     const steps = [
       networks.attach(request, hostnameOf(spec, folders.name)),
-      folders.mount(layers).then(() => this.#prepareMounts(request, spec, settings, folders)),
+      folders.remount(layers).then(() => this.#prepareMounts(request, spec, settings, folders)),
     ] as const;
     await Promise.allSettled(steps); // neither may still be running during the caller's clean-up
     const [network, { imageVolumes, mounts }] = await Promise.all(steps);
@@ -122,7 +123,9 @@ export class ContainerPreparer {
       cgroupsPath: cgroups.pathOf(request.assignment.id),
       resources: cgroups.resourcesOf(spec),
     });
-    writeFileSync(join(folders.bundle, 'config.json'), formatConfig(config));
+    const cwd = new ContainerRoot(folders.root, mounts).resolve(program.cwd);
+    const text = formatConfig(withMountHook(config, folders.bundle, cwd));
+    writeFileSync(join(folders.bundle, 'config.json'), text);
     return { config, endpoints: network.endpoints, spec, state };
   }
 

@@ -1,7 +1,6 @@
 /**
- * Checks a container that the OCI runtime has set up, before its program runs. The runtime follows
- * paths that another container can change meanwhile, through a shared volume or a descriptor of the
- * root, so no earlier check can be sure of the result (ADR 0147).
+ * Checks a container that the OCI runtime has set up, before its program runs. This is the second
+ * line of defence, behind `withMountHook` and `holdKernelFolders` (ADR 0147).
  *
  *  - oci/check-before-run: A program runs only with each mount where the bundle has it, the
  *    kernel's settings read-only, and no file as a standard stream.

@@ -7,12 +7,14 @@ import { readOrNull } from '../shared/linux/proc.ts';
 export const CGROUP_ROOT = '/sys/fs/cgroup';
 export const STANDARD_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** The numbers of prctl(2) and recvmsg(2), for which Perl has no functions. */
-export const MONITOR_SYSCALLS: Partial<Record<NodeJS.Architecture, readonly number[]>> = {
-  arm: [172, 297],
-  arm64: [167, 212],
-  riscv64: [167, 212],
-  x64: [157, 47],
+type SyscallNumbers = Readonly<Record<'mount' | 'prctl' | 'recvmsg', number>>;
+
+/** The system calls for which Perl has no functions. */
+export const SYSCALLS: Partial<Record<NodeJS.Architecture, SyscallNumbers>> = {
+  arm: { mount: 21, prctl: 172, recvmsg: 297 },
+  arm64: { mount: 40, prctl: 167, recvmsg: 212 },
+  riscv64: { mount: 40, prctl: 167, recvmsg: 212 },
+  x64: { mount: 165, prctl: 157, recvmsg: 47 },
 };
 
 /** Returns the path of the first of these programs that is installed. */
@@ -39,7 +41,7 @@ export function detectOci(): Detection {
     available: false,
     detail: `containers without an engine need ${what}`,
   });
-  if (process.platform !== 'linux' || !MONITOR_SYSCALLS[process.arch])
+  if (process.platform !== 'linux' || !SYSCALLS[process.arch])
     return lacks('Linux on x86-64, Arm or RISC-V');
   if (process.getuid?.() !== 0) return lacks('root');
   const program = findOciProgram();

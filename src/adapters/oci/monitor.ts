@@ -20,7 +20,7 @@ import { isMissingProgram } from '../shared/containers/container-settings.ts';
 import { signalProcess } from '../shared/linux/proc.ts';
 import type { LogFile } from '../shared/supervisor/logs/log-file.ts';
 import { startFailure } from '../shared/supervisor/run.ts';
-import { MONITOR_SYSCALLS, STANDARD_PATH } from './machine-support.ts';
+import { STANDARD_PATH, SYSCALLS } from './machine-support.ts';
 
 /** Descriptor 3 is a socket to tendril. Constants are numbers, because modules cost memory. */
 const MONITOR = String.raw`
@@ -59,7 +59,10 @@ sub run_runtime {
   }
   close $to;
   waitpid $child, 0;
-  if ($?) { sysread $from, $bytes, 2000; fail $bytes }
+  return unless $?;
+  if (open my $reason, '<', 'hook-error') { $from = $reason } # crun drops the output of hooks
+  sysread $from, $bytes, 2000;
+  fail $bytes;
 }
 sub report { syswrite $tendril, shift; <$tendril> or kill('KILL', $pid), exit 125 }
 
@@ -176,9 +179,9 @@ function spawnMonitor({
   runtime,
   stopSignal,
 }: MonitorRequest): ChildProcess {
-  const syscalls = must(MONITOR_SYSCALLS[process.arch], 'a supported architecture');
+  const { prctl, recvmsg } = must(SYSCALLS[process.arch], 'a supported architecture');
   const graceSeconds = Math.max(1, Math.ceil(graceMs / 1_000));
-  const words = [id, ...syscalls, exitFile, stopSignal, graceSeconds, input, bundle].map(String);
+  const words = [id, prctl, recvmsg, exitFile, stopSignal, graceSeconds, input, bundle].map(String);
   const output = log.openForAppend();
   try {
     return spawn('perl', ['-e', MONITOR, '--', ...words, ...runtime], {

@@ -5,6 +5,7 @@
  *    device. The OCI runtime trusts these paths while it still has all of root's rights.
  */
 
+import { closeSync } from 'node:fs';
 import { CodedError } from '../../core/model/errors.ts';
 import {
   describeReplacement,
@@ -18,6 +19,7 @@ export interface BundleMount {
   readonly type: string;
   readonly source: string;
   readonly destination: string;
+  readonly options: readonly string[];
 }
 
 /**
@@ -33,8 +35,7 @@ export function resolveMounts(
   // A new file system has no links, and hides the image's links.
   const hide = (Target: string) => view.add({ Source: '/dev/null', Target, ReadOnly: true });
   for (const folder of KERNEL_FOLDERS) {
-    if (view.resolve(folder) !== folder)
-      throw new CodedError('runtime_failed', `${folder} is a symbolic link in the image`);
+    requireNoLink(folder, view.resolve(folder));
     hide(folder);
   }
   return mounts.map((mount) => {
@@ -50,4 +51,28 @@ export function resolveMounts(
     else hide(destination);
     return { ...mount, destination };
   });
+}
+
+/**
+ * Keeps /dev, /proc and /sys open during `start`. An earlier run may have passed on a descriptor of
+ * its root, through which they can be replaced. But `root` has been mounted anew since, and an
+ * overlay does not look up a name again while it is open.
+ */
+export async function holdKernelFolders(root: string, start: () => Promise<void>): Promise<void> {
+  const held: number[] = [];
+  try {
+    for (const folder of KERNEL_FOLDERS) {
+      const { fd, path } = new ContainerRoot(root).openFolder(folder);
+      held.push(fd);
+      requireNoLink(folder, path);
+    }
+    await start();
+  } finally {
+    for (const fd of held) closeSync(fd);
+  }
+}
+
+function requireNoLink(folder: string, resolved: string): void {
+  if (resolved !== folder)
+    throw new CodedError('runtime_failed', `${folder} is a symbolic link in the image`);
 }

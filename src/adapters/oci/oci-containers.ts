@@ -42,6 +42,7 @@ import { HealthWatch } from './health-watch.ts';
 import { LayerStore } from './layers/layer-store.ts';
 import { startMonitor } from './monitor.ts';
 import { exitFileOf } from './monitor-exit.ts';
+import { holdKernelFolders } from './mount-points.ts';
 import type { NetworkProvider } from './networks/network-provider.ts';
 import { openNetworks } from './networks/shared-provider.ts';
 import { OciCommands } from './oci-commands.ts';
@@ -131,7 +132,7 @@ export class OciContainers {
       rmSync(exitFileOf(instance), { force: true });
       instance.note = request.note;
       const scope = { cgroups: this.#cgroups.foldersOf(id), uid: null };
-      await this.#starts.run(() =>
+      const launch = () =>
         startMonitor(clock, {
           id,
           log,
@@ -146,8 +147,8 @@ export class OciContainers {
             this.#cgroups.shortenCpuPeriod(id, spec);
             onSpawned(instance, monitor, scope, endpoints);
           },
-        }),
-      );
+        });
+      await this.#starts.run(() => holdKernelFolders(folders.root, launch));
     } catch (error) {
       await this.end(id);
       throw fileFailure(error, `cannot start ${id}`);
