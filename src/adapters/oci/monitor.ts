@@ -92,11 +92,13 @@ sub copy_output {
   syswrite STDOUT, $bytes;
   return 1;
 }
+# SIGCHLD is missed just before select, which is likely right after the last output.
+my $was_active = 1;
 until (defined $status) {
   my $ended = waitpid -1, $output ? 1 : 0; # WNOHANG
   if ($ended == $pid) { ($status, $pid) = ($?, 0) }
   elsif ($ended < 0) { exit 125 }
-  elsif ($ended == 0) { copy_output 30 }
+  elsif ($ended == 0) { $was_active = copy_output($was_active ? 1 : 30) }
 }
 # With the node's PID namespace, other processes may go on writing.
 for (1 .. 64) { $output and copy_output 0 or last }
