@@ -13,7 +13,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 import { afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
@@ -335,18 +335,37 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
       expect(readdirSync(shared)).toEqual([name]);
     });
 
+    test.each([
+      ['/dev', '/dev/in'],
+      ['/sys', '/sys/fs/cgroup'],
+    ])("a tmpfs at %s hides the image's links from every mount", async (path, link) => {
+      const spec = await withImage(`mkdir -p dev sys/fs; ln -s / .${link}; ln -s ${link} v`);
+      execFileSync('ln', ['-s', shared, join(shared, 'dev')]);
+      await start('a-1', { ...spec, mounts: [mountAt('/v')], tmpfs: [{ path, options: ['dev'] }] });
+      expect(readdirSync(shared)).toEqual(['dev']);
+    });
+
+    test('a limit of one process leaves room for the hook', async () => {
+      const script = 'cd /sys/fs/cgroup; cd pids 2>&-; read max <pids.max; echo $max';
+      await start('a-1', { ...sh(script), resources: { limits: { pids: 1 } } });
+      await node.linesUntil('a-1', (line) => line === '1');
+    });
+
     test("moved mounts keep their options, and the hook ignores the container's variables", async () => {
       const run = await start('a-1', {
         ...BASE,
         env: { PERL5OPT: '-Mmissing' },
         readOnlyRoot: true,
         workingDir: '/t/rw/new',
-        tmpfs: [{ path: '/t', options: ['ro'] }],
+        tmpfs: [
+          { path: '/t', options: ['ro'] },
+          { path: '/u', options: ['ro', 'rw'] },
+        ],
         mounts: [mountAt('/t/rw'), mountAt('/ro', true)],
       });
       expect(
-        await run('for d in / /t /ro /t/rw .; do touch $d/x 2>/dev/null && echo $d; done'),
-      ).toBe('/t/rw .');
+        await run('for d in / /t /ro /u /t/rw .; do touch $d/x 2>/dev/null && echo $d; done'),
+      ).toBe('/u /t/rw .');
     });
   });
 
@@ -466,6 +485,51 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     await run('touch /hang');
     await until('it times out', async () => /^unhealthy,no result/.test(await health()));
     expect(Number(await run('pidof sleep | wc -w'))).toBeLessThan(3);
+  });
+
+  test('blocked starts do not hold up another container until their timeout', async () => {
+    onTestFinished(chooseOciProgram('runc'));
+    const source = mkdtempSync(join(directory, 'etc-'));
+    execFileSync('mkfifo', [join(source, 'passwd')]);
+    const pipe = openSync(join(source, 'passwd'), 'r+');
+    const volumes = [{ path: '/etc', source }];
+    const ids = Array.from({ length: 4 * availableParallelism() }, (_, at) => `b-${at}`);
+    const blocked = ids.map((id) => start(id, BASE, undefined, { volumes }).catch(() => null));
+    await until(
+      'all are blocked',
+      () => new ContainerCgroups(node.uid).listIds().length === ids.length,
+    );
+    const first = await Promise.race([start('a-1', BASE).then(() => 'a-1'), ...blocked]);
+    rmSync(join(source, 'passwd'));
+    closeSync(pipe);
+    await Promise.all(blocked);
+    expect(first).toBe('a-1');
+  });
+
+  test('an upload fails if the container restarts meanwhile', async () => {
+    await start('a-1', BASE);
+    async function* upload() {
+      await node.runtime.stop('a-1', 0);
+      await start('a-1', BASE);
+      yield* archiveOf({ late: '' });
+    }
+    await expect((await archivesOf('a-1')).write('/', upload())).rejects.toThrow('restarted');
+  });
+
+  test('a full disk fails a start instead of making the root read-only', async () => {
+    const folders = new ContainerFolders(node.uid, join(directory, 'full-1'));
+    mkdirSync(folders.writable, { recursive: true });
+    const layers = [mkdtempSync(join(directory, 'layer-'))];
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'nr_inodes=3', 'full', folders.writable]);
+    try {
+      await expect(folders.remount(layers)).rejects.toMatchObject({ code: 'disk_full' });
+      execFileSync('mount', ['-o', 'remount,nr_inodes=99', folders.writable]);
+      await folders.remount(layers);
+      writeFileSync(join(folders.root, 'file'), '');
+    } finally {
+      await folders.unmount();
+      execFileSync('umount', [folders.writable]);
+    }
   });
 
   test('runtime/archive-as-user: copies respect the user and read-only mounts', async () => {

@@ -2,6 +2,7 @@
  * Builds the `config.json` of the OCI Runtime Specification 1.0, with the rights and mounts that
  * the same spec has under Docker.
  */
+
 import { existsSync, lstatSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { release } from 'node:os';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -18,6 +19,7 @@ import {
   UNMASK_PATHS,
   withoutForwarding,
 } from '../shared/containers/container-settings.ts';
+import { KERNEL_FOLDERS } from '../shared/containers/kernel-mounts.ts';
 import type { findDevices } from './bundle-devices.ts';
 import { sortMounts } from './container-root.ts';
 import type { programOf } from './image-settings.ts';
@@ -222,7 +224,8 @@ function allMountsOf({ hostnameFile, mounts, network, root, spec }: BundleParts)
   ];
   const taken = new Set(declared.map(({ destination }) => destination));
   const isFree = ({ destination }: { destination: string }) =>
-    !taken.has(destination) && !(taken.has('/dev') && destination.startsWith('/dev/'));
+    !taken.has(destination) &&
+    !KERNEL_FOLDERS.some((folder) => taken.has(folder) && destination.startsWith(`${folder}/`));
   const all = [
     ...standard.filter(isFree),
     ...sortMounts([...names.filter(isFree), ...declared], ({ destination }) => destination),

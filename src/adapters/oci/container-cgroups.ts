@@ -21,6 +21,8 @@ const CPU_PERIOD_US = 100_000;
  * for several periods. The longest period allows the same share of a core without those pauses.
  */
 const STARTING_PERIOD_US = 1_000_000;
+/** The runtime's threads and the mount hook count towards the container's processes. */
+const STARTING_PIDS = 64;
 
 export class ContainerCgroups {
   readonly #name: string;
@@ -77,8 +79,16 @@ export class ContainerCgroups {
       ...(this.#enforced.memory && {
         memory: { limit: Memory, reservation: MemoryReservation, swap },
       }),
-      ...(pids > 0 && this.#enforced.pids && { pids: { limit: pids } }),
+      ...(pids > 0 && this.#enforced.pids && { pids: { limit: Math.max(pids, STARTING_PIDS) } }),
     };
+  }
+
+  /** Replaces `STARTING_PIDS`. */
+  lowerPidsLimit(id: string, { resources }: ContainerSpec): void {
+    const pids = resources.limits?.pids ?? 0;
+    if (pids <= 0 || pids >= STARTING_PIDS || !this.#enforced?.pids) return;
+    const group = join(CGROUP_ROOT, isCgroupV2() ? '' : 'pids', this.pathOf(id));
+    writeFileSync(join(group, 'pids.max'), `${pids}`);
   }
 
   /** Replaces `STARTING_PERIOD_US`, with which a busy program would pause for most of a second. */

@@ -12,8 +12,18 @@
  */
 
 import { execFile } from 'node:child_process';
-import { chmodSync, existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
-import { rmdir } from 'node:fs/promises';
+import {
+  chmodSync,
+  closeSync,
+  constants,
+  existsSync,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
+import { access, rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod/mini';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
@@ -21,9 +31,11 @@ import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { removeFolder } from '../../io/remove-folder.ts';
 import { replaceOrOverwriteSync } from '../../io/replace-file.ts';
+import { systemCode } from '../../io/system-code.ts';
 import { containerName } from '../shared/containers/container-settings.ts';
 import { createHome, memoryFolders } from '../shared/linux/memory-folders.ts';
 import { readOrNull } from '../shared/linux/proc.ts';
+import { ContainerRoot } from './container-root.ts';
 import { healthPlanSchema } from './health-watch.ts';
 import { hostEnvironment } from './monitor.ts';
 import { mountOverlay } from './overlay.ts';
@@ -44,6 +56,14 @@ const stateSchema = z.object({
   isRoot: z.boolean(),
 });
 export type StoredContainer = z.output<typeof stateSchema>;
+
+/** One mount of a container's root, which stays usable if a restart replaces it. */
+export interface OpenedRoot {
+  readonly root: ContainerRoot;
+  /** Whether a restart has mounted the root anew, so the container may miss changes to this one. */
+  isReplaced(): boolean;
+  close(): void;
+}
 
 /** A copy of files can mount a root while a start replaces it. */
 const mounting = new KeyedQueue();
@@ -99,16 +119,31 @@ export class ContainerFolders {
       rmSync(folder, { recursive: true, force: true });
   }
 
-  /** Mounts the root, unless it is mounted. Changes that were made to other layers are dropped. */
-  mount(layers: readonly string[]): Promise<void> {
-    return mounting.run(this.root, () => this.#mount(layers));
+  openRoot(): Promise<OpenedRoot> {
+    return mounting.run(this.root, async () => {
+      const { isReadOnly, layers, mounts } = this.requireState();
+      await this.#mount(layers); // needed after a reboot
+      const fd = openSync(this.root, 'r');
+      return {
+        root: new ContainerRoot(`/proc/self/fd/${fd}`, mounts, isReadOnly),
+        isReplaced: () => statSync(this.root, { throwIfNoEntry: false })?.dev !== fstatSync(fd).dev,
+        close: () => closeSync(fd),
+      };
+    });
   }
 
-  /** Like `mount`, but no descriptor from an earlier run belongs to the resulting mount. */
+  /** Mounts the root anew, so that no descriptor from an earlier run belongs to the mount. */
   remount(layers: readonly string[]): Promise<void> {
-    return mounting.run(this.root, () => this.unmount().then(() => this.#mount(layers)));
+    return mounting.run(this.root, async () => {
+      await this.unmount();
+      await this.#mount(layers);
+      // An overlay that cannot create its work folder is read-only for as long as it is mounted.
+      if ((await access(this.root, constants.W_OK).catch(systemCode)) === 'EROFS')
+        throw new CodedError('disk_full', "cannot mount the container's files for writing");
+    });
   }
 
+  /** Mounts the root, unless it is mounted. Changes that were made to other layers are dropped. */
   async #mount(layers: readonly string[]): Promise<void> {
     const namesOf = (paths: readonly string[]) => paths.map((path) => basename(path)).join();
     const before = this.readState()?.layers;

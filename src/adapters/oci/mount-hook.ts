@@ -10,13 +10,14 @@ import { randomUUID } from 'node:crypto';
 import { constants } from 'node:fs';
 import { must } from '../../core/base/assert.ts';
 import { O_PATH } from '../shared/containers/container-subpaths.ts';
-import { KERNEL_FOLDERS } from '../shared/containers/kernel-mounts.ts';
+import { isInReservedTree, KERNEL_FOLDERS } from '../shared/containers/kernel-mounts.ts';
 import { findInstalled, SYSCALLS } from './machine-support.ts';
 import type { BundleMount } from './mount-points.ts';
 
 /** Runs in the container's mount namespace, but still with the node's root and the node's Perl. */
 const HOOK = `
 my ($mount, $open_flags, $bundle, $root, $staging, $cwd, @steps) = @ARGV;
+() = <STDIN>; # crun fails if it cannot write the state
 umask 022;
 sub path_of { '/proc/self/fd/' . fileno shift }
 sub mount { my ($from, $to, $flags) = @_; syscall($mount + 0, $from, $to, 0, $flags, 0) == 0 }
@@ -57,8 +58,14 @@ open_path $cwd; # crun has created it below the mounts
 mount 0, path_of($$_[0]), 4128 | $$_[2] or fail $$_[1] for @read_only; # MS_REMOUNT | MS_BIND
 `;
 
-/** Of mount(2). */
-const MOUNT_FLAGS: Readonly<Record<string, number>> = { ro: 1, nosuid: 2, nodev: 4, noexec: 8 };
+/** The lowest bits of the flags of mount(2), with the options that set and clear each. */
+const MOUNT_FLAGS = [
+  ['ro', 'rw'],
+  ['nosuid', 'suid'],
+  ['nodev', 'dev'],
+  ['noexec', 'exec'],
+] as const;
+const MS_RDONLY = 1;
 
 interface BundleMounts {
   readonly root: { readonly path: string; readonly readonly: boolean | undefined };
@@ -68,17 +75,12 @@ interface BundleMounts {
 /** Returns the bundle's configuration with the hook. Destinations and `cwd` must have no links. */
 export function withMountHook(config: BundleMounts, bundle: string, cwd: string): object {
   const { mounts, root } = config;
-  const binds = mounts.filter(({ type }) => type === 'bind');
   // The node's own /dev is no place for the folder, and mounting it amounts to root anyway.
-  if (binds.some(({ destination }) => destination === '/dev')) return config;
-  const isDirect = ({ destination }: BundleMount, index: number) =>
-    KERNEL_FOLDERS.some((folder) => `${destination}/`.startsWith(`${folder}/`)) &&
-    !binds.some(
-      (outer) => mounts.indexOf(outer) < index && destination.startsWith(`${outer.destination}/`),
-    );
+  if (mounts.some(({ destination, type }) => type === 'bind' && destination === '/dev'))
+    return config;
   const staging = `/dev/${randomUUID()}`;
   const staged = mounts
-    .filter((mount, index) => !isDirect(mount, index))
+    .filter((mount) => !isDirect(mount, mounts))
     .map((mount, index) => stageMount(mount, `${staging}/${index}`));
   const args = [
     ...['perl', '-e', HOOK, '--', must(SYSCALLS[process.arch], 'a supported architecture').mount],
@@ -89,16 +91,34 @@ export function withMountHook(config: BundleMounts, bundle: string, cwd: string)
   return {
     ...config,
     root: { path: root.path },
-    mounts: [...mounts.filter(isDirect), ...staged.map(({ mount }) => mount)],
+    mounts: [
+      ...mounts.filter((mount) => isDirect(mount, mounts)),
+      ...staged.map(({ mount }) => mount),
+    ],
     // Without a variable of its own, the hook would get the container's, such as PERL5OPT.
     hooks: { createContainer: [{ path: findInstalled('perl'), args, env: ['LC_ALL=C'] }] },
   };
 }
 
+/** Whether the runtime may mount this in place, because no container can write to its path. */
+function isDirect(mount: BundleMount, mounts: readonly BundleMount[]): boolean {
+  const { destination, source, type } = mount;
+  if (KERNEL_FOLDERS.includes(destination)) return true;
+  // The links in /sys could lead another mount into this one.
+  if (type === 'bind' && destination.startsWith('/sys/') && !isInReservedTree(source)) return false;
+  const outer = mounts
+    .slice(0, mounts.indexOf(mount))
+    .filter((one) => destination.startsWith(`${one.destination}/`));
+  return (
+    outer.some((one) => KERNEL_FOLDERS.includes(one.destination)) &&
+    outer.every((one) => one.type !== 'bind')
+  );
+}
+
 /** Like the root, a tmpfs becomes read-only last, after the hook has created its mount points. */
 function stageMount(mount: BundleMount, destination: string) {
-  const isReadOnly = mount.type === 'tmpfs' && mount.options.includes('ro');
-  const options = mount.options.filter((option) => !isReadOnly || option !== 'ro');
+  const isReadOnly = mount.type === 'tmpfs' && (flagsOf(mount.options) & MS_RDONLY) !== 0;
+  const options = mount.options.filter((option) => mount.type !== 'tmpfs' || option !== 'ro');
   return {
     mount: { ...mount, destination, options },
     step: [destination, mount.destination, isReadOnly ? flagsOf(mount.options) : 0],
@@ -106,5 +126,9 @@ function stageMount(mount: BundleMount, destination: string) {
 }
 
 function flagsOf(options: readonly string[]): number {
-  return options.reduce((flags, option) => flags | (MOUNT_FLAGS[option] ?? 0), 0);
+  return MOUNT_FLAGS.reduce(
+    (flags, [set, clear], bit) =>
+      options.lastIndexOf(set) > options.lastIndexOf(clear) ? flags | (1 << bit) : flags,
+    0,
+  );
 }

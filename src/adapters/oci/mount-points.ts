@@ -38,19 +38,25 @@ export function resolveMounts(
     requireNoLink(folder, view.resolve(folder));
     hide(folder);
   }
-  return mounts.map((mount) => {
-    const { destination: given, source, type } = mount;
-    const destination = view.resolve(given);
-    const isChosen = () =>
-      destination === given &&
-      (type !== 'bind' || (hostTargets.includes(given) && mayCoverReserved(source, given)));
-    // After a missing folder, `..` can lead to a link that has not been followed.
-    if ((isReserved(destination) || view.resolve(destination) !== destination) && !isChosen())
-      throw new CodedError('runtime_failed', describeReplacement(given, destination));
-    if (type === 'bind') view.add({ Source: source, Target: destination, ReadOnly: true });
-    else hide(destination);
-    return { ...mount, destination };
-  });
+  // The mounts that hide these folders come first, or the runtime would follow the links in them.
+  const rankOf = ({ destination }: BundleMount) => (KERNEL_FOLDERS.includes(destination) ? 0 : 1);
+  return mounts
+    .toSorted((a, b) => rankOf(a) - rankOf(b))
+    .map((mount) => {
+      const { destination: given, source, type } = mount;
+      const destination = view.resolve(given);
+      const isChosen = () =>
+        destination === given &&
+        (type === 'bind'
+          ? hostTargets.includes(given) && mayCoverReserved(source, given)
+          : type === 'proc' || !given.startsWith('/proc'));
+      // After a missing folder, `..` can lead to a link that has not been followed.
+      if ((isReserved(destination) || view.resolve(destination) !== destination) && !isChosen())
+        throw new CodedError('runtime_failed', describeReplacement(given, destination));
+      if (type === 'bind') view.add({ Source: source, Target: destination, ReadOnly: true });
+      else hide(destination);
+      return { ...mount, destination };
+    });
 }
 
 /**

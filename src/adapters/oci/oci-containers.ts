@@ -36,7 +36,7 @@ import { type InstanceRun, isAlive, type ProcessScope } from '../shared/supervis
 import { ContainerCgroups } from './container-cgroups.ts';
 import { ContainerFolders } from './container-folders.ts';
 import { ContainerPreparer } from './container-preparer.ts';
-import { ContainerRoot } from './container-root.ts';
+import type { ContainerRoot } from './container-root.ts';
 import { checkCreatedContainer } from './created-container.ts';
 import { HealthWatch } from './health-watch.ts';
 import { LayerStore } from './layers/layer-store.ts';
@@ -49,6 +49,9 @@ import { OciCommands } from './oci-commands.ts';
 import type { OciRuntimeComponents, OciRuntimeInit } from './oci-runtime.ts';
 import { writeFiles } from './root-files.ts';
 import { ShutdownUnit } from './shutdown-unit.ts';
+
+/** How long one start may delay the next. A pipe at /etc/passwd blocks runc until its timeout. */
+const SLOT_MS = 5_000;
 
 export interface OciContainersComponents extends OciRuntimeComponents {
   readonly instances: ReadonlyMap<string, NativeInstance>;
@@ -142,13 +145,16 @@ export class OciContainers {
           stopSignal: state.stopSignal,
           graceMs: spec.stopGrace,
           input: spec.tty ? 'terminal' : spec.stdinOpen ? 'open' : 'closed',
-          onCreated: (pid) => checkCreatedContainer(pid, config),
+          onCreated: (pid) => {
+            checkCreatedContainer(pid, config);
+            this.#cgroups.lowerPidsLimit(id, spec);
+          },
           onStarted: (monitor) => {
             this.#cgroups.shortenCpuPeriod(id, spec);
             onSpawned(instance, monitor, scope, endpoints);
           },
         });
-      await this.#starts.run(() => holdKernelFolders(folders.root, launch));
+      await this.#runInSlot(() => holdKernelFolders(folders.root, launch));
     } catch (error) {
       await this.end(id);
       throw fileFailure(error, `cannot start ${id}`);
@@ -201,7 +207,7 @@ export class OciContainers {
     if (this.#pidOf(id) === 0) return;
     const changed = [
       ...(secrets?.writeFiles(null).changed ?? []),
-      ...(await writeFiles(await this.#openRoot(id), spec.files)),
+      ...(await this.#withRoot(id, (root) => writeFiles(root, spec.files))),
     ];
     if (changed.some(({ onChange }) => onChange === 'signal')) this.#signal(id, 'SIGHUP');
   }
@@ -225,16 +231,12 @@ export class OciContainers {
 
   async archives(id: string, signal: AbortSignal) {
     const { archivesIn } = await import('./root-archives.ts');
-    return archivesIn(
-      await this.#openRoot(id),
-      this.#foldersOf(id).requireState(),
-      this.#pidOf(id),
-      signal,
-    );
+    this.#require(id);
+    return archivesIn(this.#foldersOf(id), this.#pidOf(id), signal);
   }
 
   async openFile(id: string, path: string): Promise<AsyncIterable<Uint8Array>> {
-    const fd = (await this.#openRoot(id)).openFile(requirePath(path, 'file'), 'link');
+    const fd = await this.#withRoot(id, (root) => root.openFile(requirePath(path, 'file'), 'link'));
     if (fd === null) throw new CodedError('not_found', `file ${path} in the container`);
     return createReadStream('', { fd });
   }
@@ -247,6 +249,16 @@ export class OciContainers {
     await this.#shutdownUnit.remove();
     this.#cgroups.removeParents();
     removeFolders(memoryFolders('containers'), this.#init.node, () => true);
+  }
+
+  #runInSlot(start: () => Promise<void>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const occupy = (release: () => void) => {
+        const cancelTimer = this.#components.clock.startTimer(SLOT_MS, release);
+        void start().then(resolve, reject).then(cancelTimer).then(release);
+      };
+      void this.#starts.run(() => new Promise<void>(occupy));
+    });
   }
 
   /** Starts and stops block, so many in one iteration of the event loop would delay heartbeats. */
@@ -288,12 +300,14 @@ export class OciContainers {
     );
   }
 
-  async #openRoot(id: string): Promise<ContainerRoot> {
+  async #withRoot<T>(id: string, use: (root: ContainerRoot) => T | Promise<T>): Promise<T> {
     this.#require(id);
-    const folders = this.#foldersOf(id);
-    const { isReadOnly, layers, mounts } = folders.requireState();
-    await folders.mount(layers); // needed after a reboot
-    return new ContainerRoot(folders.root, mounts, isReadOnly);
+    const { close, root } = await this.#foldersOf(id).openRoot();
+    try {
+      return await use(root);
+    } finally {
+      close();
+    }
   }
 
   #foldersOf(id: string): ContainerFolders {

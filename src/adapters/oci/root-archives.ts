@@ -18,31 +18,37 @@ import { replaceWith } from '../../io/replace-file.ts';
 import { systemCode } from '../../io/system-code.ts';
 import type { InstanceArchives } from '../../ports/runtime.ts';
 import { ContainerUser, refuseSpecialFiles } from '../shared/containers/container-user.ts';
-import type { StoredContainer } from './container-folders.ts';
+import type { ContainerFolders } from './container-folders.ts';
 import { type ContainerRoot, hostPathOf, type OpenedPath, reopen } from './container-root.ts';
 
 /** `pid` is 0 if the container is stopped. */
 export function archivesIn(
-  root: ContainerRoot,
-  { isRoot, workingDir }: StoredContainer,
+  folders: ContainerFolders,
   pid: number,
   signal: AbortSignal,
 ): InstanceArchives {
+  const { isRoot, workingDir } = folders.requireState();
   const user = isRoot ? null : ContainerUser.of(pid);
-  const locate = (given: string) =>
+  const locate = (root: ContainerRoot, given: string) =>
     withOpened(root, posix.resolve(workingDir, given), ({ fd, path }) => ({
       path,
       isFolder: fstatSync(fd).isDirectory(),
     }));
   return {
-    isFolder: (path) =>
-      locate(path).then(
-        ({ isFolder }) => isFolder,
-        () => false,
-      ),
+    async isFolder(path) {
+      const { close, root } = await folders.openRoot();
+      return (
+        (
+          await locate(root, path)
+            .finally(close)
+            .catch(() => null)
+        )?.isFolder ?? false
+      );
+    },
     async *read(given) {
+      const { close, root } = await folders.openRoot();
       try {
-        const { path } = await locate(given);
+        const { path } = await locate(root, given);
         const entries = readEntries(root, path, posix.basename(path) || '.');
         yield* untilAborted(
           writeTar(user ? user.readable(posix.dirname(path), entries) : entries),
@@ -50,16 +56,23 @@ export function archivesIn(
         );
       } catch (error) {
         throw copyFailure(error, given);
+      } finally {
+        close();
       }
     },
     async write(given, archive) {
+      const { close, isReplaced, root } = await folders.openRoot();
       try {
-        const { path } = await locate(given);
+        const { path } = await locate(root, given);
         const entries = refuseSpecialFiles(readTar(untilAborted(archive, signal)));
         for await (const entry of user ? user.writable(path, entries) : entries)
           await writeEntry(root, path, entry);
+        if (isReplaced())
+          throw new CodedError('copy_failed', 'the container restarted meanwhile; copy again');
       } catch (error) {
         throw copyFailure(error, given);
+      } finally {
+        close();
       }
     },
   };
