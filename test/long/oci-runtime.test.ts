@@ -324,13 +324,15 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
       expect(readdirSync(shared)).not.toContain('ran');
     });
 
-    test("a descriptor of the last run's root cannot replace /dev", async () => {
+    test("oci/private-top-folder: a descriptor of the last run's root cannot replace /dev", async () => {
       await start('a-1', BASE);
       const fd = openSync(`/proc/${(await processesOf('a-1')).pid}/root`, 'r');
       onTestFinished(() => closeSync(fd));
       await node.runtime.stop('a-1', 0);
       const dev = `/proc/${process.pid}/fd/${fd}/dev`;
-      aroundCreate(`rmdir ${dev} && ln -s ${shared} ${dev} || exit`);
+      // A lookup of the new name would move even a folder that is open or has a mount.
+      const { root } = new ContainerFolders(node.uid, folderOf('a-1'));
+      aroundCreate(`mv ${dev} ${dev}2; ln -s ${shared} ${dev}; ls ${root}/dev2`);
       expect(await (await start('a-1', BASE))('stat -c %F /dev')).toBe('directory');
       expect(readdirSync(shared)).toEqual([name]);
     });
@@ -504,6 +506,26 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     closeSync(pipe);
     await Promise.all(blocked);
     expect(first).toBe('a-1');
+  });
+
+  test('keeps changed and deleted files if a crash interrupts the replacement of the top folder', async () => {
+    const spec = await withImage('touch deleted');
+    await (await start('a-1', spec))('rm /deleted; touch /moved /left');
+    await node.runtime.stop('a-1', 0);
+    const folders = new ContainerFolders(node.uid, folderOf('a-1'));
+    await folders.unmount();
+    const script = 'mv upper retired; mkdir upper; mv retired/moved upper';
+    execFileSync('sh', ['-ec', script], { cwd: folders.writable });
+    expect(await (await start('a-1', spec))('ls deleted left moved 2>&-')).toBe('left moved');
+  });
+
+  test('fills a volume from the image, and never from what a run has written', async () => {
+    const spec = await withImage('mkdir v; touch v/image');
+    await (await start('a-1', spec))('touch /v/run');
+    await node.runtime.stop('a-1', 0);
+    const source = mkdtempSync(join(directory, 'volume-'));
+    await start('a-1', spec, undefined, { volumes: [{ path: '/v', source }] });
+    expect(readdirSync(source)).toEqual(['image']);
   });
 
   test('an upload fails if the container restarts meanwhile', async () => {

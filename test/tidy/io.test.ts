@@ -32,6 +32,7 @@ const MOVERS: Readonly<Record<string, string>> = {
   'next-identity.ts': 'swaps folders',
   'open-database.ts': 'damaged files',
   'restore-backup.ts': 'the entries of a data directory, which may be a mount point',
+  'upper-folder.ts': 'moves the files of a container to a new folder',
   'version-folders.ts': 'names the folder of a Node build once it is complete',
   'volume-mover.ts': 'the entries of a volume',
   'volume-replacements.ts': 'folders',

@@ -13,7 +13,6 @@
 
 import { execFile } from 'node:child_process';
 import {
-  chmodSync,
   closeSync,
   constants,
   existsSync,
@@ -39,6 +38,7 @@ import { ContainerRoot } from './container-root.ts';
 import { healthPlanSchema } from './health-watch.ts';
 import { hostEnvironment } from './monitor.ts';
 import { mountOverlay } from './overlay.ts';
+import { prepareUpper, retireUpper } from './upper-folder.ts';
 
 export const ROOTS = '/run/tendril-roots';
 
@@ -57,10 +57,10 @@ const stateSchema = z.object({
 });
 export type StoredContainer = z.output<typeof stateSchema>;
 
-/** One mount of a container's root, which stays usable if a restart replaces it. */
+/** One mount of a container's root, which never becomes that of a later run. */
 export interface OpenedRoot {
   readonly root: ContainerRoot;
-  /** Whether a restart has mounted the root anew, so the container may miss changes to this one. */
+  /** Whether a restart has mounted the root anew, so files may be missing from this one. */
   isReplaced(): boolean;
   close(): void;
 }
@@ -135,6 +135,7 @@ export class ContainerFolders {
   /** Mounts the root anew, so that no descriptor from an earlier run belongs to the mount. */
   remount(layers: readonly string[]): Promise<void> {
     return mounting.run(this.root, async () => {
+      if (isMounted(this.root)) await retireUpper(this.writable);
       await this.unmount();
       await this.#mount(layers);
       // An overlay that cannot create its work folder is read-only for as long as it is mounted.
@@ -152,22 +153,43 @@ export class ContainerFolders {
       if (before) await removeFolder(this.writable);
       rmSync(this.#stateFile, { force: true });
     }
-    if (this.#isMounted()) return;
-    for (const folder of [this.root, join(this.writable, 'upper'), join(this.writable, 'work')])
-      mkdirSync(folder, { recursive: true, mode: 0o700 });
-    chmodSync(join(this.writable, 'upper'), 0o755);
+    if (isMounted(this.root)) return;
+    mkdirSync(this.root, { recursive: true, mode: 0o700 });
+    await prepareUpper(this.writable);
     await mountOverlay(this.root, layers, this.writable);
   }
 
-  async unmount(): Promise<void> {
-    if (this.#isMounted()) await runTool('umount', ['--lazy', this.root]);
-    // This also detaches the copies in other mount namespaces.
-    if (existsSync(this.root)) await rmdir(this.root);
+  /** Calls `use` with the image alone, which no container can change. */
+  async withImage(
+    layers: readonly string[],
+    use: (image: ContainerRoot) => Promise<void>,
+  ): Promise<void> {
+    mkdirSync(this.#image, { recursive: true, mode: 0o700 });
+    try {
+      await mountOverlay(this.#image, layers);
+      await use(new ContainerRoot(this.#image));
+    } finally {
+      await unmount(this.#image);
+    }
   }
 
-  #isMounted(): boolean {
-    return existsSync(this.root) && statSync(this.root).dev !== statSync(ROOTS).dev;
+  async unmount(): Promise<void> {
+    for (const folder of [this.root, this.#image]) await unmount(folder);
   }
+
+  get #image(): string {
+    return `${this.root}+image`;
+  }
+}
+
+async function unmount(folder: string): Promise<void> {
+  if (isMounted(folder)) await runTool('umount', ['--lazy', folder]);
+  // This also detaches the copies in other mount namespaces.
+  if (existsSync(folder)) await rmdir(folder);
+}
+
+function isMounted(folder: string): boolean {
+  return existsSync(folder) && statSync(folder).dev !== statSync(ROOTS).dev;
 }
 
 export function runTool(program: string, words: readonly string[]): Promise<void> {

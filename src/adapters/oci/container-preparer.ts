@@ -88,7 +88,9 @@ export class ContainerPreparer {
     const layers = await this.#components.layers.unpack(image, dirname(folders.writable));
     const steps = [
       networks.attach(request, hostnameOf(spec, folders.name)),
-      folders.remount(layers).then(() => this.#prepareMounts(request, spec, settings, folders)),
+      folders
+        .remount(layers)
+        .then(() => this.#prepareMounts(request, spec, settings, folders, layers)),
     ] as const;
     await Promise.allSettled(steps); // neither may still be running during the caller's clean-up
     const [network, { imageVolumes, mounts }] = await Promise.all(steps);
@@ -134,6 +136,7 @@ export class ContainerPreparer {
     spec: ContainerSpec,
     { Volumes }: ImageSettings,
     folders: ContainerFolders,
+    layers: readonly string[],
   ) {
     const declared = mountsOf(
       request,
@@ -145,7 +148,7 @@ export class ContainerPreparer {
     const paths = uncoveredPaths(Object.keys(Volumes ?? {}), wanted);
     const backend: VolumeBackend = {
       imageVolumes: this.#components.imageVolumes,
-      copyFromImage: (volume) => copyFromRoot(new ContainerRoot(folders.root), volume),
+      copyFromImage: (volume) => folders.withImage(layers, (image) => copyFromRoot(image, volume)),
       mountSubpaths: (parts) => mountSubpaths(folders.name, parts),
     };
     const claimed = await prepareVolumes(backend, wanted, request.assignment.id, paths);

@@ -1,6 +1,6 @@
 /**
  * Checks a container that the OCI runtime has set up, before its program runs. This is the second
- * line of defence, behind `withMountHook` and `holdKernelFolders` (ADR 0147).
+ * line of defence, behind `withMountHook` and `prepareUpper` (ADR 0147).
  *
  *  - oci/check-before-run: A program runs only with each mount where the bundle has it, the
  *    kernel's settings read-only, and no file as a standard stream.
@@ -33,8 +33,10 @@ export function checkCreatedContainer(pid: number, { linux, mounts }: BundleLayo
 }
 
 function findMisplaced(mounts: readonly BundleMount[], table: readonly MountEntry[]) {
+  // A bind matches any type, so it must not take the entry of a tmpfs at the same path.
+  const rankOf = ({ type }: BundleMount) => (type === 'bind' ? 1 : 0);
   const unmatched = [...table];
-  for (const { destination, type } of mounts) {
+  for (const { destination, type } of mounts.toSorted((a, b) => rankOf(a) - rankOf(b))) {
     const index = unmatched.findIndex(
       (entry) =>
         entry.point.toLowerCase() === destination.toLowerCase() && // FAT ignores the case

@@ -1,6 +1,6 @@
 /**
  * Keeps the OCI runtime away from paths that another container can change during a start. The
- * runtime mounts everything in a folder of the new /dev, which nobody else can reach, and a
+ * runtime mounts everything in a folder of the new /dev, which no container can reach, and a
  * `createContainer` hook then moves each mount to its destination (ADR 0147).
  *
  *  - oci/mount-by-descriptor: A mount is attached to a descriptor that was opened name by name,

@@ -35,7 +35,10 @@ export function resolveMounts(
   // A new file system has no links, and hides the image's links.
   const hide = (Target: string) => view.add({ Source: '/dev/null', Target, ReadOnly: true });
   for (const folder of KERNEL_FOLDERS) {
-    requireNoLink(folder, view.resolve(folder));
+    const { fd, path } = view.openFolder(folder); // once it exists, no upload can put a link there
+    closeSync(fd);
+    if (path !== folder)
+      throw new CodedError('runtime_failed', `${folder} is a symbolic link in the image`);
     hide(folder);
   }
   // The mounts that hide these folders come first, or the runtime would follow the links in them.
@@ -57,28 +60,4 @@ export function resolveMounts(
       else hide(destination);
       return { ...mount, destination };
     });
-}
-
-/**
- * Keeps /dev, /proc and /sys open during `start`. An earlier run may have passed on a descriptor of
- * its root, through which they can be replaced. But `root` has been mounted anew since, and an
- * overlay does not look up a name again while it is open.
- */
-export async function holdKernelFolders(root: string, start: () => Promise<void>): Promise<void> {
-  const held: number[] = [];
-  try {
-    for (const folder of KERNEL_FOLDERS) {
-      const { fd, path } = new ContainerRoot(root).openFolder(folder);
-      held.push(fd);
-      requireNoLink(folder, path);
-    }
-    await start();
-  } finally {
-    for (const fd of held) closeSync(fd);
-  }
-}
-
-function requireNoLink(folder: string, resolved: string): void {
-  if (resolved !== folder)
-    throw new CodedError('runtime_failed', `${folder} is a symbolic link in the image`);
 }

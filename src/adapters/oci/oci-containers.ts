@@ -42,7 +42,6 @@ import { HealthWatch } from './health-watch.ts';
 import { LayerStore } from './layers/layer-store.ts';
 import { startMonitor } from './monitor.ts';
 import { exitFileOf } from './monitor-exit.ts';
-import { holdKernelFolders } from './mount-points.ts';
 import type { NetworkProvider } from './networks/network-provider.ts';
 import { openNetworks } from './networks/shared-provider.ts';
 import { OciCommands } from './oci-commands.ts';
@@ -154,7 +153,7 @@ export class OciContainers {
             onSpawned(instance, monitor, scope, endpoints);
           },
         });
-      await this.#runInSlot(() => holdKernelFolders(folders.root, launch));
+      await this.#runInSlot(launch);
     } catch (error) {
       await this.end(id);
       throw fileFailure(error, `cannot start ${id}`);

@@ -9,18 +9,23 @@ import { kernelError } from './networks/namespaces.ts';
 const mount = koffi.load(null).func('int mount(str, str, str, unsigned long, str)');
 const MS_NODEV = 4;
 
-/** `layers` has the lowest first. `writable` contains the folders `upper` and `work`. */
+/**
+ * `layers` has the lowest first. `writable` contains the folders `upper` and `work`. Without it,
+ * the overlay is read-only, and the empty `target` is a layer too, because the kernel requires two.
+ */
 export async function mountOverlay(
   target: string,
   layers: readonly string[],
-  writable: string,
+  writable?: string,
 ): Promise<void> {
   const opened: number[] = [];
   try {
     // The real paths may contain commas and colons, and all options must fit into one page.
-    for (const folder of [writable, ...layers.toReversed()]) opened.push(openSync(folder, 'r'));
+    for (const folder of [writable ?? target, ...layers.toReversed()])
+      opened.push(openSync(folder, 'r'));
     const [top, ...lower] = opened.map((fd) => `/proc/self/fd/${fd}`);
-    const options = `index=off,lowerdir=${lower.join(':')},upperdir=${top}/upper,workdir=${top}/work`;
+    const rest = writable ? `,upperdir=${top}/upper,workdir=${top}/work` : `:${top}`;
+    const options = `index=off,lowerdir=${lower.join(':')}${rest}`;
     const words = ['overlay', target, 'overlay', MS_NODEV, options];
     // A failed call is repeated on this thread, because each thread has its own errno.
     if ((await promisify(mount.async.bind(mount, ...words))()) === 0 || mount(...words) === 0)

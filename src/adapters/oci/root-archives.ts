@@ -21,6 +21,8 @@ import { ContainerUser, refuseSpecialFiles } from '../shared/containers/containe
 import type { ContainerFolders } from './container-folders.ts';
 import { type ContainerRoot, hostPathOf, type OpenedPath, reopen } from './container-root.ts';
 
+const RESTARTED = 'the container restarted meanwhile; copy again, or stop the service first';
+
 /** `pid` is 0 if the container is stopped. */
 export function archivesIn(
   folders: ContainerFolders,
@@ -46,7 +48,7 @@ export function archivesIn(
       );
     },
     async *read(given) {
-      const { close, root } = await folders.openRoot();
+      const { close, isReplaced, root } = await folders.openRoot();
       try {
         const { path } = await locate(root, given);
         const entries = readEntries(root, path, posix.basename(path) || '.');
@@ -54,8 +56,9 @@ export function archivesIn(
           writeTar(user ? user.readable(posix.dirname(path), entries) : entries),
           signal,
         );
+        if (isReplaced()) throw new CodedError('copy_failed', RESTARTED);
       } catch (error) {
-        throw copyFailure(error, given);
+        throw isReplaced() ? new CodedError('copy_failed', RESTARTED) : copyFailure(error, given);
       } finally {
         close();
       }
@@ -67,10 +70,9 @@ export function archivesIn(
         const entries = refuseSpecialFiles(readTar(untilAborted(archive, signal)));
         for await (const entry of user ? user.writable(path, entries) : entries)
           await writeEntry(root, path, entry);
-        if (isReplaced())
-          throw new CodedError('copy_failed', 'the container restarted meanwhile; copy again');
+        if (isReplaced()) throw new CodedError('copy_failed', RESTARTED);
       } catch (error) {
-        throw copyFailure(error, given);
+        throw isReplaced() ? new CodedError('copy_failed', RESTARTED) : copyFailure(error, given);
       } finally {
         close();
       }

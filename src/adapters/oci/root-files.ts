@@ -49,7 +49,7 @@ function writeFile(
   }
 }
 
-/** The container must not be running, because cp(1) is not safe against swapped folders. */
+/** `root` must be read-only for everyone, because cp(1) is not safe against swapped folders. */
 export async function copyFromRoot(
   root: ContainerRoot,
   { path, source }: PlacedVolume,

@@ -1,0 +1,38 @@
+/**
+ * Gives each run of a container a new top folder for its changes. A run can pass a descriptor of
+ * its root to another container, which keeps the old overlay alive, and could replace /dev or /proc
+ * through it during the next start (ADR 0147).
+ *
+ *  - oci/private-top-folder: No earlier mount can change the entries of a starting container's `/`.
+ */
+import { existsSync } from 'node:fs';
+import { chmod, mkdir, readdir, rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { removeFolder } from '../../io/remove-folder.ts';
+import { KERNEL_FOLDERS } from '../shared/containers/kernel-mounts.ts';
+
+/** Call this before unmounting, so that a crash in between cannot skip the replacement. */
+export async function retireUpper(writable: string): Promise<void> {
+  const upper = join(writable, 'upper');
+  if (existsSync(upper)) await rename(upper, join(writable, 'retired'));
+}
+
+/** Provides the folders `upper` and `work`. Continues where a crash has interrupted it. */
+export async function prepareUpper(writable: string): Promise<void> {
+  const retired = join(writable, 'retired');
+  const upper = join(writable, 'upper');
+  const work = join(writable, 'work');
+  const isRetired = existsSync(retired);
+  if (isRetired) await removeFolder(work); // first, because that makes room on a full disk
+  await mkdir(upper, { recursive: true, mode: 0o700 });
+  await chmod(upper, 0o755);
+  if (isRetired) {
+    const within = (folder: string, name: Buffer) =>
+      Buffer.concat([Buffer.from(`${folder}/`), name]);
+    for (const name of await readdir(retired, { encoding: 'buffer' }))
+      if (!KERNEL_FOLDERS.includes(`/${name}`))
+        await rename(within(retired, name), within(upper, name));
+    await removeFolder(retired);
+  }
+  await mkdir(work, { recursive: true, mode: 0o700 });
+}
