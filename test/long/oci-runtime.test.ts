@@ -510,13 +510,15 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
 
   test('keeps changed and deleted files if a crash interrupts the replacement of the top folder', async () => {
     const spec = await withImage('touch deleted');
-    await (await start('a-1', spec))('rm /deleted; touch /moved /left');
+    await (await start('a-1', spec))('rm /deleted; touch /moved /left; chown 5 /');
     await node.runtime.stop('a-1', 0);
     const folders = new ContainerFolders(node.uid, folderOf('a-1'));
     await folders.unmount();
     const script = 'mv upper retired; mkdir upper; mv retired/moved upper';
     execFileSync('sh', ['-ec', script], { cwd: folders.writable });
-    expect(await (await start('a-1', spec))('ls deleted left moved 2>&-')).toBe('left moved');
+    expect(await (await start('a-1', spec))('ls deleted left moved 2>&-; stat -c %u /')).toBe(
+      'left moved 5',
+    );
   });
 
   test('fills a volume from the image, and never from what a run has written', async () => {

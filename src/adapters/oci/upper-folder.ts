@@ -5,8 +5,8 @@
  *
  *  - oci/private-top-folder: No earlier mount can change the entries of a starting container's `/`.
  */
-import { existsSync } from 'node:fs';
-import { chmod, mkdir, readdir, rename } from 'node:fs/promises';
+import { existsSync, mkdirSync } from 'node:fs';
+import { chmod, chown, readdir, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { removeFolder } from '../../io/remove-folder.ts';
 import { KERNEL_FOLDERS } from '../shared/containers/kernel-mounts.ts';
@@ -24,9 +24,11 @@ export async function prepareUpper(writable: string): Promise<void> {
   const work = join(writable, 'work');
   const isRetired = existsSync(retired);
   if (isRetired) await removeFolder(work); // first, because that makes room on a full disk
-  await mkdir(upper, { recursive: true, mode: 0o700 });
+  mkdirSync(upper, { recursive: true, mode: 0o700 }); // the async version turns ENOSPC into ENOENT
   await chmod(upper, 0o755);
   if (isRetired) {
+    const { gid, uid } = await stat(retired);
+    await chown(upper, uid, gid);
     const within = (folder: string, name: Buffer) =>
       Buffer.concat([Buffer.from(`${folder}/`), name]);
     for (const name of await readdir(retired, { encoding: 'buffer' }))
@@ -34,5 +36,5 @@ export async function prepareUpper(writable: string): Promise<void> {
         await rename(within(retired, name), within(upper, name));
     await removeFolder(retired);
   }
-  await mkdir(work, { recursive: true, mode: 0o700 });
+  mkdirSync(work, { recursive: true, mode: 0o700 });
 }
