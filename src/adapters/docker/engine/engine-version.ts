@@ -43,12 +43,12 @@ export function chooseVersion(answer: z.output<typeof versionSchema>): EngineVer
   return { name, isPodman, api, warning: describeUnsafeRunc(answer) };
 }
 
-/** CVE-2025-31133 was fixed in runc 1.2.8 and 1.3.3. */
+/** CVE-2025-31133 was fixed in runc 1.2.8, 1.3.3 and 1.4.0-rc.3. */
 function describeUnsafeRunc({ Components }: z.output<typeof versionSchema>): string | undefined {
   const runc = Components?.find(({ Name }) => /\brunc\b/.test(Name));
-  const [version = ''] = /\d+\.\d+\.\d+/.exec(runc?.Version ?? '') ?? [];
-  return /^1\.([01]\.\d+|2\.[0-7]|3\.[0-2])$/.test(version)
-    ? `runc ${version} lets anyone who may deploy containers become root on this machine, unless your distribution has patched CVE-2025-31133. Upgrade to runc 1.3.3 or later, or use the built-in container backend.`
+  const [version = ''] = /\d{1,3}\.\d{1,3}\.\d{1,3}(-rc\.\d)?/.exec(runc?.Version ?? '') ?? [];
+  return /^1\.([01]\.\d+|2\.[0-7]|3\.[0-2]|4\.0-rc\.[12])\b/.test(version)
+    ? `runc ${version} lets anyone who may deploy containers become root on this machine, unless your distribution has patched CVE-2025-31133. Upgrade to a stable release of runc, 1.3.3 or later, or use the built-in container backend.`
     : undefined;
 }
 
