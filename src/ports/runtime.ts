@@ -266,7 +266,7 @@ export interface CommandStreams {
 }
 
 export interface RunningCommand {
-  /** The command may block until its output is read. */
+  /** Read this or abort the command: until then, the command and `exit` may block. */
   readonly output: AsyncIterable<Uint8Array>;
   /** Resolves when the command has exited and its output is closed. Never rejects. */
   readonly exit: Promise<RuntimeExit>;

@@ -48,8 +48,12 @@ export function debuggingCases(present: () => { node: RuntimeNode; programs: Pro
     const { attach } = await startInstance();
     const input = new PassThrough().on('error', () => undefined);
     input.write(randomBytes(2_000_000));
-    const { exit, output } = await attach('echo done', input);
-    expect([`${await buffer(output)}`, (await exit).exitCode]).toEqual(['done\n', 0]);
+    const { errors, exit, output } = await attach('echo done', input);
+    const printed = `${await buffer(output)}`;
+    expect((await exit).exitCode).toBe(0);
+    // Podman 4.3 sometimes loses the output on its own socket to conmon, and reports that instead.
+    if (printed === '') expect(errors()).toMatch(/^Error: \w+ unixpacket \S+\/attach: /);
+    else expect(printed).toBe('done\n');
   });
 
   it('runtime/command-streams: a terminal has a type and a size that can change, and knows Ctrl-C', async () => {

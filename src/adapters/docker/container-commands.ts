@@ -110,8 +110,25 @@ function isStarting({ Running, ExitCode, Pid }: InspectedExec): boolean {
  */
 function passInput(input: AsyncIterable<Uint8Array>, connection: Duplex): void {
   const source = Readable.from(input, { objectMode: false });
+  keepOpenAfterReset(connection, () => source.unpipe().destroy());
   source.on('error', () => connection.end()).pipe(connection);
   connection.once('close', () => source.destroy());
+}
+
+/**
+ * A write fails once the command has exited. Node would then destroy the socket, and with it the
+ * output that is still in the kernel's buffer, such as the reason for the exit.
+ */
+function keepOpenAfterReset(connection: Duplex, onReset: () => void): void {
+  const write = connection._write.bind(connection);
+  // Without `_writev`, every write passes through `_write`.
+  Object.assign(connection, { _writev: undefined });
+  connection._write = (chunk, encoding, done) =>
+    write(chunk, encoding, (error) => {
+      if (!error || !isReset(error)) return done(error);
+      onReset();
+      done();
+    });
 }
 
 async function* outputOf(
@@ -119,14 +136,24 @@ async function* outputOf(
   { signal, streams }: CommandRequest,
 ): AsyncGenerator<Uint8Array> {
   const frames = new LogFrames();
+  for await (const chunk of readUntilClosed(connection, signal))
+    for (const bytes of streams?.terminal ? [chunk] : frames.payload(chunk))
+      if (streams && frames.isStderr) await streams.writeErrors(bytes);
+      else yield bytes;
+}
+
+async function* readUntilClosed(connection: Duplex, signal: AbortSignal): AsyncGenerator<Buffer> {
   try {
-    for await (const chunk of connection)
-      for (const bytes of streams?.terminal ? [chunk] : frames.payload(chunk))
-        if (streams && frames.isStderr) await streams.writeErrors(bytes);
-        else yield bytes;
+    yield* connection;
   } catch (error) {
-    // The engine resets the connection of a command that has not read all of its input.
-    const isReset = ['ECONNRESET', 'EPIPE'].includes((error as NodeJS.ErrnoException).code ?? '');
-    if (!signal.aborted && !isReset) throw error;
+    if (signal.aborted) return;
+    if (!isReset(error)) throw error;
+    // A stream's iterator throws without yielding what the stream has already buffered.
+    for (let rest = connection.read(); rest !== null; rest = connection.read()) yield rest;
   }
+}
+
+/** The engine resets the connection of a command that has not read all of its input. */
+function isReset(error: unknown): boolean {
+  return ['ECONNRESET', 'EPIPE'].includes((error as NodeJS.ErrnoException).code ?? '');
 }
