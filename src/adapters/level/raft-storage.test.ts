@@ -56,7 +56,11 @@ async function write(
   await log.open(seen);
   const before = seen.entries.length;
   for (const [at, text] of texts.entries()) log.propose(at, Buffer.from(text));
-  await seen.until(({ entries }) => entries.length === before + texts.length);
+  await seen.until(
+    ({ drops, entries, failure }) =>
+      failure !== null || entries.length + drops.size === before + texts.length,
+  );
+  expect([seen.failure, ...seen.drops.values()]).toEqual([null]);
   if (snapshotAfter > 0)
     await log.compact(content, must(seen.entries[snapshotAfter - 1], 'that entry').index);
   await log.close();
