@@ -29,7 +29,7 @@ export function buildDeb(target, work, out) {
     Maintainer: 'The Tendril authors',
     Section: 'admin',
     Priority: 'optional',
-    Depends: `libc6 (>= ${target.node.glibc}), libgcc-s1, libstdc++6, mount, crun | runc, dnsmasq-base, nftables${needsAtomic ? ', libatomic1' : ''}`,
+    Depends: `libc6 (>= ${target.node.glibc}), libgcc-s1, libstdc++6, mount, crun | runc, dnsmasq-base (>= 2.90), nftables${needsAtomic ? ', libatomic1' : ''}`,
     Recommends: 'ca-certificates, git, iproute2, openssh-client, restic, rsync, tini',
     Suggests: 'docker.io, python3',
     Description: `orchestrator for the edge\n ${manifest.description}`,

@@ -173,6 +173,7 @@ inOwnNetwork('the networks of daemonless containers', 'test/long/oci-networks.te
     testNames();
   });
   describe('over time', { timeout: 120_000 }, testRecovery);
+  describe('offline', { timeout: 120_000 }, testOffline);
   describe('faults', { timeout: 120_000 }, testFaults);
   describe('oci/no-shared-by-collision', { timeout: 120_000 }, testCollisions);
   describe('modes', { timeout: 120_000 }, testModes);
@@ -331,6 +332,25 @@ function testNames(): void {
     useNameServer(LAN);
     for (const one of [client, plain]) await eventually(() => one.dig('example.org'), '192.0.2.2');
   });
+}
+
+function testOffline(): void {
+  test.each(['db', 'db.example.org'])(
+    '%s resolves although it was queried before it started (oci/names-need-no-uplink)',
+    async (name) => {
+      useNameServer('10.50.0.99');
+      const till = await start('till', APP);
+      const query = (type: string) => till.sh(`dig +tries=1 +time=2 ${type} ${name} || true`);
+      const queryBoth = () => Promise.all(['A', 'AAAA'].map(query));
+      for (const event of ['a boot', 'an update']) {
+        for (const response of await queryBoth()) expect(response).toContain('timed out');
+        const db = await start('db', { networks: [{ name: 'app', aliases: [name] }] });
+        await eventually(() => till.dig(name), db.address);
+        for (const response of await queryBoth()) expect(response, event).toContain('NOERROR');
+        await networks.detach('db-1');
+      }
+    },
+  );
 }
 
 function testRecovery(): void {

@@ -3,6 +3,7 @@
  * the names in those networks, and forwards other queries from this machine's network namespace.
  *
  *  - oci/names-outlast-tendril: The name servers keep running when this program exits.
+ *  - oci/names-need-no-uplink: The address of a running container resolves without the uplink.
  */
 import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { isIP } from 'node:net';
@@ -20,6 +21,10 @@ import { defaultResolverOf, RESOLVER_PORT, resolverAddressOf } from './network-r
 const OPTIONS = [
   ...['--conf-file=/dev/null', '--no-hosts', '--no-resolv', '--bind-interfaces'],
   ...['--cache-size=0', '--local-ttl=1', '--user=nobody'],
+  // dnsmasq adds a query to an identical forwarded one before it checks for a local domain.
+  // Offline, an AAAA query from before a container's start would therefore block all later ones.
+  // With the filter, the hosts file decides first. These networks have no IPv6 anyway.
+  '--filter-AAAA',
   `--port=${RESOLVER_PORT}`,
 ];
 
@@ -141,7 +146,7 @@ function filesOf(client: AttachedMember, members: readonly AttachedMember[]) {
         networkOfName.set(name, device);
         hosts.push(`${address} ${name}`);
       }
-  // No query for a known name is forwarded, or one for its IPv6 address would wait for the uplink.
+  // No query for a known name is forwarded, or one for another record type would wait for the uplink.
   // The names below it are, because a service may be called `app` or `dev`.
   const local = [...networkOfName.keys()].flatMap((name) => [`/${name}/`, `/*.${name}/#`]);
   const servers = [...upstreamsOf(client), ...local].map((server) => `server=${server}`);
