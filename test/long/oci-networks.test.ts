@@ -1,11 +1,21 @@
 /** The networks of daemonless containers, with real namespaces, nftables and dnsmasq. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { promisify } from 'node:util';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  onTestFinished,
+  test,
+} from 'vitest';
 import { Nftables } from '../../src/adapters/nftables/nftables.ts';
 import { bridgeNameOf } from '../../src/adapters/oci/networks/bridge-plans.ts';
 import { readRecords } from '../../src/adapters/oci/networks/network-records.ts';
@@ -95,8 +105,11 @@ let node: string;
 let networks: OciNetworks;
 const containers: NetworkPlace[] = [];
 
-const open = (name = node) =>
-  new OciNetworks({ clock: systemClock }, { node: name, directory: `${folder}/${name}` });
+const open = (name = node, listServers?: () => string[]) =>
+  new OciNetworks(
+    { clock: systemClock, listServers },
+    { node: name, directory: `${folder}/${name}` },
+  );
 
 function requestOf(service: string, fields: object): StartRequest {
   const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'any', ...fields });
@@ -335,6 +348,25 @@ function testNames(): void {
 }
 
 function testOffline(): void {
+  test('a reverse lookup of the gateway is answered locally', async () => {
+    useNameServer('10.50.0.99');
+    const db = await start('db', APP);
+    const gateway = (await networks.networkClient('db-1'))?.gateway;
+    expect(await db.sh(`dig +tries=1 -x ${gateway}`)).toContain('NXDOMAIN');
+  });
+
+  test('the networks of a boot share one lookup of the parent', async () => {
+    const silentServer = createSocket('udp4').bind(53, '127.0.0.54');
+    onTestFinished(() => void silentServer.close());
+    const clientPorts = new Set<number>();
+    silentServer.on('message', (_, { port }) => clientPorts.add(port));
+    useNameServer('127.0.0.54\noptions timeout:20 attempts:1');
+    await networks.close();
+    networks = open(node, () => ['hq.example.org']);
+    for (const name of ['a', 'b', 'c']) await start(name, { networks: [{ name }] });
+    expect(clientPorts.size).toBe(1);
+  });
+
   test.each(['db', 'db.example.org'])(
     '%s resolves although it was queried before it started (oci/names-need-no-uplink)',
     async (name) => {

@@ -3,7 +3,7 @@
  * the names in those networks, and forwards other queries from this machine's network namespace.
  *
  *  - oci/names-outlast-tendril: The name servers keep running when this program exits.
- *  - oci/names-need-no-uplink: The address of a running container resolves without the uplink.
+ *  - oci/names-need-no-uplink: Address queries for a running container are never forwarded.
  */
 import { chmodSync, existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { isIP } from 'node:net';
@@ -149,6 +149,9 @@ function filesOf(client: AttachedMember, members: readonly AttachedMember[]) {
   // No query for a known name is forwarded, or one for another record type would wait for the uplink.
   // The names below it are, because a service may be called `app` or `dev`.
   const local = [...networkOfName.keys()].flatMap((name) => [`/${name}/`, `/*.${name}/#`]);
+  // Servers such as MySQL look up the name of each client, which is often the gateway.
+  for (const { bridge } of client.links)
+    local.push(`/${bridge.gateway.split('.').reverse().join('.')}.in-addr.arpa/`);
   const servers = [...upstreamsOf(client), ...local].map((server) => `server=${server}`);
   return { hosts: `${hosts.join('\n')}\n`, servers: `${servers.join('\n')}\n` };
 }

@@ -13,6 +13,8 @@ const LOOKUP_TIMEOUT_MS = 2_000;
 export class ServerAddresses {
   readonly #listHosts: () => readonly string[];
   readonly #known = new Map<string, readonly string[]>();
+  /** For each lookup in progress, resolves when the lookup has ended or timed out. */
+  readonly #lookups = new Map<string, Promise<unknown>>();
 
   /** `listHosts` returns names and addresses. */
   constructor(listHosts: () => readonly string[]) {
@@ -27,9 +29,16 @@ export class ServerAddresses {
 
   async list(): Promise<string[]> {
     const hosts = this.#listHosts();
-    const resolved = Promise.allSettled(hosts.map((host) => this.#resolve(host)));
-    await Promise.race([resolved, delay(LOOKUP_TIMEOUT_MS, undefined, { ref: false })]);
+    // Calls share a lookup and its timeout, or an offline boot would wait once for each network.
+    await Promise.all(hosts.map((host) => this.#lookups.get(host) ?? this.#startLookup(host)));
     return hosts.flatMap((host) => this.#known.get(host) ?? []);
+  }
+
+  #startLookup(host: string): Promise<unknown> {
+    const ended = Promise.allSettled([this.#resolve(host)]).then(() => this.#lookups.delete(host));
+    const bounded = Promise.race([ended, delay(LOOKUP_TIMEOUT_MS, undefined, { ref: false })]);
+    this.#lookups.set(host, bounded);
+    return bounded;
   }
 
   async #resolve(host: string): Promise<void> {
