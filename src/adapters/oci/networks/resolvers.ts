@@ -146,7 +146,7 @@ function filesOf(client: AttachedMember, members: readonly AttachedMember[]) {
         networkOfName.set(name, device);
         hosts.push(`${address} ${name}`);
       }
-  // No query for a known name is forwarded, or one for another record type would wait for the uplink.
+  // No query for a known name is forwarded, or one for another type would wait for the uplink.
   // The names below it are, because a service may be called `app` or `dev`.
   const local = [...networkOfName.keys()].flatMap((name) => [`/${name}/`, `/*.${name}/#`]);
   // Servers such as MySQL look up the name of each client, which is often the gateway.
