@@ -65,6 +65,35 @@ test('all four commands work in a container', async () => {
   await waiting.shows(/The instance has exited/);
 });
 
+test('a container that has never been ready can be debugged', async () => {
+  const spec = {
+    runtime: 'container',
+    image: IMAGE,
+    ports: [{ containerPort: 80 }],
+    command: ['httpd', '-f', '-h', '/tmp'],
+    health: { readiness: { http: { path: '/ready' } } },
+  };
+  const sick = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'sick' }, spec };
+  await site.api('root').apply([sick as never], { dryRun: false });
+  await site.until(
+    'the check has failed',
+    async () =>
+      (await site.api('root').instances('sick')).some(
+        ({ reason, state }) => state === 'STARTING' && reason.includes('404'),
+      ),
+    60_000,
+  );
+  expect((await site.cli('exec', 'sick', '--', 'echo', 'inside')).stdout).toBe('inside\n');
+  const forward = RunningCli.start(site, 'port-forward', 'sick', ':80');
+  const [address] = await forward.shows(/127\.0\.0\.1:\d+/);
+  expect((await fetch(`http://${address}/ready`)).status).toBe(404);
+  forward.child.kill();
+  await writeFile(join(site.directory, 'ready'), '');
+  expect((await site.cli('cp', 'ready', 'sick:/tmp')).exitCode).toBe(0);
+  await site.running('root', 'sick', 1);
+  await site.remove('root', 'sick');
+});
+
 test('commands end after a silent client, a cut link or a revoked token, and others go on', async () => {
   const { token, id } = await site.api('root').createToken({ role: 'admin' });
   const begin = async (node: string, seconds: number, ...flags: string[]) => {

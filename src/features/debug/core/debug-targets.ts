@@ -11,6 +11,7 @@ import { scopeOfInstance, scopeOfName } from '../../../core/access/scopes.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { InstanceState } from '../../../core/model/instance-state.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
+import type { InstanceView } from '../../../core/model/views/views.ts';
 import { refuseEntry } from '../../../core/orchestrator/access/host-requests.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
@@ -85,11 +86,14 @@ export function chooseTarget(
   const views = instances.map((instance) => instanceView(instance, context));
   // Files can also be copied while the service is stopped, which is how a database is restored.
   const isCopy = order.action.type === 'upload' || order.action.type === 'download';
-  const isUsable = (state: InstanceState) => state === 'RUNNING' || (isCopy && state === 'STOPPED');
+  // A program that has never been ready is STARTING. Only its node knows whether it already runs.
+  const isUsable = (state: InstanceState) =>
+    state === 'RUNNING' || state === 'STARTING' || (isCopy && state === 'STOPPED');
+  const rankOf = ({ ready, state }: InstanceView) => (ready ? 0 : state === 'STARTING' ? 2 : 1);
   const running = views
     // A cluster reports the worst state of its copies, so let it decide whether one of them runs.
     .filter(({ child, copies, state }) => child !== null && (isUsable(state) || copies))
-    .sort((a, b) => Number(b.ready) - Number(a.ready));
+    .sort((a, b) => rankOf(a) - rankOf(b));
   const online = running.filter(({ child }) => observations.hasSession(child ?? ''));
   const refusals = online.map(({ child, id }) =>
     // Port forwarding grants no more than a normal connection to the program. A cluster may run

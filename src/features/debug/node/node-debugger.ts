@@ -49,6 +49,7 @@ export class NodeDebugger {
       // While an instance is being replaced, its last assignment is the one that runs.
       const assignment = driver.core.assignmentsOf(instance).at(-1);
       if (!assignment) throw instanceEnded();
+      this.#checkStarted(instance);
       await session.end(await this.#perform(session, assignment, action));
     } catch (error) {
       const isExpected = error instanceof CodedError;
@@ -188,6 +189,13 @@ export class NodeDebugger {
       'not_found',
       `the instance has no TCP port${wanted ? ` ${wanted}` : ''}; its ports: ${known}`,
     );
+  }
+
+  /** Keeps sessions out of an instance that the runtime is still setting up. */
+  #checkStarted(id: string): void {
+    const { reports, running } = this.#components.driver.core;
+    if (reports.get(id)?.state === 'STARTING' && !running.some((one) => one.assignment.id === id))
+      throw new CodedError('conflict', `the program of ${id} has not started yet; try again later`);
   }
 
   async #checkRunning({ id, spec }: Assignment): Promise<void> {
