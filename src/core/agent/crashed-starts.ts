@@ -5,6 +5,7 @@
  * crash.
  */
 import { backOffMs } from '../base/back-off.ts';
+import { formatDuration } from '../base/duration.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 
 /** The delay after the second crash. It doubles with each further crash ... */
@@ -53,5 +54,5 @@ function delayAfter(crashes: number): number {
 }
 
 function delayReason(crashes: number): string {
-  return `tendril crashed ${crashes === 2 ? 'twice' : `${crashes} times`} while starting this instance; see its log on the node`;
+  return `tendril crashed ${crashes === 2 ? 'twice' : `${crashes} times`} while starting this instance, and waits ${formatDuration(delayAfter(crashes))} before the next attempt; see its log on the node`;
 }

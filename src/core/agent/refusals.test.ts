@@ -195,7 +195,7 @@ it('delays an instance after two crashes during its start, and starts other susp
   expect(startsIn(node.restored)).toEqual(['b-2', 'd-4']);
   expect(node.core.reports.get('a-1')).toMatchObject({
     state: 'FAILED',
-    reason: expect.stringContaining('tendril crashed twice while starting this instance'),
+    reason: expect.stringContaining('crashed twice while starting this instance, and waits 5m'),
   });
   expect(startsIn(node.step({ type: 'instanceStarted', id: 'b-2', endpoints: [] }))).toEqual([
     'c-3',
