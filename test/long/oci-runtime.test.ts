@@ -510,14 +510,14 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
 
   test('keeps changed and deleted files if a crash interrupts the replacement of the top folder', async () => {
     const spec = await withImage('touch deleted');
-    await (await start('a-1', spec))('rm /deleted; touch /moved /left; chown 5 /');
+    await (await start('a-1', spec))('rm /deleted; touch /moved /left; chown 5 /; chmod 1777 /');
     await node.runtime.stop('a-1', 0);
     const folders = new ContainerFolders(node.uid, folderOf('a-1'));
     await folders.unmount();
     const script = 'mv upper retired; mkdir upper; mv retired/moved upper';
     execFileSync('sh', ['-ec', script], { cwd: folders.writable });
-    expect(await (await start('a-1', spec))('ls deleted left moved 2>&-; stat -c %u /')).toBe(
-      'left moved 5',
+    expect(await (await start('a-1', spec))('ls deleted left moved 2>&-; stat -c %u:%a /')).toBe(
+      'left moved 5:1777',
     );
   });
 

@@ -27,8 +27,9 @@ export async function prepareUpper(writable: string): Promise<void> {
   mkdirSync(upper, { recursive: true, mode: 0o700 }); // the async version turns ENOSPC into ENOENT
   await chmod(upper, 0o755);
   if (isRetired) {
-    const { gid, uid } = await stat(retired);
+    const { gid, mode, uid } = await stat(retired);
     await chown(upper, uid, gid);
+    await chmod(upper, mode);
     const within = (folder: string, name: Buffer) =>
       Buffer.concat([Buffer.from(`${folder}/`), name]);
     for (const name of await readdir(retired, { encoding: 'buffer' }))
