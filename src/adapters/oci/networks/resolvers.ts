@@ -18,6 +18,7 @@ import { isLoopbackServer } from './name-files.ts';
 import { type AttachedMember, hashOf, mainLinkOf, readOrEmpty } from './network-records.ts';
 import { defaultResolverOf, RESOLVER_PORT, resolverAddressOf } from './network-ruleset.ts';
 
+/** An upgrade leaves running name servers alone, so new options wait for their next start. */
 const OPTIONS = [
   ...['--conf-file=/dev/null', '--no-hosts', '--no-resolv', '--bind-interfaces'],
   ...['--cache-size=0', '--local-ttl=1', '--user=nobody'],
