@@ -412,24 +412,34 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
     expect(readOrNull(join(group, 'cgroup.procs'))).toBeNull();
   });
 
-  test('a container starts again after a reboot with a full disk', async () => {
+  test('a container starts again on a full disk, after a reboot and beside a growing log', async () => {
     const host = (script: string) =>
       execFileSync('sh', ['-ec', script, directory], { stdio: 'pipe' });
     await node.restart(async () => {
       host('truncate -s 16M "$0/disk"; mkfs.ext4 -q -m 0 "$0/disk"; mount "$0/disk" "$0"');
     });
+    const fill = () =>
+      host('cd "$0"; for n in 1 2 3; do sync -f .; dd if=/dev/zero bs=1k >>$n || :; done');
     try {
       const spec = { ...BASE, files: [{ path: '/settings', text: 'text' }] };
       await start('a-1', spec);
       await node.runtime.stop('a-1', 0);
       await node.restart(async () => {
         await new ContainerFolders(node.uid, folderOf('a-1')).unmount();
-        host(
-          'cd "$0"; rm container/a-1/exit; for n in 1 2 3; do sync -f .; dd if=/dev/zero of=$n bs=1k || :; done',
-        );
+        rmSync(join(folderOf('a-1'), 'exit'));
+        fill();
       });
       const run = await start('a-1', spec);
       expect(await run('grep -o " / overlay r." /proc/mounts; cat /settings')).toContain('rw text');
+      const script = 'while sleep 0.01; do printf %1024s >>log; done';
+      const logger = spawn('sh', ['-c', script], { cwd: directory, stdio: 'ignore' });
+      onTestFinished(() => void logger.kill());
+      for (let restarts = 0; restarts < 3; restarts += 1) {
+        await node.runtime.stop('a-1', 0);
+        fill();
+        expect(await (await start('a-1', spec))('cat /settings')).toBe('text');
+      }
+      fill();
       await expect(start('a-2', spec)).rejects.toMatchObject({ code: 'disk_full' });
     } finally {
       await node.runtime.remove('a-1');

@@ -11,8 +11,8 @@ import { parseJson } from '../../core/base/parse-json.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { draftName } from '../../io/replace-file.ts';
 import { restoreFromSpare, updateSpare } from '../../ports/spare-copies.ts';
+import { releaseLastPiece } from '../shared/disk-reserve.ts';
 import { isLockedByOther, isLockFile, lockDirectory } from './directory-lock.ts';
-import { releaseLastPiece } from './disk-reserve.ts';
 import { codedFileError, makePrivateDirectory, readWhole, writeWhole } from './files.ts';
 import { FileStore } from './store.ts';
 

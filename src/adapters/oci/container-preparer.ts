@@ -35,6 +35,7 @@ import {
   type VolumeBackend,
 } from '../shared/containers/prepare-volumes.ts';
 import { fillVolume } from '../shared/containers/volume-filler.ts';
+import type { DiskReserve } from '../shared/disk-reserve.ts';
 import { bundleConfigOf, capabilitiesOf, formatConfig, requireInit } from './bundle-config.ts';
 import { findDevices } from './bundle-devices.ts';
 import type { ContainerCgroups } from './container-cgroups.ts';
@@ -58,6 +59,8 @@ export interface ContainerPreparerComponents {
   readonly imageVolumes: ImageVolumes;
   readonly layers: LayerStore;
   readonly networks: NetworkProvider;
+  /** Null for tasks, which never restart. */
+  readonly reserve: Pick<DiskReserve, 'freeUpSpace' | 'refill'> | null;
 }
 
 export class ContainerPreparer {
@@ -88,9 +91,9 @@ export class ContainerPreparer {
     const layers = await this.#components.layers.unpack(image, dirname(folders.writable));
     const steps = [
       networks.attach(request, hostnameOf(spec, folders.name)),
-      folders
-        .remount(layers)
-        .then(() => this.#prepareMounts(request, spec, settings, folders, layers)),
+      this.#mountRoot(folders, layers).then(() =>
+        this.#prepareMounts(request, spec, settings, folders, layers),
+      ),
     ] as const;
     await Promise.allSettled(steps); // neither may still be running during the caller's clean-up
     const [network, { imageVolumes, mounts }] = await Promise.all(steps);
@@ -129,6 +132,17 @@ export class ContainerPreparer {
     const text = formatConfig(withMountHook(config, folders.bundle, cwd));
     writeFileSync(join(folders.bundle, 'config.json'), text);
     return { config, endpoints: network.endpoints, spec, state };
+  }
+
+  /**
+   * A mount needs a few blocks. On a full disk, whatever has filled the disk also takes the blocks
+   * of the previous mount, so a container that has run before draws on the reserve (ADR 0050).
+   */
+  async #mountRoot(folders: ContainerFolders, layers: readonly string[]): Promise<void> {
+    const { reserve } = this.#components;
+    await reserve?.refill();
+    if (folders.readState()) await reserve?.freeUpSpace(0);
+    await folders.remount(layers);
   }
 
   async #prepareMounts(

@@ -27,6 +27,7 @@ import {
   listeningProcessOf,
   type MainProcess,
 } from '../shared/containers/listening-ports.ts';
+import { DiskReserve } from '../shared/disk-reserve.ts';
 import { fileFailure } from '../shared/linux/io-errors.ts';
 import { memoryFolders, removeFolders } from '../shared/linux/memory-folders.ts';
 import { readOrNull, readStat, signalProcess } from '../shared/linux/proc.ts';
@@ -98,6 +99,7 @@ export class OciContainers {
       imageVolumes: this.#imageVolumes,
       layers: this.#layers,
       networks: this.networks,
+      reserve: init.services ? null : new DiskReserve(clock, `${directory}-restarts`),
     });
   }
 

@@ -1,7 +1,7 @@
 /** Implements the API's reads and writes on top of a running replica. */
 
-import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
 import type { UplinkCounters } from '../../adapters/mqtt/payload.ts';
+import type { DiskReserve } from '../../adapters/shared/disk-reserve.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
 import { OrchestratorBackend } from '../../drivers/orchestrator/orchestrator-backend.ts';

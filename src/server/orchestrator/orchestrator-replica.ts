@@ -5,13 +5,13 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
 import { EventFile } from '../../adapters/file-store/event-file.ts';
 import { MemoryDownlink } from '../../adapters/memory/uplink.ts';
 import { EmbeddedBroker } from '../../adapters/mqtt/embedded-broker.ts';
 import { ExternalDownlink } from '../../adapters/mqtt/external-downlink.ts';
 import type { UplinkCounters } from '../../adapters/mqtt/payload.ts';
 import { hasHardwareClock } from '../../adapters/os-meter/hardware-clock.ts';
+import type { DiskReserve } from '../../adapters/shared/disk-reserve.ts';
 import { ChildSealer } from '../../adapters/tls/child-sealer.ts';
 import { dialOptions } from '../../adapters/tls/dial.ts';
 import { limits } from '../../core/base/limits/limits.ts';

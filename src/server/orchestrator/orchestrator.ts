@@ -4,8 +4,8 @@
  */
 
 import { randomBytes } from 'node:crypto';
-import { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
 import { reclaimPort } from '../../adapters/native/linux/reclaim-port.ts';
+import { DiskReserve } from '../../adapters/shared/disk-reserve.ts';
 import { serverNames } from '../../adapters/tls/server-names.ts';
 import type { PositionsFile } from '../../adapters/user-positions/positions-file.ts';
 import type { PortProtocol } from '../../core/model/spec/service.ts';

@@ -1,6 +1,6 @@
 /** What a feature runs on a replica of an orchestrator (`src/features/replica.ts`). */
 
-import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
+import type { DiskReserve } from '../../adapters/shared/disk-reserve.ts';
 import type { StreamRequest } from '../../adapters/streams/tunnel.ts';
 import type { ApiFeature } from '../../api/feature.ts';
 import type { RequestAsUser } from '../../api/internal-requests.ts';

@@ -1,6 +1,6 @@
 /** Creates the replica group, backed either by the built-in Raft log or by etcd. */
 
-import type { DiskReserve } from '../../adapters/file-store/disk-reserve.ts';
+import type { DiskReserve } from '../../adapters/shared/disk-reserve.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import type { Replica } from '../../core/raft/membership.ts';
 import type { Clock } from '../../ports/clock.ts';

@@ -1,6 +1,7 @@
 /**
  * Disk space that an orchestrator sets aside, so that it can start and accept deletions on a full
- * disk (ADR 0050). The reserve is a folder of small files, so it also holds inodes.
+ * disk (ADR 0050). The built-in backend has another reserve, for restarting containers. A reserve
+ * is a folder of small files, so it also holds inodes.
  *
  *  - disk/release-minimum: Space is released just before a write, and only as much as the write
  *    lacks. A program that takes every free block therefore cannot take the whole reserve at once.
@@ -56,7 +57,7 @@ export class DiskReserve {
   #wantedPieces = 0;
   #cancelTimer: (() => void) | null = null;
 
-  /** `directory`: the data directory, with the log in `log/`. */
+  /** `directory` receives the folder `reserve/`. A `log/` in it enlarges the reserve. */
   constructor(clock: Clock, directory: string) {
     this.#clock = clock;
     this.#directory = directory;
@@ -77,7 +78,7 @@ export class DiskReserve {
 
   /** Fills the reserve, or releases what a start needs on a full disk. Never rejects. */
   async open(): Promise<void> {
-    await this.#refill();
+    await this.refill();
     await this.freeUpSpace(this.#logBytes() + START_BYTES);
   }
 
@@ -112,7 +113,7 @@ export class DiskReserve {
     this.#cancelTimer?.();
     const delayMs = this.#pieces < this.#wantedPieces ? REFILL_MS : RESIZE_MS;
     this.#cancelTimer = this.#clock.startTimer(delayMs, () => {
-      void this.#refill().then(() => this.#cancelTimer && this.#schedule());
+      void this.refill().then(() => this.#cancelTimer && this.#schedule());
     });
   }
 
@@ -120,8 +121,9 @@ export class DiskReserve {
    * Refills the reserve (disk/reserve-regrows), but leaves free the space for a start, which the
    * log also needs while it runs.
    */
-  #refill(): Promise<void> {
+  refill(): Promise<void> {
     return this.#run(async () => {
+      await mkdir(this.#directory, { recursive: true, mode: 0o700 });
       const { blocks, bsize } = statfsSync(this.#directory);
       const logBytes = this.#logBytes();
       const wantedBytes = Math.min(
