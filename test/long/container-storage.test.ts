@@ -1,4 +1,5 @@
 /** Shared volumes, subpaths, seeds, created host folders and file modes, with real engines. */
+import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { FileStore } from '../../src/adapters/file-store/store.ts';
 import { FileVolumeFolders } from '../../src/adapters/native/volume-folders.ts';
+import { checkCreatedContainer } from '../../src/adapters/oci/created-container.ts';
 import { containerName } from '../../src/adapters/shared/containers/container-settings.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { type InstanceBlob, writeFolder } from '../../src/core/model/spec/artifact.ts';
@@ -17,6 +19,7 @@ import { createVolumeHook } from '../../src/services/volumes/node/volume-hook.ts
 import { containerFixture } from '../conformance/container-fixture.ts';
 import { useOciRig } from '../conformance/oci-fixture.ts';
 import { RuntimeNode } from '../conformance/runtime-node.ts';
+import { moveDeep } from '../rig/deep-folders.ts';
 import { type EngineRig, startDockerRig } from '../rig/docker.ts';
 import { inOwnNetwork } from '../rig/own-network.ts';
 import { startPodmanRig } from '../rig/podman.ts';
@@ -100,6 +103,35 @@ async function mountsSubpaths(): Promise<void> {
   expect(readFileSync(join(directory, 'volumes/shop/media/kept/note'), 'utf8')).toBe('hello\n');
 }
 
+async function outlastsDeepSubpath(engine: string): Promise<void> {
+  const till = await start('till', {});
+  // The refusal lasts as long as this process, so each engine needs its own namespace.
+  const service = `${engine.toLowerCase().replace(' ', '-')}_deep`;
+  const part = shared('/p', { subpath: 'moved' });
+  const hostile = await start(service, part);
+  const folder = execFileSync('find', [join(directory, 'volumes'), '-name', 'moved']);
+  const removeTree = moveDeep(String(folder).trim());
+  try {
+    expect(longestMountLine()).toBeGreaterThan(65_536);
+    await expect(checkCreatedContainer(process.pid, { linux: {}, mounts: [] })).rejects.toThrow(
+      'a mounted folder was replaced',
+    );
+    expect(await till('echo open')).toBe('open');
+    await start('db', {});
+    expect(longestMountLine()).toBeLessThan(65_536);
+    expect(await hostile('touch /p/kept; ls /p')).toBe('kept');
+  } finally {
+    removeTree();
+  }
+  await expect(start(`${service}2`, part)).rejects.toThrow('too deep');
+  await start('honest', shared('/p', { subpath: 'a' }));
+}
+
+function longestMountLine(): number {
+  const lines = readFileSync('/proc/self/mountinfo', 'utf8').split('\n');
+  return Math.max(...lines.map((line) => line.length));
+}
+
 async function takesAccessFromImage(): Promise<void> {
   const volumes = [
     { name: 'plain', path: '/etc' },
@@ -174,17 +206,19 @@ function defineTests(engine: string, startRig?: () => Promise<EngineRig>): void 
 
     test('an image fills a shared volume that another service has mounted', sharesVolume);
     test('docker/subpath-stays-inside', mountsSubpaths);
+    test('containers/no-overlong-mounts', () => outlastsDeepSubpath(engine));
     test('with accessFromImage, a volume is not writable for all users', takesAccessFromImage);
     test('a start creates a host folder, but staging does not', createsHostFolder);
     test('files, artifacts and seeds have exact modes and owners', keepsModes);
   });
 }
 
-if (!process.env.TENDRIL_TEST_HAS_OWN_NETWORK) defineTests('Docker', startDockerRig);
+// The inner run also has its own mounts, so an overlong one cannot disturb other tests.
 inOwnNetwork(
-  'containers get their storage with Podman, and without an engine',
+  'containers get their storage with Docker, with Podman, and without an engine',
   import.meta.filename,
   () => {
+    defineTests('Docker', startDockerRig);
     defineTests('no engine');
     defineTests('Podman', startPodmanRig);
   },

@@ -473,7 +473,7 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
       graceMs: 0,
       input: 'closed',
       log: new LogFile(directory, 1_000),
-      onCreated: () => undefined,
+      onCreated: async () => undefined,
       onStarted: (monitor) => monitor.stdio[3]?.destroy(), // as if tendril had crashed
     });
     const pid = Number(readFileSync(join(bundle, 'pid'), 'utf8'));

@@ -40,7 +40,10 @@ import type {
 } from '../../ports/runtime.ts';
 import { DEVICE_GROUP, hasSubpaths } from '../shared/containers/container-mounts.ts';
 import { type ContainerSpec, containerName } from '../shared/containers/container-settings.ts';
-import { unmountSubpaths } from '../shared/containers/container-subpaths.ts';
+import {
+  detachOverlongSubpaths,
+  unmountSubpaths,
+} from '../shared/containers/container-subpaths.ts';
 import { ImageVolumes } from '../shared/containers/image-volumes.ts';
 import {
   closedPortsOf,
@@ -247,6 +250,7 @@ export class ContainerRuntime implements Runtime {
     const { id, spec } = request.assignment;
     assert(spec.runtime === 'container', `a ${spec.runtime} given to the container runtime`);
     return await this.#queue.runStart(id, async (signal) => {
+      await detachOverlongSubpaths();
       await this.#reachEngine();
       const known = this.#instances.get(id);
       if (known?.phase === 'running') return known.endpoints;

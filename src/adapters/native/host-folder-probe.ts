@@ -1,7 +1,7 @@
 /** Finds out whether a host folder has files, and which file system it is on. Writes nothing. */
 
 import type { BigIntStats } from 'node:fs';
-import { opendir, readFile, realpath, stat } from 'node:fs/promises';
+import { opendir, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { isEqual } from '../../core/base/equal.ts';
@@ -12,6 +12,7 @@ import type {
   HostFolderOnDisk,
 } from '../../services/volumes/core/host-folder-check.ts';
 import { ioErrorCode } from '../shared/linux/io-errors.ts';
+import { readMountLines } from '../shared/linux/mount-lines.ts';
 
 /**
  * File system types whose contents may not persist. An overlay is included because it is typically
@@ -104,7 +105,9 @@ function creationTimeOf({ birthtimeNs, ctimeNs }: BigIntStats): string | null {
 /** Empty on systems other than Linux. */
 async function readMountTable(): Promise<string> {
   try {
-    return await readFile('/proc/self/mountinfo', 'utf8');
+    let table = '';
+    for await (const { text } of readMountLines('self')) table += `${text}\n`;
+    return table;
   } catch (error) {
     if (ioErrorCode(error) !== 'ENOENT') throw error;
     return '';

@@ -5,9 +5,10 @@
  *  - oci/check-before-run: A program runs only with each mount where the bundle has it, the
  *    kernel's settings read-only, and no file as a standard stream.
  */
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { CodedError } from '../../core/model/errors.ts';
 import { type MountEntry, parseMountTable } from '../../formats/mount-table.ts';
+import { readMountLines } from '../shared/linux/mount-lines.ts';
 import type { BundleMount } from './mount-points.ts';
 
 interface BundleLayout {
@@ -18,18 +19,28 @@ interface BundleLayout {
   };
 }
 
-/** Throws `runtime_failed` if the container of this process differs from its bundle. */
-export function checkCreatedContainer(pid: number, { linux, mounts }: BundleLayout): void {
-  const table = parseMountTable(readFileSync(`/proc/${pid}/mountinfo`, 'utf8'));
+/** Rejects with `runtime_failed` if the container of this process differs from its bundle. */
+export async function checkCreatedContainer(
+  pid: number,
+  { linux, mounts }: BundleLayout,
+): Promise<void> {
+  const table: MountEntry[] = [];
+  for await (const { isOverlong, text } of readMountLines(pid)) {
+    if (isOverlong) throw replacedError('a mounted folder');
+    table.push(...parseMountTable(text));
+  }
   const changed =
     findMisplaced(mounts, table) ??
     findUnprotected([...(linux.readonlyPaths ?? []), ...(linux.maskedPaths ?? [])], table) ??
     (hasFileAsStream(pid) ? '/dev/null' : undefined);
-  if (changed !== undefined)
-    throw new CodedError(
-      'runtime_failed',
-      `${changed} was replaced while the container was starting; check the services that share its volumes`,
-    );
+  if (changed !== undefined) throw replacedError(changed);
+}
+
+function replacedError(what: string): CodedError {
+  return new CodedError(
+    'runtime_failed',
+    `${what} was replaced while the container was starting; check the services that share its volumes`,
+  );
 }
 
 function findMisplaced(mounts: readonly BundleMount[], table: readonly MountEntry[]) {

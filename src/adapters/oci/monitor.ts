@@ -121,8 +121,8 @@ export interface MonitorRequest {
   readonly graceMs: number;
   readonly input: 'closed' | 'open' | 'terminal';
   readonly log: LogFile;
-  /** Called before the program runs, which throwing prevents. */
-  readonly onCreated: (pid: number) => void;
+  /** Called before the program runs, which a rejection prevents. */
+  readonly onCreated: (pid: number) => Promise<void>;
   /** Writes the record. */
   readonly onStarted: (monitor: ChildProcess) => void;
 }
@@ -145,7 +145,7 @@ export async function startMonitor(clock: Clock, request: MonitorRequest): Promi
     return parseReport(String(await Promise.race([report, failure])));
   };
   try {
-    request.onCreated(await readReport());
+    await request.onCreated(await readReport());
     socket.write('\n');
     await readReport();
     request.onStarted(monitor);

@@ -19,7 +19,10 @@ import type {
   StartRequest,
   WritablePlace,
 } from '../../ports/runtime.ts';
-import { unmountSubpaths } from '../shared/containers/container-subpaths.ts';
+import {
+  detachOverlongSubpaths,
+  unmountSubpaths,
+} from '../shared/containers/container-subpaths.ts';
 import { ImageVolumes } from '../shared/containers/image-volumes.ts';
 import {
   closedPortsOf,
@@ -122,6 +125,7 @@ export class OciContainers {
     const { clock, onSpawned } = this.#components;
     const folders = this.#foldersOf(id);
     await this.#kill(id);
+    await detachOverlongSubpaths();
     try {
       mkdirSync(instance.folders.own, { recursive: true, mode: 0o700 });
       const { config, endpoints, spec, state } = await this.preparer.prepare(request, folders);
@@ -146,8 +150,8 @@ export class OciContainers {
           stopSignal: state.stopSignal,
           graceMs: spec.stopGrace,
           input: spec.tty ? 'terminal' : spec.stdinOpen ? 'open' : 'closed',
-          onCreated: (pid) => {
-            checkCreatedContainer(pid, config);
+          onCreated: async (pid) => {
+            await checkCreatedContainer(pid, config);
             this.#cgroups.lowerPidsLimit(id, spec);
           },
           onStarted: (monitor) => {

@@ -22,6 +22,11 @@ export function containerName(node: string, id: string): string {
   return `tendril-${createHash('sha256').update(node).digest('hex').slice(0, 10)}-${id}`;
 }
 
+/** The inverse of `containerName`. */
+export function instanceOfContainer(name: string): string {
+  return name.slice(containerName('', '').length);
+}
+
 /**
  * Returns the capabilities to drop: those the spec drops, plus MKNOD and NET_RAW by default. With
  * MKNOD, a container could create a device file for the node's disk in a volume, for a process to

@@ -12,21 +12,32 @@
  *
  *  - docker/subpath-stays-inside: No link in a volume can make the node create, or the engine
  *    mount, anything outside that volume.
+ *  - containers/no-overlong-mounts: A subpath that was moved into a very deep folder does not keep
+ *    other containers from starting (ADR 0148).
  */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { constants, existsSync } from 'node:fs';
 import { chmod, type FileHandle, mkdir, open, rmdir, stat, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { SerialQueue } from '../../../async/serial-queue.ts';
+import { namespaceOfId } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { partsOf, requirePath } from '../../../core/model/spec/paths.ts';
+import { parseMountTable } from '../../../formats/mount-table.ts';
 import { systemCode } from '../../../io/system-code.ts';
+import { readMountLines } from '../linux/mount-lines.ts';
+import { instanceOfContainer } from './container-settings.ts';
 
 export const SUBPATHS_FOLDER = '/run/tendril-subpaths';
 /** Opens a file of any type without side effects, and with `O_NOFOLLOW` even a link (open(2)). */
 export const O_PATH = 0o10000000;
+
+/** The instance whose subpath had to be detached, by its namespace. */
+const offenders = new Map<string, string>();
+const scans = new SerialQueue();
 
 export interface VolumePart {
   /** The folder of the volume on the node. */
@@ -49,6 +60,8 @@ export async function mountSubpaths(
   parts: readonly VolumePart[],
 ): Promise<void> {
   if (process.getuid?.() !== 0) throw cannotMount('Tendril does not run as root');
+  const offender = offenders.get(namespaceOfId(instanceOfContainer(container)));
+  if (offender) throw cannotMount(`a subpath of ${offender} was moved into too deep a folder`);
   await unmountSubpaths(container); // a folder may have been replaced since the last start
   const home = join(SUBPATHS_FOLDER, container);
   await mkdir(home, { recursive: true, mode: 0o700 });
@@ -77,6 +90,25 @@ export async function unmountSubpaths(container: string): Promise<void> {
   const [own, parent] = await Promise.all([stat(home), stat(SUBPATHS_FOLDER)]);
   if (own.dev !== parent.dev) await runMountTool('umount', ['--lazy', home]);
   await rmdir(home);
+}
+
+/**
+ * Call this before an OCI runtime reads the node's mount table (containers/no-overlong-mounts).
+ * Never rejects, because the runtime may succeed regardless.
+ */
+export async function detachOverlongSubpaths(): Promise<void> {
+  if (!existsSync(SUBPATHS_FOLDER)) return;
+  const scan = async () => {
+    for await (const { isOverlong, text } of readMountLines('self')) {
+      if (!isOverlong) continue;
+      const home = dirname(parseMountTable(text)[0]?.point ?? '');
+      if (dirname(home) !== SUBPATHS_FOLDER) continue;
+      const id = instanceOfContainer(basename(home));
+      offenders.set(namespaceOfId(id), id);
+      await unmountSubpaths(basename(home));
+    }
+  };
+  await scans.run(scan).catch(() => undefined);
 }
 
 export function cannotMount(cause: string): CodedError {

@@ -25,6 +25,7 @@ import {
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { ioErrorCode } from './io-errors.ts';
+import { readEarlyMountsSync } from './mount-lines.ts';
 import { readOrNull } from './proc.ts';
 
 export interface ResourceLimits {
@@ -107,10 +108,7 @@ export class Cgroups {
   static detect(name: string): Cgroups {
     let mounts: readonly CgroupMount[] = [];
     try {
-      mounts = parseCgroupMounts(
-        readFileSync('/proc/self/mountinfo', 'utf8'),
-        readFileSync('/proc/self/cgroup', 'utf8'),
-      );
+      mounts = parseCgroupMounts(readEarlyMountsSync(), readFileSync('/proc/self/cgroup', 'utf8'));
     } catch {
       // The kernel has no control groups.
     }

@@ -1,0 +1,15 @@
+/** Gives a folder a path far beyond PATH_MAX, as a hostile container can (ADR 0148). */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** Adds 200 KB to the folder's path in a mount table. Returns a function that removes the tree. */
+export function moveDeep(folder: string): () => void {
+  const outer = `${folder}-outer`;
+  for (let depth = 0; depth < 200; depth += 1) {
+    mkdirSync(outer);
+    renameSync(folder, join(outer, ' '.repeat(255)));
+    renameSync(outer, folder);
+  }
+  return () => void execFileSync('rm', ['-rf', folder]);
+}
