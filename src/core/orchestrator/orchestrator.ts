@@ -165,7 +165,7 @@ export class Orchestrator {
    * Whether this replica opens and keeps the session with the parent
    * (orchestrator/sessions-need-serving).
    */
-  get hasParentSession(): boolean {
+  get ownsParentSession(): boolean {
     return this.#parent.isOurs;
   }
 

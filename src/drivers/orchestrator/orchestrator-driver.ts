@@ -173,7 +173,7 @@ export class OrchestratorDriver {
     const { downlink } = this.#components;
     this.#isUpdatingLinks = true;
     while (!this.#isClosed) {
-      const { isServing, hasParentSession } = this.core;
+      const { isServing, ownsParentSession } = this.core;
       if (isServing && !this.#isServing) {
         this.#isServing = true;
         await downlink.open({
@@ -183,10 +183,10 @@ export class OrchestratorDriver {
           },
           closed: (child) => this.#take({ type: 'childLinkClosed', child }),
         });
-      } else if (hasParentSession && !this.#isSpeakingToParent) {
+      } else if (ownsParentSession && !this.#isSpeakingToParent) {
         this.#isSpeakingToParent = true;
         this.#parentLink?.open();
-      } else if (!hasParentSession && this.#isSpeakingToParent) {
+      } else if (!ownsParentSession && this.#isSpeakingToParent) {
         this.#isSpeakingToParent = false;
         this.#setParentState(false, 'another replica holds the link');
         await this.#parentLink?.close();
@@ -320,10 +320,10 @@ export class OrchestratorDriver {
 
   #take(input: OrchestratorInput): void {
     if (this.#isClosed || !this.#inputs.take(input)) return;
-    const { isServing, hasParentSession } = this.core;
+    const { isServing, ownsParentSession } = this.core;
     if (
       this.#isStarted &&
-      (isServing !== this.#isServing || hasParentSession !== this.#isSpeakingToParent)
+      (isServing !== this.#isServing || ownsParentSession !== this.#isSpeakingToParent)
     )
       void this.#updateLinks();
   }

@@ -94,7 +94,7 @@ describe('the replica that led last', () => {
   });
 
   it('keeps the link while the group is paused, and is heard on it', () => {
-    expect(core.hasParentSession).toBe(true);
+    expect(core.ownsParentSession).toBe(true);
     expect(core.preferredLeader).toBe(null);
     expect(types(afterMs(1_000))).toContain('sendToParent');
   });
@@ -113,10 +113,10 @@ describe('the replica that led last', () => {
 
   it('has the link no more once another one leads', () => {
     told({ leads: false, term: 3, leader: 'b', quiescedLeader: null });
-    expect(core.hasParentSession).toBe(false);
+    expect(core.ownsParentSession).toBe(false);
     expect(desiredReceived(1, 2)).toEqual([]);
     told(quiescedUnder('b'));
-    expect(core.hasParentSession).toBe(false);
+    expect(core.ownsParentSession).toBe(false);
   });
 
   it('proposes nothing that was desiredReceived on a link that is gone: by now it would undo what came after', () => {
@@ -132,19 +132,19 @@ describe('the replica that led last', () => {
 
   it('keeps it while it is being elected, and not for long when it is not', () => {
     told({ leads: false, term: 3, leader: null, quiescedLeader: null });
-    expect(core.hasParentSession).toBe(true);
+    expect(core.ownsParentSession).toBe(true);
     afterMs(1_000);
-    expect(core.hasParentSession).toBe(true);
+    expect(core.ownsParentSession).toBe(true);
     afterMs(1_500);
-    expect(core.hasParentSession).toBe(false);
+    expect(core.ownsParentSession).toBe(false);
   });
 
   it('that has lost it opens it only when it is elected again', () => {
     take({ type: 'uplinkClosed' });
-    expect(core.hasParentSession).toBe(false);
+    expect(core.ownsParentSession).toBe(false);
     expect(types(afterMs(500))).toContain('wantLeadership');
     told({ ...leading, term: 3 });
-    expect(core.hasParentSession).toBe(true);
+    expect(core.ownsParentSession).toBe(true);
   });
 });
 
@@ -152,7 +152,7 @@ it('a leader without the link does not let the group pause: only leaders dial', 
   linked();
   expect(types(afterMs(500))).not.toContain('wantLeadership');
   take({ type: 'uplinkClosed' });
-  expect(core.hasParentSession).toBe(true);
+  expect(core.ownsParentSession).toBe(true);
   expect(types(afterMs(500))).toContain('wantLeadership');
 });
 
@@ -164,7 +164,7 @@ describe('another replica', () => {
   });
 
   it('leaves it to that one to decide while there is a connection with it', () => {
-    expect([core.hasParentSession, core.preferredLeader]).toEqual([false, 'b']);
+    expect([core.ownsParentSession, core.preferredLeader]).toEqual([false, 'b']);
     expect(types(afterMs(500))).not.toContain('wantLeadership');
   });
 

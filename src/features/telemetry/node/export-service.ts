@@ -119,7 +119,7 @@ export class ExportService {
       },
       directory,
     );
-    const isOffline = () => !this.#active?.own && core.hasParentSession && !driver.parentConnected;
+    const isOffline = () => !this.#active?.own && core.ownsParentSession && !driver.parentConnected;
     const exporter = new SignalExporter({
       clock,
       buffer,

@@ -63,7 +63,7 @@ export class CopyService {
     const channel = createParentChannel(() => parent.endpoint());
     const toParent: SendCopyCall = async (call, signal) => {
       // An offline site lists its other copies without waiting for a timeout.
-      if (call.type === 'list' && !this.#isReplicated && !core.hasParentSession)
+      if (call.type === 'list' && !this.#isReplicated && !core.ownsParentSession)
         throw new CodedError('unreachable', `${core.state.name} is not connected to its parent`);
       return channel(call, signal);
     };
