@@ -23,3 +23,19 @@ export async function waitAtMost(
   const done = new AbortController();
   await Promise.race([work, sleep(clock, limitMs, done.signal)]).finally(() => done.abort());
 }
+
+/** Calls `action` with a signal that aborts after `limitMs`, or when `signal` does. */
+export async function abortAfter<T>(
+  clock: Clock,
+  limitMs: number,
+  signal: AbortSignal,
+  action: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const timeout = new AbortController();
+  const cancelTimer = clock.startTimer(limitMs, () => timeout.abort());
+  try {
+    return await action(AbortSignal.any([signal, timeout.signal]));
+  } finally {
+    cancelTimer();
+  }
+}

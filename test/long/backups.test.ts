@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { loadImage } from '../rig/debian-image.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { type DockerRig, startDockerRig } from '../rig/docker.ts';
@@ -75,6 +75,32 @@ test('an offline site follows its schedule, and snapshots undo an update and out
   execFileSync('sh', ['-c', 'truncate -s 100 */data/*/*'], { cwd: folder });
   expect(await tendril(`volume restore shop ${copied} --yes`)).toContain('a copy is used');
   expect(await query('select count(*) from sales')).toBe('1');
+}, 600_000);
+
+test('a site restores its own snapshots while its uplink drops packets', async () => {
+  await apply('2', {});
+  await query('create table orders as select 7 as id; select 1');
+  await tendril('volume snapshot shop');
+  edge.wire('ulm').stall();
+  onTestFinished(() => edge.wire('ulm').heal());
+  const restore = async () => {
+    await query('drop table orders; select 1');
+    const run = await edge.cli('--context', 'ulm', 'volume', 'restore', 'shop', '--yes');
+    expect(run.exitCode, run.stderr).toBe(0);
+    expect(run.stderr).toMatch(/may be incomplete: backup store: .*no\s+response\s+in\s+time/s);
+    expect(await query('table orders')).toBe('7');
+  };
+  const untilConnected = (wanted: boolean) =>
+    edge.until(
+      `the uplink is ${wanted ? 'up' : 'down'}`,
+      async () => (await edge.api('ulm').status()).parent?.connected === wanted,
+      BOUND_MS,
+    );
+  await restore(); // the site may not have noticed the outage yet
+  await untilConnected(false);
+  await restore();
+  edge.wire('ulm').heal();
+  await untilConnected(true);
 }, 600_000);
 
 test('a snapshot has single host files and read-only volumes', async () => {

@@ -126,6 +126,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
     }),
     createInstallApi({ blobs: { read: fail }, packages: () => [], checkJoinToken: fail }),
     createBackupApi({
+      clock,
       state: () => new OrchestratorState(sha256),
       catalog: { list: async () => ({ items: [], problems: [] }), grant: fail },
       isOnline: () => false,

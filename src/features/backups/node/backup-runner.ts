@@ -219,9 +219,10 @@ export class BackupRunner {
   /** An upload may take hours, so only the listing of its files excludes other work. */
   #upload(snapshot: VolumeSnapshot, to: CopyDestination, progress: JobProgress): Promise<void> {
     const { components, snapshots } = this.#application;
+    const step = `snapshot ${snapshot.id.slice(0, 8)} is on the node; copying to the ${to}`;
     const onProgress = (bytes: number, totalBytes: number) =>
-      progress.step(`copying to the ${to}: ${roundBytes(bytes)} of ${roundBytes(totalBytes)}`);
-    progress.step(`copying to the ${to}`);
+      progress.step(`${step}: ${roundBytes(bytes)} of ${roundBytes(totalBytes)}`);
+    progress.step(step);
     return this.#uploads.run(to, async () => {
       if (snapshots.index.copies[snapshot.id]?.includes(to)) return;
       const repository = await snapshots.openRepository(snapshot.repository);

@@ -20,12 +20,12 @@ export const backupsOnReplica: ReplicaFeature = {
     const relay: VolumeRelayComponents = {
       callNode: call,
       catalog,
+      clock,
       isOnline: (child) => core.viewContext(clock.nowMs()).observations.hasSession(child),
       state: () => core.state,
     };
     const restores = new AutomaticRestores({
       ...relay,
-      clock,
       driver,
       isOnline: (child) => core.isServing && relay.isOnline(child),
     });

@@ -3,6 +3,7 @@ import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
+import { abortAfter } from '../../../../async/sleep.ts';
 import type { ClockHistory } from '../../../../core/base/clock-history.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
 import type { ChildPeer } from '../../../../core/model/messages/membership.ts';
@@ -37,6 +38,8 @@ import { S3Storage } from './s3-storage.ts';
 
 /** A peer that has just failed must not hold up a listing or a restore from the store for long. */
 const PEER_LOOKUP_MS = 10_000;
+/** An offline site asks its parent only briefly, in case the link has just returned. */
+const OFFLINE_LOOKUP_MS = 5_000;
 
 interface CopyServiceComponents extends ReplicaFeatureComponents {
   readonly access: ChildCopyAccess;
@@ -54,19 +57,17 @@ export class CopyService {
   #bucket: { readonly settings: string; readonly store: CopyStore } | null = null;
 
   constructor(components: CopyServiceComponents, { directory, profile }: NodeSettings) {
-    const { clock, core, parent } = components;
+    const { clock, core, driver, parent } = components;
     this.#components = components;
     this.#directory = join(directory, 'backup-store');
     this.#startedWithParent = Boolean(profile.parent);
     setMaxListeners(0, this.#stopped.signal); // one for each request that is under way
     this.#folder = this.#createStore(new FolderStorage(this.#directory), () => true);
     const channel = createParentChannel(() => parent.endpoint());
-    const toParent: SendCopyCall = async (call, signal) => {
-      // An offline site lists its other copies without waiting for a timeout.
-      if (call.type === 'list' && !this.#isReplicated && !core.ownsParentSession)
-        throw new CodedError('unreachable', `${core.state.name} is not connected to its parent`);
-      return channel(call, signal);
-    };
+    const toParent: SendCopyCall = (call, signal) =>
+      call.type === 'list' && core.ownsParentSession && !driver.parentConnected
+        ? abortAfter(clock, OFFLINE_LOOKUP_MS, signal, (limited) => channel(call, limited))
+        : channel(call, signal);
     this.router = new CopyRouter({
       stores: () => this.#stores(),
       hasDeclaredStore: () => declaredStoreOf(core.state) !== undefined,

@@ -56,6 +56,7 @@ export function createParentChannel(endpoint: () => ParentEndpoint): SendCopyCal
       if (response.statusCode !== 200) await readResponse(response, to.host); // throws
       return decodeFrame(copyReplySchema, await readBody(response, limits.responseBodyBytes));
     } catch (error) {
+      if (signal.aborted) throw new CodedError('unreachable', `${to.host} (no response in time)`);
       // The parent may have just closed an idle connection.
       if (isPooled && systemCode(error) === 'ECONNRESET') return post(to, body, signal);
       throw asCoded(error, to.host);
