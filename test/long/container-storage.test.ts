@@ -128,7 +128,7 @@ async function outlastsDeepSubpath(engine: string): Promise<void> {
 }
 
 function longestMountLine(): number {
-  const lines = readFileSync('/proc/self/mountinfo', 'utf8').split('\n');
+  const lines = readFileSync('/proc/self/mountinfo', 'latin1').split('\n');
   return Math.max(...lines.map((line) => line.length));
 }
 
@@ -206,7 +206,7 @@ function defineTests(engine: string, startRig?: () => Promise<EngineRig>): void 
 
     test('an image fills a shared volume that another service has mounted', sharesVolume);
     test('docker/subpath-stays-inside', mountsSubpaths);
-    test('containers/no-overlong-mounts', () => outlastsDeepSubpath(engine));
+    test('docker/no-overlong-mounts', () => outlastsDeepSubpath(engine));
     test('with accessFromImage, a volume is not writable for all users', takesAccessFromImage);
     test('a start creates a host folder, but staging does not', createsHostFolder);
     test('files, artifacts and seeds have exact modes and owners', keepsModes);

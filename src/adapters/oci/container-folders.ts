@@ -32,6 +32,7 @@ import { removeFolder } from '../../io/remove-folder.ts';
 import { replaceOrOverwriteSync } from '../../io/replace-file.ts';
 import { systemCode } from '../../io/system-code.ts';
 import { containerName } from '../shared/containers/container-settings.ts';
+import { detachCommandOf } from '../shared/linux/detach-command.ts';
 import { createHome, memoryFolders } from '../shared/linux/memory-folders.ts';
 import { readOrNull } from '../shared/linux/proc.ts';
 import { ContainerRoot } from './container-root.ts';
@@ -183,7 +184,7 @@ export class ContainerFolders {
 }
 
 async function unmount(folder: string): Promise<void> {
-  if (isMounted(folder)) await runTool('umount', ['--lazy', folder]);
+  if (isMounted(folder)) await runTool(...detachCommandOf(folder));
   // This also detaches the copies in other mount namespaces.
   if (existsSync(folder)) await rmdir(folder);
 }

@@ -12,7 +12,7 @@
  *
  *  - docker/subpath-stays-inside: No link in a volume can make the node create, or the engine
  *    mount, anything outside that volume.
- *  - containers/no-overlong-mounts: A subpath that was moved into a very deep folder does not keep
+ *  - docker/no-overlong-mounts: A subpath that was moved into a very deep folder does not keep
  *    other containers from starting (ADR 0148).
  */
 import { spawn } from 'node:child_process';
@@ -20,7 +20,7 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { constants, existsSync } from 'node:fs';
 import { chmod, type FileHandle, mkdir, open, rmdir, stat, writeFile } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { namespaceOfId } from '../../../core/base/namespaces.ts';
@@ -28,6 +28,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import { partsOf, requirePath } from '../../../core/model/spec/paths.ts';
 import { parseMountTable } from '../../../formats/mount-table.ts';
 import { systemCode } from '../../../io/system-code.ts';
+import { detachCommandOf } from '../linux/detach-command.ts';
 import { readMountLines } from '../linux/mount-lines.ts';
 import { instanceOfContainer } from './container-settings.ts';
 
@@ -88,27 +89,39 @@ export async function unmountSubpaths(container: string): Promise<void> {
   const home = join(SUBPATHS_FOLDER, container);
   if (!existsSync(home)) return;
   const [own, parent] = await Promise.all([stat(home), stat(SUBPATHS_FOLDER)]);
-  if (own.dev !== parent.dev) await runMountTool('umount', ['--lazy', home]);
+  if (own.dev !== parent.dev) await runMountTool(...detachCommandOf(home));
   await rmdir(home);
 }
 
 /**
- * Call this before an OCI runtime reads the node's mount table (containers/no-overlong-mounts).
+ * Call this before an OCI runtime reads the node's mount table (docker/no-overlong-mounts).
  * Never rejects, because the runtime may succeed regardless.
  */
 export async function detachOverlongSubpaths(): Promise<void> {
   if (!existsSync(SUBPATHS_FOLDER)) return;
-  const scan = async () => {
+  await scans.run(async () => {
+    for await (const container of findOverlongSubpaths())
+      await unmountSubpaths(container).catch(() => undefined); // the next start tries again
+  });
+}
+
+/** Yields the names of their containers, and records the offenders. */
+async function* findOverlongSubpaths(): AsyncGenerator<string> {
+  let container = '';
+  try {
     for await (const { isOverlong, text } of readMountLines('self')) {
+      const point = parseMountTable(text)[0]?.point ?? '';
+      if (!point.startsWith(`${SUBPATHS_FOLDER}/`)) continue;
+      [container = ''] = partsOf(point.slice(SUBPATHS_FOLDER.length));
       if (!isOverlong) continue;
-      const home = dirname(parseMountTable(text)[0]?.point ?? '');
-      if (dirname(home) !== SUBPATHS_FOLDER) continue;
-      const id = instanceOfContainer(basename(home));
+      const id = instanceOfContainer(container);
       offenders.set(namespaceOfId(id), id);
-      await unmountSubpaths(basename(home));
+      yield container;
     }
-  };
-  await scans.run(scan).catch(() => undefined);
+  } catch (error) {
+    // The kernel cannot print the next line. A subpath usually follows its container's tmpfs.
+    if (container !== '' && systemCode(error) === 'ENOMEM') yield container;
+  }
 }
 
 export function cannotMount(cause: string): CodedError {

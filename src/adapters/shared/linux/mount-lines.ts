@@ -5,7 +5,7 @@
 import { closeSync, createReadStream, openSync, readSync } from 'node:fs';
 
 /** Holds two paths of PATH_MAX with every byte escaped. runc fails at lines of 64 KiB. */
-const LINE_LENGTH_MAX = 40 * 1024;
+const LINE_BYTES_MAX = 40 * 1024;
 const EARLY_MOUNTS_BYTES = 1024 * 1024;
 
 export interface MountLine {
@@ -17,16 +17,17 @@ export interface MountLine {
 /** Yields the lines of proc_pid_mountinfo(5). Node's errors are passed through. */
 export async function* readMountLines(pid: number | 'self'): AsyncGenerator<MountLine> {
   let [text, isOverlong] = ['', false];
-  const chunks: AsyncIterable<string> = createReadStream(`/proc/${pid}/mountinfo`, 'utf8');
+  // In latin1, the length of a string is its size in bytes.
+  const chunks: AsyncIterable<string> = createReadStream(`/proc/${pid}/mountinfo`, 'latin1');
   for await (const chunk of chunks)
     for (const [index, part] of chunk.split('\n').entries()) {
       if (index > 0) {
-        yield { text, isOverlong };
+        yield { text: Buffer.from(text, 'latin1').toString(), isOverlong };
         [text, isOverlong] = ['', false];
       }
       text += part;
-      isOverlong ||= text.length > LINE_LENGTH_MAX;
-      if (isOverlong) text = text.slice(0, LINE_LENGTH_MAX / 2) + text.slice(-LINE_LENGTH_MAX / 2);
+      isOverlong ||= text.length > LINE_BYTES_MAX;
+      if (isOverlong) text = text.slice(0, LINE_BYTES_MAX / 2) + text.slice(-LINE_BYTES_MAX / 2);
     }
 }
 
