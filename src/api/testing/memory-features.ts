@@ -126,7 +126,6 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
     }),
     createInstallApi({ blobs: { read: fail }, packages: () => [], checkJoinToken: fail }),
     createBackupApi({
-      clock,
       state: () => new OrchestratorState(sha256),
       catalog: { list: async () => ({ items: [], problems: [] }), grant: fail },
       isOnline: () => false,

@@ -4,7 +4,6 @@
 import { forwardingHeaders } from '../../../api/access/forwarding.ts';
 import type { UserBackend } from '../../../api/access/user-backend.ts';
 import { refusalError } from '../../../api/errors.ts';
-import { abortAfter } from '../../../async/sleep.ts';
 import type { Permission } from '../../../core/access/permissions.ts';
 import { scopeOfVolume } from '../../../core/access/scopes.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -12,7 +11,6 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { ByteStream, NodeCall } from '../../../core/model/messages/node-call.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { CallNode } from '../../../io/node-client.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import { backupLimits } from '../core/limits.ts';
 import {
   chooseHolder,
@@ -39,11 +37,7 @@ import type { AccessVolumes } from '../core/requests.ts';
 import type { ListedSnapshot } from '../core/snapshot.ts';
 import type { CopyCatalog } from '../ports/snapshot-copies.ts';
 
-/** Shorter than the callers' timeouts, so that a silent store never hides the local snapshots. */
-const LIST_COPIES_MS = 22_000;
-
 export interface VolumeRelayComponents {
-  readonly clock: Clock;
   readonly state: () => OrchestratorState;
   readonly isOnline: (child: string) => boolean;
   readonly catalog: CopyCatalog;
@@ -107,10 +101,7 @@ export class VolumeRelay {
     const [chosen = ''] = target.on.split('/');
     const isKnown = this.#components.state().children.has(chosen);
     const children = chosen === '' ? target.data.holders : isKnown ? [chosen] : [];
-    const { catalog, clock } = this.#components;
-    const copies = abortAfter(clock, LIST_COPIES_MS, signal, (limited) =>
-      catalog.list(target.name, limited),
-    );
+    const copies = this.#components.catalog.list(target.name, signal);
     const [{ items, problems }, ...below] = await Promise.all([
       copies,
       ...children.map((child) => this.#listAt(target, child)),

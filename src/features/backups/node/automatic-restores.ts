@@ -14,7 +14,8 @@ const MISSING_FOR_MS = { newSite: 30_000, knownNode: 600_000 };
 /** Each attempt may download the snapshot over a metered link. */
 const BACK_OFF_MS = [60_000, 6 * 3_600_000] as const;
 
-type AutomaticRestoreComponents = Pick<ReplicaFeatureComponents, 'driver'> & VolumeRelayComponents;
+type AutomaticRestoreComponents = Pick<ReplicaFeatureComponents, 'clock' | 'driver'> &
+  VolumeRelayComponents;
 
 interface RestoreAttempts {
   /** In monotonic time. Infinity during an attempt. */

@@ -1,6 +1,7 @@
 /** Backups on a replica: the routes, automatic restores, and the check of schedules. */
 
 import { scheduleProblem } from '../../../adapters/cron/schedule-problem.ts';
+import { abortAfter } from '../../../async/sleep.ts';
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
 import { type CallNode, callNode } from '../../../io/node-client.ts';
 import { dialChild } from '../../../server/orchestrator/dial-child.ts';
@@ -8,8 +9,12 @@ import type { ReplicaFeature } from '../../../server/orchestrator/replica-featur
 import { createBackupApi } from '../api/index.ts';
 import type { VolumeRelayComponents } from '../api/volume-relay.ts';
 import { policyOf } from '../core/policy.ts';
+import type { CopyCatalog } from '../ports/snapshot-copies.ts';
 import { AutomaticRestores } from './automatic-restores.ts';
 import { copiesOnReplica } from './copies/replica.ts';
+
+/** Shorter than the clients' timeouts, so that a silent store never hides the local snapshots. */
+const LIST_COPIES_MS = 22_000;
 
 export const backupsOnReplica: ReplicaFeature = {
   create(components) {
@@ -20,17 +25,22 @@ export const backupsOnReplica: ReplicaFeature = {
     const relay: VolumeRelayComponents = {
       callNode: call,
       catalog,
-      clock,
       isOnline: (child) => core.viewContext(clock.nowMs()).observations.hasSession(child),
       state: () => core.state,
     };
     const restores = new AutomaticRestores({
       ...relay,
+      clock,
       driver,
       isOnline: (child) => core.isServing && relay.isOnline(child),
     });
+    const catalogForUsers: CopyCatalog = {
+      grant: (...grant) => catalog.grant(...grant),
+      list: (name, signal) =>
+        abortAfter(clock, LIST_COPIES_MS, signal, (limited) => catalog.list(name, limited)),
+    };
     return {
-      api: createBackupApi(relay),
+      api: createBackupApi({ ...relay, catalog: catalogForUsers }),
       start: async () => restores.start(),
       stop: async () => restores.stop(),
       refuseRequest: (request) => refuseSchedules(request, clock.nowMs()),
