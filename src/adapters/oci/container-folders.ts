@@ -12,17 +12,8 @@
  */
 
 import { execFile } from 'node:child_process';
-import {
-  closeSync,
-  constants,
-  existsSync,
-  fstatSync,
-  mkdirSync,
-  openSync,
-  rmSync,
-  statSync,
-} from 'node:fs';
-import { access, rmdir } from 'node:fs/promises';
+import { constants, existsSync, fstatSync, mkdirSync, rmSync, statSync } from 'node:fs';
+import { access, open, rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod/mini';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
@@ -63,7 +54,8 @@ export interface OpenedRoot {
   readonly root: ContainerRoot;
   /** Whether a restart has mounted the root anew, so files may be missing from this one. */
   isReplaced(): boolean;
-  close(): void;
+  /** Can be slow, because closing the last descriptor of a replaced mount flushes the disk. */
+  close(): Promise<void>;
 }
 
 /** A copy of files can mount a root while a start replaces it. */
@@ -124,11 +116,12 @@ export class ContainerFolders {
     return mounting.run(this.root, async () => {
       const { isReadOnly, layers, mounts } = this.requireState();
       await this.#mount(layers); // needed after a reboot
-      const fd = openSync(this.root, 'r');
+      const file = await open(this.root, 'r');
+      const { fd } = file;
       return {
         root: new ContainerRoot(`/proc/self/fd/${fd}`, mounts, isReadOnly),
         isReplaced: () => statSync(this.root, { throwIfNoEntry: false })?.dev !== fstatSync(fd).dev,
-        close: () => closeSync(fd),
+        close: () => file.close(),
       };
     });
   }

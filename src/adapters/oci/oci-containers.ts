@@ -311,7 +311,7 @@ export class OciContainers {
     try {
       return await use(root);
     } finally {
-      close();
+      await close();
     }
   }
 

@@ -60,7 +60,7 @@ export function archivesIn(
       } catch (error) {
         throw isReplaced() ? new CodedError('copy_failed', RESTARTED) : copyFailure(error, given);
       } finally {
-        close();
+        await close();
       }
     },
     async write(given, archive) {
@@ -74,7 +74,7 @@ export function archivesIn(
       } catch (error) {
         throw isReplaced() ? new CodedError('copy_failed', RESTARTED) : copyFailure(error, given);
       } finally {
-        close();
+        await close();
       }
     },
   };
