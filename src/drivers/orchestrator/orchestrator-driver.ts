@@ -139,6 +139,11 @@ export class OrchestratorDriver {
       components.parent && new ParentLink(components.parent, this.#parentListener());
   }
 
+  /** False on a replica that leaves the session to another one, because it cannot tell. */
+  get isParentOffline(): boolean {
+    return this.core.ownsParentSession && !this.parentConnected;
+  }
+
   /** Resolves when the log has been read and, if this replica leads, children can connect. */
   async start(): Promise<void> {
     const take = (input: OrchestratorInput) => this.#pacer.takeAfterEntries(input);

@@ -108,7 +108,7 @@ export class ExportService {
     const present = this.#exporters.get(signal);
     present?.wake();
     if (present) return;
-    const { clock, core, driver, outputs, reserve } = this.#components;
+    const { clock, driver, outputs, reserve } = this.#components;
     const directory = join(this.#directory, signal);
     const buffer = new DiskBuffer(
       {
@@ -119,7 +119,7 @@ export class ExportService {
       },
       directory,
     );
-    const isOffline = () => !this.#active?.own && core.ownsParentSession && !driver.parentConnected;
+    const isOffline = () => !this.#active?.own && driver.isParentOffline;
     const exporter = new SignalExporter({
       clock,
       buffer,

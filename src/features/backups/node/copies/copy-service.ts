@@ -65,7 +65,7 @@ export class CopyService {
     this.#folder = this.#createStore(new FolderStorage(this.#directory), () => true);
     const channel = createParentChannel(() => parent.endpoint());
     const toParent: SendCopyCall = (call, signal) =>
-      call.type === 'list' && core.ownsParentSession && !driver.parentConnected
+      call.type === 'list' && driver.isParentOffline
         ? abortAfter(clock, OFFLINE_LOOKUP_MS, signal, (limited) => channel(call, limited))
         : channel(call, signal);
     this.router = new CopyRouter({
