@@ -169,6 +169,7 @@ test('another node of the site takes over the data of a dead one', async () => {
   await edge.until('the service runs on the other node', isRunning, WAIT_MS);
   expect(sh('cat jena-2/volumes/stock.1/data/items')).toBe('saved');
   await tendril('volume verify stock');
+  await expect(tendril('volume forget stock 0123abcd')).rejects.toThrow('--local');
   await tendril(`volume forget stock ${id} --local`);
   const latest = await takeSnapshot('stock', 'jena');
   expect(await tendril('volume verify stock --on jena/jena-2')).toContain(latest.slice(0, 8));

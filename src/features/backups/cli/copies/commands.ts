@@ -3,9 +3,11 @@
 import type { Command } from 'commander';
 import { accept } from '../../../../cli/api/accept.ts';
 import { withClient } from '../../../../cli/connect.ts';
+import { HintedError } from '../../../../cli/hinted-error.ts';
 import { fullNameIn } from '../../../../cli/namespaces.ts';
 import { addExamples } from '../../../../cli/options.ts';
 import { printable, type Shell } from '../../../../cli/shell.ts';
+import { CodedError, withoutTitle } from '../../../../core/model/errors.ts';
 import {
   backupKeySchema,
   FORGET_PATH,
@@ -48,7 +50,7 @@ export function addCopyCommands(volumeGroup: Command, shell: Shell): void {
             const body = { application: fullNameIn(client, 'service', name), id };
             const forgotten = accept(
               forgottenSchema,
-              await client.transport.json('POST', FORGET_PATH, { body }),
+              await client.transport.json('POST', FORGET_PATH, { body }).catch(suggestLocal),
             );
             shell.stdout.write(
               `copies of snapshot ${printable(forgotten.id.slice(0, 8))} deleted\n`,
@@ -57,4 +59,10 @@ export function addCopyCommands(volumeGroup: Command, shell: Shell): void {
               shell.stderr.write(`not searched: ${printable(problem)}\n`);
           }),
   );
+}
+
+function suggestLocal(error: unknown): never {
+  if (!(error instanceof CodedError && error.code === 'not_found')) throw error;
+  const hint = 'If the snapshot is only on the node that took it, add --local.';
+  throw new HintedError(error.code, withoutTitle(error.code, error.message), error.details, hint);
 }
