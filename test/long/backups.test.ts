@@ -96,7 +96,9 @@ test('a site restores its own snapshots while its uplink drops packets', async (
       async () => (await edge.api('ulm').status()).parent?.connected === wanted,
       BOUND_MS,
     );
-  await restore(); // the site may not have noticed the outage yet
+  // The site may not have noticed the outage yet.
+  const [list] = await Promise.all([edge.cli('--context', 'ulm', 'backup', 'list'), restore()]);
+  expect(list.stderr).toMatch(/backup store: .*no\s+response\s+in\s+time/s);
   await untilConnected(false);
   await restore();
   edge.wire('ulm').heal();

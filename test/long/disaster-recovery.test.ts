@@ -215,6 +215,22 @@ test('a root and a site are restored from their scheduled backups in S3', {
   expect(deployment.node('ulm-1').instances()).toEqual(before);
 });
 
+test('a backup from before the move to S3 is not fetched as the latest', async () => {
+  const deployment = await startDeployment({ clusters: { ulm: 0 } });
+  onTestFinished(() => deployment.abandon());
+  await follow(deployment, '--schedule');
+  const list = async () => /^\d+T\S+/m.exec(await run(deployment, 'backup list --of ulm'))?.[0];
+  const name = await deployment.until('the folder has a backup', list, WAIT_MS);
+  const s3 = { endpoint: 'http://127.0.0.1:1', bucket: 'shops', accessKey: 'a', secretKey: 'b' };
+  await applyAt(deployment.api('root'), 'BackupStore', { name: 'default' }, { s3 });
+
+  expect((await deployment.cli('backup', 'list', '--of', 'ulm')).stderr).toContain('incomplete');
+  await expect(follow(deployment, 'backup fetch')).rejects.toThrow(
+    /may not be the latest.*--name/s,
+  );
+  await run(deployment, `backup fetch ulm.age --of ulm --name ${name}`);
+}, 600_000);
+
 test('the backup of a replica that joined later starts alone', { timeout: 600_000 }, async () => {
   const deployment = await startDeployment();
   onTestFinished(() => deployment.abandon());

@@ -102,7 +102,7 @@ export function memoryFeatures(backend: MemoryBackend, options: FeatureOptions =
         lastStoredAtMs: null,
       }),
       createBackup: fail,
-      archives: { list: async () => [], read: fail },
+      archives: { list: async () => ({ items: [], problems: [] }), read: fail },
       review: () => ({
         view: { backupAtMs: null, members: [], unknownMembers: [], differences: [], code: '' },
         acceptance: null,

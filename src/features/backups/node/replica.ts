@@ -8,13 +8,11 @@ import { dialChild } from '../../../server/orchestrator/dial-child.ts';
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
 import { createBackupApi } from '../api/index.ts';
 import type { VolumeRelayComponents } from '../api/volume-relay.ts';
+import { LIST_COPIES_MS } from '../core/copies/messages.ts';
 import { policyOf } from '../core/policy.ts';
 import type { CopyCatalog } from '../ports/snapshot-copies.ts';
 import { AutomaticRestores } from './automatic-restores.ts';
 import { copiesOnReplica } from './copies/replica.ts';
-
-/** Shorter than the clients' timeouts, so that a silent store never hides the local snapshots. */
-const LIST_COPIES_MS = 22_000;
 
 export const backupsOnReplica: ReplicaFeature = {
   create(components) {

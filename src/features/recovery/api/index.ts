@@ -9,6 +9,7 @@ import { outcomeSchema } from '../../../api/schemas.ts';
 import { sendStream } from '../../../api/streams.ts';
 import { PERMISSIONS } from '../../../core/access/permissions.ts';
 import { boundedString } from '../../../core/base/length-checks.ts';
+import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { keyIdOf } from '../../../core/model/messages/membership.ts';
 import { nameSchema } from '../../../core/model/spec/service.ts';
@@ -19,7 +20,7 @@ import {
   heldNamesSchema,
   type OrchestratorBackupStatus,
   restoreReviewSchema,
-  type StoredBackup,
+  type StoredBackups,
   storedBackupsSchema,
 } from '../core/schema.ts';
 
@@ -27,7 +28,7 @@ interface RecoveryApiComponents {
   readonly status: () => OrchestratorBackupStatus;
   readonly createBackup: () => Promise<AsyncIterable<Uint8Array>>;
   readonly archives: {
-    list(site: string): Promise<readonly StoredBackup[]>;
+    list(site: string): Promise<StoredBackups>;
     read(site: string, name: string): Promise<AsyncIterable<Uint8Array>>;
   };
   readonly review: (names: readonly string[]) => ReviewResult;
@@ -115,7 +116,7 @@ function storeRoutes(api: Api, context: RouteContext, { archives }: RecoveryApiC
       },
       config: { permission: 'system.read' },
     },
-    async ({ query }) => ({ items: [...(await archives.list(query.site))] }),
+    ({ query }) => archives.list(query.site),
   );
   api.post(
     '/v1/backup/stored/file',
@@ -131,15 +132,22 @@ function storeRoutes(api: Api, context: RouteContext, { archives }: RecoveryApiC
     },
     (request, reply) => {
       const { name, site } = request.body;
-      return sendBackup(context, reply, { site }, async () => {
-        const found = (await archives.list(site)).findLast(
-          (one) => one.name === (name ?? one.name),
-        );
-        if (!found) throw new CodedError('not_found', `${name ?? 'a backup'} in the backup store`);
-        return archives.read(site, found.name);
-      });
+      return sendBackup(context, reply, { site }, async () =>
+        archives.read(site, chooseBackup(await archives.list(site), name)),
+      );
     },
   );
+}
+
+/** An incomplete list may lack the latest backup, and restoring an older one would lose changes. */
+function chooseBackup({ items, problems = [] }: StoredBackups, name: string | undefined): string {
+  const found = items.findLast((one) => one.name === (name ?? one.name));
+  const details = problems.slice(0, limits.errorDetails).map((message) => ({ field: '', message }));
+  if (!found)
+    throw new CodedError('not_found', `${name ?? 'a backup'} in the backup store`, details);
+  if (name === undefined && problems.length > 0)
+    throw new CodedError('conflict', `${found.name} may not be the latest backup`, details);
+  return found.name;
 }
 
 async function sendBackup(

@@ -65,5 +65,7 @@ export const heldNamesSchema = z.strictObject({ items: z.array(z.string()) });
 
 export const storedBackupsSchema = z.strictObject({
   items: z.array(z.strictObject({ name: z.string(), bytes: z.number(), storedAtMs: z.number() })),
+  /** Why backups may be missing from the list, such as a store that has not responded. */
+  problems: z.optional(z.array(z.string())),
 });
-export type StoredBackup = z.output<typeof storedBackupsSchema>['items'][number];
+export type StoredBackups = z.output<typeof storedBackupsSchema>;

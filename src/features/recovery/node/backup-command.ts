@@ -104,13 +104,14 @@ function addStoreCommands(backup: Command, shell: Shell): void {
           'GET',
           `/v1/backup/stored?site=${encodeURIComponent(site)}`,
         );
-        const rows = accept(storedBackupsSchema, response).items.map(
-          ({ bytes, name, storedAtMs }) => [
-            printable(name),
-            roundBytes(bytes),
-            new Date(storedAtMs).toISOString(),
-          ],
-        );
+        const { items, problems = [] } = accept(storedBackupsSchema, response);
+        for (const problem of problems)
+          shell.stderr.write(`warning: the list may be incomplete: ${printable(problem)}\n`);
+        const rows = items.map(({ bytes, name, storedAtMs }) => [
+          printable(name),
+          roundBytes(bytes),
+          new Date(storedAtMs).toISOString(),
+        ]);
         shell.stdout.write(
           rows.length > 0
             ? formatTable({ head: ['NAME', 'SIZE', 'STORED'], rows })
@@ -142,11 +143,16 @@ function addStoreCommands(backup: Command, shell: Shell): void {
 }
 
 function explainMissingBackup(error: unknown, { program }: ApiTransport, site?: string): unknown {
-  if (!(error instanceof CodedError) || error.code !== 'not_found') return error;
-  if (!error.message.endsWith('in the backup store')) return error; // such as an unknown --site
+  if (!(error instanceof CodedError)) return error;
+  const { code, details, message } = error;
+  const withHint = (hint: string) =>
+    new HintedError(code, withoutTitle(code, message), details, hint);
+  if (code === 'conflict') return withHint('Fix the cause, or choose a backup with --name.');
+  if (!message.endsWith('in the backup store')) return error; // such as an unknown --site
   const list = `${program} backup list${site ? ` --of ${site}` : ''}`;
-  const hint = `Only scheduled backups are stored (backup setup --schedule). List them: ${list}`;
-  return new HintedError(error.code, withoutTitle(error.code, error.message), [], hint);
+  return withHint(
+    `Only scheduled backups are stored (backup setup --schedule). List them: ${list}`,
+  );
 }
 
 async function readStatus(transport: ApiTransport): Promise<OrchestratorBackupStatus> {

@@ -182,6 +182,8 @@ export function expectReply<Type extends CopyOperation>(
 
 /** Allows for a store that lists a large site, or passes a file on to S3, before it replies. */
 export const COPY_TIMEOUT_MS = 120_000;
+/** Shorter than the clients' timeouts, so that a user learns which store has not responded. */
+export const LIST_COPIES_MS = 22_000;
 
 const peerCallSchema = z.object({ frame: z.string(), retain: z.number(), siteQuota: z.number() });
 

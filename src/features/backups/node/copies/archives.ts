@@ -1,9 +1,11 @@
 /** Keeps the backups of orchestrators in the store. Each is one opaque, already encrypted file. */
 import { createHash } from 'node:crypto';
+import { abortAfter } from '../../../../async/sleep.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
+import type { Clock } from '../../../../ports/clock.ts';
 import { ARCHIVE_FILE, ARCHIVES } from '../../core/copies/layout.ts';
 import { copyLimits } from '../../core/copies/limits.ts';
-import { expectReply, type StoredArchive } from '../../core/copies/messages.ts';
+import { expectReply, LIST_COPIES_MS, type StoredArchive } from '../../core/copies/messages.ts';
 import { hashLocal, hashOf, sizeOfLocal } from './files.ts';
 import { throwCoded } from './node-copies.ts';
 import { ChunkTransfer, type TransferComponents } from './transfer.ts';
@@ -15,14 +17,14 @@ export interface BackupArchives {
    * `name` has letters, digits, `.`, `_` and `-`. Rejects with `conflict` if another file has it.
    */
   put(name: string, filePath: string, keep: number, signal: AbortSignal): Promise<void>;
-  /** The oldest comes first. */
-  list(site: string): Promise<readonly StoredArchive[]>;
+  /** The oldest comes first. `problems` are the reasons why archives may be missing. */
+  list(site: string): Promise<{ items: StoredArchive[]; problems: string[] }>;
   /** If the file is damaged, the iteration ends with `snapshot_damaged`. */
   read(site: string, name: string): Promise<AsyncIterable<Uint8Array>>;
 }
 
 export function createArchives(
-  components: TransferComponents,
+  components: TransferComponents & { readonly clock: Clock },
   stopped: AbortSignal,
 ): BackupArchives {
   return {
@@ -42,13 +44,14 @@ export function createArchives(
         .upload({ to: 'store', header, files, localPathOf: () => filePath })
         .catch(throwCoded);
     },
-    async list(site) {
-      const reply = await components.send({ type: 'list', site, application: ARCHIVES }, stopped);
-      const { archives, problems } = expectReply('list', reply);
-      if (archives.length === 0 && problems.length > 0)
-        throw new CodedError('unavailable', problems.join('; '));
-      return archives.sort((a, b) => a.storedAtMs - b.storedAtMs);
-    },
+    list: (site) =>
+      abortAfter(components.clock, LIST_COPIES_MS, stopped, async (signal) => {
+        const reply = await components.send({ type: 'list', site, application: ARCHIVES }, signal);
+        const { archives, problems } = expectReply('list', reply);
+        if (archives.length === 0 && problems.length > 0)
+          throw new CodedError('unavailable', problems.join('; '));
+        return { items: archives.sort((a, b) => a.storedAtMs - b.storedAtMs), problems };
+      }),
     async read(site, name) {
       const transfer = new ChunkTransfer(components, ARCHIVES, stopped, site);
       const found = await transfer.open(hashOf(name), []);

@@ -5,6 +5,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { systemClock } from '../../../../adapters/system-clock/clock.ts';
 import { must } from '../../../../core/base/assert.ts';
 import { ClockHistory } from '../../../../core/base/clock-history.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
@@ -50,6 +51,7 @@ class StoreTree {
   tamper = (call: CopyCall) => call;
   forgePeerReply: ((call: CopyCall) => CopyReply) | null = null;
   readonly clock = {
+    ...systemClock,
     elapsedMs: () => Date.now() + this.passedMs,
     nowMs: () => Date.now() + this.passedMs + this.stepMs,
   };
@@ -434,7 +436,7 @@ test('archives of orchestrators follow the same rules', async () => {
   await put('tuesday', 'second');
   expect(await codeOf(put('monday', 'other'))).toBe('conflict');
   expect(await read('monday')).toBe('first');
-  expect(await tree.bonn.archives.list('')).toEqual([]);
+  expect(await tree.bonn.archives.list('')).toEqual({ items: [], problems: [] });
   expect(
     await codeOf(
       tree.ulm.from('box')({ type: 'list', site: '', application: '_archives' }, signal),
@@ -442,7 +444,7 @@ test('archives of orchestrators follow the same rules', async () => {
   ).toBe('not_found');
   tree.passedMs += 31 * DAY_MS;
   await put('may', 'third');
-  expect(await tree.south.archives.list('ulm')).toMatchObject([
+  expect((await tree.south.archives.list('ulm')).items).toMatchObject([
     { name: 'tuesday', bytes: 6 },
     { name: 'may' },
   ]);
