@@ -7,7 +7,7 @@ import { must } from '../../core/base/assert.ts';
 import { isEqual } from '../../core/base/equal.ts';
 import { DEFAULT_NAMESPACE, namespaceOf } from '../../core/base/namespaces.ts';
 import type { Declaration, Resource, ResourceKind } from '../../core/kinds/kind.ts';
-import { withRelativeNames } from '../../core/kinds/references.ts';
+import { CONTENT_KINDS, withRelativeNames } from '../../core/kinds/references.ts';
 import { KINDS, kindNamed } from '../../core/kinds/registry.ts';
 import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { inApplyOrder } from '../../core/kinds/service/apply-order.ts';
@@ -232,7 +232,7 @@ export function resultsOf(
 /** The requests for the resources that an application can use, and that are applied before it. */
 function contentsAmong(backend: UserBackend, resources: readonly Resource[]): ResourceRequest[] {
   return resources
-    .filter(({ kind }) => ['Config', 'Secret', 'Artifact'].includes(kind))
+    .filter(({ kind }) => CONTENT_KINDS.includes(kind))
     .map((resource) => requestFor(backend, [resource]))
     .filter((request) => request.type === 'applyResource')
     .filter((request) => backend.precheck(request)?.ok !== false);

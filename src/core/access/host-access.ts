@@ -90,6 +90,12 @@ export function beyondAllowance(wanted: readonly HostAccess[], allow: HostAllowa
   return wanted.filter((access) => !allowed.some((one) => covers(one, access)));
 }
 
+/** Whether `spec` has any host access that `other` lacks. */
+export function exceedsHostAccess(spec: ServiceSpec, other: ServiceSpec): boolean {
+  const granted = hostAccessOf(other);
+  return hostAccessOf(spec).some((access) => !granted.some((one) => covers(one, access)));
+}
+
 /** Says how the spec would have to change to meet the requirements. Empty if it meets them. */
 export function findUnmetRequirements(
   spec: ServiceSpec,

@@ -161,3 +161,6 @@ function mapField(
   const after = mapField(before, rest, [...path, step], map);
   return after === before ? value : { ...value, [step]: after };
 }
+
+/** The kinds whose contents are copied into the specs of programs. */
+export const CONTENT_KINDS: readonly string[] = ['Config', 'Secret', 'Artifact'];

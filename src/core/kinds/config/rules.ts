@@ -31,7 +31,7 @@ import {
   storedSizeOfVersion,
 } from '../../quotas/storage-budget.ts';
 import type { ResourceRules } from '../kind.ts';
-import { REFERENCE_FIELDS } from '../references.ts';
+import { CONTENT_KINDS, REFERENCE_FIELDS } from '../references.ts';
 import type { SealedSecretSpec } from '../secret/schema.ts';
 import type { ConfigSpec } from './schema.ts';
 
@@ -152,7 +152,7 @@ export function refuseOversizedUsers(
   if (isEqual([labels, spec], [present?.labels, present?.spec])) return null;
   const replacedBytes = present && storedSizeOfResource(present);
   const overBudget = budget.reserve(storedSizeOfResource(record), replacedBytes);
-  if (overBudget || !['Artifact', 'Config', 'Secret'].includes(kind)) return overBudget;
+  if (overBudget || !CONTENT_KINDS.includes(kind)) return overBudget;
   const after = resourcesAfter(state, { kind, name, record });
   const { provides = name, site, sites } = record.spec as Partial<SealedSecretSpec>;
   const isForSomeSites = kind === 'Secret' && (site ?? sites) !== undefined;
@@ -221,7 +221,7 @@ export function otherUsersOf(state: OrchestratorState, resource: string): Resour
 }
 
 /** The declared programs, other than services, that will use `resource` when they next start. */
-export function programsThatUse(state: OrchestratorState, resource: string): DeclaredProgram[] {
+function programsThatUse(state: OrchestratorState, resource: string): DeclaredProgram[] {
   return declaredPrograms(state).filter(({ resources }) => resources.includes(resource));
 }
 

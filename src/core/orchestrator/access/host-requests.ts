@@ -30,18 +30,20 @@ import { isAllowed, type Principal, type Scope } from '../../access/principal.ts
 import { scopeOfInstance, scopeOfName } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { programsThatUse, usersOf } from '../../kinds/config/rules.ts';
 import type { ConfigSpec } from '../../kinds/config/schema.ts';
 import type { NamespaceSpec } from '../../kinds/namespace/schema.ts';
+import { CONTENT_KINDS } from '../../kinds/references.ts';
 import { RULES } from '../../kinds/rules.ts';
 import type { SealedSecretSpec } from '../../kinds/secret/schema.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { RequestOf } from '../requests/request-handler.ts';
 import { definitionOf } from '../requests/requests.ts';
-import type { ServiceRecord } from '../state/records.ts';
+import { declaredPrograms } from '../state/queries.ts';
+import type { ResourceRecord, ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { accessIndexOf } from './access-state.ts';
+import { findLiveReaders, findRestorableReaders } from './live-versions.ts';
 
 const ALL_HOST_PERMISSIONS = [...new Set(Object.values(HOST_PERMISSIONS))];
 
@@ -57,7 +59,10 @@ export function refuseHostAccess(
   const hasAll = listHostPermissions(principal).length === ALL_HOST_PERMISSIONS.length;
   if (hasAll && !accessIndexOf(state).hasRequirements) return null;
   const isPermitted = (one: Permission, scope: Scope) => isAllowed(principal, one, scope);
-  return refuseUsers(state, principal.name, isPermitted, hostUsersOf(state, request));
+  return refuseUsers(state, principal.name, isPermitted, [
+    ...hostUsersOf(state, request),
+    ...ofReaders(state, new Set(contentsChangedBy(state, request))),
+  ]);
 }
 
 /**
@@ -217,29 +222,73 @@ function ofResource(
       return [{ subject, scope: { namespace: name, level: 0 }, access, specs: [] }];
     }
     case 'Config':
-    case 'Secret':
-    case 'Artifact': {
+    case 'Secret': {
       const access = (spec as Partial<ConfigSpec>).nodes ? [NODE_ACTION] : [];
-      const own = { subject, scope: scopeOfName(name), access, specs: [] };
-      // Programs read the secret of a site under the name that it provides.
-      const { provides = name } = spec as Partial<SealedSecretSpec>;
-      return [own, ...ofReaders(state, `${kind}/${provides}`)];
+      return [{ subject, scope: scopeOfName(name), access, specs: [] }];
     }
     default:
       return RULES.get(kind)?.hostUsers?.(state, request) ?? [];
   }
 }
 
+/** The configs, secrets and artifacts whose contents the request may change, as `Config/web`. */
+function contentsChangedBy(state: OrchestratorState, request: ClientRequest): string[] {
+  switch (request.type) {
+    case 'applyApplication':
+    case 'rollbackApplication':
+      return findEquivalentRequests(state, request).flatMap((one) => contentsChangedBy(state, one));
+    case 'steerRollout':
+    case 'pinSite':
+      return findStartingRequests(state, request).flatMap((one) => contentsChangedBy(state, one));
+    case 'applyResource':
+      return [request, state.resource(request.kind, request.name)].flatMap(contentsProvidedBy);
+    case 'deleteResource':
+      // A site falls back to another secret, whereas programs keep a deleted config or artifact.
+      return request.kind === 'Secret'
+        ? contentsProvidedBy(state.resource('Secret', request.name))
+        : [];
+    default:
+      return [];
+  }
+}
+
+/** Programs read the secret of a site under the name that it provides. */
+function contentsProvidedBy(resource?: Pick<ResourceRecord, 'kind' | 'name' | 'spec'>): string[] {
+  if (!resource || !CONTENT_KINDS.includes(resource.kind)) return [];
+  const { provides = resource.name } = resource.spec as Partial<SealedSecretSpec>;
+  return [`${resource.kind}/${provides}`];
+}
+
 /**
- * Returns the host access of the services and other programs that read the resource. Changing the
+ * Returns the host access of the services and other programs that read the resources. Changing a
  * resource needs the same rights, because a variable or a file can make a program do anything.
  */
-function ofReaders(state: OrchestratorState, resource: string): HostUser[] {
-  const programs = programsThatUse(state, resource).map(({ access, name, singular, spec }) => ({
-    subject: `${singular} ${name}`,
-    scope: scopeOfName(name),
-    access,
-    specs: [spec],
-  }));
-  return [...usersOf(state, resource).map(ofService), ...programs];
+function ofReaders(state: OrchestratorState, resources: ReadonlySet<string>): HostUser[] {
+  if (resources.size === 0) return [];
+  const services = [...state.services.values()].flatMap((service) =>
+    findLiveReaders(state, service, resources)
+      .toReversed()
+      .map(([generation, spec]) =>
+        generation === service.generation
+          ? ofService(service)
+          : asEarlier(ofSpec(service.key, spec)),
+      ),
+  );
+  const programs = declaredPrograms(state)
+    .filter((program) => program.resources.some((one) => resources.has(one)))
+    .map(({ access, name, singular, spec }) => ({
+      subject: `${singular} ${name}`,
+      scope: scopeOfName(name),
+      access,
+      specs: [spec],
+    }));
+  const restorable = findRestorableReaders(state, resources)
+    .flatMap((member) => hostUsersOf(state, member))
+    .filter(({ isNew }) => isNew); // the member itself, and not the tasks that run after it
+  return [...services, ...programs, ...restorable.map(asEarlier)];
+}
+
+function asEarlier(user: HostUser): HostUser {
+  const subject = `an earlier version of ${user.subject}, which can still run,`;
+  return { ...user, subject, isNew: false };
 }

@@ -3,6 +3,7 @@
 import { must } from '../../../core/base/assert.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { usersOf } from '../../../core/kinds/config/rules.ts';
+import { CONTENT_KINDS } from '../../../core/kinds/references.ts';
 import { RULES } from '../../../core/kinds/rules.ts';
 import type { MemberRequest } from '../../../core/model/application-requests.ts';
 import type { ResourceRequest, ServiceRequest } from '../../../core/model/requests.ts';
@@ -19,9 +20,6 @@ import { idOfMember, isResourceMember, isServiceMember } from './member-requests
 import { absentSpecOf, currentSpecOf, inheritStop, isRemoved } from './members.ts';
 import { isSameResource } from './records.ts';
 import { hasWorked } from './trials.ts';
-
-/** The kinds whose contents are copied into the specs of services. */
-const CONTENTS: readonly string[] = ['Config', 'Secret', 'Artifact'];
 
 /** One log entry's change to the members of an application. Call `storeContents` first. */
 export class ApplicationUpdate {
@@ -52,7 +50,7 @@ export class ApplicationUpdate {
    */
   storeContents(): void {
     for (const member of this.#members.filter(isResourceMember))
-      if (CONTENTS.includes(member.kind)) this.#storeResource(member);
+      if (CONTENT_KINDS.includes(member.kind)) this.#storeResource(member);
     for (const id of this.changed)
       for (const user of usersOf(this.#state, id))
         if (user.application !== this.#name) this.#refresh(user);
@@ -93,7 +91,7 @@ export class ApplicationUpdate {
 
   #removeResource(member: ResourceRequest): void {
     const { kind, name } = member;
-    if (CONTENTS.includes(kind)) {
+    if (CONTENT_KINDS.includes(kind)) {
       this.#state.removeResource(kind, name);
       this.#announce(member, 'is gone');
     } else RULES.get(kind)?.delete(this.#state, name, this.#atMs, this.#changes);
@@ -110,7 +108,7 @@ export class ApplicationUpdate {
   #storeTasks(): void {
     let pending = this.#members
       .filter(isResourceMember)
-      .filter((one) => !CONTENTS.includes(one.kind));
+      .filter((one) => !CONTENT_KINDS.includes(one.kind));
     for (let turns = pending.length; turns > 0; turns -= 1)
       pending = pending.filter((member) => {
         const rules = must(RULES.get(member.kind), `the rules of ${member.kind}`);

@@ -61,7 +61,7 @@ function contentsFor(state: Contents, namespace: string): Contents {
 }
 
 /** A service or a task. */
-type UserOfContents = Pick<PlainSpec, 'runtime' | 'configs' | 'secrets' | 'artifacts'> &
+export type UserOfContents = Pick<PlainSpec, 'runtime' | 'configs' | 'secrets' | 'artifacts'> &
   Partial<Pick<ServiceSpec, 'publish' | 'volumes'>>;
 
 /** The configs, secrets and artifacts that the service or the task uses, as `Config/web`. */

@@ -1,5 +1,6 @@
 /** How rollouts and rollbacks treat the sites of a service whose inputs differ by site. */
 
+import { exceedsHostAccess } from '../../../core/access/host-access.ts';
 import { must } from '../../../core/base/assert.ts';
 import { listNames } from '../../../core/base/list-names.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
@@ -152,6 +153,8 @@ export function withRowsAtRegion(
   );
   const current = withTableForSecrets(assigned, ['']).siteTable;
   const childrenThatRanIt = findChildrenThatRan(state, service, target);
+  // Whoever wrote a later secret may lack the access of this version (host-access/live-versions).
+  const acceptsNewSecrets = !current || !exceedsHostAccess(stored, assigned);
   const allowedRow = (path: string) => {
     const row = rowOfSite(table, path);
     if (path === '' || (childrenThatRanIt.has(path) && !reachesBelowRegion(state, path)))
@@ -161,7 +164,7 @@ export function withRowsAtRegion(
       const item = input.startsWith('secrets.')
         ? own[current?.inputs.indexOf(input) ?? -1]
         : row[column];
-      return item ?? null;
+      return acceptsNewSecrets || isSameItem(item, row[column]) ? (item ?? null) : null;
     });
   };
   const paths = [...table.paths, ...(current?.paths ?? []), ...sites];

@@ -179,7 +179,8 @@ describe('a secret (values/own-rows-only)', () => {
     ]);
   });
 
-  it('is not revealed to a late site by a rollback at its region', () => {
+  /** Returns the specs of an old and a late site, once their region has returned to `first`. */
+  function rollBackAtRegion(first: object): string[] {
     const root = new Fleet('south');
     const region = new Fleet('bern');
     const forward = (to: number) => {
@@ -192,7 +193,7 @@ describe('a secret (values/own-rows-only)', () => {
     };
     region.root.step({ type: 'uplinkOpened', session: 'up' });
     root.apply('Secret', 'payment', { data: { KEY: 'key-default' } });
-    root.pos(PAYMENT);
+    root.pos(first);
     forward(1);
     root.apply('Site', 'chur', { region: 'south' });
     root.key('south/chur', 'key-chur');
@@ -202,12 +203,19 @@ describe('a secret (values/own-rows-only)', () => {
     region.run();
     region.root.request({ type: 'rollbackService', name: 'parent:pos' });
     region.run();
-    const sent = (site: string) => JSON.stringify(specOn(region.root, site));
-    expect(specOn(region.root, 'chur')).toMatchObject({ command: ['pos'] });
-    expect(['bern', 'chur'].map((site) => sent(site).match(/key-\w+/g))).toEqual([
-      ['key-default'],
-      ['key-chur'],
-    ]);
+    return ['bern', 'chur'].map((site) => JSON.stringify(specOn(region.root, site)));
+  }
+
+  it('is not revealed to a late site by a rollback at its region', () => {
+    const sent = rollBackAtRegion(PAYMENT);
+    expect(sent[1]).toContain('"command":["pos"]');
+    expect(sent.map((spec) => spec.match(/key-\w+/g))).toEqual([['key-default'], ['key-chur']]);
+  });
+
+  it('host-access/live-versions: is not given to a more privileged version by a region', () => {
+    const [bern, chur] = rollBackAtRegion({ ...PAYMENT, user: 'pi' });
+    expect(bern).toContain('"user":"pi"');
+    expect(chur).not.toContain('"user":"pi"');
   });
 
   it('of another namespace is not an override', () => {

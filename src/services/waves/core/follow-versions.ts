@@ -146,7 +146,8 @@ function restartsAnySite(state: OrchestratorState, service: ServiceRecord, earli
   return state.instancesOf(service.key).some((one) => isRestarted(clusterOfInstance(state, one)));
 }
 
-function isUnfinished(rollout: RolloutRecord, services: readonly ServiceRecord[]): boolean {
+/** Whether the rollout can still hold sites on their previous version. */
+export function isUnfinished(rollout: RolloutRecord, services: readonly ServiceRecord[]): boolean {
   const { halt, isComplete } = rollout.progress;
   if (halt || rollout.isPaused || (wavePolicyOf(rollout) && !isComplete)) return true;
   return services.some((one) => !hasOnlyNewValues(one, findWorkingGeneration(rollout, one)));

@@ -127,10 +127,14 @@ export function wavePolicyOf({ cause, policy }: RolloutRecord): RolloutPolicy | 
 
 /** The generations whose specs a held or a pinned site may still need. */
 export function retainedGenerations(state: OrchestratorState, service: ServiceRecord): number[] {
-  const { members = [], pins = [] } = rolloutOf(state, service) ?? {};
-  const isOwn = ({ key }: { readonly key: string }) => key === service.key;
-  const pinned = pins.flatMap((pin) => pin.members.find(isOwn)?.generation ?? []);
-  return [...pinned, ...members.filter(isOwn).map(({ previous }) => previous)];
+  const own = rolloutOf(state, service)?.members.filter(({ key }) => key === service.key) ?? [];
+  return [...pinnedGenerations(state, service), ...own.map(({ previous }) => previous)];
+}
+
+export function pinnedGenerations(state: OrchestratorState, service: ServiceRecord): number[] {
+  return (rolloutOf(state, service)?.pins ?? []).flatMap(
+    ({ members }) => members.find(({ key }) => key === service.key)?.generation ?? [],
+  );
 }
 
 export function pinsAtSite(state: OrchestratorState, path: string): NonNullable<SiteView['pins']> {

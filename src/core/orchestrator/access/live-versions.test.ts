@@ -1,0 +1,119 @@
+/** host-access/live-versions: a developer replaces a privileged program, and plants a secret. */
+import { expect, test } from 'vitest';
+import { applicationRequest } from '../../../services/applications/core/testing/manifests.ts';
+import { type Fleet, PAYMENT, shops } from '../../../services/values/core/testing/fleet.ts';
+import { BUILT_IN_ROLES } from '../../access/permissions.ts';
+import { Prng, pick } from '../../base/prng.ts';
+import type { ClientRequest } from '../../model/requests.ts';
+import { refuseHostAccess } from './host-requests.ts';
+
+const DEVELOPER = {
+  name: 'ada',
+  grants: [{ permissions: BUILT_IN_ROLES.developer, namespaces: ['default'], level: 0 }],
+};
+const AS_PI = { ...PAYMENT, user: 'pi' };
+const HELD = { rollout: { waves: [{ name: 'one', approval: 'manual' }] } };
+const POS = { kind: 'Service', name: 'pos' } as const;
+const EARLIER = /^an earlier version of (service|task) \S+, which can still run, requests host/;
+
+/** Checks all further requests as the developer's. */
+function asDeveloper(fleet: Fleet): Fleet {
+  const { root } = fleet;
+  const submit = root.request.bind(root);
+  root.request = (request: ClientRequest) => {
+    const error = refuseHostAccess(root.core.state, DEVELOPER, request);
+    return error ? { ok: false, error } : submit(request);
+  };
+  return fleet;
+}
+
+test('a held wave protects the secret until the harmless version has worked', () => {
+  const fleet = asDeveloper(shops(AS_PI));
+  fleet.pos({ ...PAYMENT, ...HELD });
+  fleet.run();
+  expect(fleet.key('ulm', 'planted')).toMatch(EARLIER);
+  fleet.root.request({ type: 'steerRollout', action: 'promote', ...POS });
+  fleet.run(120_000);
+  expect(fleet.key('ulm', 'rotated')).toBe('changed');
+});
+
+test('a pin protects the secret, even after its version has left the history', () => {
+  const fleet = shops(AS_PI);
+  fleet.root.request({ type: 'pinSite', site: 'ulm', version: 1, ...POS });
+  asDeveloper(fleet);
+  for (let version = 2; version < 15; version += 1) {
+    fleet.pos({ ...PAYMENT, command: ['pos', `${version}`] });
+    fleet.run();
+  }
+  expect(fleet.key('ulm', 'planted')).toMatch(EARLIER);
+});
+
+test('a version on trial protects the configs of the version before it', () => {
+  const fleet = shops();
+  fleet.apply('Config', 'menu', { data: {} });
+  fleet.pos({ ...AS_PI, configs: [{ name: 'menu' }] });
+  fleet.run();
+  asDeveloper(fleet).pos({ command: ['crash'] });
+  expect(fleet.apply('Config', 'menu', { data: { BASH_ENV: 'planted' } })).toMatch(EARLIER);
+  expect(fleet.delete('Config', 'menu')).toBe('deleted');
+  fleet.run(); // the rollback drops the declaration, because its config is gone
+  expect(fleet.key('ulm', 'planted')).toMatch(/^service pos requests host access/);
+});
+
+test('an application on trial protects the secret of a task that it has removed', () => {
+  const fleet = shops({});
+  fleet.root.request(applicationRequest('shop', { web: {}, 'Task/flash': AS_PI }));
+  fleet.run();
+  asDeveloper(fleet).root.request(applicationRequest('shop', { web: { command: ['two'] } }));
+  expect(fleet.key('ulm', 'planted')).toMatch(EARLIER);
+  fleet.run(120_000);
+  expect(fleet.key('ulm', 'rotated')).toBe('changed');
+});
+
+test("a site's secret can be withdrawn only after its service is deleted", () => {
+  const fleet = asDeveloper(shops(AS_PI));
+  expect(fleet.delete('Secret', 'payment-ulm')).toContain('host access');
+  expect(fleet.apply('Secret', 'payment-ulm', { data: { KEY: 'x' } })).toContain('host access');
+  fleet.root.request({ type: 'deleteService', name: 'pos' });
+  expect(fleet.delete('Secret', 'payment-ulm')).toBe('deleted');
+});
+
+const STEPS: readonly ((fleet: Fleet, at: number) => unknown)[] = [
+  ...[{}, HELD].flatMap((rollout) =>
+    ['pos', 'crash'].map(
+      (program) => (fleet: Fleet, at: number) =>
+        fleet.pos({ ...PAYMENT, ...rollout, command: [program, `${at}`] }),
+    ),
+  ),
+  ...(['pause', 'resume', 'promote', 'skip', 'abort'] as const).map(
+    (action) => (fleet: Fleet) => fleet.root.request({ type: 'steerRollout', action, ...POS }),
+  ),
+  ...(['stopService', 'startService', 'rollbackService', 'deleteService'] as const).map(
+    (type) => (fleet: Fleet) => fleet.root.request({ type, name: 'pos' }),
+  ),
+  (fleet, at) => fleet.join(`new-${at}`),
+  (fleet) => Object.assign(fleet, { offline: ['ulm'] }),
+  (fleet) => fleet.reconnect(),
+];
+
+test('no random sequence sends a planted secret to a privileged version', () => {
+  let planted = 0;
+  for (let seed = 1; seed <= 20; seed += 1) {
+    const random = new Prng(seed);
+    const fleet = asDeveloper(shops(AS_PI));
+    for (let at = 0; at < 10; at += 1) {
+      pick(random, STEPS)(fleet, at);
+      fleet.run(pick(random, [0, 1_000, 40_000]));
+      const data = { KEY: `planted-${at}` };
+      const effect = pick(random, [true, false])
+        ? fleet.key('ulm', data.KEY)
+        : fleet.apply('Secret', 'payment', { data });
+      if (effect === 'changed') planted += 1;
+      fleet.run(500);
+      for (const assignments of fleet.root.told.values())
+        for (const text of [...assignments.values()].map((one) => JSON.stringify(one)))
+          if (text.includes('"user":"pi"')) expect(text, `seed ${seed}`).not.toContain('planted');
+    }
+  }
+  expect(planted).toBeGreaterThan(0);
+});

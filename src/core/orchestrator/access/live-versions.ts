@@ -1,0 +1,83 @@
+/**
+ * Finds the versions that a change of a config, a secret or an artifact can reach (ADR 0149).
+ *
+ *  - host-access/live-versions: Contents from a sender who lacks the host access of a version never
+ *    reach that version through a pin, a held wave or an automatic rollback.
+ */
+
+import { kindOfMember } from '../../../services/applications/core/member-requests.ts';
+import {
+  APPLICATION_KIND,
+  historyOf,
+  readMembers,
+} from '../../../services/applications/core/records.ts';
+import { resourcesUsedBy, type UserOfContents } from '../../../services/reconcile/core/contents.ts';
+import { versionOf } from '../../../services/rollouts/core/versions.ts';
+import { isUnfinished } from '../../../services/waves/core/follow-versions.ts';
+import { previousGenerationOf } from '../../../services/waves/core/orders.ts';
+import {
+  pinnedGenerations,
+  rolloutOf,
+  servicesOfRollout,
+} from '../../../services/waves/core/records.ts';
+import { CONTENT_KINDS } from '../../kinds/references.ts';
+import type { MemberRequest } from '../../model/application-requests.ts';
+import type { ServiceSpec } from '../../model/spec/service.ts';
+import type { ServiceRecord } from '../state/records.ts';
+import type { OrchestratorState } from '../state/state.ts';
+
+/** The service's live specs that use one of `resources`, such as `Secret/key`, by generation. */
+export function findLiveReaders(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  resources: ReadonlySet<string>,
+): [number, ServiceSpec][] {
+  if (service.owner !== 'user' || service.deleting) return [];
+  const readers = [...service.specs].filter(([generation, { sealed, siteTable }]) => {
+    const { declared } =
+      (generation === service.generation ? service : versionOf(service, generation)) ?? {};
+    // A version can lose its declaration, and still gets the secrets that its spec names.
+    const secrets = (siteTable?.uses ?? sealed?.used ?? []).map(({ name }) => `Secret/${name}`);
+    return [...secrets, ...(declared ? resourcesUsedBy(declared) : [])].some((one) =>
+      resources.has(one),
+    );
+  });
+  if (readers.length === 0) return [];
+  const oldest = findOldestFallback(state, service);
+  const inUse = new Set(pinnedGenerations(state, service));
+  for (const { generation, leaving } of state.instancesOf(service.key))
+    if (leaving !== 'deleting') inUse.add(generation);
+  return readers.filter(([generation]) => generation >= oldest || inUse.has(generation));
+}
+
+/** The oldest generation to which a failure or a held site can return. */
+function findOldestFallback(state: OrchestratorState, service: ServiceRecord): number {
+  const { firstGeneration = 0, versions } = service;
+  const worked = versions?.findLast(({ outcome }) => outcome === 'worked')?.generation ?? 0;
+  const rollout = rolloutOf(state, service);
+  const mayHold = rollout && isUnfinished(rollout, servicesOfRollout(state, rollout));
+  const held = mayHold ? previousGenerationOf(state, service) : worked;
+  return Math.max(firstGeneration, Math.min(worked, held));
+}
+
+/** The members that a failure of an application can restore, and that use one of `resources`. */
+export function findRestorableReaders(
+  state: OrchestratorState,
+  resources: ReadonlySet<string>,
+): MemberRequest[] {
+  return state.resourcesOf(APPLICATION_KIND).flatMap(({ name }) => {
+    const history = historyOf(state, name);
+    const worked = history.findLastIndex(({ outcome }) => outcome === 'worked');
+    return history
+      .slice(Math.max(worked, 0))
+      .filter(({ outcome }) => outcome !== 'failed')
+      .flatMap(readMembers)
+      .filter((member) => resourcesOfMember(member).some((one) => resources.has(one)));
+  });
+}
+
+function resourcesOfMember(member: MemberRequest): string[] {
+  if (CONTENT_KINDS.includes(kindOfMember(member))) return [];
+  // The cast is safe, because all other members are services or tasks.
+  return resourcesUsedBy(member.spec as ServiceSpec | UserOfContents);
+}
