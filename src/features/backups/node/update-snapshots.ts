@@ -7,6 +7,7 @@
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
+import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
 import type { VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { addUndoPoint } from '../core/undo-points.ts';
 import { digestProgram, type LocalApplication } from './application.ts';
@@ -54,7 +55,9 @@ export class UpdateSnapshots {
         });
         void this.#application.components.agent.volumes.refresh();
       } catch (error) {
-        throw toCodedError(error);
+        const { code, details, message } = toCodedError(error);
+        const what = `${withoutTitle(code, message)} (in the snapshot for backup.beforeUpdate)`;
+        throw new CodedError(code, what.trimStart(), details, error);
       }
     });
   }

@@ -114,7 +114,7 @@ async function offerBackups(shell: Shell, parent: ApiClient, site: string): Prom
   return (
     section('Its volumes', formatTable({ head: ['NAME', 'LAST COPY'], rows })) +
     section(
-      'Once it has joined, for each application',
+      'Once it has joined, for each application without backup.restoreIfMissing',
       `tendril volume restore APPLICATION --on ${path}\n`,
     )
   );

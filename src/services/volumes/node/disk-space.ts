@@ -8,7 +8,7 @@ import { statfs } from 'node:fs/promises';
 import { sleep } from '../../../async/sleep.ts';
 import { lowBytesOf } from '../../../core/agent/disk-pressure.ts';
 import { freeBytesOf } from '../../../core/base/free-space.ts';
-import { formatBytes } from '../../../core/base/quantity.ts';
+import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
 
@@ -29,10 +29,10 @@ export async function requireSpace(folder: string, bytes: number): Promise<void>
   if (stats.ffree < stats.files * FREE_INODES_SHARE)
     throw new CodedError('disk_full', 'the node keeps its last inodes for its services');
   if (freeBytesOf(stats) - bytes >= reserved) return;
-  const needed = bytes > 0 ? `needs ${formatBytes(bytes)} for the data, and ` : '';
+  const needed = bytes > 0 ? `needs ${roundBytes(bytes)} for the data, and ` : '';
   throw new CodedError(
     'disk_full',
-    `the node ${needed}keeps ${formatBytes(reserved)} free for its services`,
+    `the node ${needed}keeps ${roundBytes(reserved)} free for its services`,
   );
 }
 
