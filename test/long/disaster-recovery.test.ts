@@ -221,6 +221,9 @@ test('a backup from before the move to S3 is not fetched as the latest', async (
   await follow(deployment, '--schedule');
   const list = async () => /^\d+T\S+/m.exec(await run(deployment, 'backup list --of ulm'))?.[0];
   const name = await deployment.until('the folder has a backup', list, WAIT_MS);
+  await expect(run(deployment, 'backup fetch ulm.age --of ulm --name typo')).rejects.toThrow(
+    'typo in the backup store',
+  );
   const s3 = { endpoint: 'http://127.0.0.1:1', bucket: 'shops', accessKey: 'a', secretKey: 'b' };
   await applyAt(deployment.api('root'), 'BackupStore', { name: 'default' }, { s3 });
 

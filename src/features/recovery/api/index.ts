@@ -133,21 +133,19 @@ function storeRoutes(api: Api, context: RouteContext, { archives }: RecoveryApiC
     (request, reply) => {
       const { name, site } = request.body;
       return sendBackup(context, reply, { site }, async () =>
-        archives.read(site, chooseBackup(await archives.list(site), name)),
+        archives.read(site, name ?? findLatest(await archives.list(site))),
       );
     },
   );
 }
 
 /** An incomplete list may lack the latest backup, and restoring an older one would lose changes. */
-function chooseBackup({ items, problems = [] }: StoredBackups, name: string | undefined): string {
-  const found = items.findLast((one) => one.name === (name ?? one.name));
+function findLatest({ items, problems = [] }: StoredBackups): string {
+  const name = items.at(-1)?.name;
+  if (name === undefined) throw new CodedError('not_found', 'a backup in the backup store');
+  if (problems.length === 0) return name;
   const details = problems.slice(0, limits.errorDetails).map((message) => ({ field: '', message }));
-  if (!found)
-    throw new CodedError('not_found', `${name ?? 'a backup'} in the backup store`, details);
-  if (name === undefined && problems.length > 0)
-    throw new CodedError('conflict', `${found.name} may not be the latest backup`, details);
-  return found.name;
+  throw new CodedError('conflict', `${name} may not be the latest backup`, details);
 }
 
 async function sendBackup(

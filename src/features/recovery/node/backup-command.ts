@@ -134,7 +134,7 @@ function addStoreCommands(backup: Command, shell: Shell): void {
         const response = await transport
           .forward('POST', '/v1/backup/stored/file', { body })
           .catch((error: unknown) => {
-            throw explainMissingBackup(error, transport, flags.of);
+            throw explainFailedFetch(error, transport, flags.of);
           });
         await save(response, resolve(shell.cwd, file));
         shell.stdout.write(`Wrote ${file}.\n`);
@@ -142,7 +142,7 @@ function addStoreCommands(backup: Command, shell: Shell): void {
   );
 }
 
-function explainMissingBackup(error: unknown, { program }: ApiTransport, site?: string): unknown {
+function explainFailedFetch(error: unknown, { program }: ApiTransport, site?: string): unknown {
   if (!(error instanceof CodedError)) return error;
   const { code, details, message } = error;
   const withHint = (hint: string) =>

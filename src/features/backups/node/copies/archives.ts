@@ -54,7 +54,10 @@ export function createArchives(
       }),
     async read(site, name) {
       const transfer = new ChunkTransfer(components, ARCHIVES, stopped, site);
-      const found = await transfer.open(hashOf(name), []);
+      const found = await transfer.open(hashOf(name), []).catch((error: unknown) => {
+        const isMissing = error instanceof CodedError && error.code === 'not_found';
+        throw isMissing ? new CodedError('not_found', `${name} in the backup store`) : error;
+      });
       const file = found.files.find(({ path }) => path === ARCHIVE_FILE);
       if (!file) throw new CodedError('snapshot_damaged', name);
       return verified(transfer.read(found, file, 0), file.sha256, name);
