@@ -4,12 +4,13 @@
  *  - host-access/allowed-or-permitted: A request starts, changes or enters a program only if its
  *    namespace allows all host access of that program, or if the sender has the permissions for the
  *    rest.
- *  - host-access/stopping-is-allowed: Stopping and deleting need no such permission. Reducing an
- *    allowance stops no program.
+ *  - host-access/stopping-is-allowed: Stopping and deleting a program need no such permission.
+ *    Reducing an allowance stops no program.
  *  - host-access/meets-requirements: No request declares a program that breaks the requirements of
  *    its namespace. Only a sender with `host.privileged` can start, change or enter an older one.
  */
 
+import { isSameResource } from '../../../services/applications/core/records.ts';
 import { findEquivalentRequests } from '../../../services/applications/core/requests.ts';
 import { rollbackTarget } from '../../../services/rollouts/core/release-requests.ts';
 import { specOf } from '../../../services/rollouts/core/versions.ts';
@@ -240,8 +241,10 @@ function contentsChangedBy(state: OrchestratorState, request: ClientRequest): st
     case 'steerRollout':
     case 'pinSite':
       return findStartingRequests(state, request).flatMap((one) => contentsChangedBy(state, one));
-    case 'applyResource':
-      return [request, state.resource(request.kind, request.name)].flatMap(contentsProvidedBy);
+    case 'applyResource': {
+      const present = state.resource(request.kind, request.name);
+      return isSameResource(request, present) ? [] : contentsProvidedBy(request);
+    }
     case 'deleteResource':
       // A site falls back to another secret, whereas programs keep a deleted config or artifact.
       return request.kind === 'Secret'
@@ -289,6 +292,6 @@ function ofReaders(state: OrchestratorState, resources: ReadonlySet<string>): Ho
 }
 
 function asEarlier(user: HostUser): HostUser {
-  const subject = `an earlier version of ${user.subject}, which can still run,`;
+  const subject = `an earlier version of ${user.subject}, to which a pin or a failure can return,`;
   return { ...user, subject, isNew: false };
 }

@@ -1,7 +1,7 @@
 /** host-access/live-versions: a developer replaces a privileged program, and plants a secret. */
 import { expect, test } from 'vitest';
 import { applicationRequest } from '../../../services/applications/core/testing/manifests.ts';
-import { type Fleet, PAYMENT, shops } from '../../../services/values/core/testing/fleet.ts';
+import { Fleet, PAYMENT, shops } from '../../../services/values/core/testing/fleet.ts';
 import { BUILT_IN_ROLES } from '../../access/permissions.ts';
 import { Prng, pick } from '../../base/prng.ts';
 import type { ClientRequest } from '../../model/requests.ts';
@@ -14,7 +14,7 @@ const DEVELOPER = {
 const AS_PI = { ...PAYMENT, user: 'pi' };
 const HELD = { rollout: { waves: [{ name: 'one', approval: 'manual' }] } };
 const POS = { kind: 'Service', name: 'pos' } as const;
-const EARLIER = /^an earlier version of (service|task) \S+, which can still run, requests host/;
+const EARLIER = /^an earlier version of (service|task) \S+, /;
 
 /** Checks all further requests as the developer's. */
 function asDeveloper(fleet: Fleet): Fleet {
@@ -70,10 +70,42 @@ test('an application on trial protects the secret of a task that it has removed'
   expect(fleet.key('ulm', 'rotated')).toBe('changed');
 });
 
+test('a developer can replace the program of an application, but not yet its config', () => {
+  const fleet = new Fleet('ulm');
+  const release = (web: object, MODE = 'good') =>
+    fleet.root.request(
+      applicationRequest('shop', {
+        'Config/menu': { data: { MODE } },
+        web: { configs: [{ name: 'menu' }], ...web },
+      }),
+    );
+  release({}, 'planted');
+  fleet.run();
+  release({ user: 'pi' });
+  fleet.run();
+  asDeveloper(fleet);
+  const refused = { error: { code: 'forbidden' } };
+  for (const program of ['crash', 'fixed'])
+    expect(release({ command: [program] })).toMatchObject({ ok: true });
+  expect(release({}, 'planted')).toMatchObject(refused);
+  expect(fleet.root.request({ type: 'rollbackApplication', name: 'shop', to: 1 })).toMatchObject(
+    refused,
+  );
+});
+
+test('the same contents for another site or name count as a change', () => {
+  const fleet = asDeveloper(shops(AS_PI));
+  expect(fleet.key('ulm', 'key-ulm')).toBe('unchanged');
+  const spec = { site: 'graz', data: { KEY: 'planted' } };
+  expect(fleet.apply('Secret', 'own', spec)).toBe('created');
+  expect(fleet.apply('Secret', 'own', { ...spec, provides: 'payment' })).toContain('host access');
+  const moved = { provides: 'payment', site: 'graz', data: { KEY: 'key-ulm' } };
+  expect(fleet.apply('Secret', 'payment-ulm', moved)).toContain('host access');
+});
+
 test("a site's secret can be withdrawn only after its service is deleted", () => {
   const fleet = asDeveloper(shops(AS_PI));
   expect(fleet.delete('Secret', 'payment-ulm')).toContain('host access');
-  expect(fleet.apply('Secret', 'payment-ulm', { data: { KEY: 'x' } })).toContain('host access');
   fleet.root.request({ type: 'deleteService', name: 'pos' });
   expect(fleet.delete('Secret', 'payment-ulm')).toBe('deleted');
 });

@@ -3,6 +3,7 @@
 import { isEqual } from '../../../core/base/equal.ts';
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
+import { scopeOfSecret } from '../../../core/kinds/secret/seal.ts';
 import type {
   GitCommit,
   MemberRequest,
@@ -124,11 +125,13 @@ export function readMembers(version: ApplicationVersion | undefined): readonly M
 
 type ComparedResource = Pick<StoredMember, 'kind' | 'labels' | 'name' | 'spec'>;
 
-/** Compares secrets by digest, because sealing gives a different ciphertext each time. */
+/** Compares secrets by digest and scope, because sealing gives a new ciphertext each time. */
 export function isSameResource(one: ComparedResource, other: ComparedResource | undefined) {
   const contentsOf = ({ kind, labels, name, spec }: ComparedResource) => [
     [kind, name, labels],
-    kind === 'Secret' ? (spec as SealedSecretSpec).digest : spec,
+    kind === 'Secret'
+      ? { digest: (spec as SealedSecretSpec).digest, ...scopeOfSecret(spec as SealedSecretSpec) }
+      : spec,
   ];
   return other !== undefined && isEqual(contentsOf(one), contentsOf(other));
 }

@@ -164,13 +164,20 @@ export function withRowsAtRegion(
       const item = input.startsWith('secrets.')
         ? own[current?.inputs.indexOf(input) ?? -1]
         : row[column];
-      return acceptsNewSecrets || isSameItem(item, row[column]) ? (item ?? null) : null;
+      const earlier = row[column] ?? null;
+      if (acceptsNewSecrets || isSameItem(item, earlier)) return item ?? null;
+      return isFromSameSecret(item, earlier) ? earlier : null;
     });
   };
   const paths = [...table.paths, ...(current?.paths ?? []), ...sites];
   const rows = new Map(paths.map((path) => [path, allowedRow(path)]));
   const isUnchanged = [...rows].every(([path, row]) => isSameRow(row, rowOfSite(table, path)));
   return isUnchanged ? stored : { ...spec, siteTable: createTable(table, rows) };
+}
+
+function isFromSameSecret(a: SiteItem | null = null, b: SiteItem | null = null): boolean {
+  const [one, other] = [a, b].map((item) => (typeof item === 'string' ? undefined : item?.source));
+  return one !== undefined && one === other;
 }
 
 /** The children that were sent the version, with the empty path for this orchestrator's nodes. */

@@ -180,7 +180,10 @@ describe('a secret (values/own-rows-only)', () => {
   });
 
   /** Returns the specs of an old and a late site, once their region has returned to `first`. */
-  function rollBackAtRegion(first: object): string[] {
+  function rollBackAtRegion(
+    first: object,
+    change = (root: Fleet) => root.key('south/chur', 'key-chur'),
+  ): string[] {
     const root = new Fleet('south');
     const region = new Fleet('bern');
     const forward = (to: number) => {
@@ -196,7 +199,7 @@ describe('a secret (values/own-rows-only)', () => {
     root.pos(first);
     forward(1);
     root.apply('Site', 'chur', { region: 'south' });
-    root.key('south/chur', 'key-chur');
+    change(root);
     root.pos({ ...PAYMENT, command: ['pos', '2'] });
     forward(2);
     region.join('chur');
@@ -215,7 +218,15 @@ describe('a secret (values/own-rows-only)', () => {
   it('host-access/live-versions: is not given to a more privileged version by a region', () => {
     const [bern, chur] = rollBackAtRegion({ ...PAYMENT, user: 'pi' });
     expect(bern).toContain('"user":"pi"');
-    expect(chur).not.toContain('"user":"pi"');
+    expect(chur).toContain('"command":["pos","2"]');
+  });
+
+  it('has its earlier contents when a region returns to a more privileged version', () => {
+    const rotate = (root: Fleet) => root.apply('Secret', 'payment', { data: { KEY: 'key-new' } });
+    for (const spec of rollBackAtRegion({ ...PAYMENT, user: 'pi' }, rotate)) {
+      expect(spec).toContain('"user":"pi"');
+      expect(spec.match(/key-\w+/g)).toEqual(['key-default']);
+    }
   });
 
   it('of another namespace is not an override', () => {
