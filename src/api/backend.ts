@@ -5,7 +5,7 @@
  */
 
 import type { Duplex, Readable } from 'node:stream';
-import type { Identity, Principal, Scope } from '../core/access/principal.ts';
+import type { Identity, Principal, Scope, SenderRights } from '../core/access/principal.ts';
 import type { Result } from '../core/base/result.ts';
 import type { Declaration, ResourceKind } from '../core/kinds/kind.ts';
 import type { NodeUsageView } from '../core/model/messages/node-use.ts';
@@ -133,6 +133,7 @@ export interface Backend {
     request: ClientRequest,
     idempotencyKey?: string,
     sender?: Sender,
+    rights?: SenderRights,
   ): Promise<Result<RequestOutcome, RequestRefusal>>;
   /**
    * The output of an instance, wherever below this orchestrator it runs. Rejects with a CodedError.

@@ -1,8 +1,10 @@
-/** `exec` through the root, while a site still runs a version with more access to its machine. */
+/** A developer replaces a version that has more access to its machine, and tries to reach it. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ApiTransport } from '../../src/cli/api/transport.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { FullClient } from '../rig/full-client.ts';
 
 const BOUND_MS = 120_000;
 
@@ -20,10 +22,10 @@ async function succeed(...words: string[]): Promise<string> {
   return stdout.trim();
 }
 
-async function writeManifest(fields: object): Promise<void> {
+async function writeManifest(fields: object, name = 'gpio'): Promise<void> {
   const program = { runtime: 'process', command: ['sleep', '1000000'] };
   const spec = { ...program, replicas: 'per-site', update: { provenAfter: '0s' }, ...fields };
-  const manifest = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'gpio' }, spec };
+  const manifest = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name }, spec };
   await writeFile(join(site.directory, 'gpio.yaml'), JSON.stringify(manifest));
 }
 
@@ -49,4 +51,26 @@ test('host-access/allowed-or-permitted: a developer cannot enter an instance by 
   await succeed('node', 'uncordon', 'ulm/ulm-1');
   const enters = async () => (await cli(...asAda, 'exec', 'gpio', '--', 'true')).exitCode === 0;
   await site.until('the developer enters the new version', enters, BOUND_MS);
+}, 360_000);
+
+test('access/checked-when-applied: concurrent rollbacks do not reach a privileged version', async () => {
+  const created = await succeed('user', 'create', 'bob', '--role', 'developer', '-o', 'json');
+  const target = { ...(await site.target('root')), token: JSON.parse(created).token };
+  const bob = new FullClient(new ApiTransport(target, new AbortController().signal));
+  for (const fields of [{ user: 'nobody' }, {}]) {
+    await writeManifest(fields, 'door');
+    await succeed('apply', '-f', 'gpio.yaml', '--wait');
+    const hasWorked = async () =>
+      (await bob.versions('door')).every(({ outcome }) => outcome === 'worked');
+    await site.until('the version has worked', hasWorked, BOUND_MS);
+  }
+  await writeManifest({ health: { readiness: { command: ['false'] } } }, 'door');
+  await succeed('apply', '-f', 'gpio.yaml');
+
+  // With open connections, the root reads all requests before it has applied the first.
+  const times = <T>(send: () => Promise<T>) => Promise.allSettled(Array.from({ length: 4 }, send));
+  await times(() => bob.versions('door'));
+  const results = await times(() => bob.rollback('door'));
+  const codes = results.map((one) => (one.status === 'rejected' ? one.reason.code : 'ok'));
+  expect(codes.sort()).toEqual(['forbidden', 'forbidden', 'forbidden', 'ok']);
 }, 360_000);

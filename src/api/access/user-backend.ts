@@ -11,7 +11,12 @@
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Permission } from '../../core/access/permissions.ts';
-import { isAllowed, type Principal, type Scope } from '../../core/access/principal.ts';
+import {
+  isAllowed,
+  limitedRightsOf,
+  type Principal,
+  type Scope,
+} from '../../core/access/principal.ts';
 import { scopeOfInstance, scopeOfName, scopeOfVolume } from '../../core/access/scopes.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { namespaceOfId } from '../../core/base/namespaces.ts';
@@ -368,7 +373,8 @@ export class UserBackend implements Omit<Backend, Internal> {
     let completed = request;
     for (const feature of this.#features)
       completed = feature.completeRequest?.(this.principal, completed) ?? completed;
-    const outcome = await this.#backend.submit(completed, key, this.#init.sender());
+    const rights = limitedRightsOf(this.principal);
+    const outcome = await this.#backend.submit(completed, key, this.#init.sender(), rights);
     if (!outcome.ok) return refused(visibleRefusal(this.principal, outcome.error));
     for (const part of partsOf(request))
       for (const feature of this.#features) await feature.requestAccepted?.(this.principal, part);

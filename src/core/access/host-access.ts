@@ -90,8 +90,10 @@ export function beyondAllowance(wanted: readonly HostAccess[], allow: HostAllowa
   return wanted.filter((access) => !allowed.some((one) => covers(one, access)));
 }
 
-/** Whether `spec` has any host access that `other` lacks. */
+/** Whether `spec` has any host access that `other` lacks, or a runtime, which may be forbidden. */
 export function exceedsHostAccess(spec: ServiceSpec, other: ServiceSpec): boolean {
+  const runtimes = plainSpecsOf(other).map(({ runtime }) => runtime);
+  if (plainSpecsOf(spec).some(({ runtime }) => !runtimes.includes(runtime))) return true;
   const granted = hostAccessOf(other);
   return hostAccessOf(spec).some((access) => !granted.some((one) => covers(one, access)));
 }

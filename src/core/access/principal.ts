@@ -8,7 +8,12 @@
  *    the machines.
  */
 import type { BindingEntry } from '../model/access.ts';
-import { type Permission, SYSTEM_PERMISSIONS, TOKEN_PERMISSIONS } from './permissions.ts';
+import {
+  PERMISSIONS,
+  type Permission,
+  SYSTEM_PERMISSIONS,
+  TOKEN_PERMISSIONS,
+} from './permissions.ts';
 
 /** The permissions that one binding grants at this orchestrator. */
 export interface Grant {
@@ -34,6 +39,16 @@ export interface Principal {
   readonly clusters?: readonly string[];
   /** The token that the request presented. Undefined if the parent forwarded the request. */
   readonly token?: { readonly id: string; readonly expiresAtMs: number | null };
+}
+
+/** What a log entry stores of a principal (access/checked-when-applied). */
+export type SenderRights = Pick<Principal, 'grants' | 'identity' | 'name'>;
+
+/** Undefined for an administrator, whose rights cover every state. */
+export function limitedRightsOf(principal: Principal): SenderRights | undefined {
+  const { grants, identity, name } = principal;
+  if (PERMISSIONS.every((permission) => isAllowed(principal, permission))) return undefined;
+  return { name, grants, ...(identity && { identity }) };
 }
 
 /** A user, as each level of the tree knows it. */

@@ -1,6 +1,7 @@
 /** The inputs, effects and settings of an orchestrator. */
 
 import type { FeatureEffect, FeatureInit, FeatureInput } from '../../features/orchestrator.ts';
+import type { SenderRights } from '../access/principal.ts';
 import type { Random } from '../base/prng.ts';
 import type { Leadership } from '../model/messages/leadership.ts';
 import type { ChildPeer } from '../model/messages/membership.ts';
@@ -40,6 +41,7 @@ export type OrchestratorInput =
       readonly request: ClientRequest;
       readonly idempotencyKey?: string | undefined;
       readonly sender?: Sender | undefined;
+      readonly rights?: SenderRights | undefined;
     }
   | { readonly type: 'childMessageReceived'; readonly child: string; readonly message: UpMessage }
   | { readonly type: 'childLinkClosed'; readonly child: string }

@@ -1,4 +1,5 @@
 /** Turns tokens into principals, and records where each token was last used. */
+
 import type { UserToken } from '../../core/access/access-index.ts';
 import { type Identity, type Principal, principalOfRole } from '../../core/access/principal.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
@@ -8,8 +9,7 @@ import type { ClientRequest, RequestRefusal } from '../../core/model/requests.ts
 import { hasExpired, parseToken, type Token } from '../../core/model/token.ts';
 import type { TokenView } from '../../core/model/views/views.ts';
 import { accessIndexOf } from '../../core/orchestrator/access/access-state.ts';
-import { refuseEscalation } from '../../core/orchestrator/access/escalation.ts';
-import { refuseHostAccess } from '../../core/orchestrator/access/host-requests.ts';
+import { refuseBeyondRights } from '../../core/orchestrator/access/sender-rights.ts';
 import {
   checkToken,
   type TokenRefusal,
@@ -79,10 +79,7 @@ export class Authenticator {
   }
 
   refuseEscalation(principal: Principal, request: ClientRequest): RequestRefusal | null {
-    const state = this.#state;
-    return (
-      refuseEscalation(state, principal, request) ?? refuseHostAccess(state, principal, request)
-    );
+    return refuseBeyondRights(this.#state, principal, request);
   }
 
   /** All tokens, the most recently used first. */

@@ -1,7 +1,7 @@
 /** Answers the reads and writes of the API from a running orchestrator. */
 
 import type { Duplex, Readable } from 'node:stream';
-import type { Identity, Principal } from '../../core/access/principal.ts';
+import type { Identity, Principal, SenderRights } from '../../core/access/principal.ts';
 import { must } from '../../core/base/assert.ts';
 import type { Result } from '../../core/base/result.ts';
 import type { Impact } from '../../core/kinds/impact.ts';
@@ -291,6 +291,7 @@ export class OrchestratorBackend {
     request: ClientRequest,
     idempotencyKey?: string,
     sender?: Sender,
+    rights?: SenderRights,
   ): Promise<Result<RequestOutcome, RequestRefusal>> {
     const answer = this.precheck(request);
     if (answer) return answer;
@@ -300,6 +301,7 @@ export class OrchestratorBackend {
       this.#withoutMove(prepared.value),
       idempotencyKey,
       sender,
+      rights,
     );
   }
 

@@ -5,6 +5,7 @@
 
 import { InputQueue } from '../../async/input-queue.ts';
 import { PendingReplies } from '../../async/pending-replies.ts';
+import type { SenderRights } from '../../core/access/principal.ts';
 import { isSystemEvent } from '../../core/access/scopes.ts';
 import { unreachable } from '../../core/base/assert.ts';
 import type { Result } from '../../core/base/result.ts';
@@ -208,6 +209,7 @@ export class OrchestratorDriver {
     request: ClientRequest,
     idempotencyKey?: string,
     sender?: Sender,
+    rights?: SenderRights,
   ): Promise<Result<RequestOutcome, RequestRefusal>> {
     if (this.#isClosed) return Promise.resolve(SHUTTING_DOWN);
     const error = sender && this.#backlog.refusalFor(sender.name);
@@ -215,7 +217,7 @@ export class OrchestratorDriver {
     const ticket = this.#nextTicket++;
     const answer = this.#answers.wait(ticket);
     if (sender) this.#backlog.add(sender.name, answer);
-    this.#take({ type: 'requestReceived', ticket, request, idempotencyKey, sender });
+    this.#take({ type: 'requestReceived', ticket, request, idempotencyKey, sender, rights });
     return answer;
   }
 

@@ -17,9 +17,6 @@ import { specOf } from '../../../services/rollouts/core/versions.ts';
 import { findMoveGroup } from '../../../services/volume-moves/core/group.ts';
 import { findStartingRequests } from '../../../services/waves/core/requests.ts';
 import {
-  beyondAllowance,
-  describeHostAccess,
-  findUnmetRequirements,
   HOST_PERMISSIONS,
   type HostUser,
   hostAccessIn,
@@ -30,7 +27,6 @@ import type { Permission } from '../../access/permissions.ts';
 import { isAllowed, type Principal, type Scope } from '../../access/principal.ts';
 import { scopeOfInstance, scopeOfName } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
-import { limits } from '../../base/limits/limits.ts';
 import type { ConfigSpec } from '../../kinds/config/schema.ts';
 import type { NamespaceSpec } from '../../kinds/namespace/schema.ts';
 import { CONTENT_KINDS } from '../../kinds/references.ts';
@@ -40,11 +36,11 @@ import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { RequestOf } from '../requests/request-handler.ts';
 import { definitionOf } from '../requests/requests.ts';
-import { declaredPrograms } from '../state/queries.ts';
 import type { ResourceRecord, ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { accessIndexOf } from './access-state.ts';
-import { findLiveReaders, findRestorableReaders } from './live-versions.ts';
+import { ofSpec, refuseUsers } from './host-users.ts';
+import { asEarlier, findReaders, findRestorableMembers } from './live-versions.ts';
 
 const ALL_HOST_PERMISSIONS = [...new Set(Object.values(HOST_PERMISSIONS))];
 
@@ -84,45 +80,6 @@ export function listHostPermissions(principal: Principal, scope?: Scope): Permis
   return ALL_HOST_PERMISSIONS.filter((permission) => isAllowed(principal, permission, scope));
 }
 
-function refuseUsers(
-  state: OrchestratorState,
-  sender: string,
-  isPermitted: (permission: Permission, scope: Scope) => boolean,
-  users: readonly HostUser[],
-): RequestRefusal | null {
-  for (const user of users) {
-    const { access, scope, subject } = user;
-    const unmet = refuseUnmet(state, user, isPermitted('host.privileged', scope));
-    if (unmet) return unmet;
-    const lacking = beyondAllowance(access, accessIndexOf(state).allowanceOf(scope)).filter(
-      ({ kind }) => !isPermitted(HOST_PERMISSIONS[kind], scope),
-    );
-    if (lacking.length === 0) continue;
-    const details = lacking.slice(0, limits.errorDetails).map((one) => ({
-      field: '',
-      message: `${describeHostAccess(one)} needs ${HOST_PERMISSIONS[one.kind]}, or allow.${one.kind} in the namespace`,
-    }));
-    const what = `${subject} requests host access that ${sender} may not grant`;
-    return { code: 'forbidden', what, details };
-  }
-  return null;
-}
-
-function refuseUnmet(
-  state: OrchestratorState,
-  { isNew, scope, specs, subject }: HostUser,
-  isPrivileged: boolean,
-): RequestRefusal | null {
-  const details = accessIndexOf(state)
-    .requirementsOf(scope)
-    .filter(({ level }) => !isPrivileged || (isNew && level === scope.level))
-    .flatMap((entry) => specs.flatMap((spec) => findUnmetRequirements(spec, entry.require)))
-    .slice(0, limits.errorDetails)
-    .map((message) => ({ field: '', message }));
-  const what = `${subject} does not meet the requirements of namespace ${scope.namespace}`;
-  return details.length > 0 ? { code: 'forbidden', what, details } : null;
-}
-
 function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly HostUser[] {
   switch (request.type) {
     case 'applyService':
@@ -153,15 +110,6 @@ function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly
     default:
       return definitionOf(request).hostUsers?.(state, request) ?? [];
   }
-}
-
-function ofSpec(service: string, spec: ServiceSpec): HostUser {
-  return {
-    subject: `service ${service}`,
-    scope: scopeOfName(service),
-    access: hostAccessOf(spec),
-    specs: [spec],
-  };
 }
 
 function ofService({ generation, key, specs }: ServiceRecord): HostUser {
@@ -268,30 +216,8 @@ function contentsProvidedBy(resource?: Pick<ResourceRecord, 'kind' | 'name' | 's
  */
 function ofReaders(state: OrchestratorState, resources: ReadonlySet<string>): HostUser[] {
   if (resources.size === 0) return [];
-  const services = [...state.services.values()].flatMap((service) =>
-    findLiveReaders(state, service, resources)
-      .toReversed()
-      .map(([generation, spec]) =>
-        generation === service.generation
-          ? ofService(service)
-          : asEarlier(ofSpec(service.key, spec)),
-      ),
-  );
-  const programs = declaredPrograms(state)
-    .filter((program) => program.resources.some((one) => resources.has(one)))
-    .map(({ access, name, singular, spec }) => ({
-      subject: `${singular} ${name}`,
-      scope: scopeOfName(name),
-      access,
-      specs: [spec],
-    }));
-  const restorable = findRestorableReaders(state, resources)
+  const restorable = findRestorableMembers(state, resources)
     .flatMap((member) => hostUsersOf(state, member))
     .filter(({ isNew }) => isNew); // the member itself, and not the tasks that run after it
-  return [...services, ...programs, ...restorable.map(asEarlier)];
-}
-
-function asEarlier(user: HostUser): HostUser {
-  const subject = `an earlier version of ${user.subject}, to which a pin or a failure can return,`;
-  return { ...user, subject, isNew: false };
+  return [...findReaders(state, resources), ...restorable.map(asEarlier)];
 }

@@ -4,8 +4,6 @@ import { applicationRequest } from '../../../services/applications/core/testing/
 import { Fleet, PAYMENT, shops } from '../../../services/values/core/testing/fleet.ts';
 import { BUILT_IN_ROLES } from '../../access/permissions.ts';
 import { Prng, pick } from '../../base/prng.ts';
-import type { ClientRequest } from '../../model/requests.ts';
-import { refuseHostAccess } from './host-requests.ts';
 
 const DEVELOPER = {
   name: 'ada',
@@ -16,14 +14,16 @@ const HELD = { rollout: { waves: [{ name: 'one', approval: 'manual' }] } };
 const POS = { kind: 'Service', name: 'pos' } as const;
 const EARLIER = /^an earlier version of (service|task) \S+, /;
 
-/** Checks all further requests as the developer's. */
+/** Sends all further requests as the developer, except for those with which a site joins. */
 function asDeveloper(fleet: Fleet): Fleet {
   const { root } = fleet;
-  const submit = root.request.bind(root);
-  root.request = (request: ClientRequest) => {
-    const error = refuseHostAccess(root.core.state, DEVELOPER, request);
-    return error ? { ok: false, error } : submit(request);
-  };
+  const step = root.step.bind(root);
+  root.step = (input) =>
+    step(
+      input.type === 'requestReceived' && !/Token|register/.test(input.request.type)
+        ? { ...input, rights: DEVELOPER }
+        : input,
+    );
   return fleet;
 }
 
@@ -91,6 +91,24 @@ test('a developer can replace the program of an application, but not yet its con
   expect(fleet.root.request({ type: 'rollbackApplication', name: 'shop', to: 1 })).toMatchObject(
     refused,
   );
+});
+
+test.for([
+  [{ user: 'pi' }, 'good'],
+  [{}, 'earlier'],
+] as const)('a failure leaves an outside reader with %o the %s config', ([fields, MODE]) => {
+  const fleet = new Fleet('ulm');
+  const release = (program: string, data: object) =>
+    fleet.root.request(
+      applicationRequest('shop', { 'Config/menu': { data }, web: { command: [program] } }),
+    );
+  release('one', { MODE: 'earlier' });
+  fleet.run();
+  release('crash', { MODE: 'good' });
+  fleet.pos({ ...fields, configs: [{ name: 'shop-menu' }] });
+  fleet.run(60_000);
+  const sent = [...(fleet.root.told.get('ulm')?.values() ?? [])].map(({ spec }) => spec);
+  expect(sent).toMatchObject([{ command: ['one'] }, { command: ['pos'], env: { MODE } }]);
 });
 
 test('the same contents for another site or name count as a change', () => {

@@ -5,10 +5,16 @@
  *    reach that version through a pin, a held wave or an automatic rollback.
  */
 
-import { kindOfMember } from '../../../services/applications/core/member-requests.ts';
+import {
+  describeMember,
+  idOfMember,
+  isResourceMember,
+  kindOfMember,
+} from '../../../services/applications/core/member-requests.ts';
 import {
   APPLICATION_KIND,
   historyOf,
+  isSameResource,
   readMembers,
 } from '../../../services/applications/core/records.ts';
 import { resourcesUsedBy, type UserOfContents } from '../../../services/reconcile/core/contents.ts';
@@ -20,14 +26,70 @@ import {
   rolloutOf,
   servicesOfRollout,
 } from '../../../services/waves/core/records.ts';
+import type { HostUser } from '../../access/host-access.ts';
+import { scopeOfName } from '../../access/scopes.ts';
 import { CONTENT_KINDS } from '../../kinds/references.ts';
 import type { MemberRequest } from '../../model/application-requests.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
+import { declaredPrograms } from '../state/queries.ts';
 import type { ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
+import { ofSpec, refuseUsers } from './host-users.ts';
 
-/** The service's live specs that use one of `resources`, such as `Secret/key`, by generation. */
-export function findLiveReaders(
+/**
+ * The live programs that use one of `resources`, such as `Secret/key`. The members of the
+ * application `except` are left out.
+ */
+export function findReaders(
+  state: OrchestratorState,
+  resources: ReadonlySet<string>,
+  except = '',
+): HostUser[] {
+  const services = [...state.services.values()]
+    .filter(({ application }) => application !== except)
+    .flatMap((service) =>
+      findLiveSpecs(state, service, resources)
+        .toReversed()
+        .map(([generation, spec]) => {
+          const user = ofSpec(service.key, spec);
+          return generation === service.generation ? user : asEarlier(user);
+        }),
+    );
+  const members = readMembers(historyOf(state, except).at(-1)).map(describeMember);
+  const programs = declaredPrograms(state)
+    .filter((program) => program.resources.some((one) => resources.has(one)))
+    .map(({ access, name, singular, spec }) => ({
+      subject: `${singular} ${name}`,
+      scope: scopeOfName(name),
+      access,
+      specs: [spec],
+    }));
+  return [...services, ...programs.filter(({ subject }) => !members.includes(subject))];
+}
+
+export function asEarlier(user: HostUser): HostUser {
+  const subject = `an earlier version of ${user.subject}, to which a pin or a failure can return,`;
+  return { ...user, subject, isNew: false };
+}
+
+/**
+ * Whether restoring the members would change the contents of a program outside their application
+ * that has more access than its namespace allows. A failure has no sender who could permit that.
+ */
+export function reachesPrivilegedOutsider(
+  state: OrchestratorState,
+  application: string,
+  members: readonly MemberRequest[],
+): boolean {
+  const changed = members
+    .filter(isResourceMember)
+    .filter((one) => !isSameResource(one, state.resource(one.kind, one.name)));
+  const readers = findReaders(state, new Set(changed.map(idOfMember)), application);
+  return refuseUsers(state, '', () => false, readers) !== null;
+}
+
+/** The service's live specs that use one of `resources`, by generation. */
+function findLiveSpecs(
   state: OrchestratorState,
   service: ServiceRecord,
   resources: ReadonlySet<string>,
@@ -61,7 +123,7 @@ function findOldestFallback(state: OrchestratorState, service: ServiceRecord): n
 }
 
 /** The members that a failure of an application can restore, and that use one of `resources`. */
-export function findRestorableReaders(
+export function findRestorableMembers(
   state: OrchestratorState,
   resources: ReadonlySet<string>,
 ): MemberRequest[] {

@@ -77,7 +77,7 @@ export class ProposalTracker {
       this.propose({ type: 'foundGroup', replica: { ...init.replica, ...announced } });
   }
 
-  proposeRequest({ idempotencyKey, request, sender, ticket }: ReceivedRequest): void {
+  proposeRequest({ idempotencyKey, request, rights, sender, ticket }: ReceivedRequest): void {
     const since = sinceOfRequest(request);
     const outdated = this.#context.protocol.replicasBelow(since);
     if (outdated.length > 0) {
@@ -87,7 +87,7 @@ export class ProposalTracker {
       return;
     }
     const [actor, audit] = [sender?.name, this.#auditFactsOf(sender ?? senderOfJoin(request))];
-    const command = { type: 'request', request, idempotencyKey, actor, audit } as const;
+    const command = { type: 'request', request, idempotencyKey, actor, audit, rights } as const;
     const data = this.#encode(command);
     if (isReadable(data)) this.#tickets.set(this.#proposeEncoded(data), ticket);
     else {

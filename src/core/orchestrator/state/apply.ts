@@ -19,6 +19,7 @@ import { isClockSet } from '../../base/clock-history.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { refused } from '../../base/result.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
+import { refuseBeyondRights } from '../access/sender-rights.ts';
 import { recordExpiries } from '../access/token-expiry.ts';
 import { applyAudited } from '../audit/apply-audited.ts';
 import type { CleanupStep } from '../children/cleanup.ts';
@@ -86,15 +87,9 @@ function applyCommand(
       abandonMoves(state, changes, atMs);
       return;
     case 'request':
-      changes.answer = answerOnce(state, command.idempotencyKey, () => {
-        const { audit, request } = command;
-        noteDate(state, atMs);
-        const run = () => applyRequest(state, request, atMs, changes);
-        const answer = audit ? applyAudited(state, request, audit, atMs, run) : run();
-        if (answer.ok && answer.value.effect !== 'unchanged')
-          noteRequest(state, command.request, command.idempotencyKey);
-        return answer;
-      });
+      changes.answer = answerOnce(state, command.idempotencyKey, () =>
+        answerRequest(state, command, atMs, changes),
+      );
       return;
     case 'decide': {
       const { tip, by = { term: 1, leader: state.name, votes: [] } } = command;
@@ -140,6 +135,24 @@ function applyCommand(
     default:
       applyFeatureCommand(state, command, atMs, changes);
   }
+}
+
+function answerRequest(
+  state: OrchestratorState,
+  command: Extract<Command, { type: 'request' }>,
+  atMs: number,
+  changes: Changes,
+): RequestResult {
+  const { audit, request, rights } = command;
+  noteDate(state, atMs);
+  const run = () => {
+    const refusal = rights && refuseBeyondRights(state, rights, request);
+    return refusal ? refused(refusal) : applyRequest(state, request, atMs, changes);
+  };
+  const answer = audit ? applyAudited(state, request, audit, atMs, run) : run();
+  if (answer.ok && answer.value.effect !== 'unchanged')
+    noteRequest(state, command.request, command.idempotencyKey);
+  return answer;
 }
 
 function applyCleanupStep(

@@ -5,6 +5,7 @@
 
 import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
 import type { MoveVerdict } from '../../../services/self-organising/core/arrivals.ts';
+import type { SenderRights } from '../../access/principal.ts';
 import { must } from '../../base/assert.ts';
 import type { AccessOrders } from '../../model/access.ts';
 import type { DesiredMessage, Preemption, SentAssignment } from '../../model/messages/messages.ts';
@@ -280,6 +281,8 @@ export type Command =
       readonly actor?: string | undefined;
       /** For the audit trail. Missing if no user has sent the request. */
       readonly audit?: AuditFacts | undefined;
+      /** Missing for an administrator, and if no user has sent the request. */
+      readonly rights?: SenderRights | undefined;
     }
   | {
       readonly type: 'decide';

@@ -2,6 +2,7 @@
  * Applies the leader's verdict on one member to its whole application (applications/one-verdict).
  */
 
+import { reachesPrivilegedOutsider } from '../../../core/orchestrator/access/live-versions.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision, VersionDecision } from '../../../core/orchestrator/state/commands.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -121,7 +122,11 @@ function failTrial(
   const members = withCurrentPriorities(state, restoreMembers(state, target));
   // Something else may have taken a name or the quota since, and the services return regardless.
   const cause = { isAutomatic: true, isRollback: true };
-  if (target && checkMembers(state, key, members, cause) === null) {
+  if (
+    target &&
+    checkMembers(state, key, members, cause) === null &&
+    !reachesPrivilegedOutsider(state, key, members)
+  ) {
     const update = new ApplicationUpdate(state, { name: key, members }, atMs, changes);
     update.storeContents();
     returnAll();

@@ -153,7 +153,7 @@ export function withRowsAtRegion(
   );
   const current = withTableForSecrets(assigned, ['']).siteTable;
   const childrenThatRanIt = findChildrenThatRan(state, service, target);
-  // Whoever wrote a later secret may lack the access of this version (host-access/live-versions).
+  // The author of a later secret may lack this version's access (host-access/live-versions).
   const acceptsNewSecrets = !current || !exceedsHostAccess(stored, assigned);
   const allowedRow = (path: string) => {
     const row = rowOfSite(table, path);

@@ -219,6 +219,7 @@ describe('a secret (values/own-rows-only)', () => {
     const [bern, chur] = rollBackAtRegion({ ...PAYMENT, user: 'pi' });
     expect(bern).toContain('"user":"pi"');
     expect(chur).toContain('"command":["pos","2"]');
+    expect(rollBackAtRegion({ ...PAYMENT, runtime: 'container', image: 'pos' })[1]).toBe(chur);
   });
 
   it('has its earlier contents when a region returns to a more privileged version', () => {
