@@ -24,7 +24,7 @@ interface Layout {
   readonly isSpread?: boolean;
 }
 
-/** A root and its sites, with the application `shop`. The versions `bad` and `hangs` fail. */
+/** A root and its sites, with the application `shop`. The version `bad` crashes. */
 export class ApplicationFleet {
   readonly scenario: Scenario;
   readonly #common: object;
@@ -90,9 +90,7 @@ export class ApplicationFleet {
     for (let passed = 0; passed < ms; passed += 100) {
       await this.scenario.world.run(100);
       observe();
-      for (const { host, id, version } of this.#programs(''))
-        if (version === 'bad') host.crash(id);
-        else if (version === 'hangs') host.stall(id);
+      for (const { host, id, version } of this.#programs('')) if (version === 'bad') host.crash(id);
       if (!this.isLinkSlow) for (const finish of this.#downloads.splice(0)) finish();
     }
   }

@@ -40,17 +40,6 @@ describe.each(LAYOUTS)('with $clusters sites and replicas: $replicas', (layout) 
     expect(fleet.view.versions.map(({ outcome }) => outcome)).toEqual(['worked', 'worked']);
   });
 
-  it('a fix does not wait for the deadline of a release that hangs', async () => {
-    const fleet = await ApplicationFleet.start(layout);
-    const health = { readiness: { command: ['check'], interval: '2s', threshold: 1 } };
-    await fleet.apply({ ...FIRST, db: 'hangs' }, { db: { health } });
-    await fleet.run(15 * SECOND);
-    expect(fleet.versions().db).toBe('hangs');
-    await fleet.apply({ ...FIRST, db: '3' });
-    await fleet.run(20 * SECOND);
-    expect(fleet.versions()).toEqual({ ...FIRST, db: '3' });
-  });
-
   it.each([
     { db: 'bad', till: '2', web: '2' },
     { db: '2', front: 'bad', till: '1' },

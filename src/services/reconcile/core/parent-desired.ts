@@ -187,11 +187,7 @@ function storeAssignment(
   assignment.removal = undefined;
   assignment.isStaging = isStaging;
   assignment.activation = sent.activation;
-  // A parent also holds a version that a fix has superseded. That hold has no effect once the
-  // switch has begun, and must not make the fix wait for the end of the trial.
-  const isTooLate =
-    version === service.parentVersion && !service.pendingSwitch && !service.rejected;
-  if ((sent.activation === 'held' && !isTooLate) || sent.orders?.waves) service.mayBeHeld = true;
+  if (sent.activation === 'held' || sent.orders?.waves) service.mayBeHeld = true;
   assignment.node = node;
   assignment.near = near;
   assignment.replaces = replaces ?? assignment.replaces;
