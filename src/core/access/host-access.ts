@@ -90,7 +90,7 @@ export function beyondAllowance(wanted: readonly HostAccess[], allow: HostAllowa
   return wanted.filter((access) => !allowed.some((one) => covers(one, access)));
 }
 
-/** Whether `spec` has any host access that `other` lacks, or a runtime, which may be forbidden. */
+/** Whether `spec` has any host access or runtime that `other` lacks. */
 export function exceedsHostAccess(spec: ServiceSpec, other: ServiceSpec): boolean {
   const runtimes = plainSpecsOf(other).map(({ runtime }) => runtime);
   if (plainSpecsOf(spec).some(({ runtime }) => !runtimes.includes(runtime))) return true;
