@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 7588fcd7894d1d85030a356ac4f3370d46f5e1b4caa20e433a9b279eea9bd115
+// 49136740c920aa2032b4724481aecda87c7bd833638cdabb2c238579b307a915
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -18168,6 +18168,7 @@ export interface operations {
               bytes: number;
               storedAtMs: number;
             }[];
+            problems?: string[];
           };
         };
       };
