@@ -74,7 +74,6 @@ function shellOf(stdout: Shell['stdout']): Shell {
     latency: unused,
     containers: unused,
     virtualMachines: unused,
-    storedDecisions: unused,
   };
 }
 

@@ -1,6 +1,5 @@
 /** Runs a command in this process, with the adapters of this machine. */
 import { chooseDataDirectory } from './adapters/file-store/choose-directory.ts';
-import { requireFullPackage } from './cli/context/cli-only.ts';
 import { runProgram } from './cli/program.ts';
 import { processShell } from './cli/shell.ts';
 import { NODE_COMMANDS } from './server/commands.ts';
@@ -9,12 +8,6 @@ import { NODE_COMMANDS } from './server/commands.ts';
 export function start(words: readonly string[], software: string): Promise<number> {
   const shell = processShell({
     software,
-    storedDecisions: async (directory) => {
-      requireFullPackage(process, 'reading a data directory');
-      return (await import('./services/scheduling/node/stored-decisions.ts')).readStoredDecisions(
-        directory,
-      );
-    },
     isolation: async () =>
       (await import('./adapters/native/linux/isolation.ts')).detectProtection(),
     python: async () => (await import('./adapters/native/python.ts')).detectPython(),

@@ -1,6 +1,6 @@
 /** What keeps the start of a command fast, checked without timing anything (ADR 0073). */
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -43,7 +43,9 @@ test('the code cache does not name its build folder, so that releases are reprod
 });
 
 test('the script does not contain the code of a node, because every command reads all of it', () => {
-  expect(statSync(commandsScript()).size).toBeLessThan(2_600_000);
+  const script = readFileSync(commandsScript(), 'utf8');
+  expect(script.includes('src/core/orchestrator/state/apply.ts')).toBe(false);
+  expect(script.length).toBeLessThan(2_500_000);
 });
 
 test('get loads a few files, and runs no module that only other commands need', () => {

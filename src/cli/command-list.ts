@@ -94,12 +94,6 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: () => import('./commands/events.ts'),
   },
   {
-    name: 'decisions',
-    group: 'Inspect:',
-    summary: 'show and verify placement decisions',
-    load: () => import('../services/scheduling/cli/decisions.ts'),
-  },
-  {
     name: 'audit',
     group: 'Inspect:',
     summary: 'show who changed what, and verify it',

@@ -3,7 +3,6 @@
  * program with their own.
  */
 import type { Readable, Writable } from 'node:stream';
-import type { ChainVerdict, DecisionRecord } from '../core/model/views/decisions.ts';
 
 /** A stream that may be a terminal. */
 export type Output = Writable & {
@@ -11,13 +10,6 @@ export type Output = Writable & {
   readonly columns?: number;
   readonly rows?: number;
 };
-
-/** The decision records in a data directory. */
-export interface StoredDecisions {
-  list(limit: number, after?: number): readonly DecisionRecord[];
-  record(number: number): DecisionRecord | null;
-  verify(): ChainVerdict;
-}
 
 export interface IsolationFinding {
   /** `unable` means that the machine supports isolation, but a required program is missing. */
@@ -63,8 +55,6 @@ export interface Shell {
   virtualMachines(): Promise<{ readonly finding: string; readonly advice?: string }>;
   /** How a node of this user would measure the round trips of users. */
   latency(): Promise<{ readonly available: boolean; readonly detail: string }>;
-  /** Reads a data directory without changing it; no tendril may be using it. */
-  storedDecisions(directory: string): Promise<StoredDecisions>;
 }
 
 /** Whether output should be coloured. Honours `NO_COLOR` (https://no-color.org). */
@@ -95,7 +85,6 @@ export function processShell(
     | 'containers'
     | 'virtualMachines'
     | 'latency'
-    | 'storedDecisions'
   >,
 ): Shell {
   const interrupt = new AbortController();

@@ -12,6 +12,12 @@ export const NODE_COMMANDS: readonly CommandEntry[] = [
   },
   ...UP_FEATURES.flatMap(({ commands = [] }) => commands),
   {
+    name: 'decisions',
+    group: 'Inspect:',
+    summary: 'show and verify placement decisions',
+    load: () => import('../services/scheduling/node/decisions-command.ts'),
+  },
+  {
     name: 'recover',
     group: 'Recovery and certificates:',
     summary: 'continue with one replica after losing quorum',

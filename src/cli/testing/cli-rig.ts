@@ -10,7 +10,6 @@ import { diagnoseQemu } from '../../adapters/native/vm/diagnose-qemu.ts';
 import { Authority, type AuthorityDocuments, makeAuthority } from '../../adapters/tls/authority.ts';
 import { ADMIN } from '../../api/testing/memory-backend.ts';
 import { must } from '../../core/base/assert.ts';
-import { readStoredDecisions } from '../../services/scheduling/node/stored-decisions.ts';
 import { detectLatencyProbe } from '../../services/self-organising/node/latency-probe.ts';
 import { saveContext } from '../context/config-file.ts';
 import { type ProgramOptions, runProgram } from '../program.ts';
@@ -125,7 +124,6 @@ export class CliRig {
       interrupted: options.interrupted ?? new AbortController().signal,
       software: '0.1.0',
       nowMs: () => NOW_MS,
-      storedDecisions: readStoredDecisions,
       isolation: detectProtection,
       python: detectPython,
       containers: diagnoseEngine,

@@ -6,14 +6,21 @@ import { cp, mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LevelRaftStorage } from '../../../adapters/level/raft-storage.ts';
-import type { StoredDecisions } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { ChainVerdict, DecisionRecord } from '../../../core/model/views/decisions.ts';
 import { apply } from '../../../core/orchestrator/state/apply.ts';
 import { decodeCommand } from '../../../core/orchestrator/state/commands.ts';
 import { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { restoreReplica } from '../../../drivers/replica/restore-replica.ts';
 import { sha256 } from '../../../drivers/sha256.ts';
 import type { RaftStorage } from '../../../ports/raft-storage.ts';
+
+/** The decision records in a data directory. */
+interface StoredDecisions {
+  list(limit: number, after?: number): readonly DecisionRecord[];
+  record(number: number): DecisionRecord | null;
+  verify(): ChainVerdict;
+}
 
 /**
  * Reads the decision records from a data directory. Throws `data_dir_foreign` or

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { cellContext } from '../../../cli/commands/get.ts';
 import { withClient } from '../../../cli/connect.ts';
+import { requireFullPackage } from '../../../cli/context/cli-only.ts';
 import { Exit } from '../../../cli/exit-codes.ts';
 import {
   addExamples,
@@ -13,7 +14,7 @@ import type { Shell } from '../../../cli/shell.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ChainVerdict, DecisionRecord } from '../../../core/model/views/decisions.ts';
-import { formatDecision, formatDecisions, formatVerdict } from './format-decisions.ts';
+import { formatDecision, formatDecisions, formatVerdict } from '../cli/format-decisions.ts';
 
 interface Flags {
   readonly output: OutputFormat | 'text';
@@ -106,7 +107,9 @@ async function from<T>(
         verify: () => client.verifyDecisions(),
       }),
     );
-  const stored = await shell.storedDecisions(await shell.dataDirectory(dataDir));
+  requireFullPackage(shell, 'reading a data directory');
+  const { readStoredDecisions } = await import('./stored-decisions.ts');
+  const stored = await readStoredDecisions(await shell.dataDirectory(dataDir));
   return read({
     list: async (limit, after) => stored.list(limit, after),
     record: async (number) => {

@@ -3,10 +3,15 @@ import { CliRig } from '../../../cli/testing/cli-rig.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import type { DecisionRecord } from '../../../core/model/views/decisions.ts';
 import { sha256 } from '../../../drivers/sha256.ts';
+import { NODE_COMMANDS } from '../../../server/commands.ts';
 import { DecisionChain } from '../core/decision-chain.ts';
 
 let rig: CliRig;
 let chain: DecisionChain;
+
+function run(words: string, options: Parameters<CliRig['run']>[1] = {}) {
+  return rig.run(words, { ...options, program: { more: NODE_COMMANDS } });
+}
 
 beforeAll(async () => {
   rig = await CliRig.open();
@@ -45,7 +50,7 @@ function decide(more: Partial<DecisionRecord> = {}): void {
 }
 
 async function ok(line: string): Promise<string> {
-  const { code, stdout, stderr } = await rig.run(line);
+  const { code, stdout, stderr } = await run(line);
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
   return stdout;
 }
@@ -68,7 +73,7 @@ it('lists decisions in a table and as JSON', async () => {
     items: [chain.record(1)],
   });
   rig.backend.records.length = 0;
-  expect(await rig.run('decisions list')).toEqual({
+  expect(await run('decisions list')).toEqual({
     code: 0,
     stdout: '',
     stderr: 'There are no decisions.\n',
@@ -100,8 +105,8 @@ it('shows the candidates and the reason', async () => {
     ].join('\n'),
   );
   expect(JSON.parse(await ok('decisions show 1 -o json'))).toEqual(record);
-  expect((await rig.run('decisions show 7')).code).toBe(3);
-  expect((await rig.run('decisions show first')).code).toBe(2);
+  expect((await run('decisions show 7')).code).toBe(3);
+  expect((await run('decisions show first')).code).toBe(2);
   decide({ seen: null });
   expect(await ok('decisions show 2')).toContain('Why:         not recorded');
 });
@@ -113,18 +118,16 @@ it('reports a changed record with its exit code', async () => {
     `verified: records 1 to 1\nnewest hash: ${chain.tip.hash}\n`,
   );
   rig.backend.verdict = chain.verify('another');
-  const { code, stdout } = await rig.run('decisions verify');
+  const { code, stdout } = await run('decisions verify');
   expect({ code, stdout }).toEqual({
     code: 1,
     stdout: 'not verified: decision 1 does not begin with the epoch hash\n',
   });
-  expect(JSON.parse((await rig.run('decisions verify -o json')).stdout)).toEqual(
-    rig.backend.verdict,
-  );
+  expect(JSON.parse((await run('decisions verify -o json')).stdout)).toEqual(rig.backend.verdict);
 });
 
 it('reports a directory without a log', async () => {
-  const { code, stderr } = await rig.run(`decisions list --data-dir ${rig.directory}`);
+  const { code, stderr } = await run(`decisions list --data-dir ${rig.directory}`);
   expect(code).toBe(1);
   expect(stderr).toContain("does not contain an orchestrator's log");
 });
