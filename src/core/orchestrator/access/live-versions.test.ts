@@ -111,6 +111,28 @@ test.for([
   expect(sent).toMatchObject([{ command: ['one'] }, { command: ['pos'], env: { MODE } }]);
 });
 
+test.for([
+  [{ user: 'pi' }, 'good'],
+  [{}, 'planted'],
+] as const)('a failure leaves a site that is pinned to %o the %s secret', ([fields, KEY]) => {
+  const fleet = new Fleet('ulm', 'graz');
+  const release = (web: object, data: object) =>
+    fleet.root.request(
+      applicationRequest('shop', {
+        'Secret/key': { data },
+        web: { replicas: 'per-site', secrets: [{ name: 'key' }], ...web },
+      }),
+    );
+  release({}, { KEY: 'planted' });
+  fleet.run();
+  release({ ...fields, command: ['crash'] }, { KEY: 'good' });
+  const pin = { kind: 'Application', name: 'shop', site: 'ulm', version: 2 } as const;
+  expect(fleet.root.request({ type: 'pinSite', ...pin })).toMatchObject({ ok: true });
+  fleet.run(60_000);
+  expect(JSON.stringify([...(fleet.root.told.get('graz') ?? [])])).not.toContain('crash');
+  expect(JSON.stringify(fleet.root.core.state.resource('Secret', 'shop-key'))).toContain(KEY);
+});
+
 test('the same contents for another site or name count as a change', () => {
   const fleet = asDeveloper(shops(AS_PI));
   expect(fleet.key('ulm', 'key-ulm')).toBe('unchanged');

@@ -14,6 +14,7 @@ import {
 } from '../../../services/applications/core/member-requests.ts';
 import {
   APPLICATION_KIND,
+  type ApplicationVersion,
   historyOf,
   isSameResource,
   readMembers,
@@ -74,18 +75,28 @@ export function asEarlier(user: HostUser): HostUser {
 }
 
 /**
- * Whether restoring the members would change the contents of a program outside their application
- * that has more access than its namespace allows. A failure has no sender who could permit that.
+ * Whether restoring the members of `target` would change the contents of a program that the
+ * rollback does not replace, and that has more access than its namespace allows. A failure has no
+ * sender who could permit that.
  */
-export function reachesPrivilegedOutsider(
+export function reachesPrivilegedReader(
   state: OrchestratorState,
   application: string,
+  target: ApplicationVersion,
   members: readonly MemberRequest[],
 ): boolean {
   const changed = members
     .filter(isResourceMember)
     .filter((one) => !isSameResource(one, state.resource(one.kind, one.name)));
-  const readers = findReaders(state, new Set(changed.map(idOfMember)), application);
+  const resources = new Set(changed.map(idOfMember));
+  const pinned = state.servicesOfApplication(application).flatMap((service) => {
+    const pins = new Set(pinnedGenerations(state, service));
+    const restored = target.generations[service.key] ?? 0;
+    return findLiveSpecs(state, service, resources)
+      .filter(([generation]) => pins.has(generation) && generation > restored)
+      .map(([, spec]) => ofSpec(service.key, spec));
+  });
+  const readers = [...findReaders(state, resources, application), ...pinned];
   return refuseUsers(state, '', () => false, readers) !== null;
 }
 

@@ -2,7 +2,7 @@
  * Applies the leader's verdict on one member to its whole application (applications/one-verdict).
  */
 
-import { reachesPrivilegedOutsider } from '../../../core/orchestrator/access/live-versions.ts';
+import { reachesPrivilegedReader } from '../../../core/orchestrator/access/live-versions.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision, VersionDecision } from '../../../core/orchestrator/state/commands.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -125,7 +125,7 @@ function failTrial(
   if (
     target &&
     checkMembers(state, key, members, cause) === null &&
-    !reachesPrivilegedOutsider(state, key, members)
+    !reachesPrivilegedReader(state, key, target, members)
   ) {
     const update = new ApplicationUpdate(state, { name: key, members }, atMs, changes);
     update.storeContents();
