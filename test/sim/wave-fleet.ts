@@ -16,8 +16,9 @@ export const SHOP = { kind: 'Application', name: 'shop' } as const;
 const UPDATE = { provenAfter: '2s', deadline: '20s', maxFailures: 2 };
 
 /**
- * The version `bad` crashes everywhere. A site called `small` has a quarter of the memory, and all
- * nodes except at `upstairs` have the label `floor=0`.
+ * The version `bad` crashes everywhere, and versions that begin with `hangs` fail their readiness
+ * check. A site called `small` has a quarter of the memory, and all nodes
+ * except at `upstairs` have the label `floor=0`.
  */
 export class WaveFleet extends Scenario {
   /** Fields of all members in the following versions. */
@@ -119,6 +120,7 @@ export class WaveFleet extends Scenario {
         const version = spec.env.VERSION ?? '';
         this.#started.set(version, (this.#started.get(version) ?? new Set<string>()).add(site));
         if (version === 'bad' || this.crashing.has(`${site} ${version}`)) host.crash(id);
+        else if (version.startsWith('hangs')) host.stall(id);
       }
     }
   }
@@ -144,6 +146,15 @@ export class WaveFleet extends Scenario {
     return [...bySite]
       .map((entry) => entry.join(':'))
       .sort()
+      .join(' ');
+  }
+
+  /** The versions that run at the site, in the order of their services' names. */
+  versionsAt(path: string): string {
+    return this.#programs()
+      .filter(({ site }) => site === path)
+      .sort((a, b) => a.service.localeCompare(b.service))
+      .map(({ spec }) => spec.env.VERSION)
       .join(' ');
   }
 

@@ -118,6 +118,22 @@ export function makeWayForRepairs(plan: ServicePlan): void {
   }
 }
 
+/**
+ * Drops the successors of an interrupted switch that are not ready. They may never be, and the next
+ * switch needs their place, because an instance has only one successor (ADR 0150).
+ */
+export function dropOvertakenSuccessors(plan: ServicePlan): void {
+  if (!plan.awaitsSwitch) return;
+  for (const old of plan.kept) {
+    const successor = plan.successors.get(old.id);
+    if (!successor || !plan.isBeforeSwitch(old) || !isSettled(plan, old)) continue;
+    if (successor.generation === old.generation || plan.hasCurrentVersion(successor)) continue;
+    if (plan.isReady(successor)) continue;
+    const hold = findHold(plan.context, plan.service);
+    if (!hold || hold.cause === 'lock') plan.dropSuccessorOf(old);
+  }
+}
+
 /** Creates the successors with which the switch will begin (maintenance/stage-only). */
 export function stageSuccessors(plan: ServicePlan): void {
   if (!plan.awaitsSwitch) return;

@@ -13,12 +13,16 @@ import { isAbsent } from '../../../core/model/spec/membership.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Decision } from '../../../core/orchestrator/state/commands.ts';
-import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type {
+  InstanceRecord,
+  ServiceRecord,
+  VersionRecord,
+} from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { currentSpecOf, isOutdatedInstance, siblingsOf } from '../../applications/core/members.ts';
 import { activeAssignments, recountReplicas } from '../../reconcile/core/assignments.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
-import { isOnTrial } from '../../rollouts/core/versions.ts';
+import { isOnTrial, versionOf } from '../../rollouts/core/versions.ts';
 import { ownScheduleOf } from './schedules.ts';
 
 /** The service and the other members of its application. */
@@ -74,6 +78,34 @@ export function isHeldInstance(state: OrchestratorState, instance: InstanceRecor
 export function servingGenerationOf({ pendingSwitch, specs }: ServiceRecord): number | undefined {
   const spec = specs.get(pendingSwitch?.from ?? 0);
   return spec && !isAbsent(spec) ? pendingSwitch?.from : undefined;
+}
+
+/** The last version whose switch has begun. */
+export function servingVersionOf(service: ServiceRecord): VersionRecord | undefined {
+  return versionOf(service, service.pendingSwitch?.from ?? service.generation);
+}
+
+/** Whether the pending version has interrupted a trial or a rollback, whose deadline still runs. */
+export function hasInterruptedSwitch(state: OrchestratorState, service: ServiceRecord): boolean {
+  if (!service.pendingSwitch || !isOnTrial(service)) return false;
+  const isUnproven = ({ generation, isStaging }: InstanceRecord) =>
+    !isStaging && (versionOf(service, generation)?.outcome ?? 'worked') !== 'worked';
+  return (
+    servingVersionOf(service)?.outcome === 'open' || ownInstancesOf(state, service).some(isUnproven)
+  );
+}
+
+/**
+ * Whether another member has left the release that the service still serves on trial. A return to
+ * the last working version needs no switch, so that member does not wait for the others.
+ */
+export function hasSiblingReturned(state: OrchestratorState, service: ServiceRecord): boolean {
+  const serving = servingVersionOf(service);
+  if (serving?.outcome !== 'open') return false;
+  return siblingsOf(state, service).some((sibling) => {
+    const { cause, createdAtMs = 0, sameAs } = servingVersionOf(sibling) ?? {};
+    return cause === 'apply' && sameAs !== undefined && createdAtMs > serving.createdAtMs;
+  });
 }
 
 /** Whether any member of the service's application awaits its switch. */

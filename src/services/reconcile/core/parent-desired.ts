@@ -18,6 +18,7 @@ import { applyVersionDecision } from '../../applications/core/verdicts.ts';
 import { passOrderOn } from '../../live-migration/core/live-move-requests.ts';
 import {
   awaitsSwitch,
+  hasSiblingReturned,
   isSwitching,
   isUrgent,
   membersWith,
@@ -74,6 +75,8 @@ export function applyParentDesired(
   followAssignments(state, received, newIds, atMs, changes);
   for (const service of switching) {
     const pending = pendingMembersOf(state, service);
+    // The trial would otherwise continue with a mix of two releases, and record it as working.
+    if (pending.some((one) => hasSiblingReturned(state, one))) continue;
     if (pending.some((one) => awaitsSwitch(state, one)) && !pending.some(isUrgent))
       setPendingAside(state, service, atMs, changes); // maintenance/no-overlapping-switches
   }

@@ -22,6 +22,7 @@ import { explainNoRoom } from '../../../core/quotas/instance-limit.ts';
 import type { Autoscaler } from '../../autoscaling/core/autoscaler.ts';
 import { keepInGroup } from '../../autoscaling/core/scaling-groups.ts';
 import { findHold } from '../../maintenance/core/holds.ts';
+import { hasInterruptedSwitch } from '../../maintenance/core/switches.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { isUpdating } from '../../rollouts/core/update-progress.ts';
 import { EXCLUDED_BY_MODULE } from '../../scheduling/core/module-placer.ts';
@@ -190,6 +191,7 @@ export class ReconcileQueue {
         this.#dirty.add(key);
       else if (service && (isSoaking(service) || hasClosedLocks(this.#state, service)))
         this.#dirty.add(key);
+      else if (service && hasInterruptedSwitch(this.#state, service)) this.#dirty.add(key);
       else this.#updating.delete(key);
     }
     if (this.#hasCapacityFreed || this.#observed.refusalsExpired(nowMs)) {

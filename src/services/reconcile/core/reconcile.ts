@@ -59,6 +59,7 @@ import { idleHeartbeatMs } from '../../links/core/heartbeats.ts';
 import { advanceLiveMoves } from '../../live-migration/core/live-moves.ts';
 import {
   decideSwitch,
+  dropOvertakenSuccessors,
   makeWayForRepairs,
   stageSuccessors,
 } from '../../maintenance/core/held-updates.ts';
@@ -139,6 +140,7 @@ function reconcileGroup(plan: ServicePlan): void {
   beginMoves(plan);
   const { parts } = plan;
   for (const part of parts) (isForEachPlace(plan.spec) ? matchPlaces : matchCount)(part);
+  dropOvertakenSuccessors(plan);
   stageSuccessors(plan);
   updateOutdated(plan);
   advanceStaging(plan);

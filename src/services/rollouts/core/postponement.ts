@@ -2,24 +2,46 @@
  * What a site does if a version fails after a newer one has arrived (ADR 0066). The newer one may
  * download for hours, so the site first restores the version that worked, and then continues.
  *
- * Invariant:
+ * Invariants:
  *  - postponement/no-wait-for-fix: A site does not stay on a failing version merely because the
  *    next version has yet to be downloaded.
+ *  - postponement/no-lasting-mix: If a newer version interrupts a switch or a rollback and cannot
+ *    begin its own switch within the deadline, the site restores the release that worked.
  */
 
 import { must } from '../../../core/base/assert.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
+import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
-import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import type {
+  InstanceRecord,
+  ServiceRecord,
+  VersionRecord,
+} from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { areSiblingsStaged } from '../../applications/core/switchover.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
-import { isSwitching, membersWith } from '../../maintenance/core/switches.ts';
+import {
+  hasInterruptedSwitch,
+  hasSiblingReturned,
+  isSwitching,
+  isUnreleased,
+  isUrgent,
+  membersWith,
+  servingVersionOf,
+} from '../../maintenance/core/switches.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { failureOf } from './failures.ts';
 import { isOnCluster } from './site-updates.ts';
 import { isJudgedAtSite, retryRejected } from './site-versions.ts';
-import { isOnTrial, isRollbackManual, lastWorking, returnTo, versionOf } from './versions.ts';
+import {
+  isOnTrial,
+  isRollbackManual,
+  lastWorking,
+  returnTo,
+  specOf,
+  versionOf,
+} from './versions.ts';
 
 /** Postpones or resumes the current version if that is due, and returns true if so. */
 export function decidePostponement(plan: ServicePlan): boolean {
@@ -27,17 +49,48 @@ export function decidePostponement(plan: ServicePlan): boolean {
   if (service.owner !== 'parent' || generation !== service.generation) return false;
   const version = { service: service.key, generation };
   if (service.rejected?.isPostponed) {
-    if (![plan, ...plan.siblings].every(isRestored) && !isOverdue(plan)) return false;
+    if (!mayResume(plan)) return false;
     decisions.push({ do: 'resumeVersion', ...version });
     return true;
   }
+  const reason = explainSupersededFailure(plan) ?? explainLastingMix(plan);
+  if (reason !== null) decisions.push({ do: 'postponeVersion', ...version, reason });
+  return reason !== null;
+}
+
+function explainSupersededFailure(plan: ServicePlan): string | null {
   for (const instance of plan.kept) {
     const reason = isSuperseded(plan, instance) ? failureOf(plan, instance) : null;
-    if (reason === null || isReplacedSoon(plan, instance) || !mayPostpone(plan, instance)) continue;
-    decisions.push({ do: 'postponeVersion', ...version, reason });
-    return true;
+    if (reason !== null && !isReplacedSoon(plan, instance) && mayPostpone(plan, instance))
+      return reason;
   }
-  return false;
+  return null;
+}
+
+/** postponement/no-lasting-mix (ADR 0150) */
+function explainLastingMix(plan: ServicePlan): string | null {
+  const { context, service } = plan;
+  // A node that was merely offline during a finished update catches up with the next switch.
+  const serving = hasInterruptedSwitch(context.state, service) && servingVersionOf(service);
+  if (!serving || !isPastDeadline(plan) || !mayPostpone(plan, serving)) return null;
+  const isMixed = (one: InstanceRecord) =>
+    !isSameProgram(context.state.specOf(one), specOf(service, serving)) ||
+    hasSiblingReturned(context.state, service);
+  const mixed = plan.kept.find(
+    (one) => isActiveOnNode(plan, one) && isMixed(one) && !isReplacedSoon(plan, one),
+  );
+  return mixed ? `a newer version has interrupted the update of ${mixed.id}` : null;
+}
+
+/** Whether the instance should run on an own node, and that node is not what holds it back. */
+function isActiveOnNode(plan: ServicePlan, instance: InstanceRecord): boolean {
+  return (
+    !instance.isStaging &&
+    plan.mayReport(instance) &&
+    plan.isUpdatable(instance) &&
+    !isOnCluster(plan, instance) &&
+    !findExcuse(plan.context, instance)
+  );
 }
 
 /** Whether the instance has taken over with a version on trial that is no longer current. */
@@ -63,12 +116,15 @@ function isReplacedSoon(plan: ServicePlan, { id }: InstanceRecord): boolean {
   return (isDownloaded || isAbsent(plan.spec)) && areSiblingsStaged(plan);
 }
 
-function mayPostpone({ context, service }: ServicePlan, failed: InstanceRecord): boolean {
+function mayPostpone(
+  { context, service }: ServicePlan,
+  failed: InstanceRecord | VersionRecord,
+): boolean {
   const trial = membersWith(context.state, service).filter(isOnTrial);
   // The site has tried already, so the newer version is its only chance.
   const hasTried = (one: ServiceRecord) => {
     const { cause, createdAtMs } = must(lastWorking(one), 'a working version');
-    return cause === 'rollback' && createdAtMs > failed.createdAtMs;
+    return cause === 'rollback' && createdAtMs >= failed.createdAtMs;
   };
   return trial.length > 0 && !trial.some((one) => isRollbackManual(one) || hasTried(one));
 }
@@ -81,16 +137,41 @@ function isRestored(plan: ServicePlan): boolean {
   return kept.length >= Math.min(1, group.replicas) && kept.every(isBack);
 }
 
-function isOverdue(plan: ServicePlan): boolean {
-  const { context, service, siblings, spec } = plan;
+function mayResume(plan: ServicePlan): boolean {
+  const members = [plan, ...plan.siblings];
+  if (members.every(isRestored)) return true;
+  if (isAboutToStart(plan)) return false;
+  // A failure restarts the deadline only of the members that it rolls back.
+  if (!members.some(awaitsVerdict))
+    return members.every((one) => isRestored(one) || isPastDeadline(one)) && isPastDeadline(plan);
+  // Only an operator can tell a release that hangs from one that is still migrating its data.
+  const isHeld = members.some(({ service }) => isUnreleased(plan.context.state, service));
+  return isUrgent(plan.service) && !isHeld;
+}
+
+/** Whether a program on trial has started, is not ready, and will be judged by its deadline. */
+function awaitsVerdict(plan: ServicePlan): boolean {
+  const isUndecided = (one: InstanceRecord) => {
+    const { hasRun, isQueued, isStaged } = plan.context.observations.reportOf(one) ?? {};
+    if (!hasRun || isQueued || isStaged || one.haltReason !== undefined) return false;
+    return plan.hasCurrentVersion(one) && isActiveOnNode(plan, one);
+  };
+  return isOnTrial(plan.service) && plan.kept.some(isUndecided);
+}
+
+function isPastDeadline({ context, service, spec }: ServicePlan): boolean {
+  return context.clock.ageOf(service.updatedAtMs) > spec.update.deadline;
+}
+
+/** A power cut can use up the deadline in the middle of a switch. */
+function isAboutToStart(plan: ServicePlan): boolean {
+  const { context, siblings } = plan;
   const staging = [plan, ...siblings].flatMap(({ kept }) => kept.filter((one) => one.isStaging));
   const mayStart = (one: InstanceRecord) => {
     const { isQueued, state } = context.observations.reportOf(one) ?? {};
     return one.child !== null && state !== 'FAILED' && !isQueued;
   };
-  // A power cut can use up the deadline in the middle of a switch.
-  if (staging.length > 0 && staging.every(mayStart)) return false;
-  return context.clock.ageOf(service.updatedAtMs) > spec.update.deadline;
+  return staging.length > 0 && staging.every(mayStart);
 }
 
 /** Returns the service, and the other members on trial, to their last working versions for now. */

@@ -20,6 +20,7 @@ import { hasSwitched } from '../../applications/core/switchover.ts';
 import { isDeferred } from '../../conditions/core/excuses.ts';
 import { isBlockedByFault, mayConfirmStop } from '../../conditions/core/steering.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
+import { hasInterruptedSwitch } from '../../maintenance/core/switches.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
@@ -85,9 +86,15 @@ function explainFailedWaves({ context, service }: ServicePlan): string | null {
  */
 function completeTrial(plan: ServicePlan): boolean {
   if (!hasProvedItself(plan)) return false;
-  const others = isOnTrial(plan.service)
-    ? plan.siblings.filter((one) => isOnTrial(one.service) && !one.awaitsSwitch)
+  const trial = isOnTrial(plan.service)
+    ? plan.siblings.filter((one) => isOnTrial(one.service))
     : [];
+  // A newer version has overtaken that member's part of this trial, which can still fail.
+  if (
+    trial.some((one) => one.awaitsSwitch && hasInterruptedSwitch(plan.context.state, one.service))
+  )
+    return true;
+  const others = trial.filter((one) => !one.awaitsSwitch);
   // A removal proves nothing, so it is complete only together with the other changes.
   if (isAbsent(plan.spec) && others.some(wantsInstances)) return true;
   if (others.some((one) => !hasProvedItself(one) && isAwaitedByTrial(one))) return true;
