@@ -28,4 +28,9 @@ const { start } = isNodeCommand
 process.exitCode = await start(words, TENDRIL_VERSION);
 // A start that fails halfway may leave a socket or a timer behind. The process must still exit, or
 // its service manager would consider the node active and never restart it.
-if (isNodeCommand) setTimeout(() => process.exit(), EXIT_GRACE_MS).unref();
+if (isNodeCommand) {
+  // A pager may take any time to read the output of a command that has succeeded.
+  if (process.exitCode === 0 && process.stdout.writableLength > 0)
+    await new Promise((resolve) => process.stdout.write('', resolve));
+  setTimeout(() => process.exit(), EXIT_GRACE_MS).unref();
+}

@@ -2,6 +2,7 @@
  * Decision records of a real orchestrator: over its API while it runs, and from a copy of its data
  * directory after.
  */
+import { execFileSync } from 'node:child_process';
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
@@ -14,6 +15,7 @@ import {
 } from '../../src/adapters/level/records.ts';
 import type { ChainVerdict, DecisionRecord } from '../../src/core/model/views/decisions.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { PROGRAM } from '../rig/tendril-process.ts';
 
 let site: Deployment;
 beforeAll(async () => {
@@ -61,6 +63,11 @@ test('the records of a stopped orchestrator are those it told of while it ran, a
   expect(JSON.parse((await decisions('verify', '-o', 'json', '--data-dir', copy)).stdout)).toEqual(
     before,
   );
+
+  // The pipe is full before the command writes, and its reader pauses as a pager does.
+  const paged = `(head -c 65536 /dev/zero; "$@") | (sleep 8; tr -d '\\0')`;
+  const list = [process.execPath, PROGRAM, 'decisions', 'list', '-o', 'json', '--data-dir', copy];
+  expect(JSON.parse(execFileSync('sh', ['-c', paged, 'sh', ...list]).toString())).toEqual(told);
 
   await alterFirstDecision(join(copy, 'log'));
   const altered = await decisions('verify', '--data-dir', copy);
