@@ -1,13 +1,15 @@
 /** Releases that arrive at a site before it has judged the previous one (ADR 0150). */
 import { describe, expect, test } from 'vitest';
+import { LockingPrograms } from '../../src/sim/locking-programs.ts';
 import { series } from '../rig/series.ts';
+import { ApplicationFleet, SECOND } from './application-fleet.ts';
 import {
   DEADLINE_SECONDS,
   drawHistory,
   findViolation,
+  type ReleaseStep,
   ReleasingShop,
   type ShopLayout,
-  type ReleaseStep,
 } from './overlapping-releases.ts';
 
 const LAYOUTS: ShopLayout[] = [
@@ -59,6 +61,58 @@ describe.each(LAYOUTS)('at $site', (layout) => {
     const shop = await play(layout, ['1 3', 2], ['4 hangs', 20], ['abort', 20]);
     expect(shop.versions).toBe('1 1');
   });
+});
+
+test('an urgent fix leaves the previous release running while another member downloads', async () => {
+  const shop = await play({ site: 'a' }, ['2 hangs', 5], ['slow 3', 1], ['expedite', 10]);
+  expect(shop.versions).toBe('2 1 hangs');
+  shop.finishDownloads();
+  await shop.fleet.run(15);
+  expect(shop.versions).toBe('slow 3');
+});
+
+function takeLocks({ fleet: { world } }: ReleasingShop): LockingPrograms {
+  const programs = new LockingPrograms(world.clock, world.nodes);
+  for (const id of programs.ids) programs.request(id, 60 * SECOND);
+  expect(programs.granted).toBeGreaterThan(0);
+  return programs;
+}
+
+test('an urgent fix respects the lock of a program that is not ready', async () => {
+  const shop = await play({ site: 'a', maxLock: '1m' }, ['2 hangs', 5], ['3 3', 1]);
+  const programs = takeLocks(shop);
+  await shop.play(['expedite', 90]);
+  expect(shop.versions).toBe('3 3');
+  expect(programs.violations).toEqual([]);
+});
+
+test('a staged fix waits for a lock beyond the deadline, without a rollback', async () => {
+  const shop = await play({ site: 'a', maxLock: '1m' }, ['2 hangs', 5], ['3 slow', 1]);
+  await shop.play(['expedite', 10]);
+  takeLocks(shop);
+  shop.finishDownloads();
+  for (let seconds = 0; seconds < 90; seconds += 0.25) {
+    await shop.fleet.run(0.25);
+    expect(shop.versions).not.toMatch(/^1 1/);
+  }
+  expect(shop.versions).toBe('3 slow');
+});
+
+test('a download that hangs on the last node does not block the next release', async () => {
+  const layout = { clusters: 1, nodes: 2, replicas: 'per-node', isSpread: true };
+  const fleet = await ApplicationFleet.start(layout, { web: '1' });
+  let downloads = 0;
+  for (const { host } of fleet.scenario.world.nodes)
+    host.download = async ({ spec }) => {
+      if (spec.env.VERSION === '2' && ++downloads > 1) await new Promise(() => {});
+    };
+  const more = { web: { update: { deadline: '40s' } } };
+  await fleet.apply({ web: '2' }, more);
+  await fleet.run(20 * SECOND);
+  expect(fleet.versions().web).toMatch(/^(1 2|2 1)$/);
+  await fleet.apply({ web: '3' }, more);
+  await fleet.run(80 * SECOND);
+  expect(fleet.versions().web).toBe('3 3');
 });
 
 const FORMER_FAILURES = [53, 166, 304];

@@ -10,6 +10,7 @@ export interface ShopLayout {
   readonly hasWindow?: boolean;
   readonly hasWaves?: boolean;
   readonly rollback?: 'manual';
+  readonly maxLock?: string;
 }
 
 const STEERING = ['pause', 'resume', 'abort', 'expedite'] as const;
@@ -35,10 +36,16 @@ export class ReleasingShop {
         });
   }
 
-  static async start({ hasWaves, hasWindow, rollback, site }: ShopLayout) {
+  static async start({ hasWaves, hasWindow, maxLock, rollback, site }: ShopLayout) {
     const common = {
       health: { readiness: { command: ['check'], interval: '2s', threshold: 1 } },
-      update: { provenAfter: '4s', deadline: `${DEADLINE_SECONDS}s`, maxFailures: 2, rollback },
+      update: {
+        provenAfter: '4s',
+        deadline: `${DEADLINE_SECONDS}s`,
+        maxFailures: 2,
+        maxLock,
+        rollback,
+      },
       ...(hasWaves && { rollout: { waves: [{ name: 'first', share: '50%' }] } }),
     };
     const fleet = await WaveFleet.start([site], common, true);

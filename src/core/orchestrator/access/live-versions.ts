@@ -91,6 +91,7 @@ export function reachesPrivilegedReader(
   const resources = new Set(changed.map(idOfMember));
   const pinned = state.servicesOfApplication(application).flatMap((service) => {
     const pins = new Set(pinnedGenerations(state, service));
+    // The contents were checked against earlier pins, unless an administrator pinned later.
     const restored = target.generations[service.key] ?? 0;
     return findLiveSpecs(state, service, resources)
       .filter(([generation]) => pins.has(generation) && generation > restored)

@@ -22,6 +22,9 @@ import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 import { findHold } from './holds.ts';
 import { ownInstancesOf, servingGenerationOf } from './switches.ts';
 
+/** A staging instance is created unplaced, and gets its place a round later if there is one. */
+const PLACEMENT_GRACE_MS = 5_000;
+
 /** Begins the switch if nothing holds it and all members are staged, and returns true if so. */
 export function decideSwitch(plan: ServicePlan): boolean {
   const { context, decisions, generation, service } = plan;
@@ -123,15 +126,30 @@ export function makeWayForRepairs(plan: ServicePlan): void {
  * switch needs their place, because an instance has only one successor (ADR 0150).
  */
 export function dropOvertakenSuccessors(plan: ServicePlan): void {
-  if (!plan.awaitsSwitch) return;
-  for (const old of plan.kept) {
+  const overtaken = findOvertaken(plan);
+  if (overtaken.length === 0) return;
+  const hold = findHold(plan.context, plan.service);
+  // The interrupted switch may still succeed while the other members download.
+  if ((hold && hold.cause !== 'lock') || plan.siblings.some(isPreparing)) return;
+  for (const [old, successor] of overtaken)
+    if (!awaitsLocks(plan, [successor])) plan.dropSuccessorOf(old);
+}
+
+function findOvertaken(plan: ServicePlan): [old: InstanceRecord, successor: InstanceRecord][] {
+  return (plan.awaitsSwitch ? plan.kept : []).flatMap((old) => {
     const successor = plan.successors.get(old.id);
-    if (!successor || !plan.isBeforeSwitch(old) || !isSettled(plan, old)) continue;
-    if (successor.generation === old.generation || plan.hasCurrentVersion(successor)) continue;
-    if (plan.isReady(successor)) continue;
-    const hold = findHold(plan.context, plan.service);
-    if (!hold || hold.cause === 'lock') plan.dropSuccessorOf(old);
-  }
+    if (!successor || !plan.isBeforeSwitch(old) || !isSettled(plan, old)) return [];
+    if (successor.generation === old.generation || plan.hasCurrentVersion(successor)) return [];
+    return plan.isReady(successor) ? [] : [[old, successor]];
+  });
+}
+
+/** Whether the member has yet to stage, and needs no overtaken successor to make way for that. */
+function isPreparing(plan: ServicePlan): boolean {
+  if (!plan.awaitsSwitch || canSwitch(plan) || findOvertaken(plan).length > 0) return false;
+  const lacksCapacity = (one: InstanceRecord) =>
+    one.child === null && plan.context.clock.ageOf(one.createdAtMs) > PLACEMENT_GRACE_MS;
+  return !plan.kept.some(lacksCapacity);
 }
 
 /** Creates the successors with which the switch will begin (maintenance/stage-only). */

@@ -7,6 +7,7 @@
  *    application, and no later hold interrupts it.
  *  - maintenance/no-overlapping-switches: A version that has to wait is set aside until the switch
  *    that is under way has ended, because the site could otherwise run a mix of versions for days.
+ *    ADR 0150 has the exceptions.
  */
 
 import { isAbsent } from '../../../core/model/spec/membership.ts';
@@ -85,7 +86,7 @@ export function servingVersionOf(service: ServiceRecord): VersionRecord | undefi
   return versionOf(service, service.pendingSwitch?.from ?? service.generation);
 }
 
-/** Whether the pending version has interrupted a trial or a rollback, whose deadline still runs. */
+/** Whether the pending version has interrupted a trial or a rollback (ADR 0150). */
 export function hasInterruptedSwitch(state: OrchestratorState, service: ServiceRecord): boolean {
   if (!service.pendingSwitch || !isOnTrial(service)) return false;
   const isUnproven = ({ generation, isStaging }: InstanceRecord) =>
@@ -104,7 +105,8 @@ export function hasSiblingReturned(state: OrchestratorState, service: ServiceRec
   if (serving?.outcome !== 'open') return false;
   return siblingsOf(state, service).some((sibling) => {
     const { cause, createdAtMs = 0, sameAs } = servingVersionOf(sibling) ?? {};
-    return cause === 'apply' && sameAs !== undefined && createdAtMs > serving.createdAtMs;
+    const isReturnByParent = cause === 'apply' && sameAs !== undefined;
+    return isReturnByParent && createdAtMs > serving.createdAtMs;
   });
 }
 

@@ -6,7 +6,8 @@
  *  - postponement/no-wait-for-fix: A site does not stay on a failing version merely because the
  *    next version has yet to be downloaded.
  *  - postponement/no-lasting-mix: If a newer version interrupts a switch or a rollback and cannot
- *    begin its own switch within the deadline, the site restores the release that worked.
+ *    begin its own switch within the deadline, the site restores the release that worked. It tries
+ *    that once, and never with `update.rollback: manual`.
  */
 
 import { must } from '../../../core/base/assert.ts';
@@ -21,6 +22,7 @@ import type {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { areSiblingsStaged } from '../../applications/core/switchover.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
+import { findHold } from '../../maintenance/core/holds.ts';
 import {
   hasInterruptedSwitch,
   hasSiblingReturned,
@@ -73,6 +75,8 @@ function explainLastingMix(plan: ServicePlan): string | null {
   // A node that was merely offline during a finished update catches up with the next switch.
   const serving = hasInterruptedSwitch(context.state, service) && servingVersionOf(service);
   if (!serving || !isPastDeadline(plan) || !mayPostpone(plan, serving)) return null;
+  // A rollback would wait for the same lock as the new version.
+  if (findHold(context, service)?.cause === 'lock') return null;
   const isMixed = (one: InstanceRecord) =>
     !isSameProgram(context.state.specOf(one), specOf(service, serving)) ||
     hasSiblingReturned(context.state, service);
@@ -121,7 +125,8 @@ function mayPostpone(
   failed: InstanceRecord | VersionRecord,
 ): boolean {
   const trial = membersWith(context.state, service).filter(isOnTrial);
-  // The site has tried already, so the newer version is its only chance.
+  // The site has tried already, so the newer version is its only chance. The times are equal if
+  // `failed` is that attempt itself.
   const hasTried = (one: ServiceRecord) => {
     const { cause, createdAtMs } = must(lastWorking(one), 'a working version');
     return cause === 'rollback' && createdAtMs >= failed.createdAtMs;
@@ -140,19 +145,30 @@ function isRestored(plan: ServicePlan): boolean {
 function mayResume(plan: ServicePlan): boolean {
   const members = [plan, ...plan.siblings];
   if (members.every(isRestored)) return true;
-  if (isAboutToStart(plan)) return false;
-  // A failure restarts the deadline only of the members that it rolls back.
-  if (!members.some(awaitsVerdict))
-    return members.every((one) => isRestored(one) || isPastDeadline(one)) && isPastDeadline(plan);
+  if (isAboutToStart(plan) && !members.some(awaitsDownload)) return false;
   // Only an operator can tell a release that hangs from one that is still migrating its data.
   const isHeld = members.some(({ service }) => isUnreleased(plan.context.state, service));
-  return isUrgent(plan.service) && !isHeld;
+  const isBlocking = (one: ServicePlan) =>
+    awaitsVerdict(one) || (isOnTrial(one.service) && awaitsDownload(one));
+  if (isUrgent(plan.service) && !isHeld && members.some(isBlocking)) return true;
+  // A failure restarts the deadline only of the members that it rolls back.
+  return members.every((one) => isRestored(one) || (isPastDeadline(one) && !awaitsVerdict(one)));
+}
+
+/** Whether an old instance serves while its successor is prepared, which can take any time. */
+function awaitsDownload(plan: ServicePlan): boolean {
+  return plan.kept.some((old) => {
+    const successor = plan.successors.get(old.id);
+    const report = successor?.isStaging && plan.context.observations.reportOf(successor);
+    return !!report && !report.isStaged && plan.isReady(old);
+  });
 }
 
 /** Whether a program on trial has started, is not ready, and will be judged by its deadline. */
 function awaitsVerdict(plan: ServicePlan): boolean {
   const isUndecided = (one: InstanceRecord) => {
     const { hasRun, isQueued, isStaged } = plan.context.observations.reportOf(one) ?? {};
+    // A node reports `hasRun` only while the program is not ready.
     if (!hasRun || isQueued || isStaged || one.haltReason !== undefined) return false;
     return plan.hasCurrentVersion(one) && isActiveOnNode(plan, one);
   };

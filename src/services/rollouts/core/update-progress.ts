@@ -82,7 +82,7 @@ function explainFailedWaves({ context, service }: ServicePlan): string | null {
 
 /**
  * Completes the current version, together with the other members on trial. Returns false if this
- * version has not proved itself yet.
+ * version has not proved itself yet, and true if it has, even while it waits for the others.
  */
 function completeTrial(plan: ServicePlan): boolean {
   if (!hasProvedItself(plan)) return false;
