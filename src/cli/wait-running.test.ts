@@ -41,6 +41,24 @@ test('scale --wait writes each reason once to a log', async () => {
   expect({ code, stdout }).toEqual({ code: 0, stdout: 'service/web scaled to 1\n' });
 });
 
+test.for([
+  [{ command: ['fixed'] }, true],
+  [{}, false],
+] as const)('--wait and a later version with %o: fails is %s', async ([change, fails]) => {
+  const { generation, spec } = serviceView();
+  rig.backend.putService(
+    serviceView({ phase: 'UPDATING', wanted: 1, running: 0, reason: 'hangs' }),
+  );
+  const later = { generation: generation + 1, spec: { ...spec, ...change } as typeof spec };
+  const { code, stderr } = await rig.run('restart web --wait', {
+    onStderr: () => {
+      rig.backend.stageInstance(instanceView());
+      rig.backend.putService(serviceView({ ...later, wanted: 1, running: 1 }));
+    },
+  });
+  expect([code !== 0, stderr.includes('a later version')]).toEqual([fails, fails]);
+});
+
 test('rollback needs --to after an automatic rollback', async () => {
   rig.backend.putService(serviceView({ failedUpdate: { generation: 3, reason: 'it exited' } }));
   expect((await rig.run('rollback web')).stderr).toContain('already been rolled back');

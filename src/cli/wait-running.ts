@@ -3,6 +3,7 @@
  * ready for a moment, because a program that crashes right away is briefly ready too.
  */
 
+import { isEqual } from '../core/base/equal.ts';
 import { fullName, namespaceOf } from '../core/base/namespaces.ts';
 import { downloadedShare, showsProgress } from '../core/model/download-progress.ts';
 import { CodedError, type ErrorDetail } from '../core/model/errors.ts';
@@ -108,7 +109,8 @@ async function unknownUses(
 /**
  * Waits until the services are ready at all online sites. Throws `update_failed` after a rollback,
  * `rollout_halted`, `rollout_pending`, `service_failed`, or `timed_out` with the reasons if the
- * services are not ready in time. The services in `removed` are expected to disappear.
+ * services are not ready in time, and `conflict` if a later version is ready instead. The services
+ * in `removed` are expected to disappear.
  */
 export async function waitForServices(
   client: ApiClient,
@@ -146,8 +148,8 @@ async function watchUntilReady(
   { names, removed, services, timeoutMs }: ServiceWatch,
 ): Promise<void> {
   const instances = new Map<string, InstanceView>();
-  /** The update failures that predate this wait, so that they are not reported as new. */
-  const failedBefore = new Map<string, number | undefined>();
+  /** The first view of each service, which shows the awaited version and earlier failures. */
+  const atStart = new Map<string, ServiceView>();
   const proof = new ReadySince(shell.nowMs());
   /**
    * The time until the service counts as ready: 0 if it already does, and Infinity if waiting alone
@@ -174,8 +176,8 @@ async function watchUntilReady(
   try {
     for (;;) {
       const openMs = names.map(remainingMs).filter((ms) => ms > 0);
-      if (synced) throwIfFailed(names, services, failedBefore, client.transport.program);
-      if (synced && openMs.length === 0) return;
+      if (synced) throwIfFailed(names, services, atStart, client.transport.program);
+      if (synced && openMs.length === 0) return throwSuperseded(names, services, atStart);
       if (synced) rollouts.check(unready(names, services));
       if (synced) progress.changed();
       const leftMs = limit.remainingMs(performance.now(), synced ? 0 : FIRST_SYNC_MS);
@@ -187,8 +189,7 @@ async function watchUntilReady(
       const message = next.value;
       if (message?.kind === 'synced') {
         synced = true;
-        for (const [name, { failedUpdate }] of services)
-          if (!failedBefore.has(name)) failedBefore.set(name, failedUpdate?.generation);
+        for (const [name, view] of services) if (!atStart.has(name)) atStart.set(name, view);
       } else if (message?.kind === 'service') {
         set(services, message.name, message.view);
         if (message.view && names.includes(message.name)) limit.seeService(message.view);
@@ -221,16 +222,31 @@ function unready(names: readonly string[], services: ReadonlyMap<string, Service
 function throwFailedUpdate(
   names: readonly string[],
   services: ReadonlyMap<string, ServiceView>,
-  failedBefore: ReadonlyMap<string, number | undefined>,
+  atStart: ReadonlyMap<string, ServiceView>,
 ): void {
   const details = names.flatMap((name) => {
     const failed = services.get(name)?.failedUpdate;
-    if (!failed || failed.generation === failedBefore.get(name)) return [];
+    if (!failed || failed.generation === atStart.get(name)?.failedUpdate?.generation) return [];
     const message = `version ${failed.generation} failed: ${failed.reason}`;
     return [{ field: `service/${name}`, message }];
   });
   const [first] = details;
   if (first) throw new CodedError('update_failed', first.field, details);
+}
+
+/** A release must not count as successful because a later one has become ready in its place. */
+function throwSuperseded(
+  names: readonly string[],
+  services: ReadonlyMap<string, ServiceView>,
+  atStart: ReadonlyMap<string, ServiceView>,
+): void {
+  for (const name of names) {
+    const [first, last] = [atStart.get(name), services.get(name)];
+    if (!first || !last || runs(first) || first.generation === last.generation) continue;
+    if (isEqual(first.spec, last.spec)) continue; // a restart, or other values
+    const what = `a later version of service/${name} replaced this one before it was ready`;
+    throw new HintedError('conflict', what, [], `See its versions: tendril history ${name}`);
+  }
 }
 
 function throwHalted(
@@ -489,10 +505,10 @@ function set<V>(map: Map<string, V>, name: string, view: V | null): void {
 function throwIfFailed(
   names: readonly string[],
   services: ReadonlyMap<string, ServiceView>,
-  failedBefore: ReadonlyMap<string, number | undefined>,
+  atStart: ReadonlyMap<string, ServiceView>,
   program: string,
 ): void {
-  throwFailedUpdate(names, services, failedBefore);
+  throwFailedUpdate(names, services, atStart);
   throwHalted(names, services, program);
   throwGivenUp(names, services);
 }
