@@ -10,7 +10,7 @@ import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import type { ApplicationVersion } from '../../applications/core/records.ts';
 import { historyOf } from '../../applications/core/records.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
-import { isOnTrial } from '../../rollouts/core/versions.ts';
+import { currentVersion, isOnTrial } from '../../rollouts/core/versions.ts';
 import { SiteIndex } from '../../sites/core/site-index.ts';
 import { latestVersionOf } from './follow-versions.ts';
 import { clusterOfInstance } from './orders.ts';
@@ -95,7 +95,11 @@ function describeRollout(
     return { state: 'awaiting-approval', reason: canary?.reason ?? waiting };
   const count = (...states: RolloutSite['state'][]) =>
     sites.filter(({ state }) => states.includes(state)).length;
-  const failure = cause === 'rollback' && views.find((one) => one.failedUpdate)?.failedUpdate;
+  // A member that later releases have not changed still has its last failure.
+  const latestMs = Math.max(...services.map((one) => currentVersion(one)?.createdAtMs ?? 0));
+  const isLatest = services.map((one) => currentVersion(one)?.createdAtMs === latestMs);
+  const failure =
+    cause === 'rollback' && views.find((one, at) => one.failedUpdate && isLatest[at])?.failedUpdate;
   const summary = `${count('active')} of ${sites.length} sites run this version`;
   const reason = [failure ? failure.reason : waiting, summary].filter(Boolean).join('; ');
   const isOpen = wavePolicyOf(rollout) ? !progress.isComplete : count('active', 'pinned') === 0;
