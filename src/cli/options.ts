@@ -103,7 +103,10 @@ export function addUpdateWaitOptions(command: Command, condition: string): Comma
 }
 
 export function addNowOption(command: Command): Command {
-  return command.option('--now', 'ignore maintenance windows, but not waves or update locks');
+  return command.option(
+    '--now',
+    'do not wait for maintenance windows or a release that hangs; waves and locks still apply',
+  );
 }
 
 export interface NowFlag {

@@ -29,6 +29,7 @@ describe.each(LAYOUTS)('at $site', (layout) => {
     test('an urgent fix does not wait for the deadline', async () => {
       const shop = await play(layout, [release, 5], ['3 3', 5]);
       expect(shop.versions).toContain('hangs');
+      expect(shop.fleet.site(layout.site)?.reason).toContain('apply --now');
       await shop.play(['expedite', 15]);
       expect(shop.versions).toBe('3 3');
     });
@@ -69,6 +70,13 @@ test('an urgent fix leaves the previous release running while another member dow
   shop.finishDownloads();
   await shop.fleet.run(15);
   expect(shop.versions).toBe('slow 3');
+});
+
+test('a rollback is not attributed to an earlier abort', async () => {
+  const shop = await play({ site: 'a' }, ['2 hangs', 5], ['abort', 15]);
+  expect(shop.fleet.view.reason).toContain('aborted');
+  await shop.play(['1 bad', 30]);
+  expect(shop.fleet.view.reason).toContain('has failed');
 });
 
 function takeLocks({ fleet: { world } }: ReleasingShop): LockingPrograms {

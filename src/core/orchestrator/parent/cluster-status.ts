@@ -258,7 +258,7 @@ export class ClusterStatus {
       ...report,
       ...reportProblem(context.state.instancesOfAssignment(id), context),
       ...reportTrial(service, assignment, report, context),
-      ...reportHold(service, assignment, context),
+      ...reportHold(service, assignment, report, context),
       ...reportRollback(service, assignment, context),
       ...reportPreemption(assignment, context),
       ...(!assignment.removal &&

@@ -4,6 +4,7 @@ import { type InstanceReport, reportedReason } from '../../../core/model/message
 import type { UpdateHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { AssignmentRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { isOnTrial } from '../../rollouts/core/versions.ts';
 import { findHold, findUnstaged } from './holds.ts';
 
 /** The hold, whose reason also warns of a version that will not be able to start. */
@@ -20,13 +21,26 @@ export function describeHold(service: ServiceRecord, context: ViewContext): Upda
   return { ...hold, reason: reportedReason(`${problem}; ${hold.reason}`) };
 }
 
+/**
+ * Attributes `problem` to the release on trial if a later one has been set aside, because the
+ * parent would otherwise show it as a problem of that later one.
+ */
+export function describeWaitingFix(service: ServiceRecord, problem: string): string | undefined {
+  if (!service.rejected?.isPostponed || !isOnTrial(service)) return undefined;
+  const wait = 'waiting for the previous release (apply --now replaces it)';
+  return reportedReason(problem ? `${wait}: ${problem}` : wait);
+}
+
 /** A held assignment is queued, so the parent neither fails the version nor counts it as proven. */
 export function reportHold(
   service: ServiceRecord,
   { generation, removal }: AssignmentRecord,
+  { reason }: Pick<InstanceReport, 'reason'>,
   context: ViewContext,
 ): Partial<InstanceReport> {
-  const hold = removal || generation ? undefined : describeHold(service, context);
-  if (!hold) return {};
+  if (removal || generation) return {};
+  const hold = describeHold(service, context);
+  const waiting = describeWaitingFix(service, reason);
+  if (!hold) return waiting ? { reason: waiting } : {};
   return { hold, reason: hold.reason, updateFailures: 0, isQueued: true, isFinal: undefined };
 }

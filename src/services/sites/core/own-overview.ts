@@ -15,7 +15,7 @@ import { withoutOfflineAges } from '../../../core/orchestrator/children/offline.
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { childState, type ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { describeHold } from '../../maintenance/core/hold-reports.ts';
+import { describeHold, describeWaitingFix } from '../../maintenance/core/hold-reports.ts';
 import { serviceView } from '../../reconcile/core/service-views.ts';
 import { describeRollback } from '../../rollouts/core/describe-rollback.ts';
 import { ownRollbackOf, parentVersionOf } from '../../rollouts/core/site-versions.ts';
@@ -147,6 +147,7 @@ function overviewOfService(service: ServiceRecord, context: ViewContext): Overvi
   const rollback =
     phase === 'RUNNING' || phase === 'COMPLETED' ? ownRollbackOf(service) : undefined;
   const hold = describeHold(service, context);
+  const status = describeWaitingFix(service, reason) ?? reason;
   return {
     name: service.service,
     level: scopeOfName(service.key).level,
@@ -154,7 +155,7 @@ function overviewOfService(service: ServiceRecord, context: ViewContext): Overvi
     state: rollback ? 'DEGRADED' : phase,
     ready: running,
     wanted,
-    reason: shortReason(rollback ? describeRollback(rollback) : withoutOfflineAges(reason)),
+    reason: shortReason(rollback ? describeRollback(rollback) : withoutOfflineAges(status)),
     ...(hold && { hold: { ...hold, reason: shortReason(hold.reason) } }),
   };
 }

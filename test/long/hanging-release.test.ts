@@ -1,0 +1,26 @@
+/** A release that never becomes ready, and its fix, with real processes (ADR 0150). */
+import { onTestFinished, test } from 'vitest';
+import { startDeployment } from '../rig/deployment.ts';
+
+test('a fix says why it waits, and --now ends that wait after a power cut', async () => {
+  const edge = await startDeployment({ clusters: { ulm: 1 } });
+  onTestFinished(() => edge.close());
+  const till = { replicas: 'per-site', update: { provenAfter: '1s', deadline: '10m' } } as const;
+  const untilStatus = (text: RegExp) =>
+    edge.until(
+      `the rollout shows ${text}`,
+      async () => text.test((await edge.cli('rollout', 'status', 'till', '-o', 'json')).stdout),
+      60_000,
+    );
+  await edge.apply('root', 'till', till);
+  await untilStatus(/"complete",\s+"reason": "1 of 1/);
+  await edge.apply('root', 'till', { ...till, health: { readiness: { command: ['false'] } } });
+  await untilStatus(/exited with code 1/);
+  await edge.apply('root', 'till', { ...till, env: { FIXED: 'yes' } });
+  await untilStatus(/waiting for the previous release/);
+
+  await edge.node('ulm').powerCut();
+  await edge.node('ulm').start();
+  await edge.cli('rollout', 'resume', 'till', '--now');
+  await untilStatus(/"version": 3,\s+"state": "complete"/);
+}, 300_000);
