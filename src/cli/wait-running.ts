@@ -3,12 +3,12 @@
  * ready for a moment, because a program that crashes right away is briefly ready too.
  */
 
-import { isEqual } from '../core/base/equal.ts';
 import { fullName, namespaceOf } from '../core/base/namespaces.ts';
 import { downloadedShare, showsProgress } from '../core/model/download-progress.ts';
 import { CodedError, type ErrorDetail } from '../core/model/errors.ts';
 import type { RolloutView } from '../core/model/rollouts/view-schema.ts';
 import { writableFoldersOf } from '../core/model/spec/host-folders.ts';
+import { isSameProgram } from '../core/model/spec/spec-change.ts';
 import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
 import { printUndoOffers } from '../services/volumes/cli/undo-offers.ts';
 import { backupSettingsOf } from '../services/volumes/core/backup-settings.ts';
@@ -243,8 +243,8 @@ function throwSuperseded(
   for (const name of names) {
     const [first, last] = [atStart.get(name), services.get(name)];
     if (!first || !last || runs(first) || first.generation === last.generation) continue;
-    if (isEqual(first.spec, last.spec)) continue; // a restart, or other values
-    const what = `a later version of service/${name} replaced this one before it was ready`;
+    if (isSameProgram(first.spec, last.spec)) continue; // a restart, or other values
+    const what = `a later version of service/${name} replaced this one during the wait`;
     throw new HintedError('conflict', what, [], `See its versions: tendril history ${name}`);
   }
 }
