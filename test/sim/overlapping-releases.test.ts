@@ -79,6 +79,29 @@ test('a rollback is not attributed to an earlier abort', async () => {
   expect(shop.fleet.view.reason).toContain('has failed');
 });
 
+test('a rollback that stages slowly is not given up for a fix that cannot switch', async () => {
+  const shop = await play({ site: 'a' }, ['2 hangs', 5], ['3 3', 1], ['pause', 0]);
+  let finish = () => {};
+  const downloaded = new Promise<void>((resolve) => {
+    finish = resolve;
+  });
+  for (const { host } of shop.fleet.world.nodes) host.download = () => downloaded;
+  await shop.fleet.run(7 * DEADLINE_SECONDS);
+  finish();
+  await shop.fleet.run(15);
+  expect(shop.versions).toBe('1 1');
+});
+
+test('a staged member makes way for one that a later release has enlarged', async () => {
+  const shop = await play({ site: 'a' });
+  const till = { resources: { cpu: 0.6 } };
+  shop.fleet.own = { till };
+  await shop.play(['2 2', 20], ['slow 3', 5]);
+  shop.fleet.own = { till, db: { resources: { cpu: 1.2 } } };
+  await shop.play(['4 3', 20]); // the simulated host throws if it is overcommitted
+  expect(shop.versions).toBe('4 3');
+});
+
 function takeLocks({ fleet: { world } }: ReleasingShop): LockingPrograms {
   const programs = new LockingPrograms(world.clock, world.nodes);
   for (const id of programs.ids) programs.request(id, 60 * SECOND);

@@ -23,6 +23,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { areSiblingsStaged } from '../../applications/core/switchover.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
 import { findHold } from '../../maintenance/core/holds.ts';
+import { SiteClock } from '../../maintenance/core/site-clock.ts';
 import {
   hasInterruptedSwitch,
   hasSiblingReturned,
@@ -44,6 +45,9 @@ import {
   specOf,
   versionOf,
 } from './versions.ts';
+
+/** How many deadlines a rollback may stage without a report of progress or failure. */
+const ROLLBACK_STAGING_DEADLINES = 5;
 
 /** Postpones or resumes the current version if that is due, and returns true if so. */
 export function decidePostponement(plan: ServicePlan): boolean {
@@ -145,7 +149,7 @@ function isRestored(plan: ServicePlan): boolean {
 function mayResume(plan: ServicePlan): boolean {
   const members = [plan, ...plan.siblings];
   if (members.every(isRestored)) return true;
-  if (isAboutToStart(plan) && !members.some(awaitsDownload)) return false;
+  if (isAboutToStart(plan) && !mayAbandonDownload(plan)) return false;
   // Only an operator can tell a release that hangs from one that is still migrating its data.
   const isHeld = members.some(({ service }) => isUnreleased(plan.context.state, service));
   const isBlocking = (one: ServicePlan) =>
@@ -153,6 +157,21 @@ function mayResume(plan: ServicePlan): boolean {
   if (isUrgent(plan.service) && !isHeld && members.some(isBlocking)) return true;
   // A failure restarts the deadline only of the members that it rolls back.
   return members.every((one) => isRestored(one) || (isPastDeadline(one) && !awaitsVerdict(one)));
+}
+
+/** Giving up a download only helps if the next version may switch in its place. */
+function mayAbandonDownload(plan: ServicePlan): boolean {
+  const { clock, local, state } = plan.context;
+  const members = [plan, ...plan.siblings];
+  const waiting = members.filter(awaitsDownload);
+  if (waiting.some(({ service }) => isOnTrial(service))) return true;
+  // An abandoned rollback is tried only once more.
+  if (members.some(({ service }) => isUnreleased(state, service))) return false;
+  if (!isUrgent(plan.service) && local(SiteClock).findWindowHold()) return false;
+  return waiting.some(
+    (one) =>
+      clock.ageOf(one.service.updatedAtMs) > ROLLBACK_STAGING_DEADLINES * one.spec.update.deadline,
+  );
 }
 
 /** Whether an old instance serves while its successor is prepared, which can take any time. */
