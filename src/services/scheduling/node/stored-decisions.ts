@@ -16,7 +16,7 @@ import { sha256 } from '../../../drivers/sha256.ts';
 import type { RaftStorage } from '../../../ports/raft-storage.ts';
 
 /** The decision records in a data directory. */
-interface StoredDecisions {
+interface DecisionReader {
   list(limit: number, after?: number): readonly DecisionRecord[];
   record(number: number): DecisionRecord | null;
   verify(): ChainVerdict;
@@ -26,7 +26,7 @@ interface StoredDecisions {
  * Reads the decision records from a data directory. Throws `data_dir_foreign` or
  * `data_dir_corrupt`.
  */
-export async function readStoredDecisions(directory: string): Promise<StoredDecisions> {
+export async function readStoredDecisions(directory: string): Promise<DecisionReader> {
   const source = join(directory, 'log');
   const status = await stat(source).catch(() => null);
   if (!status?.isDirectory())
