@@ -190,7 +190,9 @@ test('a program reads and writes only the objects that its spec names', async ()
 test('a cluster reads shared objects of its root, and the last copy after an offline restart', async () => {
   const get = (name: string) =>
     site.cli(...['--context', 'garching', 'object', 'get', 'conf/a', join(site.directory, name)]);
-  expect((await get('unshared')).stderr).toContain('Not found');
+  // While the root is slow, the site returns the copy that the previous test's program has read.
+  const isRefused = async () => (await get('unshared')).stderr.includes('Not found');
+  await site.until('the unshared object is refused', isRefused, 60_000);
   await tendril('object', 'share', 'conf/a', 'sites');
   const { version } = await site.api('garching').objects.get('conf/a');
   const report = new RegExp(`^conf/a has version ${version} \\(\\d+s ago\\)\n$`);
