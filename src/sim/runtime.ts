@@ -6,6 +6,7 @@
  * checks that no instance starts again without a cause, and that all instances fit on the machine
  * and share no port.
  */
+
 import { MemoryNodeFiles } from '../adapters/memory/node-files.ts';
 import { chance, integerBetween, type Random } from '../core/base/prng.ts';
 import { ok, type Result, refused } from '../core/base/result.ts';
@@ -16,6 +17,7 @@ import type { Assignment, Endpoint } from '../core/model/messages/messages.ts';
 import type { ResourceVector } from '../core/model/messages/summary.ts';
 import type { ResourceUse } from '../core/model/spec/self-organising.ts';
 import type { PortSpec, RuntimeName } from '../core/model/spec/service.ts';
+import type { OnProgress } from '../drivers/agent/instance-hooks.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { HttpProbe } from '../ports/http-probe.ts';
 import type { UserConnections } from '../ports/latency-probe.ts';
@@ -101,7 +103,7 @@ export class Host {
   /** The CPU time that an instance has used so far, or null if it is not simulated. */
   cpuMsOf: (id: string) => number | null = () => null;
   /** The download that staging an instance needs. Scenarios replace it to delay or fail it. */
-  download: (assignment: Assignment) => Promise<void> = () =>
+  download: (assignment: Assignment, onProgress?: OnProgress) => Promise<void> = () =>
     new Promise((resolve) => this.#later(this.init.startMs, resolve));
   readonly #components: HostComponents;
   /** They share the machine with the instances. */
@@ -373,8 +375,8 @@ export class SimulatedRuntime implements Runtime {
     }));
   }
 
-  async stage({ assignment }: StageRequest): Promise<void> {
-    const download = this.#host.download(assignment);
+  async stage({ assignment, onProgress }: StageRequest): Promise<void> {
+    const download = this.#host.download(assignment, onProgress);
     await Promise.allSettled([download]);
     await (this.lifetime.isOver ? neverSettle() : download);
   }

@@ -79,17 +79,50 @@ test('a rollback is not attributed to an earlier abort', async () => {
   expect(shop.fleet.view.reason).toContain('has failed');
 });
 
-test('a rollback that stages slowly is not given up for a fix that cannot switch', async () => {
-  const shop = await play({ site: 'a' }, ['2 hangs', 5], ['3 3', 1], ['pause', 0]);
-  let finish = () => {};
-  const downloaded = new Promise<void>((resolve) => {
-    finish = resolve;
+describe('a rollback that has to download its image again', () => {
+  async function beginRollback(reportsProgress: boolean, ...steps: ReleaseStep[]) {
+    const shop = await play({ site: 'a', reportsProgress });
+    shop.deleteImage('1');
+    await shop.play(['hangs 1', 5], ...steps);
+    await shop.fleet.run(AFTER_DEADLINE);
+    return shop;
+  }
+
+  async function expectRestoredAfter(deadlines: number, shop: ReleasingShop) {
+    await shop.fleet.run(deadlines * DEADLINE_SECONDS);
+    shop.finishDownloads('1');
+    await shop.fleet.run(15);
+    expect(shop.versions).toBe('1 1');
+  }
+
+  test.each([false, true])('outlasts a fix that is paused (progress: %s)', async (progress) => {
+    await expectRestoredAfter(5.5, await beginRollback(progress, ['3 3', 1], ['pause', 0]));
   });
-  for (const { host } of shop.fleet.world.nodes) host.download = () => downloaded;
-  await shop.fleet.run(7 * DEADLINE_SECONDS);
-  finish();
-  await shop.fleet.run(15);
-  expect(shop.versions).toBe('1 1');
+
+  test('outlasts an urgent fix that is slow too, as long as the download advances', async () => {
+    const shop = await beginRollback(true, ['slow 3', 1]);
+    await shop.play(['expedite', 0]);
+    await expectRestoredAfter(8, shop);
+  });
+
+  test('continues after a long power cut', async () => {
+    const shop = await beginRollback(false, ['3 3', 1]);
+    await shop.cutPower(6 * DEADLINE_SECONDS);
+    await shop.fleet.run(DEADLINE_SECONDS);
+    expect(shop.versions).not.toContain('3');
+  });
+
+  test('makes way for a fix after five deadlines', async () => {
+    const shop = await beginRollback(false, ['3 3', 1]);
+    await shop.fleet.run(5.5 * DEADLINE_SECONDS);
+    expect(shop.versions).toBe('3 3');
+  });
+
+  test('makes way for an urgent fix after one deadline', async () => {
+    const shop = await beginRollback(false, ['3 3', 1]);
+    await shop.play(['expedite', AFTER_DEADLINE]);
+    expect(shop.versions).toBe('3 3');
+  });
 });
 
 test('a staged member makes way for one that a later release has enlarged', async () => {

@@ -11,6 +11,8 @@ export interface ShopLayout {
   readonly hasWaves?: boolean;
   readonly rollback?: 'manual';
   readonly maxLock?: string;
+  /** Downloads through the tree report their progress, but pulls by an engine do not. */
+  readonly reportsProgress?: boolean;
 }
 
 const STEERING = ['pause', 'resume', 'abort', 'expedite'] as const;
@@ -22,21 +24,24 @@ export type ReleaseStep = readonly [action: Operation | Release, thenSeconds: nu
 export class ReleasingShop {
   readonly fleet: WaveFleet;
   readonly #site: string;
-  #downloads: (() => void)[] | null = [];
+  readonly #downloads: { version: string; finish: () => void }[] = [];
+  /** The prefixes of the versions that wait for `finishDownloads`. */
+  readonly #slow = new Set(['slow']);
 
-  private constructor(fleet: WaveFleet, site: string) {
+  private constructor(fleet: WaveFleet, { reportsProgress, site }: ShopLayout) {
     this.fleet = fleet;
     this.#site = site;
     for (const { host } of fleet.world.nodes)
-      host.download = ({ spec }) =>
-        new Promise((resolve) => {
-          if (this.#downloads && spec.env.VERSION?.startsWith('slow'))
-            this.#downloads.push(resolve);
-          else resolve();
-        });
+      host.download = async ({ spec }, onProgress) => {
+        const version = spec.env.VERSION ?? '';
+        if (![...this.#slow].some((prefix) => version.startsWith(prefix))) return;
+        if (reportsProgress) onProgress?.('downloading: 1 of 100 MB', true);
+        await new Promise<void>((finish) => this.#downloads.push({ version, finish }));
+      };
   }
 
-  static async start({ hasWaves, hasWindow, maxLock, rollback, site }: ShopLayout) {
+  static async start(layout: ShopLayout) {
+    const { hasWaves, hasWindow, maxLock, rollback, site } = layout;
     const common = {
       health: { readiness: { command: ['check'], interval: '2s', threshold: 1 } },
       update: {
@@ -50,16 +55,21 @@ export class ReleasingShop {
     };
     const fleet = await WaveFleet.start([site], common, true);
     if (hasWindow) await closeWindows(fleet, [site], -5);
-    return new ReleasingShop(fleet, site);
+    return new ReleasingShop(fleet, layout);
   }
 
   get versions(): string {
     return this.fleet.versionsAt(this.#site);
   }
 
-  finishDownloads(): void {
-    for (const finish of this.#downloads ?? []) finish();
-    this.#downloads = null;
+  /** Makes the version wait for `finishDownloads(version)`, as if its image had been deleted. */
+  deleteImage(version: string): void {
+    this.#slow.add(version);
+  }
+
+  finishDownloads(prefix = 'slow'): void {
+    this.#slow.delete(prefix);
+    for (const { finish, version } of this.#downloads) if (version.startsWith(prefix)) finish();
   }
 
   async play(...steps: readonly ReleaseStep[]): Promise<void> {
@@ -82,12 +92,15 @@ export class ReleasingShop {
       await world.submit(root, { type: 'rollbackApplication', name: SHOP.name });
     else if (action === 'offline') fleet.cutOff(this.#site);
     else if (action === 'online') fleet.reconnect(this.#site);
-    else {
-      const machines = [world.orchestrator(this.#site), ...world.nodes];
-      for (const machine of machines) machine.cutPower();
-      await world.run(1_000);
-      for (const machine of machines) machine.start();
-    }
+    else await this.cutPower(1);
+  }
+
+  async cutPower(seconds: number): Promise<void> {
+    const { world } = this.fleet;
+    const machines = [world.orchestrator(this.#site), ...world.nodes];
+    for (const machine of machines) machine.cutPower();
+    await world.run(seconds * 1_000);
+    for (const machine of machines) machine.start();
   }
 }
 
@@ -116,7 +129,7 @@ export function drawHistory(seed: number): { layout: ShopLayout; steps: ReleaseS
     if (number > 2 && oneOf(false, true))
       steps.push([oneOf('offline', 'online', 'power-cut'), drawSeconds()]);
   }
-  return { layout, steps };
+  return { layout: { ...layout, reportsProgress: oneOf(false, true) }, steps };
 }
 
 /**

@@ -11,6 +11,7 @@
  */
 
 import { must } from '../../../core/base/assert.ts';
+import type { InstanceReport } from '../../../core/model/messages/messages.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import { isSameProgram } from '../../../core/model/spec/spec-change.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
@@ -38,6 +39,7 @@ import { failureOf } from './failures.ts';
 import { isOnCluster } from './site-updates.ts';
 import { isJudgedAtSite, retryRejected } from './site-versions.ts';
 import {
+  currentVersion,
   isOnTrial,
   isRollbackManual,
   lastWorking,
@@ -46,7 +48,7 @@ import {
   versionOf,
 } from './versions.ts';
 
-/** How many deadlines a rollback may stage without a report of progress or failure. */
+/** How many deadlines a rollback may stage before the next version gets a turn. */
 const ROLLBACK_STAGING_DEADLINES = 5;
 
 /** Postpones or resumes the current version if that is due, and returns true if so. */
@@ -149,33 +151,54 @@ function isRestored(plan: ServicePlan): boolean {
 function mayResume(plan: ServicePlan): boolean {
   const members = [plan, ...plan.siblings];
   if (members.every(isRestored)) return true;
-  if (isAboutToStart(plan) && !mayAbandonDownload(plan)) return false;
+  if (awaitsStaging(plan)) return false;
   // Only an operator can tell a release that hangs from one that is still migrating its data.
   const isHeld = members.some(({ service }) => isUnreleased(plan.context.state, service));
-  const isBlocking = (one: ServicePlan) =>
-    awaitsVerdict(one) || (isOnTrial(one.service) && awaitsDownload(one));
+  const isBlocking = (one: ServicePlan) => awaitsVerdict(one) || awaitsTrialDownload(one);
   if (isUrgent(plan.service) && !isHeld && members.some(isBlocking)) return true;
   // A failure restarts the deadline only of the members that it rolls back.
   return members.every((one) => isRestored(one) || (isPastDeadline(one) && !awaitsVerdict(one)));
 }
 
-/** Giving up a download only helps if the next version may switch in its place. */
-function mayAbandonDownload(plan: ServicePlan): boolean {
-  const { clock, local, state } = plan.context;
+/** Whether the staging instances of the current switch or rollback are worth waiting for. */
+function awaitsStaging(plan: ServicePlan): boolean {
+  const { local, state } = plan.context;
   const members = [plan, ...plan.siblings];
-  const waiting = members.filter(awaitsDownload);
-  if (waiting.some(({ service }) => isOnTrial(service))) return true;
-  // An abandoned rollback is tried only once more.
-  if (members.some(({ service }) => isUnreleased(state, service))) return false;
-  if (!isUrgent(plan.service) && local(SiteClock).findWindowHold()) return false;
-  return waiting.some(
-    (one) =>
-      clock.ageOf(one.service.updatedAtMs) > ROLLBACK_STAGING_DEADLINES * one.spec.update.deadline,
+  if (members.some(awaitsTrialDownload)) return false;
+  const restoring = members.filter((one) => findRollbackDownloads(one).length > 0);
+  if (restoring.length === 0) return isAboutToStart(plan);
+  // Abandoning a rollback only helps if the next version may switch in its place.
+  if (members.some(({ service }) => isUnreleased(state, service))) return true;
+  if (!isUrgent(plan.service) && local(SiteClock).findWindowHold()) return true;
+  return !restoring.some((one) => isRollbackOverdue(one, isUrgent(plan.service)));
+}
+
+/** The reports of the instances that are still staging a version which has worked before. */
+function findRollbackDownloads({ context, kept, service }: ServicePlan): InstanceReport[] {
+  if (isOnTrial(service)) return [];
+  return kept
+    .filter(({ isStaging }) => isStaging)
+    .flatMap((one) => context.observations.reportOf(one) ?? [])
+    .filter((one) => !one.isStaged && one.state !== 'FAILED')
+    .filter((one) => one.isDownloading || !one.isQueued);
+}
+
+function isRollbackOverdue(plan: ServicePlan, isFixUrgent: boolean): boolean {
+  const { context, service, spec } = plan;
+  // The next version has had its turn and was too slow, and `mayPostpone` allows no third attempt.
+  const isLastAttempt = currentVersion(service)?.cause === 'rollback';
+  const deadlines = isFixUrgent && !isLastAttempt ? 1 : ROLLBACK_STAGING_DEADLINES;
+  const isOverdue = (atMs: number) => context.clock.ageOf(atMs) > deadlines * spec.update.deadline;
+  // The node's own time restarts after a power cut, during which nothing was downloaded.
+  return findRollbackDownloads(plan).some(
+    ({ isDownloading, sinceMs }) =>
+      !(isLastAttempt && isDownloading) && isOverdue(sinceMs) && isOverdue(service.updatedAtMs),
   );
 }
 
-/** Whether an old instance serves while its successor is prepared, which can take any time. */
-function awaitsDownload(plan: ServicePlan): boolean {
+/** Whether an old instance serves while the version on trial is staged, which can take any time. */
+function awaitsTrialDownload(plan: ServicePlan): boolean {
+  if (!isOnTrial(plan.service)) return false;
   return plan.kept.some((old) => {
     const successor = plan.successors.get(old.id);
     const report = successor?.isStaging && plan.context.observations.reportOf(successor);
