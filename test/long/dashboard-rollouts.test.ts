@@ -70,7 +70,7 @@ test('--wait ends at a pause, and follows --now to the end', async () => {
   const log = await runAtRoot(fleet, 'apply -f shop.yaml --wait', 7);
   expect(log).toContain('rollout resume application/shop');
   await act('Resume');
-  await runAtRoot(fleet, 'apply -f shop.yaml --now --wait');
+  expect(await runAtRoot(fleet, 'apply -f shop.yaml --now --wait')).toContain('is now urgent');
   await untilTile('Wave shops', /ulm.*active/);
 });
 

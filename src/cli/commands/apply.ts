@@ -98,7 +98,7 @@ export async function applyAndWait(
   const results = await apply();
   report(shell, results, flags);
   refuse(results, manifests);
-  if (flags.now && !flags.dryRun) await expedite(client, results, before);
+  if (flags.now && !flags.dryRun) await expedite(context, results, before);
   if (!flags.wait || flags.dryRun) return;
   const namesOf = (wanted: string) =>
     results.filter(({ kind }) => kind === wanted).map(({ name }) => name);
@@ -118,15 +118,20 @@ export async function applyAndWait(
 
 /** Lets the applied programs, and those that use an applied input, skip maintenance windows. */
 async function expedite(
-  client: ApiClient,
+  { client, shell }: HookContext,
   results: readonly ApplyResult[],
   before: ReadonlyMap<string, ServiceView> | null,
 ): Promise<void> {
   const { steerRollout } = await import('../../services/waves/cli/rollout-client.ts');
   const applied = results.filter(({ kind }) => kind === 'Service' || kind === 'Application');
   const hasInputs = before && applied.length < results.length;
-  for (const { kind, name } of applied)
-    await steerRollout(client, { kind: kind.toLowerCase(), name }, 'expedite');
+  for (const result of applied) {
+    const { kind, name } = result;
+    const { effect } = await steerRollout(client, { kind: kind.toLowerCase(), name }, 'expedite');
+    // The only output would otherwise be "unchanged".
+    if (effect !== 'unchanged' && result.effect === 'unchanged')
+      shell.stderr.write(`the rollout of ${referenceTo(result)} is now urgent\n`);
+  }
   for (const name of hasInputs ? await findUpdated(client, before, []) : [])
     await steerRollout(client, { kind: 'service', name }, 'expedite');
 }
