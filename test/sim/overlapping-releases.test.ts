@@ -105,6 +105,12 @@ describe('a rollback that has to download its image again', () => {
     await expectRestoredAfter(8, shop);
   });
 
+  test('makes way for a new urgent version even at its last attempt', async () => {
+    const shop = await beginRollback(true, ['slow 3', 1]);
+    await shop.play(['expedite', 3 * DEADLINE_SECONDS], ['4 4', 1], ['expedite', AFTER_DEADLINE]);
+    expect(shop.versions).toBe('4 4');
+  });
+
   test('continues after a long power cut', async () => {
     const shop = await beginRollback(false, ['3 3', 1]);
     await shop.cutPower(6 * DEADLINE_SECONDS);

@@ -24,19 +24,25 @@ export type ReleaseStep = readonly [action: Operation | Release, thenSeconds: nu
 export class ReleasingShop {
   readonly fleet: WaveFleet;
   readonly #site: string;
-  readonly #downloads: { version: string; finish: () => void }[] = [];
   /** The prefixes of the versions that wait for `finishDownloads`. */
   readonly #slow = new Set(['slow']);
 
   private constructor(fleet: WaveFleet, { reportsProgress, site }: ShopLayout) {
     this.fleet = fleet;
     this.#site = site;
+    const sleep = () => new Promise<void>((wake) => fleet.world.clock.startTimer(2_000, wake));
     for (const { host } of fleet.world.nodes)
       host.download = async ({ spec }, onProgress) => {
         const version = spec.env.VERSION ?? '';
-        if (![...this.#slow].some((prefix) => version.startsWith(prefix))) return;
-        if (reportsProgress) onProgress?.('downloading: 1 of 100 MB', true);
-        await new Promise<void>((finish) => this.#downloads.push({ version, finish }));
+        const isSlow = () => [...this.#slow].some((prefix) => version.startsWith(prefix));
+        if (!isSlow()) return;
+        for (let megabytes = 0; isSlow(); megabytes++) {
+          if (reportsProgress) onProgress?.(`downloaded ${megabytes} MB`, true);
+          await sleep();
+        }
+        if (!reportsProgress) return;
+        onProgress?.('download complete');
+        await sleep(); // the image is unpacked
       };
   }
 
@@ -69,7 +75,6 @@ export class ReleasingShop {
 
   finishDownloads(prefix = 'slow'): void {
     this.#slow.delete(prefix);
-    for (const { finish, version } of this.#downloads) if (version.startsWith(prefix)) finish();
   }
 
   async play(...steps: readonly ReleaseStep[]): Promise<void> {

@@ -273,7 +273,8 @@ export class InstanceOnNode {
     this.#downloadProgress.add(progress);
     this.failures = 0;
     this.setState(this.state, nowMs, { reason: progress });
-    this.#report = { ...this.#report, isQueued: true, isDownloading: true };
+    const sinceMs = this.assignment.isStaging ? this.#clock.toWallMs(nowMs) : this.#report.sinceMs;
+    this.#report = { ...this.#report, isQueued: true, isDownloading: true, sinceMs };
   }
 
   /** Reports that the instance waits for a dependency, so that no deadline runs for it. */

@@ -113,7 +113,7 @@ export const instanceReportSchema = z.strictObject({
   node: boundedString(limits.nodePathLength).check(identifierCheck),
   endpoints: z.array(endpointSchema).check(maxItems(limits.ports)),
   restarts: z.int().check(z.minimum(0)),
-  /** When this state began, on the child's clock. */
+  /** When this state began, or when its staging download last advanced, on the child's clock. */
   sinceMs: z.number(),
   exitCode: z.nullable(z.int()),
   /**

@@ -170,7 +170,7 @@ function awaitsStaging(plan: ServicePlan): boolean {
   // Abandoning a rollback only helps if the next version may switch in its place.
   if (members.some(({ service }) => isUnreleased(state, service))) return true;
   if (!isUrgent(plan.service) && local(SiteClock).findWindowHold()) return true;
-  return !restoring.some((one) => isRollbackOverdue(one, isUrgent(plan.service)));
+  return !restoring.some((one) => isRollbackOverdue(one, plan.service));
 }
 
 /** The reports of the instances that are still staging a version which has worked before. */
@@ -183,16 +183,20 @@ function findRollbackDownloads({ context, kept, service }: ServicePlan): Instanc
     .filter((one) => one.isDownloading || !one.isQueued);
 }
 
-function isRollbackOverdue(plan: ServicePlan, isFixUrgent: boolean): boolean {
+/** Whether the rollback of `plan` makes way for the postponed version of the member `fixed`. */
+function isRollbackOverdue(plan: ServicePlan, fixed: ServiceRecord): boolean {
   const { context, service, spec } = plan;
-  // The next version has had its turn and was too slow, and `mayPostpone` allows no third attempt.
+  // After a rollback with this cause, `mayPostpone` allows no other.
   const isLastAttempt = currentVersion(service)?.cause === 'rollback';
-  const deadlines = isFixUrgent && !isLastAttempt ? 1 : ROLLBACK_STAGING_DEADLINES;
+  const hasArrivedSince = (fixed.rejected?.generation ?? 0) > fixed.generation;
+  const mayOvertake = isUrgent(fixed) && (!isLastAttempt || hasArrivedSince);
+  const mayInterrupt = mayOvertake || !isLastAttempt;
+  const deadlines = mayOvertake ? 1 : ROLLBACK_STAGING_DEADLINES;
   const isOverdue = (atMs: number) => context.clock.ageOf(atMs) > deadlines * spec.update.deadline;
-  // The node's own time restarts after a power cut, during which nothing was downloaded.
+  // `sinceMs` restarts with each progress and after a power cut, which leaves time to unpack.
   return findRollbackDownloads(plan).some(
     ({ isDownloading, sinceMs }) =>
-      !(isLastAttempt && isDownloading) && isOverdue(sinceMs) && isOverdue(service.updatedAtMs),
+      isOverdue(service.updatedAtMs) && (isOverdue(sinceMs) || (isDownloading && mayInterrupt)),
   );
 }
 
