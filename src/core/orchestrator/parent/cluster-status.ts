@@ -20,6 +20,7 @@ import {
   explainUnavailable,
   isAvailable,
 } from '../../../services/rollouts/core/availability.ts';
+import { keepsSlotOffline } from '../../../services/rollouts/core/offline-slots.ts';
 import { isUpdatingCopies } from '../../../services/rollouts/core/site-progress.ts';
 import { progressOfCopies } from '../../../services/rollouts/core/site-updates.ts';
 import { reportRollback } from '../../../services/rollouts/core/site-versions.ts';
@@ -392,7 +393,10 @@ function stateOfPlaces(
     } as const;
     return deferred ? { ...done, ...stateOfDeferred(deferred, kept, isPresent, context) } : done;
   }
-  return { ...stateOfUnready(first, { active, unready }, isPresent, context), endpoints };
+  const report = { ...stateOfUnready(first, { active, unready }, isPresent, context), endpoints };
+  // The parent's deadline must not fail a version for the time that an offline site keeps its slot.
+  const isQueued = !isPresent(first) && kept.some((one) => keepsSlotOffline(context, service, one));
+  return isQueued ? { ...report, isQueued } : report;
 }
 
 /** Builds the report for an assignment whose instance `first` has yet to run the version. */

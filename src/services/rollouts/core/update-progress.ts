@@ -36,6 +36,7 @@ import { isInWaves, ordersOf } from '../../waves/core/orders.ts';
 import { rolloutOf, wavePolicyOf } from '../../waves/core/records.ts';
 import { explainCausedFaults, failureOf, rollbackAtSite } from './failures.ts';
 import { keepsRollback, withoutHalted } from './halts.ts';
+import { keepsSlotOffline } from './offline-slots.ts';
 import { canClusterUpdate, isOnCluster, isPlaceless, runsAtOneChild } from './site-updates.ts';
 import { isJudgedAtSite } from './site-versions.ts';
 import { stopOf } from './stops.ts';
@@ -442,7 +443,10 @@ function slotsOf(plan: ServicePlan): number {
   const present = plan.kept.filter(
     (one) => plan.hasCurrentVersion(one) && (plan.isUpdatable(one) || isMoving(one)),
   );
-  if (plan.isCanaryWaiting) return 1 - present.length - plan.created;
+  const offline = plan.kept.filter(
+    (one) => keepsSlotOffline(plan.context, plan.service, one) && !plan.isUpdatable(one),
+  );
+  if (plan.isCanaryWaiting) return 1 - present.length - offline.length - plan.created;
   // Without a rollback, a program that is ready between two crashes must not free its slot.
   const isDone = (one: InstanceRecord) =>
     plan.isProven(one) && (!isRollbackManual(plan.service) || hasStayedReady(plan, one));
@@ -455,7 +459,7 @@ function slotsOf(plan: ServicePlan): number {
   const isToAll = isSentToAll(plan);
   const needsNoSlot = (one: InstanceRecord) =>
     isOnCluster(plan, one) && (isToAll || (hasProof && awaitsOwnMoment(plan, one)));
-  const underWay = present.filter(
+  const underWay = (hasProof ? present : [...present, ...offline]).filter(
     (one) => !isDone(one) && !isSkipped(one) && !needsNoSlot(one),
   ).length;
   // Count the staging instances from an earlier update whose predecessors have stopped, because
