@@ -30,6 +30,7 @@ export interface DependencyWait {
 type Obstacle = { readonly kind: 'pending' | 'unhealthy' | 'ended'; readonly text: string };
 
 const ABSENT: Obstacle = { kind: 'ended', text: ', which has no instance on this node' };
+const FAILING: Obstacle = { kind: 'unhealthy', text: ', which is failing' };
 const PENDING: Readonly<Record<ServiceDependency['condition'], string>> = {
   started: ' to start',
   healthy: ' to become healthy',
@@ -67,12 +68,33 @@ export class InstanceDependencies {
     return (sinceMs ?? Number.POSITIVE_INFINITY) + limits.dependencyWaitMs;
   }
 
-  /** The wait for a required dependency that has no instance on this node, if there is one. */
-  findAbsent(instance: InstanceOnNode): DependencyWait | null {
-    const absent = startDependenciesOf(instance.assignment.spec).find(
-      (one) => one.required !== false && this.#instancesOf(one, instance).length === 0,
+  /**
+   * The wait for a required dependency that would keep a staged instance from starting. A broken
+   * one counts only if the switch would stop a predecessor that serves (ADR 0151).
+   */
+  findBlocker(instance: InstanceOnNode): DependencyWait | null {
+    const { replaces = '', spec } = instance.assignment;
+    const risksOutage = instance.dependencyRule === 'all' && this.#instances.get(replaces)?.isReady;
+    for (const dependency of startDependenciesOf(spec)) {
+      if (dependency.required === false) continue;
+      const all = this.#instancesOf(dependency, instance);
+      if (all.length === 0) return describeWait(dependency, ABSENT);
+      const faults = risksOutage ? all.map((one) => this.#findLastingFault(dependency, one)) : [];
+      if (faults[0] && !faults.includes(null)) return describeWait(dependency, faults[0]);
+    }
+    return null;
+  }
+
+  /** Why `instance` does not meet the condition, unless time or the switch may change that. */
+  #findLastingFault(dependency: ServiceDependency, instance: InstanceOnNode): Obstacle | null {
+    const obstacle = findObstacle(dependency, instance);
+    if (obstacle === null || obstacle.kind === 'ended') return obstacle;
+    const needed = startDependenciesOf(instance.assignment.spec).flatMap((one) =>
+      this.#instancesOf(one, instance),
     );
-    return absent ? describeWait(absent, ABSENT) : null;
+    if ([instance, ...needed].some(({ assignment }) => assignment.isStaging)) return null;
+    if (obstacle.kind === 'unhealthy') return obstacle;
+    return instance.failures > 0 ? FAILING : null;
   }
 
   hasRunningDependent(instance: InstanceOnNode): boolean {
@@ -168,6 +190,9 @@ function findObstacle({ condition }: ServiceDependency, instance: InstanceOnNode
   const pending: Obstacle = { kind: 'pending', text: PENDING[condition] };
   if (assignment.stop) return { kind: 'ended', text: ', which is stopped' };
   if (instance.isOutdated || instance.isBusy) return pending;
+  // A rolled-back migration has completed before, and may now reject the newer schema.
+  const hasExited = finalExit !== null || instance.attempts > 0;
+  if (condition === 'completed' && assignment.isRollback && hasExited) return null;
   if (finalExit?.exitCode === 0) return null;
   if (condition === 'started') return health || finalExit ? null : pending;
   if (finalExit) return { kind: 'ended', text: `, which has failed: ${finalExit.reason}` };

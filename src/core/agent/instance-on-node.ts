@@ -131,6 +131,8 @@ export class InstanceOnNode {
 
   set assignment(assignment: Assignment) {
     this.wasStaged ||= this.#assignment.isStaging === true;
+    const isRolledBack = assignment.isRollback && !this.#assignment.isRollback;
+    if (isRolledBack && this.dependencyRule === 'all') this.dependencyRule = 'resume';
     this.#assignment = assignment;
     this.#compare();
     if (this.stage && !isSameProcess(this.stage.assignment.spec, assignment.spec)) {

@@ -211,6 +211,28 @@ describe('agent/dependencies-first', () => {
     });
   });
 
+  test.each([
+    ['unhealthy', (node: LifecycleNode) => node.check('db-1', { outcome: 'failed' })],
+    ['failing', (node: LifecycleNode) => node.exit('db-1', 1)],
+  ])('a successor is not staged while its dependency is %s and has no fix', (fault, breakDb) => {
+    const node = LifecycleNode.with(instance('app-1'), instance('db-1', CHECKED));
+    for (const id of node.starts) node.started(id);
+    breakDb(node);
+    const staging = { isStaging: true, replaces: 'app-1' } as const;
+    node.want([{ ...instance('app-2', needs('db', 'healthy')), ...staging }]);
+    const { assignment } = must(
+      node.effects.find((one) => one.type === 'stageInstance'),
+      'effect',
+    );
+    node.step({ type: 'instanceStaged', id: 'app-2', assignment, failure: null });
+    expect(node.report('app-2')).toMatchObject({
+      isStaged: undefined,
+      reason: `waiting for db, which is ${fault}`,
+    });
+    node.want([{ ...instance('db-2', CHECKED), ...staging, replaces: 'db-1' }]);
+    expect(node.report('app-2').isStaged).toBe(true);
+  });
+
   test('a service of another namespace or level is no dependency', () => {
     const node = LifecycleNode.with(
       instance('app-1', needs('db', 'started')),

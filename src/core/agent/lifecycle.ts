@@ -112,7 +112,7 @@ export class InstanceLifecycle {
     }
     if (this.staging.holdsBack(instance)) {
       this.staging.beginWhenDue(instance, nowMs); // agent/staged-never-starts
-      this.staging.followAbsence(instance, this.#dependencies.findAbsent(instance), nowMs);
+      this.staging.followBlocker(instance, this.#dependencies.findBlocker(instance), nowMs);
       return;
     }
     if (this.#followDiskVerdict(instance, nowMs)) return;
@@ -180,7 +180,9 @@ export class InstanceLifecycle {
       return false;
     }
     const reason = reportedReason(cause);
-    instance.dependencyRule = 'all';
+    // No operator watches the start after a scheduled snapshot.
+    if (stop) instance.dependencyRule = 'all';
+    else if (instance.dependencyRule === 'none') instance.dependencyRule = 'resume';
     if (instance.finalExit) this.#components.desired.saveFinalExit(instance, null);
     if (instance.isProcessRunning) this.#stop(instance);
     else if (instance.state !== 'STOPPED' || instance.report.reason !== reason) {

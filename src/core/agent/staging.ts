@@ -35,12 +35,12 @@ export class InstanceStaging {
   }
 
   /**
-   * Withholds `isStaged` while a dependency has no instance on this node. The parent would stop the
+   * Withholds `isStaged` while a dependency is missing or broken. The parent would stop the
    * old instance, and this one could not start.
    */
-  followAbsence(instance: InstanceOnNode, absence: DependencyWait | null, nowMs: number): void {
+  followBlocker(instance: InstanceOnNode, blocker: DependencyWait | null, nowMs: number): void {
     if (!instance.stage?.isDone) return;
-    if (absence) instance.reportWait(absence, nowMs);
+    if (blocker) instance.reportWait(blocker, nowMs);
     else if (instance.report.isQueued)
       instance.setState('SCHEDULED_NODE', nowMs, {
         reason: stagedReason(instance),

@@ -11,6 +11,7 @@ import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
 import { stopOf } from '../../../services/rollouts/core/stops.ts';
 import {
   isFallback,
+  isRollback,
   replacedInstances,
   versionOf,
 } from '../../../services/rollouts/core/versions.ts';
@@ -67,7 +68,7 @@ export function assignmentFor(
     ...((instance.isStaging || instance.displaces) && { isStaging: true as const }),
     ...(!isCluster && isHeldInstance(state, instance) && { activation: 'held' as const }),
     ...(instance.displaces && { displaces: [...instance.displaces] }),
-    ...(!isCluster && isRollback(service, instance) && { isRollback: true as const }),
+    ...(!isCluster && isRollback(service, instance.generation) && { isRollback: true as const }),
     ...(knownVolumes && { knownVolumes }),
     ...(stop && { stop }),
     ...(instance.lockClosings && { closeLock: closeLockOf(instance) }),
@@ -79,11 +80,6 @@ export function assignmentFor(
 /** A site has no use for the waves, whose selectors describe other sites. */
 function withoutPolicy({ rollout: _, ...spec }: ServiceSpec): ServiceSpec {
   return spec;
-}
-
-function isRollback(service: ServiceRecord, { generation }: InstanceRecord): boolean {
-  const { cause, sameAs } = versionOf(service, generation) ?? {};
-  return sameAs !== undefined && cause !== 'restart';
 }
 
 /** What a cluster needs in order to place and update the instance by itself. */

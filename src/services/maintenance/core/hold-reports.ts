@@ -1,9 +1,11 @@
 /** What a site tells its parent and its users about a version that it holds. */
+
 import { showsProgress } from '../../../core/model/download-progress.ts';
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
 import type { UpdateHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { AssignmentRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { NOT_TRIED_YET } from '../../rollouts/core/site-progress.ts';
 import { isOnTrial } from '../../rollouts/core/versions.ts';
 import { findHold, findUnstaged } from './holds.ts';
 
@@ -42,5 +44,5 @@ export function reportHold(
   const hold = describeHold(service, context);
   const waiting = describeWaitingFix(service, reason);
   if (!hold) return waiting ? { reason: waiting } : {};
-  return { hold, reason: hold.reason, updateFailures: 0, isQueued: true, isFinal: undefined };
+  return { hold, reason: hold.reason, ...NOT_TRIED_YET };
 }

@@ -20,7 +20,12 @@ import {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { siblingInstancesOn } from '../../applications/core/members.ts';
-import { addVersion, currentVersion, dropUnusedSpecs } from '../../rollouts/core/versions.ts';
+import {
+  addVersion,
+  currentVersion,
+  dropUnusedSpecs,
+  isRollback,
+} from '../../rollouts/core/versions.ts';
 import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { changeAtChild, isChangedElsewhere, pathOfChild } from '../../values/core/child-specs.ts';
 import { withSharedTable } from '../../values/core/site-table.ts';
@@ -173,6 +178,8 @@ export function adoptInstance(
   const [before, path] = [state.specOf(instance), pathOfChild(state, instance.child)];
   const change = isRestart ? 'instances' : changeAtChild(before, spec, path);
   const isUnaffected = !isRestart && (isUnsent || isChangedElsewhere(before, spec, path));
+  // A node has to learn of a rollback, because the instance may be waiting for a dependency.
+  const isRolledBack = isRollback(service, generation) && !isRollback(service, instance.generation);
   instance.sentGeneration = isUnaffected ? sentGenerationOf(instance) : undefined;
   instance.skippedGenerations = findSkippedGenerations(service, instance, generation);
   instance.generation = generation;
@@ -180,7 +187,7 @@ export function adoptInstance(
   instance.haltReason = undefined;
   // A site that has rolled back needs the new number to try the same program again.
   const isOnCluster = state.children.get(instance.child ?? '')?.record.kind === 'cluster';
-  if (change === 'none' && !isOnCluster) return;
+  if (change === 'none' && !isOnCluster && !isRolledBack) return;
   reviseAssignment(state, instance, changes);
   if (change !== 'instances' || instance.child === null) return;
   // The instance's copies keep serving users while the cluster replaces them one by one.

@@ -21,3 +21,6 @@ export function isUpdatingCopies(
     observations.reportOf(instance)?.updateFailures !== undefined
   );
 }
+
+/** Overrides a site's report, so that no failure of an earlier version counts against the next. */
+export const NOT_TRIED_YET = { updateFailures: 0, isQueued: true, isFinal: undefined } as const;

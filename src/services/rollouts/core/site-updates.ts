@@ -14,6 +14,7 @@ import { isColocated } from '../../applications/core/members.ts';
 import { isDeferred } from '../../conditions/core/excuses.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { canProgress } from './availability.ts';
+import { NOT_TRIED_YET } from './site-progress.ts';
 import { currentVersion } from './versions.ts';
 
 export function isOnCluster({ context }: ServicePlan, { child }: InstanceRecord): boolean {
@@ -90,8 +91,7 @@ export function progressOfCopies(
   if (pending.length === 0) return {};
   const first = kept.find((one) => isCurrent(one) && !observations.isReady(one));
   if (!first) {
-    if (pending.some((one) => !one.lost && canProgress(context, one, false)))
-      return { updateFailures: 0, isQueued: true };
+    if (pending.some((one) => !one.lost && canProgress(context, one, false))) return NOT_TRIED_YET;
     return { updateFailures: 0, isDeferred: true };
   }
   const report = observations.reportOf(first);

@@ -44,6 +44,7 @@ import {
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { changeSettings, specOfAssignment } from '../../reconcile/core/services.ts';
 import type { SiteRollback } from './describe-rollback.ts';
+import { NOT_TRIED_YET } from './site-progress.ts';
 import {
   addVersion,
   currentVersion,
@@ -345,12 +346,11 @@ export function reportRollback(
   service: ServiceRecord,
   { generation, id, version }: AssignmentRecord,
   context: Pick<ViewContext, 'observations' | 'state'>,
-): Pick<InstanceReport, 'rolledBack' | 'updateFailures' | 'isQueued' | 'isDeferred'> {
+): Pick<InstanceReport, 'rolledBack' | 'updateFailures' | 'isQueued' | 'isDeferred' | 'isFinal'> {
   if (generation !== undefined) return {};
   // A member that has rolled back tries again together with the postponed ones.
   const members = service.rejected ? membersWith(context.state, service) : [];
-  if (members.some(({ rejected }) => rejected?.isPostponed))
-    return { updateFailures: 0, isQueued: true };
+  if (members.some(({ rejected }) => rejected?.isPostponed)) return NOT_TRIED_YET;
   const own = ownRollbackOf(service);
   // The parent has to see the verdict even if the rollback itself waits, as on a full disk.
   if (own) return { rolledBack: { ...own, version }, isDeferred: undefined };

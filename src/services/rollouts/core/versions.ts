@@ -275,6 +275,12 @@ export function isFallback(version: VersionRecord | undefined): boolean {
   return version?.cause === 'failure' || version?.isParentFallback === true;
 }
 
+/** Whether the version returns to an earlier one, or is a site's own restart of such a version. */
+export function isRollback(service: ServiceRecord, generation: number): boolean {
+  const { cause, sameAs } = versionOf(service, generation) ?? {};
+  return sameAs !== undefined && (cause !== 'restart' || isRollback(service, sameAs));
+}
+
 /** Whether the current version replaces one that worked, and has not yet proved itself. */
 export function isOnTrial(service: ServiceRecord): boolean {
   return currentVersion(service)?.outcome === 'open' && lastWorking(service) !== undefined;
