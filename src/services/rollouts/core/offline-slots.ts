@@ -1,5 +1,5 @@
 /**
- * A place that goes offline while it tries a version keeps its slot in the rollout for a while. A
+ * A site that goes offline while it tries a version keeps its slot in the rollout for a while. A
  * bad release would otherwise reach one more site with each dropped connection, which the release
  * may itself have caused (ADR 0151).
  */
@@ -22,6 +22,7 @@ export function keepsSlotOffline(
   const { child, generation, stays } = instance;
   if (child === null || stays || generation !== service.generation) return false;
   if (observations.hasSession(child) || !isOnTrial(service)) return false;
+  if (state.children.get(child)?.record.kind !== 'cluster') return false;
   if (isUnaffected(state, instance) || isFailureAccepted(state, instance)) return false;
   const [link, spec] = [observations.children.get(child), state.specOf(instance)];
   if (!link || !isForEachPlace(spec)) return false;
