@@ -316,8 +316,11 @@ function findLostGeneration(plan: ServicePlan): number | undefined {
 export function retryRejected(service: ServiceRecord, atMs: number, changes: Changes): void {
   const spec = service.specs.get(service.rejected?.generation ?? 0);
   if (!spec) return;
+  // A failed restart has left its instances in place, and a trial would count their failure again.
+  const isRestart =
+    !service.rejected?.isPostponed && changeOf(wantedSpec(service), spec) === 'none';
   service.rejected = undefined;
-  addVersion(service, { spec, declared: undefined, cause: 'apply', atMs }, changes);
+  if (!isRestart) addVersion(service, { spec, declared: undefined, cause: 'apply', atMs }, changes);
   service.updatedAtMs = atMs;
   recordParentVersion(service);
   recountReplicas(service);
