@@ -89,6 +89,8 @@ describe.each([
     shop.schema = 2;
     await shop.send(RESTART_SHOP);
     expect(shop.tills()).toEqual(['1']);
+    await shop.release('1', '2', 2 * DEADLINE_SECONDS);
+    expect(shop.tills()).toEqual(['2']);
   });
 
   test('the till keeps serving while its successor could not start', async () => {
@@ -99,4 +101,18 @@ describe.each([
     await shop.send({ type: 'startService', name: 'shop-db' });
     expect(shop.tills()).toEqual(['2']);
   });
+});
+
+test('a till waits for the dependency of its migration, unless the release is urgent', async () => {
+  const shop = await openShop('a', {}, 'never');
+  const { own } = shop.fleet;
+  own.migrate = { ...own.migrate, dependsOn: [{ service: 'shop-db' }] };
+  own.till = { ...own.till, dependsOn: [{ service: 'shop-migrate', condition: 'completed' }] };
+  await shop.send({ type: 'stopService', name: 'shop-db' });
+  await shop.release('2', '2');
+  expect(shop.tills()).toEqual(['1']);
+  await shop.fleet.steer('expedite');
+  expect(shop.tills()).toEqual([]);
+  await shop.send({ type: 'startService', name: 'shop-db' });
+  expect(shop.tills()).toEqual(['2']);
 });

@@ -73,15 +73,24 @@ export class InstanceDependencies {
    * one counts only if the switch would stop a predecessor that serves (ADR 0151).
    */
   findBlocker(instance: InstanceOnNode): DependencyWait | null {
-    const { replaces = '', spec } = instance.assignment;
-    const risksOutage = instance.dependencyRule === 'all' && this.#instances.get(replaces)?.isReady;
-    for (const dependency of startDependenciesOf(spec)) {
-      if (dependency.required === false) continue;
-      const all = this.#instancesOf(dependency, instance);
-      if (all.length === 0) return describeWait(dependency, ABSENT);
-      const faults = risksOutage ? all.map((one) => this.#findLastingFault(dependency, one)) : [];
-      if (faults[0] && !faults.includes(null)) return describeWait(dependency, faults[0]);
-    }
+    const absent = requiredBy(instance).find((one) => !this.#instancesOf(one, instance)[0]);
+    if (absent) return describeWait(absent, ABSENT);
+    const { activation, replaces = '' } = instance.assignment;
+    // The predecessor may be what breaks the dependency, which only an operator can tell.
+    if (activation === 'now' || instance.dependencyRule !== 'all') return null;
+    return this.#instances.get(replaces)?.isReady ? this.#findBrokenDependency(instance) : null;
+  }
+
+  /** Also follows the staged instances that have to start first, such as a new migration. */
+  #findBrokenDependency(instance: InstanceOnNode): DependencyWait | null {
+    const starting = new Set([instance]);
+    for (const dependent of starting)
+      for (const dependency of requiredBy(dependent)) {
+        const all = this.#instancesOf(dependency, dependent);
+        const faults = all.map((one) => this.#findLastingFault(dependency, one));
+        if (faults[0] && !faults.includes(null)) return describeWait(dependency, faults[0]);
+        for (const one of all) if (one.assignment.isStaging) starting.add(one);
+      }
     return null;
   }
 
@@ -148,12 +157,13 @@ export class InstanceDependencies {
     const active = all.filter(({ assignment }) => !assignment.isStaging);
     // A download may take hours, so only a migration that has yet to run is worth waiting for.
     // The members of an application switch together, so that one is from a later release.
-    const hasSwitched = instance.wasStaged && instance.assignment.spec.application !== undefined;
+    const isMember = instance.assignment.spec.application !== undefined;
+    const hasSwitched = instance.wasStaged && isMember;
     const countsStaging =
       active.length === 0 || (dependency.condition === 'completed' && !hasSwitched);
-    const due = all.filter(
-      ({ assignment }) => instance.wasStaged || assignment.activation !== 'held',
-    );
+    const isLater = ({ assignment: { activation } }: InstanceOnNode) =>
+      activation === 'held' || (activation === 'now' && isMember);
+    const due = all.filter((one) => instance.wasStaged || !isLater(one));
     const counted = countsStaging && !isResuming ? due : active;
     const found =
       counted.length > 0 ? counted.map((one) => findObstacle(dependency, one)) : [ABSENT];
@@ -170,6 +180,10 @@ export class InstanceDependencies {
       (one) => one.isWanted && one.refusal === null && refersTo(dependency, dependent, one),
     );
   }
+}
+
+function requiredBy({ assignment }: InstanceOnNode): ServiceDependency[] {
+  return startDependenciesOf(assignment.spec).filter(({ required }) => required !== false);
 }
 
 function refersTo(
@@ -191,8 +205,8 @@ function findObstacle({ condition }: ServiceDependency, instance: InstanceOnNode
   if (assignment.stop) return { kind: 'ended', text: ', which is stopped' };
   if (instance.isOutdated || instance.isBusy) return pending;
   // A rolled-back migration has completed before, and may now reject the newer schema.
-  const hasExited = finalExit !== null || instance.attempts > 0;
-  if (condition === 'completed' && assignment.isRollback && hasExited) return null;
+  const hasEnded = finalExit !== null || instance.attempts >= assignment.spec.update.maxFailures;
+  if (condition === 'completed' && assignment.isRollback && hasEnded) return null;
   if (finalExit?.exitCode === 0) return null;
   if (condition === 'started') return health || finalExit ? null : pending;
   if (finalExit) return { kind: 'ended', text: `, which has failed: ${finalExit.reason}` };

@@ -255,7 +255,7 @@ export const assignmentSchema = z.strictObject({
   /**
    * For a cluster: with `held` it only stages the version, and with `now` it activates the version
    * without waiting for a maintenance window (ADR 0109). For a node, `held` means that no other
-   * instance should wait for this one.
+   * instance should wait for this one, and `now` that it is staged despite a broken dependency.
    */
   activation: z.optional(z.enum(['held', 'now'])),
   /** For a cluster: which of the sites below it are released or pinned. */

@@ -66,7 +66,7 @@ export function assignmentFor(
       ? { replaces: old.id }
       : {}),
     ...((instance.isStaging || instance.displaces) && { isStaging: true as const }),
-    ...(!isCluster && isHeldInstance(state, instance) && { activation: 'held' as const }),
+    ...(!isCluster && activationForNode(state, instance)),
     ...(instance.displaces && { displaces: [...instance.displaces] }),
     ...(!isCluster && isRollback(service, instance.generation) && { isRollback: true as const }),
     ...(knownVolumes && { knownVolumes }),
@@ -80,6 +80,15 @@ export function assignmentFor(
 /** A site has no use for the waves, whose selectors describe other sites. */
 function withoutPolicy({ rollout: _, ...spec }: ServiceSpec): ServiceSpec {
   return spec;
+}
+
+function activationForNode(
+  state: OrchestratorState,
+  instance: InstanceRecord,
+): Pick<SentAssignment, 'activation'> {
+  if (instance.isStaging && state.assignmentOf(instance)?.activation === 'now')
+    return { activation: 'now' };
+  return isHeldInstance(state, instance) ? { activation: 'held' } : {};
 }
 
 /** What a cluster needs in order to place and update the instance by itself. */

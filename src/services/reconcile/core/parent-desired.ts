@@ -182,9 +182,11 @@ function storeAssignment(
   const assignment = service.assignments?.get(id) ?? { id, version, copies: 1 };
   state.addAssignment(service, assignment);
   const hasNewNode = assignment.node !== node;
+  const hasNewUrgency = (assignment.activation === 'now') !== (sent.activation === 'now');
   for (const instance of state.instancesOfAssignment(id)) {
     if (isStaging && instance.child === null) instance.isStaging = true;
-    if (hasNewNode) reviseAssignment(state, instance, changes);
+    if (hasNewNode || (hasNewUrgency && instance.isStaging))
+      reviseAssignment(state, instance, changes);
   }
   // The parent may want the assignment again before its last instance is gone.
   assignment.removal = undefined;
