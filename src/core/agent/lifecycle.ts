@@ -180,9 +180,7 @@ export class InstanceLifecycle {
       return false;
     }
     const reason = reportedReason(cause);
-    // No operator watches the start after a scheduled snapshot.
-    if (stop) instance.dependencyRule = 'all';
-    else if (instance.dependencyRule === 'none') instance.dependencyRule = 'resume';
+    instance.dependencyRule = 'all';
     if (instance.finalExit) this.#components.desired.saveFinalExit(instance, null);
     if (instance.isProcessRunning) this.#stop(instance);
     else if (instance.state !== 'STOPPED' || instance.report.reason !== reason) {
