@@ -103,12 +103,28 @@ describe.each([
   });
 });
 
-test('a till waits for the dependency of its migration, unless the release is urgent', async () => {
+/** The till depends only on its migration, whose database is stopped. */
+async function stopDatabaseOfMigration() {
   const shop = await openShop('a', {}, 'never');
   const { own } = shop.fleet;
   own.migrate = { ...own.migrate, dependsOn: [{ service: 'shop-db' }] };
   own.till = { ...own.till, dependsOn: [{ service: 'shop-migrate', condition: 'completed' }] };
+  await shop.release('1', '1');
   await shop.send({ type: 'stopService', name: 'shop-db' });
+  return shop;
+}
+
+test('a till keeps serving while the migration of an earlier release waits', async () => {
+  const shop = await stopDatabaseOfMigration();
+  await shop.release('2', '1');
+  await shop.release('2', '2', 2 * DEADLINE_SECONDS);
+  expect(shop.tills()).toEqual(['1']);
+  await shop.send({ type: 'startService', name: 'shop-db' });
+  expect([shop.tills(), shop.schema]).toEqual([['2'], 2]);
+});
+
+test('a till waits for the dependency of its migration, unless the release is urgent', async () => {
+  const shop = await stopDatabaseOfMigration();
   await shop.release('2', '2');
   expect(shop.tills()).toEqual(['1']);
   await shop.fleet.steer('expedite');

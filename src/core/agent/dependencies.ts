@@ -81,7 +81,7 @@ export class InstanceDependencies {
     return this.#instances.get(replaces)?.isReady ? this.#findBrokenDependency(instance) : null;
   }
 
-  /** Also follows the staged instances that have to start first, such as a new migration. */
+  /** Also follows the instances that have to start first, such as a new migration. */
   #findBrokenDependency(instance: InstanceOnNode): DependencyWait | null {
     const starting = new Set([instance]);
     for (const dependent of starting)
@@ -89,7 +89,7 @@ export class InstanceDependencies {
         const all = this.#instancesOf(dependency, dependent);
         const faults = all.map((one) => this.#findLastingFault(dependency, one));
         if (faults[0] && !faults.includes(null)) return describeWait(dependency, faults[0]);
-        for (const one of all) if (one.assignment.isStaging) starting.add(one);
+        for (const one of all) if (awaitsFirstStart(one)) starting.add(one);
       }
     return null;
   }
@@ -180,6 +180,10 @@ export class InstanceDependencies {
       (one) => one.isWanted && one.refusal === null && refersTo(dependency, dependent, one),
     );
   }
+}
+
+function awaitsFirstStart({ assignment, dependencyRule, finalExit }: InstanceOnNode): boolean {
+  return assignment.isStaging === true || (dependencyRule === 'all' && finalExit === null);
 }
 
 function requiredBy({ assignment }: InstanceOnNode): ServiceDependency[] {

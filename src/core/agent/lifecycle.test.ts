@@ -200,6 +200,24 @@ describe('agent/dependencies-first', () => {
     expect(node.rebooted('app-1', 'job-1', 'db-1').starts).toEqual(['app-1']);
   });
 
+  test('after a restore, the migration has to succeed again before the program starts', () => {
+    const node = LifecycleNode.with(
+      instance('app-1', needs('job', 'completed')),
+      instance('job-1', NEVER),
+    );
+    node.started('job-1');
+    node.exit('job-1', 0);
+    node.started('app-1');
+    const hold = { application: 'app', owners: ['job'], volumes: [], hostFolders: [] };
+    node.step({ type: 'holdsChanged', holds: [{ ...hold, mode: 'stop', reason: 'restoring' }] });
+    node.step({ type: 'instanceStopped', id: 'app-1' });
+    node.step({ type: 'holdsChanged', holds: [] });
+    node.started('job-1');
+    node.exit('job-1', 1);
+    node.pass(limits.dependencyWaitMs);
+    expect(node.starts).toEqual(['job-1', 'app-1', 'job-1']);
+  });
+
   test('a new version waits for the new migration, although the old one has completed', () => {
     const node = runningShop();
     node.want([instance('app-2', needs('job', 'completed')), instance('job-2', NEVER)]);
