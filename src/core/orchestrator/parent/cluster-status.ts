@@ -20,7 +20,10 @@ import {
   explainUnavailable,
   isAvailable,
 } from '../../../services/rollouts/core/availability.ts';
-import { keepsSlotOffline } from '../../../services/rollouts/core/offline-slots.ts';
+import {
+  keepsSlotOffline,
+  reportOfflineTrial,
+} from '../../../services/rollouts/core/offline-slots.ts';
 import { isUpdatingCopies } from '../../../services/rollouts/core/site-progress.ts';
 import { progressOfCopies } from '../../../services/rollouts/core/site-updates.ts';
 import { reportRollback } from '../../../services/rollouts/core/site-versions.ts';
@@ -81,6 +84,8 @@ export class ClusterStatus {
    * later report.
    */
   readonly #collected = new Set<string>();
+  /** The assignments that keep their slot at the parent, until a deadline that no event marks. */
+  readonly #keepingSlots = new Set<string>();
   #progressAtMs = Number.NEGATIVE_INFINITY;
   /** The version of the desired state when the last status was built. */
   #version = 0;
@@ -208,6 +213,7 @@ export class ClusterStatus {
       for (const id of this.#collected) this.#touched.add(id);
       this.#collected.clear();
     }
+    for (const id of this.#keepingSlots) this.#touched.add(id);
     if (this.#touchedServices.size > 0) this.#touchAssignmentsOfServices(state);
     if (this.#touched.size === 0) return;
     this.#touchSiblings(state);
@@ -247,6 +253,7 @@ export class ClusterStatus {
   #refresh(id: string, context: ViewContext, settled: boolean): void {
     const service = context.state.serviceOfAssignment(id);
     const assignment = service?.assignments?.get(id);
+    this.#keepingSlots.delete(id);
     if (!service || !assignment) {
       if (this.#reports.delete(id)) this.#revision += 1;
       return;
@@ -255,21 +262,22 @@ export class ClusterStatus {
     const report = upwardReport(service, assignment, context, settled);
     const usage = clusterUsage(service, id, context, this.#users);
     const readyCopies = copiesForParent(context, id, wantedSpec(service, assignment));
+    const copies = context.state.instancesOfAssignment(id);
+    const slot = report.isDeferred && reportOfflineTrial(service, copies, context);
+    if (slot) this.#keepingSlots.add(id);
     const fresh = {
       ...report,
-      ...reportProblem(context.state.instancesOfAssignment(id), context),
+      ...reportProblem(copies, context),
       ...reportTrial(service, assignment, report, context),
+      ...slot,
       ...reportHold(service, assignment, report, context),
       ...reportRollback(service, assignment, context),
       ...reportPreemption(assignment, context),
-      ...(!assignment.removal &&
-        reportStop(service, context.state.instancesOfAssignment(id), context)),
-      ...reportOutcomes(service, context.state.instancesOfAssignment(id), context),
+      ...(!assignment.removal && reportStop(service, copies, context)),
+      ...reportOutcomes(service, copies, context),
       ...reportWaiting(service, context),
       ...reportScaling(service, assignment, context),
-      ...(context.state.instancesOfAssignment(id).some((one) => isSuspect(context, one)) && {
-        isSuspect: true as const,
-      }),
+      ...(copies.some((one) => isSuspect(context, one)) && { isSuspect: true as const }),
       ...(usage ? { usage } : {}),
       ...(readyCopies ? { readyCopies } : {}),
       ...(isUnheard(id, context) ? { isUnheard: true as const } : {}),
