@@ -8,6 +8,7 @@ import { POSTGRES_DATA } from '../../rig/postgres-image.ts';
 import { BROKER_LABEL, type ShopChain } from './chain.ts';
 import { ComposeProject } from './compose-project.ts';
 import {
+  HANGING_UPDATE,
   HEAD_OFFICE,
   isMember,
   LEDGER,
@@ -35,8 +36,11 @@ export interface ShopSettings {
   readonly maxParallel: number;
 }
 
-/** `crashes`: the program exits at once. `fits nowhere`: no node has a label that it needs. */
-export type BadRelease = 'crashes' | 'fits nowhere';
+/**
+ * `crashes`: the program exits at once. `hangs`: it never passes its readiness check. `fits
+ * nowhere`: no node has a label that it needs.
+ */
+export type BadRelease = 'crashes' | 'hangs' | 'fits nowhere';
 
 /** While this file is in the evidence folder, the nightly task does not finish. */
 export const HOLD_FILE = 'hold-nightly';
@@ -257,7 +261,8 @@ done`;
       // For a container this is a limit, and the default would slow down Postgres.
       // With cgroup v1, a container cannot start with a higher limit than its box has.
       resources: { cpu: Math.min(1, this.#chain.cores ?? 1) },
-      update: { maxParallel, provenAfter: '1s' },
+      health: defect === 'hangs' ? { readiness: { command: ['false'] } } : undefined,
+      update: { maxParallel, provenAfter: '1s', ...(defect === 'hangs' && HANGING_UPDATE) },
       restart: { backoff: '100ms', maxBackoff: '1s' },
     };
   }

@@ -9,7 +9,7 @@ import { MOSQUITTO_DATA } from '../../rig/mosquitto-image.ts';
 import { POSTGRES_DATA } from '../../rig/postgres-image.ts';
 import type { BadRelease, ShopSettings } from './application.ts';
 import { BROKER_LABEL, type ShopChain } from './chain.ts';
-import { MEMBERS, type ShopService } from './layout.ts';
+import { HANGING_UPDATE, MEMBERS, type ShopService } from './layout.ts';
 import { HOST_FOLDERS } from './machine.ts';
 
 export type Releases = Readonly<Record<ShopService, number>>;
@@ -66,8 +66,11 @@ export class ComposeProject {
       bad?.service === service ? { provenAfter: '60s' } : undefined;
     const services = MEMBERS.map((one) => {
       const publish = one === 'till' ? this.routes : undefined;
-      const fields = { placement: { labels: labelsOf(one) }, update: updateOf(one), publish };
-      return [one, { 'x-tendril': fields, expose: publish && [8080] }];
+      const isHanging = bad?.service === one && bad.defect === 'hangs';
+      const update = isHanging ? HANGING_UPDATE : updateOf(one);
+      const fields = { placement: { labels: labelsOf(one) }, update, publish };
+      const healthcheck = isHanging ? { test: ['CMD', 'false'] } : undefined;
+      return [one, { 'x-tendril': fields, expose: publish && [8080], healthcheck }];
     });
     const backup = { schedule: this.backupSchedule, hostFolders: storage.db === 'host folder' };
     const extension = {

@@ -53,6 +53,9 @@ export function referenceTo(service: ShopService, format: ShopFormat): string {
 export const STORAGE_KINDS = ['volume', 'host folder', 'image volume'] as const;
 export type StorageKind = (typeof STORAGE_KINDS)[number];
 
+/** The `update` of a release that never becomes ready, so that it fails within a round. */
+export const HANGING_UPDATE = { deadline: '20s' } as const;
+
 /** The only site that runs `reports`, which has `replicas: 1`. */
 export const HEAD_OFFICE = 'ulm';
 

@@ -34,6 +34,13 @@ const CORDON_LOCKS = ['first start', 'new version'];
 
 const BACKUP_FILE = 'hq.age';
 
+const BAD_UPDATES = SERVICES.flatMap((service) =>
+  (['crashes', 'hangs'] as const).map((defect) => ({ service, defect })),
+);
+
+/** How long the operator waits for a hanging release to start. A fault may prevent that start. */
+const HANG_LIMIT_MS = 30_000;
+
 export const OPERATIONS = {
   ...SITE_OPERATIONS,
 
@@ -48,18 +55,22 @@ export const OPERATIONS = {
   },
 
   'bad update'(random, site, format) {
-    const service = pick(random, SERVICES);
+    const { defect, service } = pick(random, BAD_UPDATES);
     return {
-      target: service,
+      target: `${service} ${defect}`,
       // A failure would also roll back the other changes to the application.
       locks: unitOf(service, format),
       ...interruptUpdate(random, site, service, format),
       async run(journey) {
+        if (defect === 'hangs') return overtakeHangingRelease(journey, service);
         // A till has no data, so it keeps running until its successor is ready.
         if (isStateful(service, format)) permitReplacement(journey, service);
         await journey.application.release(service, 'crashes');
       },
-      finish: (journey) => waitForAlert(journey, 'UpdateFailed', nameOf(service, format)),
+      async finish(journey) {
+        if (defect === 'crashes')
+          await waitForAlert(journey, 'UpdateFailed', nameOf(service, format));
+      },
     };
   },
 
@@ -247,6 +258,18 @@ export const OPERATIONS = {
 } satisfies Record<string, Operation>;
 
 export type OperationName = keyof typeof OPERATIONS;
+
+/** Applies a release that never becomes ready, and its fix as soon as a site runs it (ADR 0150). */
+async function overtakeHangingRelease(journey: Journey, service: ShopService): Promise<void> {
+  const { application, monitor, timeline } = journey;
+  const working = application.wanted[service];
+  permitReplacement(journey, service);
+  await application.release(service, 'hangs');
+  await timeline.waitAtMost(HANG_LIMIT_MS, () =>
+    monitor.find({ service }).some(({ release }) => release > working),
+  );
+  await update(journey, service);
+}
 
 /** Returns to an earlier release. Without one, it starts an update and rolls that back at once. */
 async function rollBack(journey: Journey, service: ShopService): Promise<void> {
