@@ -220,7 +220,7 @@ export class Agent {
     this.#effects = [];
     this.#handle(input, nowMs);
     this.#locks.expire();
-    for (const instance of [...this.#instances.values()]) this.#lifecycle.advance(instance, nowMs);
+    this.#lifecycle.advanceAll(nowMs);
     this.#locks.publish();
     if (this.#address !== null)
       for (const instance of this.#instances.values()) instance.followAddress(this.#address);

@@ -1,13 +1,12 @@
 /**
- * The `dependsOn` of the instances on a node. A dependency refers to the instances on this node
- * whose service has that name, in the same namespace and declared at the same level.
+ * The `dependsOn` of the instances on a node. The agent asks about every instance in each step, so
+ * what takes a walk through the dependencies is computed once per step.
  *
  * Maintains agent/dependencies-first.
  */
-import { levelOf } from '../base/ids.ts';
 import { limits } from '../base/limits/limits.ts';
-import { namespaceOf, shortName } from '../base/namespaces.ts';
 import { type ServiceDependency, startDependenciesOf } from '../model/spec/lifecycle.ts';
+import { DependencyIndex, isAccepted } from './dependency-index.ts';
 import type { InstanceOnNode } from './instance-on-node.ts';
 
 /**
@@ -41,9 +40,21 @@ export class InstanceDependencies {
   readonly #instances: ReadonlyMap<string, InstanceOnNode>;
   /** Since when each resuming instance has been waiting. */
   readonly #waitingSinceMs = new WeakMap<InstanceOnNode, number>();
+  #cachedIndex: DependencyIndex | undefined;
+  #cachedBlockers: ReadonlyMap<InstanceOnNode, DependencyWait> | undefined;
 
   constructor(instances: ReadonlyMap<string, InstanceOnNode>) {
     this.#instances = instances;
+  }
+
+  /** Call this once an input has been handled, and before any query. */
+  beginStep(): void {
+    this.#cachedIndex = this.#cachedBlockers = undefined;
+  }
+
+  get #index(): DependencyIndex {
+    this.#cachedIndex ??= new DependencyIndex(this.#instances.values());
+    return this.#cachedIndex;
   }
 
   /** Call this when a start is due. Returns whether the instance has to wait, and reports why. */
@@ -73,55 +84,49 @@ export class InstanceDependencies {
    * one counts only if the switch would stop a predecessor that serves (ADR 0151).
    */
   findBlocker(instance: InstanceOnNode): DependencyWait | null {
-    const absent = requiredBy(instance).find((one) => !this.#instancesOf(one, instance)[0]);
+    const absent = requiredBy(instance).find((one) => !this.#index.instancesOf(one, instance)[0]);
     if (absent) return describeWait(absent, ABSENT);
     const { activation, replaces = '' } = instance.assignment;
     // The predecessor may be what breaks the dependency, which only an operator can tell.
     if (activation === 'now' || instance.dependencyRule !== 'all') return null;
-    return this.#instances.get(replaces)?.isReady ? this.#findBrokenDependency(instance) : null;
+    if (!this.#instances.get(replaces)?.isReady) return null;
+    this.#cachedBlockers ??= this.#findBlockers();
+    return this.#cachedBlockers.get(instance) ?? null;
   }
 
-  /** Also follows the instances that have to start first, such as a new migration. */
-  #findBrokenDependency(instance: InstanceOnNode): DependencyWait | null {
-    const starting = new Set([instance]);
-    for (const dependent of starting)
-      for (const dependency of requiredBy(dependent)) {
-        const all = this.#instancesOf(dependency, dependent);
-        const faults = all.map((one) => this.#findLastingFault(dependency, one));
-        if (faults[0] && !faults.includes(null)) return describeWait(dependency, faults[0]);
-        for (const one of all) if (awaitsFirstStart(one)) starting.add(one);
+  /** The broken dependency of each instance that has yet to start, or of one that it waits for. */
+  #findBlockers(): Map<InstanceOnNode, DependencyWait> {
+    const starting = [...this.#instances.values()].filter(awaitsFirstStart);
+    const repairable = new Set(starting.filter(isStaging));
+    for (const staging of starting.filter(isStaging))
+      for (const { instance } of this.#index.dependentsOf(staging)) repairable.add(instance);
+    const blockers = new Map<InstanceOnNode, DependencyWait>();
+    for (const instance of starting)
+      for (const dependency of requiredBy(instance)) {
+        const faults = this.#index
+          .instancesOf(dependency, instance)
+          .map((one) => findLastingFault(dependency, one, repairable.has(one)));
+        if (faults[0] && !faults.includes(null) && !blockers.has(instance))
+          blockers.set(instance, describeWait(dependency, faults[0]));
       }
-    return null;
-  }
-
-  /** Why `instance` does not meet the condition, unless time or the switch may change that. */
-  #findLastingFault(dependency: ServiceDependency, instance: InstanceOnNode): Obstacle | null {
-    const obstacle = findObstacle(dependency, instance);
-    if (obstacle === null || obstacle.kind === 'ended') return obstacle;
-    const needed = startDependenciesOf(instance.assignment.spec).flatMap((one) =>
-      this.#instancesOf(one, instance),
-    );
-    if ([instance, ...needed].some(({ assignment }) => assignment.isStaging)) return null;
-    if (obstacle.kind === 'unhealthy') return obstacle;
-    return instance.failures > 0 ? FAILING : null;
+    // The loop also visits the entries that it adds.
+    for (const [blocked, wait] of blockers)
+      for (const { dependency, instance } of this.#index.dependentsOf(blocked))
+        if (dependency.required !== false && awaitsFirstStart(instance) && !blockers.has(instance))
+          blockers.set(instance, wait);
+    return blockers;
   }
 
   hasRunningDependent(instance: InstanceOnNode): boolean {
-    return [...this.#instances.values()].some(
-      (other) =>
-        other.isProcessRunning &&
-        startDependenciesOf(other.assignment.spec).some((one) => refersTo(one, other, instance)),
-    );
+    return this.#index.dependentsOf(instance).some((one) => one.instance.isProcessRunning);
   }
 
   /** Whether the instance can complete, and another one depends on that. */
   isAwaited(instance: InstanceOnNode): boolean {
     if (instance.assignment.spec.restart.policy === 'always') return false;
-    for (const other of this.#instances.values())
-      for (const dependency of other.isWanted ? (other.assignment.spec.dependsOn ?? []) : [])
-        if (dependency.condition === 'completed' && refersTo(dependency, other, instance))
-          return true;
-    return false;
+    return this.#index
+      .dependentsOf(instance)
+      .some((one) => one.instance.isWanted && one.dependency.condition === 'completed');
   }
 
   /**
@@ -131,7 +136,7 @@ export class InstanceDependencies {
   needsRestart(instance: InstanceOnNode): boolean {
     for (const dependency of instance.assignment.spec.dependsOn ?? []) {
       if (!dependency.restart) continue;
-      const current = this.#instancesOf(dependency, instance);
+      const current = this.#index.instancesOf(dependency, instance);
       const met = current.filter((one) => !findObstacle(dependency, one)).map(({ id }) => id);
       if (met.length === 0) continue;
       const known = instance.knownDependencies.get(dependency.service);
@@ -153,7 +158,7 @@ export class InstanceDependencies {
 
   #findObstacleFor(instance: InstanceOnNode, dependency: ServiceDependency): Obstacle | undefined {
     const isResuming = instance.dependencyRule === 'resume';
-    const all = this.#instancesOf(dependency, instance);
+    const all = this.#index.instancesOf(dependency, instance);
     const active = all.filter(({ assignment }) => !assignment.isStaging);
     // A download may take hours, so only a migration that has yet to run is worth waiting for.
     // The members of an application switch together, so that one is from a later release.
@@ -174,32 +179,35 @@ export class InstanceDependencies {
         dependency.required === false ? kind === 'pending' : !(isResuming && kind === 'ended'),
       );
   }
-
-  #instancesOf(dependency: ServiceDependency, dependent: InstanceOnNode): InstanceOnNode[] {
-    return [...this.#instances.values()].filter(
-      (one) => one.isWanted && one.refusal === null && refersTo(dependency, dependent, one),
-    );
-  }
 }
 
-function awaitsFirstStart({ assignment, dependencyRule, finalExit }: InstanceOnNode): boolean {
-  return assignment.isStaging === true || (dependencyRule === 'all' && finalExit === null);
+function isStaging({ assignment }: InstanceOnNode): boolean {
+  return assignment.isStaging === true;
+}
+
+function awaitsFirstStart(instance: InstanceOnNode): boolean {
+  const { dependencyRule, finalExit } = instance;
+  return isAccepted(instance) && (isStaging(instance) || (dependencyRule === 'all' && !finalExit));
 }
 
 function requiredBy({ assignment }: InstanceOnNode): ServiceDependency[] {
   return startDependenciesOf(assignment.spec).filter(({ required }) => required !== false);
 }
 
-function refersTo(
-  { service }: ServiceDependency,
-  { assignment: dependent }: InstanceOnNode,
-  { assignment: other }: InstanceOnNode,
-): boolean {
-  return (
-    shortName(other.service) === service &&
-    namespaceOf(other.service) === namespaceOf(dependent.service) &&
-    levelOf(other.id) === levelOf(dependent.id)
-  );
+/**
+ * Why `instance` does not meet the condition, unless time or the switch may change that.
+ * `mayBeRepaired`: the switch replaces the instance, or a service that it needs.
+ */
+function findLastingFault(
+  dependency: ServiceDependency,
+  instance: InstanceOnNode,
+  mayBeRepaired: boolean,
+): Obstacle | null {
+  const obstacle = findObstacle(dependency, instance);
+  if (obstacle === null || obstacle.kind === 'ended') return obstacle;
+  if (mayBeRepaired) return null;
+  if (obstacle.kind === 'unhealthy') return obstacle;
+  return instance.failures > 0 ? FAILING : null;
 }
 
 /** Why `instance` does not meet the condition, or null if it does. Completion meets every one. */

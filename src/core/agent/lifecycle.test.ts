@@ -251,6 +251,37 @@ describe('agent/dependencies-first', () => {
     expect(node.report('app-2').isStaged).toBe(true);
   });
 
+  test('a step reads each dependency of a large update only a few times', () => {
+    const names = Array.from({ length: 30 }, (_, at) => `s${at}`);
+    const small = { ...NEVER, resources: { cpu: 0.001, memory: '8Mi' } };
+    const node = LifecycleNode.with(...names.map((name) => instance(`${name}-1`, small)));
+    for (const id of node.starts) node.started(id);
+    let reads = 0;
+    const dependOn = (name: string) => ({
+      condition: 'completed' as const,
+      get service() {
+        reads += 1;
+        return name;
+      },
+    });
+    const successors = names.map((name, at) => {
+      const { spec, ...rest } = instance(`${name}-2`, small);
+      const dependsOn = names.slice(0, at).map(dependOn);
+      return {
+        ...rest,
+        spec: { ...spec, dependsOn },
+        isStaging: true as const,
+        replaces: `${name}-1`,
+      };
+    });
+    node.want(successors);
+    reads = 0;
+    node.pass(1);
+    const count = successors.flatMap(({ spec }) => spec.dependsOn).length;
+    expect(reads / count).toBeGreaterThanOrEqual(1);
+    expect(reads / count).toBeLessThan(5);
+  });
+
   test('a service of another namespace or level is no dependency', () => {
     const node = LifecycleNode.with(
       instance('app-1', needs('db', 'started')),

@@ -88,8 +88,13 @@ export class InstanceLifecycle {
     this.#health = new HealthChecks(components.emit, components.random);
   }
 
-  /** Chooses the next effect for an instance. No other code makes this choice. */
-  advance(instance: InstanceOnNode, nowMs: number): void {
+  /** Chooses the next effect for each instance. No other code makes this choice. */
+  advanceAll(nowMs: number): void {
+    this.#dependencies.beginStep();
+    for (const instance of [...this.#instances.values()]) this.#advance(instance, nowMs);
+  }
+
+  #advance(instance: InstanceOnNode, nowMs: number): void {
     if (instance.isBusy) return; // agent/one-effect-per-instance
     if (this.#findHold(instance, 'freeze')) return;
     if (!instance.isWanted || instance.isOutdated) {
