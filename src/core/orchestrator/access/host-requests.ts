@@ -6,13 +6,22 @@
  *    rest.
  *  - host-access/stopping-is-allowed: Stopping and deleting a program need no such permission.
  *    Reducing an allowance stops no program.
+ *  - host-access/source-can-reapply: As an exception, replacing or deleting an application needs its
+ *    host access if a source with more rights can apply it again. The sender could otherwise change
+ *    its secrets in between (ADR 0152).
  *  - host-access/meets-requirements: No request declares a program that breaks the requirements of
  *    its namespace. Only a sender with `host.privileged` can start, change or enter an older one.
  */
 
-import { isSameResource } from '../../../services/applications/core/records.ts';
+import {
+  historyOf,
+  isSameResource,
+  readMembers,
+} from '../../../services/applications/core/records.ts';
 import { findEquivalentRequests } from '../../../services/applications/core/requests.ts';
+import { replicasAfter } from '../../../services/reconcile/core/service-requests.ts';
 import { rollbackTarget } from '../../../services/rollouts/core/release-requests.ts';
+import { stopOf } from '../../../services/rollouts/core/stops.ts';
 import { specOf } from '../../../services/rollouts/core/versions.ts';
 import { findMoveGroup } from '../../../services/volume-moves/core/group.ts';
 import { findStartingRequests } from '../../../services/waves/core/requests.ts';
@@ -33,6 +42,7 @@ import { CONTENT_KINDS } from '../../kinds/references.ts';
 import { RULES } from '../../kinds/rules.ts';
 import type { SealedSecretSpec } from '../../kinds/secret/schema.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
+import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { RequestOf } from '../requests/request-handler.ts';
 import { definitionOf } from '../requests/requests.ts';
@@ -40,7 +50,7 @@ import type { ResourceRecord, ServiceRecord } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { accessIndexOf } from './access-state.ts';
 import { ofSpec, refuseUsers } from './host-users.ts';
-import { asEarlier, findReaders, findRestorableMembers } from './live-versions.ts';
+import { asEarlier, findFallbacks, findReaders, findRestorableMembers } from './live-versions.ts';
 
 const ALL_HOST_PERMISSIONS = [...new Set(Object.values(HOST_PERMISSIONS))];
 
@@ -59,6 +69,7 @@ export function refuseHostAccess(
   return refuseUsers(state, principal.name, isPermitted, [
     ...hostUsersOf(state, request),
     ...ofReaders(state, new Set(contentsChangedBy(state, request))),
+    ...ofSourceApplication(state, principal, request),
   ]);
 }
 
@@ -83,7 +94,7 @@ export function listHostPermissions(principal: Principal, scope?: Scope): Permis
 function hostUsersOf(state: OrchestratorState, request: ClientRequest): readonly HostUser[] {
   switch (request.type) {
     case 'applyService':
-      return [{ ...ofSpec(request.name, request.spec), isNew: true }];
+      return [{ ...ofSpec(request.name, request.spec), isNew: true }, ...ofWidened(state, request)];
     case 'scaleService':
     case 'restartService':
     case 'startService':
@@ -116,6 +127,53 @@ function ofService({ generation, key, specs }: ServiceRecord): HostUser {
   return ofSpec(key, must(specs.get(generation), 'present spec'));
 }
 
+/** A higher count or wider sharing also applies to the version that a failure restores. */
+function ofWidened(
+  state: OrchestratorState,
+  { name, spec }: RequestOf<'applyService'>,
+): HostUser[] {
+  const service = state.services.get(name);
+  if (!service) return [];
+  const { sharedWith = [] } = must(service.specs.get(service.generation), 'present spec');
+  if (spec.sharedWith?.some((one) => !sharedWith.includes(one))) return findFallbacks(service);
+  if (isForEachPlace(spec) || replicasAfter(service, spec) <= service.replicas) return [];
+  return findFallbacks(service).filter(({ specs }) => !specs.some(isForEachPlace));
+}
+
+/** host-access/source-can-reapply */
+function ofSourceApplication(
+  state: OrchestratorState,
+  sender: Principal,
+  request: ClientRequest,
+): HostUser[] {
+  switch (request.type) {
+    case 'steerRollout':
+      return findStartingRequests(state, request).flatMap((one) =>
+        ofSourceApplication(state, sender, one),
+      );
+    case 'applyApplication':
+    case 'rollbackApplication':
+    case 'deleteApplication': {
+      const scope = scopeOfName(request.name);
+      const hasMoreRights = state.queries
+        .flatMap((feature) => feature.sourceUserOf?.(state, request.name) ?? [])
+        .map((name) => accessIndexOf(state).principalOf({ name, level: 0 }))
+        .flatMap((user) => listHostPermissions(user, scope))
+        .some((permission) => !isAllowed(sender, permission, scope));
+      return (hasMoreRights ? readMembers(historyOf(state, request.name).at(-1)) : [])
+        .flatMap((member) => hostUsersOf(state, member))
+        .filter(({ isNew }) => isNew)
+        .map((user) => ({
+          ...user,
+          subject: `${user.subject}, which a Git source can apply again,`,
+          isNew: false,
+        }));
+    }
+    default:
+      return [];
+  }
+}
+
 function ofRelease(
   state: OrchestratorState,
   service: ServiceRecord,
@@ -124,6 +182,10 @@ function ofRelease(
   // Scaling down starts nothing, so it needs no permission for host access
   // (host-access/stopping-is-allowed).
   if (request.type === 'scaleService' && request.replicas <= service.replicas) return [];
+  // Rollout commands count as a start too, but do not end a stop.
+  const outlastsFailure =
+    request.type === 'scaleService' || (request.type === 'startService' && stopOf(service));
+  if (outlastsFailure) return [ofService(service), ...findFallbacks(service)];
   if (request.type !== 'rollbackService') return [ofService(service)];
   const version = rollbackTarget(state, service, request.to);
   return version ? [ofSpec(service.key, specOf(service, version))] : [];

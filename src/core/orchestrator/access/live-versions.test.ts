@@ -4,6 +4,7 @@ import { applicationRequest } from '../../../services/applications/core/testing/
 import { Fleet, PAYMENT, shops } from '../../../services/values/core/testing/fleet.ts';
 import { BUILT_IN_ROLES } from '../../access/permissions.ts';
 import { Prng, pick } from '../../base/prng.ts';
+import type { ClientRequest } from '../../model/requests.ts';
 
 const DEVELOPER = {
   name: 'ada',
@@ -46,6 +47,53 @@ test('a pin protects the secret, even after its version has left the history', (
     fleet.run();
   }
   expect(fleet.key('ulm', 'planted')).toMatch(EARLIER);
+});
+
+test('a failing release neither scales, shares nor starts the version that it returns to', () => {
+  const fleet = new Fleet('ulm');
+  const send = (request: ClientRequest) => fleet.root.request(request);
+  const refused = { error: { what: expect.stringMatching(EARLIER) } };
+  const harmless = { replicas: 1, command: ['harmless'] };
+  fleet.pos({ user: 'pi', replicas: 1 });
+  fleet.run();
+  asDeveloper(fleet);
+  expect(fleet.pos({ ...harmless, replicas: 2 })).toMatch(EARLIER);
+  expect(fleet.pos({ ...harmless, sharedWith: ['other'] })).toMatch(EARLIER);
+  expect(fleet.pos(harmless)).toBe('changed');
+  expect(send({ type: 'scaleService', name: 'pos', replicas: 2 })).toMatchObject(refused);
+  fleet.run(60_000);
+  expect(send({ type: 'scaleService', name: 'pos', replicas: 2 })).toMatchObject({ ok: true });
+
+  const stopped = asDeveloper(shops(AS_PI));
+  stopped.root.request({ type: 'stopService', name: 'pos' });
+  expect(stopped.pos(harmless)).toBe('changed');
+  expect(stopped.root.request({ type: 'startService', name: 'pos' })).toMatchObject(refused);
+});
+
+test.for([
+  ['admin', { user: 'pi' }, false],
+  ['admin', {}, true],
+  ['developer', { user: 'pi' }, true],
+] as const)('host-access/source-can-reapply: as %s, with %o', ([role, web, ok]) => {
+  const fleet = new Fleet('ulm');
+  fleet.apply('User', 'deployer', {});
+  fleet.apply('RoleBinding', 'deployer', { role, users: ['deployer'] });
+  const source = { repository: 'https://git.example.com/shop', user: 'deployer' };
+  expect(fleet.apply('GitSource', 'shop', source)).toBe('created');
+  for (const fields of [{ command: ['first'] }, web]) {
+    fleet.root.request(applicationRequest('shop', { web: fields }));
+    fleet.run();
+  }
+  const { root } = asDeveloper(fleet);
+  const deletion = { type: 'deleteApplication', name: 'shop' } as const;
+  const replacement = applicationRequest('shop', { web: { command: ['harmless'] } });
+  expect(root.request({ type: 'rollbackApplication', name: 'shop', to: 1 })).toMatchObject({ ok });
+  for (const request of [replacement, deletion])
+    expect(root.request(request)).toMatchObject({ ok });
+  if (ok) return;
+  expect(root.request({ type: 'stopApplication', name: 'shop' })).toMatchObject({ ok: true });
+  expect(fleet.delete('GitSource', 'shop')).toBe('deleted');
+  expect(root.request(deletion)).toMatchObject({ ok: true });
 });
 
 test('a version on trial protects the configs of the version before it', () => {

@@ -20,7 +20,7 @@ import {
   readMembers,
 } from '../../../services/applications/core/records.ts';
 import { resourcesUsedBy, type UserOfContents } from '../../../services/reconcile/core/contents.ts';
-import { versionOf } from '../../../services/rollouts/core/versions.ts';
+import { specOf, versionOf } from '../../../services/rollouts/core/versions.ts';
 import { isUnfinished } from '../../../services/waves/core/follow-versions.ts';
 import { previousGenerationOf } from '../../../services/waves/core/orders.ts';
 import {
@@ -133,6 +133,16 @@ function findOldestFallback(state: OrchestratorState, service: ServiceRecord): n
   const mayHold = rollout && isUnfinished(rollout, servicesOfRollout(state, rollout));
   const held = mayHold ? previousGenerationOf(state, service) : worked;
   return Math.max(firstGeneration, Math.min(worked, held));
+}
+
+/** The versions to which a failure of the service, or of its next version, can return. */
+export function findFallbacks(service: ServiceRecord): HostUser[] {
+  const versions = service.deleting ? [] : (service.versions ?? []);
+  const worked = versions.findLastIndex(({ outcome }) => outcome === 'worked');
+  return versions
+    .slice(Math.max(worked, 0))
+    .filter(({ outcome }) => outcome !== 'failed')
+    .map((version) => asEarlier(ofSpec(service.key, specOf(service, version))));
 }
 
 /** The members that a failure of an application can restore, and that use one of `resources`. */

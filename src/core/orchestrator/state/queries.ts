@@ -53,6 +53,8 @@ export interface StateQueries {
   runningTasks?(state: OrchestratorState): readonly string[];
   /** Why the last scheduled backup of this orchestrator has failed, or null if it has not. */
   backupProblem?(state: OrchestratorState): string | null;
+  /** The user as whom the feature may apply this application again, without a new request. */
+  sourceUserOf?(state: OrchestratorState, application: string): string | undefined;
   /** The applications that cannot be updated from their source. */
   failedSources?(state: OrchestratorState): readonly FailedSource[];
   /** The values of the TXT record with which pending DNS-01 challenges are answered. */

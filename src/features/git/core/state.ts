@@ -81,6 +81,7 @@ export const gitQueries: StateQueries = {
       );
       return isUsed ? { singular: 'gitsource', name } : [];
     }),
+  sourceUserOf: (state, application) => findSource(state, application)?.spec.user,
   failedSources: (state) =>
     listActiveSources(state).flatMap(({ name, problem }) =>
       problem ? { name, reason: problem.reason, mayBeOutage: !problem.commitId } : [],
