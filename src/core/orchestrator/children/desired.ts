@@ -4,6 +4,7 @@
  * (state/unique-versions), so a long list can be split at any version.
  */
 
+import { isReturning } from '../../../services/conditions/core/excuses.ts';
 import { withPortsOfChild } from '../../../services/connections/core/serving-ports.ts';
 import { isHeldInstance } from '../../../services/maintenance/core/switches.ts';
 import { placementHintsOf } from '../../../services/reconcile/core/assignments.ts';
@@ -25,6 +26,7 @@ import { limits } from '../../base/limits/limits.ts';
 import type { FeatureFields } from '../../model/messages/feature-fields.ts';
 import type { DesiredMessage, SentAssignment } from '../../model/messages/messages.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
+import { isSameProgram } from '../../model/spec/spec-change.ts';
 import { type PlaceValues, withClusterValues } from '../../model/spec/templates.ts';
 import { hasLimitedCopies } from '../../quotas/allowed-copies.ts';
 import type { ServiceRecord } from '../state/records.ts';
@@ -66,7 +68,7 @@ export function assignmentFor(
       ? { replaces: old.id }
       : {}),
     ...((instance.isStaging || instance.displaces) && { isStaging: true as const }),
-    ...(!isCluster && activationForNode(state, instance)),
+    ...(!isCluster && activationForNode(state, service, instance)),
     ...(instance.displaces && { displaces: [...instance.displaces] }),
     ...(!isCluster && isRollback(service, instance.generation) && { isRollback: true as const }),
     ...(knownVolumes && { knownVolumes }),
@@ -82,13 +84,22 @@ function withoutPolicy({ rollout: _, ...spec }: ServiceSpec): ServiceSpec {
   return spec;
 }
 
+/** A rollback counts as urgent, because the predecessor may be what breaks a dependency. */
 function activationForNode(
   state: OrchestratorState,
+  service: ServiceRecord,
   instance: InstanceRecord,
 ): Pick<SentAssignment, 'activation'> {
-  if (instance.isStaging && state.assignmentOf(instance)?.activation === 'now')
+  if (!instance.isStaging) return {};
+  if (state.assignmentOf(instance)?.activation === 'now' || service.pendingSwitch?.isRollback)
     return { activation: 'now' };
-  return isHeldInstance(state, instance) ? { activation: 'held' } : {};
+  if (isHeldInstance(state, instance)) return { activation: 'held' };
+  const old = state.instances.get(instance.replaces ?? '');
+  const isRevert =
+    old &&
+    isReturning(state, service.key) &&
+    !isSameProgram(state.specOf(old), state.specOf(instance));
+  return isRevert ? { activation: 'now' } : {};
 }
 
 /** What a cluster needs in order to place and update the instance by itself. */
