@@ -218,11 +218,13 @@ function startInSwitch(plan: ServicePlan, staged: InstanceRecord): void {
 /** Starts the first instance of a service that was added to its application. */
 function startArrival(plan: ServicePlan, instance: InstanceRecord): void {
   if (!plan.hasCurrentVersion(instance)) plan.stop(instance, 'surplus');
-  else if (!stopOf(plan.service) && isStaged(plan, instance)) startInSwitch(plan, instance);
+  else if (isStaged(plan, instance)) startInSwitch(plan, instance);
 }
 
 export function isStaged(plan: ServicePlan, instance: InstanceRecord | undefined): boolean {
   if (!instance || !plan.hasCurrentVersion(instance) || !plan.mayReport(instance)) return false;
+  // The report may predate a stop, during which no member waits for another (stops/keep-place).
+  if (stopOf(plan.service)) return false;
   // The old instance may still serve on a faulty node, where this one could not start. On a full
   // disk, only a rollback or a restart has an excuse, and removing the old instance may free space.
   const excuse = findExcuse(plan.context, instance);

@@ -155,11 +155,14 @@ function wantsInstances({ group, spec }: ServicePlan): boolean {
 
 /**
  * Whether the other members wait for this one to prove itself. They do not wait for a member that
- * is stopped or runs nowhere, nor for an unavailable node unless they all share it.
+ * runs nowhere or was stopped before its switch, nor for an unavailable node unless they all share
+ * it.
  */
 function isAwaitedByTrial(plan: ServicePlan): boolean {
-  const { kept, service, spec } = plan;
-  if (stopOf(service) || !(wantsInstances(plan) || isAbsent(spec))) return false;
+  const { generation, kept, service, spec } = plan;
+  if (!wantsInstances(plan) && !isAbsent(spec)) return false;
+  // The operator may have stopped the program because it hangs.
+  if (stopOf(service)) return kept.some((one) => one.generation === generation && !one.isStaging);
   const isAwaited = (one: InstanceRecord) =>
     plan.isUpdatable(one) || (isColocated(spec) && !plan.isStoppedByOperator(one));
   if (kept.length > 0) return kept.some(isAwaited);
