@@ -1,14 +1,14 @@
 /** A till with a fixed port, whose migration fails or rejects a newer schema (ADR 0151). */
 import { describe, expect, test } from 'vitest';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
-import { WaveFleet } from './wave-fleet.ts';
+import { SHOP, WaveFleet } from './wave-fleet.ts';
 
 const DEADLINE_SECONDS = 20;
 const RESTART_SHOP = { type: 'restartApplication', name: 'shop' } as const;
 const RESTART_TILL = { type: 'restartService', name: 'shop-till' } as const;
 
-async function openShop(site: string, common: object, policy: string) {
-  const fleet = await WaveFleet.start([site], common, true);
+async function openShop(sites: string, common: object, policy: string) {
+  const fleet = await WaveFleet.start(sites.split(' '), common, true);
   const dependsOn = [{ service: 'shop-db' }, { service: 'shop-migrate', condition: 'completed' }];
   fleet.own = {
     migrate: { restart: { policy } },
@@ -24,14 +24,18 @@ async function openShop(site: string, common: object, policy: string) {
     );
   const shop = {
     fleet,
-    schema: 1,
+    schemas: new Map(fleet.world.nodes.map(({ host }) => [host, 1])),
+    get schema() {
+      return Math.max(...shop.schemas.values());
+    },
     tills: () => programsOf('shop-till').map(({ version }) => version),
     async run(seconds = 15) {
       for (let step = 0; step < 2 * seconds; step++) {
         await fleet.run(0.5);
         for (const { host, id, version } of programsOf('shop-migrate')) {
-          host.exit(id, Number(version) < shop.schema ? 1 : 0);
-          shop.schema = Math.max(shop.schema, Number(version));
+          const schema = shop.schemas.get(host) ?? 1;
+          host.exit(id, Number(version) < schema ? 1 : 0);
+          shop.schemas.set(host, Math.max(schema, Number(version)));
         }
       }
     },
@@ -86,7 +90,7 @@ describe.each([
 
   test('a restart whose migration fails brings the till back', async () => {
     const shop = await openShop(site, common, policy);
-    shop.schema = 2;
+    for (const host of shop.schemas.keys()) shop.schemas.set(host, 2);
     await shop.send(RESTART_SHOP);
     expect(shop.tills()).toEqual(['1']);
     await shop.release('1', '2', 2 * DEADLINE_SECONDS);
@@ -131,4 +135,75 @@ test('a till waits for the dependency of its migration, unless the release is ur
   expect(shop.tills()).toEqual([]);
   await shop.send({ type: 'startService', name: 'shop-db' });
   expect(shop.tills()).toEqual(['2']);
+});
+
+test('a region keeps the migration of each site when the fix follows a rollback', async () => {
+  const shop = await openShop('north/a north/b', {}, 'never');
+  await shop.release('2', 'bad');
+  await shop.fleet.release('3', 0, ['db', 'migrate', 'till']);
+  await shop.run(2 * DEADLINE_SECONDS);
+  expect([shop.tills(), ...shop.schemas.values()]).toEqual([['3', '3'], 3, 3]);
+});
+
+const CHECKED = { health: { readiness: { command: ['check'], interval: '2s', threshold: 1 } } };
+
+describe('a till that is ready, but breaks its database', () => {
+  async function releaseHarmfulTill(common: object) {
+    const shop = await openShop('a', { ...common, ...CHECKED }, 'never');
+    const { own, world } = shop.fleet;
+    own.till = { ...own.till, dependsOn: [{ service: 'shop-db', condition: 'healthy' }] };
+    await shop.release('1', '1');
+    for (const { host } of world.nodes) {
+      const isAnswering = host.isAnswering.bind(host);
+      host.isAnswering = (id) =>
+        isAnswering(id) && !(id.startsWith('shop-db') && shop.tills().includes('2'));
+    }
+    const { version } = shop.fleet.application;
+    await shop.release('1', '2');
+    expect(shop.tills()).toEqual(['2']);
+    return { shop, version };
+  }
+
+  test.each([{}, WAVES])('is replaced by a rollback, with %j', async (common) => {
+    const { shop } = await releaseHarmfulTill(common);
+    await shop.send({ type: 'rollbackApplication', name: 'shop' });
+    expect(shop.tills()).toEqual(['1']);
+  });
+
+  test('is replaced by a pin', async () => {
+    const { shop, version } = await releaseHarmfulTill(WAVES);
+    await shop.send({ type: 'pinSite', ...SHOP, site: 'a', version });
+    expect(shop.tills()).toEqual(['1']);
+  });
+
+  test('is replaced by applying the earlier release again', async () => {
+    const { shop } = await releaseHarmfulTill({});
+    await shop.release('1', '1');
+    expect(shop.tills()).toEqual(['1']);
+  });
+});
+
+test.each([
+  ['Application', 'shop'],
+  ['Service', 'shop-till'],
+] as const)('a stop of the %s does not prove a release that hangs', async (kind, name) => {
+  const shop = await openShop('a', CHECKED, 'never');
+  await shop.release('2', 'hangs', 5);
+  await shop.send({ type: `stop${kind}`, name });
+  await shop.send({ type: `start${kind}`, name });
+  await shop.run(DEADLINE_SECONDS);
+  expect(shop.tills()).toEqual(['1']);
+});
+
+test('a stop does not let the till switch before its migration has downloaded', async () => {
+  const shop = await openShop('a', {}, 'never');
+  for (const { host } of shop.fleet.world.nodes)
+    host.download = ({ service, spec }) =>
+      service === 'shop-migrate' && spec.env.VERSION === '2'
+        ? new Promise(() => {})
+        : Promise.resolve();
+  await shop.release('2', '2', 2);
+  await shop.send({ type: 'stopApplication', name: 'shop' });
+  await shop.send({ type: 'startApplication', name: 'shop' });
+  expect([shop.tills(), shop.schema]).toEqual([['1'], 1]);
 });
