@@ -1,5 +1,5 @@
 /** A release that never becomes ready, and its fix, with real processes (ADR 0150). */
-import { onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { startDeployment } from '../rig/deployment.ts';
 
 test('a fix says why it waits, and --now ends that wait after a power cut', async () => {
@@ -23,4 +23,7 @@ test('a fix says why it waits, and --now ends that wait after a power cut', asyn
   await edge.node('ulm').start();
   await edge.cli('rollout', 'resume', 'till', '--now');
   await untilStatus(/"version": 3,\s+"state": "complete"/);
+
+  const restart = await edge.cli('restart', 'till', '--site', 'ulm', '--now', '--wait');
+  expect(restart.exitCode, restart.stderr).toBe(0);
 }, 300_000);

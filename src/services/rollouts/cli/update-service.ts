@@ -38,7 +38,7 @@ export async function updateService(
       flags.isRollback && (before ?? (await unlessForbidden(client.service(name), null)));
     const earlier = owner && (await readUndoOffers(client, owner));
     const sent = await send(client, target);
-    const hurried = flags.now ? await steerRollout(client, target, 'expedite') : sent;
+    const hurried = (flags.now && (await expedite(client, target))) || sent;
     const { effect } = sent.effect === 'unchanged' ? hurried : sent;
     const offerUndo = async () => {
       if (owner && effect !== 'unchanged') await printUndoOffers(client, shell, owner, earlier);
@@ -56,6 +56,16 @@ export async function updateService(
     }
     await offerUndo();
   });
+}
+
+/** Null at a site, whose own restart of its parent's service has no rollout and never waits. */
+async function expedite(client: ApiClient, target: Reference): Promise<ApplyOutcome | null> {
+  try {
+    return await steerRollout(client, target, 'expedite');
+  } catch (error) {
+    if (error instanceof CodedError && error.code === 'not_found') return null;
+    throw error;
+  }
 }
 
 /** Resolves to the message to print. `before` is null for a service. */
