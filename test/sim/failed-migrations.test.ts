@@ -1,5 +1,6 @@
 /** A till with a fixed port, whose migration fails or rejects a newer schema (ADR 0151). */
 import { describe, expect, test } from 'vitest';
+import { must } from '../../src/core/base/assert.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
 import { SHOP, WaveFleet } from './wave-fleet.ts';
 
@@ -52,6 +53,7 @@ async function openShop(sites: string, common: object, policy: string) {
   return shop;
 }
 
+const CHECKED = { health: { readiness: { command: ['check'], interval: '2s', threshold: 1 } } };
 const WAVES = { rollout: { waves: [{ name: 'first', share: '50%' }] } };
 
 describe.each([
@@ -138,14 +140,19 @@ test('a till waits for the dependency of its migration, unless the release is ur
 });
 
 test('a region keeps the migration of each site when the fix follows a rollback', async () => {
-  const shop = await openShop('north/a north/b', {}, 'never');
+  const shop = await openShop('north/a north/b', { update: { maxParallel: 2 } }, 'never');
+  // The region resumes only members that were part of the application's first version.
+  await shop.send({ type: 'deleteApplication', name: 'shop' });
+  await shop.release('1', '1', 30);
+  const region = shop.fleet.world.orchestrator('north');
+  const listIds = () => shop.fleet.views('parent:shop-migrate', region).map(({ id }) => id);
+  const ids = listIds();
   await shop.release('2', 'bad');
   await shop.fleet.release('3', 0, ['db', 'migrate', 'till']);
   await shop.run(2 * DEADLINE_SECONDS);
   expect([shop.tills(), ...shop.schemas.values()]).toEqual([['3', '3'], 3, 3]);
+  expect([ids.length, listIds()]).toEqual([2, ids]);
 });
-
-const CHECKED = { health: { readiness: { command: ['check'], interval: '2s', threshold: 1 } } };
 
 describe('a till that is ready, but breaks its database', () => {
   async function releaseHarmfulTill(common: object) {
@@ -206,4 +213,35 @@ test('a stop does not let the till switch before its migration has downloaded', 
   await shop.send({ type: 'stopApplication', name: 'shop' });
   await shop.send({ type: 'startApplication', name: 'shop' });
   expect([shop.tills(), shop.schema]).toEqual([['1'], 1]);
+});
+
+describe.each(['b', 'north/b'])('a new box at %s, whose data has the newer schema', (site) => {
+  async function joinAfter(till: string) {
+    const shop = await openShop(site.replace(/b$/, 'a'), {}, 'never');
+    await shop.release('2', till, 25);
+    await shop.fleet.join(site);
+    shop.schemas.set(must(shop.fleet.world.nodes[1], 'the new box').host, 3);
+    await shop.run();
+    return shop;
+  }
+
+  test('starts its till after a rollback, survives restarts and gets the fix', async () => {
+    const shop = await joinAfter('bad');
+    expect(shop.tills()).toEqual(['1', '1']);
+    for (const machine of shop.fleet.world.nodes) machine.cutPower();
+    for (const machine of shop.fleet.world.nodes) machine.start();
+    await shop.run();
+    await shop.send({ type: 'stopApplication', name: 'shop' });
+    await shop.send({ type: 'startApplication', name: 'shop' });
+    expect(shop.tills()).toEqual(['1', '1']);
+    await shop.send(RESTART_SHOP);
+    await shop.run(DEADLINE_SECONDS);
+    expect(shop.tills()).toEqual(['1', '1']);
+    await shop.release('3', '3', 2 * DEADLINE_SECONDS);
+    expect(shop.tills()).toEqual(['3', '3']);
+  });
+
+  test('otherwise keeps waiting for a migration that has failed', async () => {
+    expect((await joinAfter('2')).tills()).toEqual(['2']);
+  });
 });

@@ -218,7 +218,8 @@ function findObstacle({ condition }: ServiceDependency, instance: InstanceOnNode
   if (instance.isOutdated || instance.isBusy) return pending;
   // A rolled-back migration has completed before, and may now reject the newer schema.
   const hasEnded = finalExit !== null || instance.attempts >= assignment.spec.update.maxFailures;
-  if (condition === 'completed' && assignment.isRollback && hasEnded) return null;
+  const isRolledBack = assignment.isRollback ?? assignment.isFallback;
+  if (condition === 'completed' && isRolledBack && hasEnded) return null;
   if (finalExit?.exitCode === 0) return null;
   if (condition === 'started') return health || finalExit ? null : pending;
   if (finalExit) return { kind: 'ended', text: `, which has failed: ${finalExit.reason}` };

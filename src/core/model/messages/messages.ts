@@ -248,7 +248,10 @@ export const assignmentSchema = z.strictObject({
   manualVersion: z.optional(version),
   /** For a cluster: no version of the application has changed the member since this version. */
   sameReleaseSince: z.optional(version),
-  /** For a cluster: this version is the automatic rollback of a failed one. */
+  /**
+   * This version is the automatic rollback of a failed one. A node gets the flag only at a site
+   * that has no working version of its own, such as a replacement box.
+   */
   isFallback: z.optional(z.literal(true)),
   /** For a cluster: the version of the service. */
   version: z.optional(version),

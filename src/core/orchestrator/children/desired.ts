@@ -13,7 +13,9 @@ import { stopOf } from '../../../services/rollouts/core/stops.ts';
 import {
   isFallback,
   isRollback,
+  lastWorking,
   replacedInstances,
+  specOf,
   versionOf,
 } from '../../../services/rollouts/core/versions.ts';
 import { sizeOfSpec } from '../../../services/scheduling/core/assignment-sizes.ts';
@@ -71,6 +73,8 @@ export function assignmentFor(
     ...(!isCluster && activationForNode(state, service, instance)),
     ...(instance.displaces && { displaces: [...instance.displaces] }),
     ...(!isCluster && isRollback(service, instance.generation) && { isRollback: true as const }),
+    ...(!isCluster &&
+      hasJoinedAfterFallback(state, service, instance) && { isFallback: true as const }),
     ...(knownVolumes && { knownVolumes }),
     ...(stop && { stop }),
     ...(instance.lockClosings && { closeLock: closeLockOf(instance) }),
@@ -82,6 +86,18 @@ export function assignmentFor(
 /** A site has no use for the waves, whose selectors describe other sites. */
 function withoutPolicy({ rollout: _, ...spec }: ServiceSpec): ServiceSpec {
   return spec;
+}
+
+/** Whether the site began with its parent's rollback, so its restored data may be newer. */
+function hasJoinedAfterFallback(
+  state: OrchestratorState,
+  service: ServiceRecord,
+  instance: InstanceRecord,
+): boolean {
+  if (lastWorking(service)) return false;
+  return (service.versions ?? []).some(
+    (one) => one.isParentFallback && isSameProgram(specOf(service, one), state.specOf(instance)),
+  );
 }
 
 /** A rollback counts as urgent, because the predecessor may be what breaks a dependency. */
