@@ -205,6 +205,8 @@ describe('an update of clusters', () => {
   test('names a site that was lost after it got the new version', () => {
     const site = updating();
     site.pass(20_000, 'b', 'c');
+    expect(versionsOf(site)).toEqual(['2', '1', '1']); // it keeps its slot until the deadline
+    site.pass(60_000, 'b', 'c');
     expect(versionsOf(site)).toEqual(['2', '2', '2']);
     expect(viewOf(site).reason).toBe('a is offline');
   });
