@@ -45,7 +45,6 @@ import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { changeSettings, specOfAssignment } from '../../reconcile/core/services.ts';
 import type { SiteRollback } from './describe-rollback.ts';
 import { NOT_TRIED_YET } from './site-progress.ts';
-import { isOnCluster } from './site-updates.ts';
 import {
   addVersion,
   currentVersion,
@@ -292,8 +291,9 @@ export function resumeWaiting(plan: ServicePlan): void {
     const { child, isStaging, migration, replaces } = instance;
     const { hasRun, isDownloading, state } = plan.context.observations.reportOf(instance) ?? {};
     const isWaiting = child === null || ((state === 'FAILED' || isDownloading) && !hasRun);
+    if (!isWaiting || isStaging || migration) continue;
     // A site resumes by itself, and would lose its versions together with its instance.
-    if (!isWaiting || isStaging || migration || isOnCluster(plan, instance)) continue;
+    if (plan.context.state.children.get(child ?? '')?.record.kind === 'cluster') continue;
     const old = plan.find(replaces ?? '');
     if (old && !plan.isBeingReplaced(old)) continue;
     if (!plan.isHere(instance) || !plan.hasCurrentVersion(instance)) continue;
