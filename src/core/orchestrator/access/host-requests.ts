@@ -6,9 +6,9 @@
  *    rest.
  *  - host-access/stopping-is-allowed: Stopping and deleting a program need no such permission.
  *    Reducing an allowance stops no program.
- *  - host-access/source-can-reapply: As an exception, replacing or deleting an application needs its
- *    host access if a source with more rights can apply it again. The sender could otherwise change
- *    its secrets in between (ADR 0152).
+ *  - host-access/source-can-reapply: As an exception, replacing or deleting an application needs
+ *    its host access if a source with more rights can apply it again. The sender could otherwise
+ *    change its secrets in between (ADR 0152).
  *  - host-access/meets-requirements: No request declares a program that breaks the requirements of
  *    its namespace. Only a sender with `host.privileged` can start, change or enter an older one.
  */
@@ -42,7 +42,7 @@ import { CONTENT_KINDS } from '../../kinds/references.ts';
 import { RULES } from '../../kinds/rules.ts';
 import type { SealedSecretSpec } from '../../kinds/secret/schema.ts';
 import type { ClientRequest, RequestRefusal } from '../../model/requests.ts';
-import { isForEachPlace } from '../../model/spec/replica-count.ts';
+import { isForEachPlace, replicasOf } from '../../model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import type { RequestOf } from '../requests/request-handler.ts';
 import { definitionOf } from '../requests/requests.ts';
@@ -136,8 +136,12 @@ function ofWidened(
   if (!service) return [];
   const { sharedWith = [] } = must(service.specs.get(service.generation), 'present spec');
   if (spec.sharedWith?.some((one) => !sharedWith.includes(one))) return findFallbacks(service);
-  if (isForEachPlace(spec) || replicasAfter(service, spec) <= service.replicas) return [];
-  return findFallbacks(service).filter(({ specs }) => !specs.some(isForEachPlace));
+  // See `replicasAfterRollback`.
+  const countAfterFailure = (earlier: ServiceSpec) =>
+    isForEachPlace(spec) || spec.autoscale ? replicasOf(earlier) : replicasAfter(service, spec);
+  return findFallbacks(service).filter(({ specs }) =>
+    specs.some((one) => !isForEachPlace(one) && countAfterFailure(one) > service.replicas),
+  );
 }
 
 /** host-access/source-can-reapply */

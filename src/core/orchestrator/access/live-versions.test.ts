@@ -64,6 +64,10 @@ test('a failing release neither scales, shares nor starts the version that it re
   fleet.run(60_000);
   expect(send({ type: 'scaleService', name: 'pos', replicas: 2 })).toMatchObject({ ok: true });
 
+  const idle = asDeveloper(shops({ user: 'pi', replicas: 1 }));
+  idle.root.request({ type: 'scaleService', name: 'pos', replicas: 0 });
+  expect(idle.pos({ ...harmless, replicas: 'per-site' })).toMatch(EARLIER);
+
   const stopped = asDeveloper(shops(AS_PI));
   stopped.root.request({ type: 'stopService', name: 'pos' });
   expect(stopped.pos(harmless)).toBe('changed');
