@@ -98,7 +98,7 @@ function completeTrial(plan: ServicePlan): boolean {
   const others = trial.filter((one) => !one.awaitsSwitch);
   // A removal proves nothing, so it is complete only together with the other changes.
   if (isAbsent(plan.spec) && others.some(wantsInstances)) return true;
-  if (others.some((one) => !hasProvedItself(one) && isAwaitedByTrial(one))) return true;
+  if (others.some((one) => !hasProvedItself(one) && isAwaitedByTrial(one, plan))) return true;
   const versionIn = (member: ServicePlan) => ({
     service: member.service.key,
     generation: member.generation,
@@ -154,15 +154,19 @@ function wantsInstances({ group, spec }: ServicePlan): boolean {
 }
 
 /**
- * Whether the other members wait for this one to prove itself. They do not wait for a member that
- * runs nowhere or was stopped before its switch, nor for an unavailable node unless they all share
- * it.
+ * Whether the member `proven` waits for this one to prove itself. It does not wait for a member
+ * that runs nowhere or was stopped before their switch, nor for an unavailable node unless they all
+ * share it.
  */
-function isAwaitedByTrial(plan: ServicePlan): boolean {
+function isAwaitedByTrial(plan: ServicePlan, proven: ServicePlan): boolean {
   const { generation, kept, service, spec } = plan;
   if (!wantsInstances(plan) && !isAbsent(spec)) return false;
-  // The operator may have stopped the program because it hangs.
-  if (stopOf(service)) return kept.some((one) => one.generation === generation && !one.isStaging);
+  if (stopOf(service)) {
+    // The operator may have stopped the program because it hangs.
+    const releasedAtMs = (one: ServicePlan) => currentVersion(one.service)?.createdAtMs ?? 0;
+    const hasTakenOver = kept.some((one) => one.generation === generation && !one.isStaging);
+    return hasTakenOver && releasedAtMs(plan) >= releasedAtMs(proven);
+  }
   const isAwaited = (one: InstanceRecord) =>
     plan.isUpdatable(one) || (isColocated(spec) && !plan.isStoppedByOperator(one));
   if (kept.length > 0) return kept.some(isAwaited);
