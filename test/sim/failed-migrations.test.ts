@@ -183,11 +183,29 @@ describe('a till that is ready, but breaks its database', () => {
     expect(shop.tills()).toEqual(['1']);
   });
 
-  test('is replaced by applying the earlier release again', async () => {
+  test('is replaced by a release only with --now', async () => {
     const { shop } = await releaseHarmfulTill({});
     await shop.release('1', '1');
+    expect(shop.tills()).toEqual(['2']);
+    await shop.fleet.steer('expedite');
     expect(shop.tills()).toEqual(['1']);
   });
+});
+
+test("the parent's rollback brings the till back although a dependency is stopped", async () => {
+  const shop = await openShop('a', {}, 'never');
+  await shop.release('1', '2');
+  await shop.send({ type: 'stopService', name: 'shop-migrate' });
+  await shop.send({ type: 'rollbackApplication', name: 'shop' });
+  expect(shop.tills()).toEqual(['1']);
+});
+
+test('a till that was stopped during its trial keeps no later release on trial', async () => {
+  const shop = await openShop('a', CHECKED, 'never');
+  await shop.release('1', 'hangs', 5);
+  await shop.send({ type: 'stopService', name: 'shop-till' });
+  await shop.release('2', 'hangs', 3 * DEADLINE_SECONDS);
+  expect(shop.fleet.application.versions.at(-1)?.outcome).toBe('worked');
 });
 
 test.each([

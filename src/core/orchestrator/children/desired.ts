@@ -9,6 +9,7 @@ import { withPortsOfChild } from '../../../services/connections/core/serving-por
 import { isHeldInstance } from '../../../services/maintenance/core/switches.ts';
 import { placementHintsOf } from '../../../services/reconcile/core/assignments.ts';
 import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
+import { parentVersionOf } from '../../../services/rollouts/core/site-versions.ts';
 import { stopOf } from '../../../services/rollouts/core/stops.ts';
 import {
   isFallback,
@@ -27,11 +28,12 @@ import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { FeatureFields } from '../../model/messages/feature-fields.ts';
 import type { DesiredMessage, SentAssignment } from '../../model/messages/messages.ts';
+import { isUndone } from '../../model/rollouts/orders.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { isSameProgram } from '../../model/spec/spec-change.ts';
 import { type PlaceValues, withClusterValues } from '../../model/spec/templates.ts';
 import { hasLimitedCopies } from '../../quotas/allowed-copies.ts';
-import type { ServiceRecord } from '../state/records.ts';
+import type { ServiceRecord, VersionRecord } from '../state/records.ts';
 import {
   assignedVersion,
   type ChildState,
@@ -70,9 +72,9 @@ export function assignmentFor(
       ? { replaces: old.id }
       : {}),
     ...((instance.isStaging || instance.displaces) && { isStaging: true as const }),
-    ...(!isCluster && activationForNode(state, service, instance)),
+    ...(!isCluster && activationForNode(state, instance)),
     ...(instance.displaces && { displaces: [...instance.displaces] }),
-    ...(!isCluster && isRollback(service, instance.generation) && { isRollback: true as const }),
+    ...(!isCluster && isRestoring(state, service, instance) && { isRollback: true as const }),
     ...(!isCluster &&
       hasJoinedAfterFallback(state, service, instance) && { isFallback: true as const }),
     ...(knownVolumes && { knownVolumes }),
@@ -100,22 +102,31 @@ function hasJoinedAfterFallback(
   );
 }
 
-/** A rollback counts as urgent, because the predecessor may be what breaks a dependency. */
-function activationForNode(
+/**
+ * Whether the instance returns to a program that has worked here, because this orchestrator or its
+ * parent has rolled back. It must start even if its predecessor has broken a dependency.
+ */
+function isRestoring(
   state: OrchestratorState,
   service: ServiceRecord,
+  { generation }: InstanceRecord,
+): boolean {
+  if (isRollback(service, generation)) return true;
+  const { parentOrders, versions = [] } = service;
+  if (!parentOrders?.undone || generation !== service.generation) return false;
+  const isUndoneHere = (one: VersionRecord) =>
+    one.generation < generation &&
+    isUndone(parentVersionOf(service, one.generation) ?? 0, parentOrders);
+  return versions.some(isUndoneHere) && isReturning(state, service.key);
+}
+
+function activationForNode(
+  state: OrchestratorState,
   instance: InstanceRecord,
 ): Pick<SentAssignment, 'activation'> {
-  if (!instance.isStaging) return {};
-  if (state.assignmentOf(instance)?.activation === 'now' || service.pendingSwitch?.isRollback)
+  if (instance.isStaging && state.assignmentOf(instance)?.activation === 'now')
     return { activation: 'now' };
-  if (isHeldInstance(state, instance)) return { activation: 'held' };
-  const old = state.instances.get(instance.replaces ?? '');
-  const isRevert =
-    old &&
-    isReturning(state, service.key) &&
-    !isSameProgram(state.specOf(old), state.specOf(instance));
-  return isRevert ? { activation: 'now' } : {};
+  return isHeldInstance(state, instance) ? { activation: 'held' } : {};
 }
 
 /** What a cluster needs in order to place and update the instance by itself. */
