@@ -208,7 +208,7 @@ describe('an update of clusters', () => {
     expect(versionsOf(site)).toEqual(['2', '1', '1']); // it keeps its slot until the deadline
     site.pass(60_000, 'b', 'c');
     expect(versionsOf(site)).toEqual(['2', '2', '2']);
-    expect(viewOf(site).reason).toBe('a is offline');
+    expect(viewOf(site).reason).toMatch(/^a has been offline for 1m /);
   });
 
   test('leaves the addresses of instances that are ready', () => {
