@@ -1,4 +1,5 @@
 /** Releases that arrive at a site before it has judged the previous one (ADR 0150). */
+
 import { describe, expect, test } from 'vitest';
 import { LockingPrograms } from '../../src/sim/locking-programs.ts';
 import { series } from '../rig/series.ts';
@@ -11,6 +12,7 @@ import {
   ReleasingShop,
   type ShopLayout,
 } from './overlapping-releases.ts';
+import { closeWindows, WaveFleet } from './wave-fleet.ts';
 
 const LAYOUTS: ShopLayout[] = [
   { site: 'a', hasWindow: true },
@@ -70,6 +72,16 @@ test('an urgent fix leaves the previous release running while another member dow
   shop.finishDownloads();
   await shop.fleet.run(15);
   expect(shop.versions).toBe('slow 3');
+});
+
+test('a fix says why it waits, and can be urgent, at a site where no version has worked', async () => {
+  const fleet = await WaveFleet.start(['a'], { update: { provenAfter: '5m', deadline: '10m' } });
+  await fleet.release('2', 4);
+  await closeWindows(fleet, ['a'], 60);
+  await fleet.release('3', 4);
+  expect(fleet.site('a')?.reason).toContain('waiting for the previous release');
+  await fleet.steer('expedite', 10);
+  expect(fleet.site('a')?.reason).toContain('staged');
 });
 
 test('a rollback is not attributed to an earlier abort', async () => {

@@ -6,7 +6,7 @@ import type { UpdateHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { AssignmentRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { stateOf, type ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { NOT_TRIED_YET } from '../../rollouts/core/site-progress.ts';
-import { isOnTrial } from '../../rollouts/core/versions.ts';
+import { currentVersion } from '../../rollouts/core/versions.ts';
 import { findHold, findUnstaged } from './holds.ts';
 
 /** The hold, whose reason also warns of a version that will not be able to start. */
@@ -24,11 +24,12 @@ export function describeHold(service: ServiceRecord, context: ViewContext): Upda
 }
 
 /**
- * Attributes `problem` to the release on trial if a later one has been set aside, because the
+ * Attributes `problem` to the unfinished release if a later one has been set aside, because the
  * parent would otherwise show it as a problem of that later one.
  */
 export function describeWaitingFix(service: ServiceRecord, problem: string): string | undefined {
-  if (!service.rejected?.isPostponed || !isOnTrial(service)) return undefined;
+  if (!service.rejected?.isPostponed || currentVersion(service)?.outcome !== 'open')
+    return undefined;
   const wait = 'waiting for the previous release (apply --now replaces it)';
   return reportedReason(problem ? `${wait}: ${problem}` : wait);
 }

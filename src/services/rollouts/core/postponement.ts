@@ -22,6 +22,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { areSiblingsStaged } from '../../applications/core/switchover.ts';
+import { hasWorked } from '../../applications/core/trials.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
 import { findHold } from '../../maintenance/core/holds.ts';
 import { SiteClock } from '../../maintenance/core/site-clock.ts';
@@ -154,7 +155,8 @@ function mayResume(plan: ServicePlan): boolean {
   if (awaitsStaging(plan)) return false;
   // Only an operator can tell a release that hangs from one that is still migrating its data.
   const isHeld = members.some(({ service }) => isUnreleased(plan.context.state, service));
-  const isBlocking = (one: ServicePlan) => awaitsVerdict(one) || awaitsTrialDownload(one);
+  const isBlocking = (one: ServicePlan) =>
+    awaitsVerdict(one) || awaitsTrialDownload(one) || !hasWorked(one.service);
   if (isUrgent(plan.service) && !isHeld && members.some(isBlocking)) return true;
   // A failure restarts the deadline only of the members that it rolls back.
   return members.every((one) => isRestored(one) || (isPastDeadline(one) && !awaitsVerdict(one)));
