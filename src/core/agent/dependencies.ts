@@ -49,7 +49,8 @@ export class InstanceDependencies {
 
   /** Call this once an input has been handled, and before any query. */
   beginStep(): void {
-    this.#cachedIndex = this.#cachedBlockers = undefined;
+    this.#cachedBlockers = undefined;
+    if (!this.#cachedIndex?.isValidFor(this.#instances)) this.#cachedIndex = undefined;
   }
 
   get #index(): DependencyIndex {

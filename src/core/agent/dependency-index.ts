@@ -20,8 +20,8 @@ interface IndexedService {
 /** The services of one namespace and level, by their short names. */
 type ServiceScope = Map<string, IndexedService>;
 
-/** Valid until an assignment changes. */
 export class DependencyIndex {
+  readonly #assignments = new Map<InstanceOnNode, InstanceOnNode['assignment']>();
   readonly #scopes = new Map<InstanceOnNode, ServiceScope>();
 
   constructor(instances: Iterable<InstanceOnNode>) {
@@ -32,10 +32,17 @@ export class DependencyIndex {
       const scope = scopes.get(key) ?? new Map();
       scopes.set(key, scope);
       this.#scopes.set(instance, scope);
+      this.#assignments.set(instance, instance.assignment);
       addService(scope, shortName(service)).instances.push(instance);
       for (const dependency of startDependenciesOf(spec))
         addService(scope, dependency.service).dependents.push({ instance, dependency });
     }
+  }
+
+  /** Whether the index was built from these instances, with the assignments that they have now. */
+  isValidFor(instances: ReadonlyMap<string, InstanceOnNode>): boolean {
+    const isKnown = (one: InstanceOnNode) => this.#assignments.get(one) === one.assignment;
+    return instances.size === this.#assignments.size && [...instances.values()].every(isKnown);
   }
 
   /** The accepted instances to which a dependency of `dependent` refers. */
