@@ -1,6 +1,7 @@
 /** A simulated deployment with one application, for the tests of its updates. */
 import { expect } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
+import { shortName } from '../../src/core/base/namespaces.ts';
 import { applicationKind } from '../../src/services/applications/core/kind.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
 import { Scenario } from './scenario.ts';
@@ -22,6 +23,7 @@ interface Layout {
   readonly replicas: number | string;
   readonly lacksHardwareClock?: true;
   readonly isSpread?: boolean;
+  readonly namespace?: string;
 }
 
 /** A root and its sites, with the application `shop`. The version `bad` crashes. */
@@ -31,6 +33,7 @@ export class ApplicationFleet {
   /** While set, the version `slow` is downloading. */
   isLinkSlow = true;
   isSpread = false;
+  #name = 'shop';
   readonly #downloads: (() => void)[] = [];
 
   private constructor(scenario: Scenario, common: object) {
@@ -45,12 +48,18 @@ export class ApplicationFleet {
   }
 
   static async start(
-    { isSpread = false, nodes, replicas, ...knobs }: Layout,
+    { isSpread = false, namespace, nodes, replicas, ...knobs }: Layout,
     first: Versions = FIRST,
     more: Readonly<Record<string, object>> = {},
   ): Promise<ApplicationFleet> {
     const fleet = new ApplicationFleet(await Scenario.boot(knobs, nodes), { replicas });
     fleet.isSpread = isSpread;
+    if (namespace) {
+      const { root, world } = fleet.scenario;
+      const declared = { kind: 'Namespace', name: namespace, labels: {}, spec: {} };
+      await world.submit(root, { type: 'applyResource', ...declared });
+      fleet.#name = `shop.${namespace}`;
+    }
     await fleet.apply(first, more);
     await fleet.run(15 * SECOND);
     return fleet;
@@ -61,7 +70,7 @@ export class ApplicationFleet {
       name,
       { ...this.#common, ...SPECS[name], env: { VERSION }, ...more[name] },
     ]);
-    const request = applicationRequest('shop', Object.fromEntries(members), this.isSpread);
+    const request = applicationRequest(this.#name, Object.fromEntries(members), this.isSpread);
     expect(await this.scenario.world.submit(this.scenario.root, request)).toMatchObject({
       ok: true,
     });
@@ -73,7 +82,12 @@ export class ApplicationFleet {
       .flatMap(({ host }) =>
         host.running().map((id) => {
           const { service, spec } = must(host.instances.get(id), id).assignment;
-          return { host, id, name: service.replace('shop-', ''), version: spec.env.VERSION };
+          return {
+            host,
+            id,
+            name: shortName(service).replace('shop-', ''),
+            version: spec.env.VERSION,
+          };
         }),
       );
   }

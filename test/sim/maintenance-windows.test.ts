@@ -17,7 +17,12 @@ function viewsOf({ clock, driver }: OrchestratorMachine) {
 
 /** One shop that runs `versions`, shortly after midnight. Its window is from 02:00 to 03:00. */
 async function openShop(
-  layout: { nodes?: number; replicas?: number | string; lacksHardwareClock?: true } = {},
+  layout: {
+    nodes?: number;
+    replicas?: number | string;
+    lacksHardwareClock?: true;
+    namespace?: string;
+  } = {},
   versions: Versions = FIRST,
   more: Record<string, object> = {},
 ) {
@@ -91,11 +96,12 @@ describe('outside its window', () => {
   });
 
   it.each([
-    ['1', []],
-    ['2', [{ service: 'db' }]],
-  ])('a broken till leads to db %s if it depends on %j', async (db, dependsOn) => {
+    ['1', [], {}],
+    ['2', [{ service: 'db' }], {}],
+    ['2', [{ service: 'db' }], { namespace: 'team' }],
+  ])('a broken till leads to db %s if it depends on %j, with %j', async (db, dependsOn, layout) => {
     const more = { till: { ...QUICK, dependsOn } };
-    const { fleet } = await openShop({}, { db: '1', till: '1' }, more);
+    const { fleet } = await openShop(layout, { db: '1', till: '1' }, more);
     await fleet.apply({ db: '2', till: '1' }, more);
     await fleet.run(MINUTE, () => fleet.versions().till === '1' && fleet.exit('till', 1));
     expect(fleet.versions().db).toBe(db);

@@ -303,13 +303,22 @@ export class Orchestrator {
     };
   }
 
-  /** `elapsedMs` is the monotonic time, which reveals steps of the wall clock. */
-  step(nowMs: number, input: OrchestratorInput, elapsedMs?: number): readonly OrchestratorEffect[] {
+  /**
+   * `elapsedMs` is the monotonic time, which reveals steps of the wall clock. With `defersWork`,
+   * decisions and the report to the parent wait for a later step, which the caller must provide.
+   */
+  step(
+    nowMs: number,
+    input: OrchestratorInput,
+    elapsedMs?: number,
+    defersWork = false,
+  ): readonly OrchestratorEffect[] {
     this.#context.beginStep(nowMs, elapsedMs);
     this.#take(input);
     this.#context.parentContact.follow(this.#uplinkPhase, this.#context.clock.steadyMs);
     this.#children.sendDue();
     this.#handovers.sendDue();
+    if (defersWork) return this.#context.takeEffects();
     if (!this.leads) this.#role.requestLeadIfNeeded?.();
     else if (!areAllHeld(this.state)) for (const rounds of this.#allRounds) rounds.decide(nowMs);
     const report = this.#parent.report(() => this.#statusForParent(), nowMs);
@@ -529,6 +538,8 @@ export class Orchestrator {
   #statusForParent() {
     const { areChildrenKnown, nowMs } = this.#context;
     const candidates = () => this.#placer.reportedCandidatesAt(nowMs);
-    return this.#parentReport.status(this.viewContext(nowMs), areChildrenKnown, candidates);
+    return this.state.cache.during(() =>
+      this.#parentReport.status(this.viewContext(nowMs), areChildrenKnown, candidates),
+    );
   }
 }

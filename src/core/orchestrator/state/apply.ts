@@ -15,6 +15,7 @@ import { abandonMoves } from '../../../services/volume-moves/core/advance.ts';
 import { recordVolumes } from '../../../services/volumes/core/volume-ids.ts';
 import { followRollouts } from '../../../services/waves/core/follow-versions.ts';
 import { keepBehind } from '../../../services/waves/core/site-assignments.ts';
+import { assert } from '../../base/assert.ts';
 import { isClockSet } from '../../base/clock-history.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { refused } from '../../base/result.ts';
@@ -39,6 +40,7 @@ const FEATURE_HANDLERS: CommandHandlers<FeatureCommand> = Object.assign(
 );
 
 export function apply(state: OrchestratorState, { command, atMs }: LoggedCommand): AppliedChanges {
+  assert(!state.cache.isActive, 'no entry is applied while queries are cached');
   if (command.type === 'entryPart') {
     const whole = collectPart(state, command);
     return whole === undefined

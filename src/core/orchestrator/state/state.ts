@@ -27,6 +27,7 @@ import { VolumeTable } from '../../../services/volumes/core/volume-table.ts';
 import { assertVolumes } from '../../../services/volumes/core/volumes.ts';
 import { AccessTable } from '../../access/access-table.ts';
 import { assert, must } from '../../base/assert.ts';
+import { addTo } from '../../base/collections/set-index.ts';
 import { assignmentIdOf } from '../../base/ids.ts';
 import { convertLazily } from '../../base/json-texts.ts';
 import { namespaceOfService } from '../../base/parent-key.ts';
@@ -42,6 +43,7 @@ import type { PartialEntry } from './entry-parts.ts';
 import type { Hash } from './hash-chain.ts';
 import type { OpenTrace } from './open-traces.ts';
 import type { StateQueries } from './queries.ts';
+import { QueryCache } from './query-cache.ts';
 import type { AssignmentRecord } from './records.ts';
 import {
   assignedVersion,
@@ -162,6 +164,7 @@ export class OrchestratorState {
   readonly traces = new Map<string, OpenTrace>();
   readonly volumes = new VolumeTable();
   readonly access = new AccessTable();
+  readonly cache = new QueryCache();
   decisions: DecisionChain;
   readonly audit: AuditTrail;
   readonly hash: Hash;
@@ -547,12 +550,6 @@ export class OrchestratorState {
     this.traces.clear();
     this.decisions = new DecisionChain(this.hash);
   }
-}
-
-function addTo<T>(index: Map<string, Set<T>>, key: string, one: T): void {
-  const all = index.get(key);
-  if (all) all.add(one);
-  else index.set(key, new Set([one]));
 }
 
 /** Checks the `state/` invariants and the invariants of each part, for simulation and tests. */

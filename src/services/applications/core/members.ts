@@ -30,6 +30,85 @@ export function siblingInstancesOn(
   return state.instancesOn(child).filter(isSibling);
 }
 
+/**
+ * A condition on a member or an instance. Its results are cached under the identity of the
+ * function, so it should be declared at the top level of its module.
+ */
+type Condition<Context, Subject> = (context: Context, subject: Subject) => unknown;
+
+export interface StateContext {
+  readonly state: OrchestratorState;
+}
+
+/**
+ * Runs a query on all members of the service's application, or on the service alone if it belongs
+ * to none. In rounds and reports, the members share one result.
+ */
+export function queryMembers<Context extends StateContext, Result>(
+  context: Context,
+  service: ServiceRecord,
+  query: (context: Context, members: readonly ServiceRecord[]) => Result,
+): Result {
+  const { state } = context;
+  const { application, deleting } = service;
+  if (application === undefined || deleting)
+    return query(context, [service, ...siblingsOf(state, service)]);
+  return state.cache.get(query, application, () =>
+    query(context, state.servicesOfApplication(application)),
+  );
+}
+
+/**
+ * The members of the service's application that meet the condition, including the service itself.
+ * Empty if it belongs to no application. Prefer this to `siblingsOf` in rounds and reports, where
+ * it examines the members once for all of them.
+ */
+export function filterMembers<Context extends StateContext>(
+  context: Context,
+  { application }: ServiceRecord,
+  condition: Condition<Context, ServiceRecord>,
+): readonly ServiceRecord[] {
+  const { state } = context;
+  if (application === undefined) return [];
+  return state.cache.get(condition, application, () =>
+    state.servicesOfApplication(application).filter((one) => condition(context, one)),
+  );
+}
+
+export function someSibling<Context extends StateContext>(
+  context: Context,
+  service: ServiceRecord,
+  condition: Condition<Context, ServiceRecord>,
+): boolean {
+  return filterMembers(context, service, condition).some((one) => one !== service);
+}
+
+/** Whether the service or another member of its application meets the condition. */
+export function someMember<Context extends StateContext>(
+  context: Context,
+  service: ServiceRecord,
+  condition: Condition<Context, ServiceRecord>,
+): boolean {
+  return !!condition(context, service) || someSibling(context, service, condition);
+}
+
+/** Whether an instance of another member on the child meets the condition. */
+export function someSiblingOn<Context extends StateContext>(
+  context: Context,
+  { application, key }: ServiceRecord,
+  child: string,
+  condition: Condition<Context, InstanceRecord>,
+): boolean {
+  const { state } = context;
+  if (application === undefined) return false;
+  const isMatch = (one: InstanceRecord) =>
+    state.services.get(one.service)?.application === application && condition(context, one);
+  const members = state.cache.get(condition, `${application} ${child}`, () => {
+    return new Set(state.instancesOn(child).flatMap((one) => (isMatch(one) ? one.service : [])));
+  });
+  return members.size > (members.has(key) ? 1 : 0);
+}
+
 /** Stops a service that joins an application which an operator has stopped here. */
 export function inheritStop(state: OrchestratorState, service: ServiceRecord): void {
   const others = siblingsOf(state, service).filter(({ versions }) => versions !== undefined);
@@ -99,8 +178,12 @@ export function findReplacedChildren(state: OrchestratorState, key: string): str
     service.versions?.find(
       ({ generation, outcome }) => outcome === 'worked' && !isAbsent(service.specs.get(generation)),
     )?.createdAtMs ?? Number.POSITIVE_INFINITY;
-  return siblingsOf(state, service)
-    .filter((one) => isRemoved(one) && (one.versions?.at(-1)?.createdAtMs ?? 0) <= addedAtMs)
+  return filterMembers({ state }, service, isRemovedMember)
+    .filter((one) => (one.versions?.at(-1)?.createdAtMs ?? 0) <= addedAtMs)
     .flatMap((one) => state.instancesOf(one.key))
     .flatMap(({ child }) => child ?? []);
+}
+
+function isRemovedMember(_: StateContext, service: ServiceRecord): boolean {
+  return isRemoved(service);
 }

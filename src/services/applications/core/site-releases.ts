@@ -6,6 +6,7 @@
  *    it can finish the update, or roll it back, without its uplink.
  */
 
+import { addTo } from '../../../core/base/collections/set-index.ts';
 import { type InstanceReport, reportedReason } from '../../../core/model/messages/messages.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type {
@@ -26,11 +27,13 @@ import { currentVersion, isOnTrial, lastWorking } from '../../rollouts/core/vers
 import { isDeselected } from '../../waves/core/deselected-sites.ts';
 import { isOmittedAt, pinOfChild } from '../../waves/core/orders.ts';
 import {
+  filterMembers,
   isColocated,
   isOutdatedInstance,
   isRemoved,
   siblingInstancesOn,
   siblingsOf,
+  someSibling,
 } from './members.ts';
 import { isLocalPlace } from './switchover.ts';
 
@@ -40,9 +43,11 @@ import { isLocalPlace } from './switchover.ts';
  */
 export function releaseSiblings(plan: ServicePlan, site: string): boolean {
   const { state } = plan.context;
-  const there = siblingInstancesOn(state, plan.service, site).filter((one) => one.leaving === null);
+  const there = new Map<string, Set<InstanceRecord>>();
+  for (const one of siblingInstancesOn(state, plan.service, site))
+    if (one.leaving === null) addTo(there, one.service, one);
   const releases = plan.siblings.map((sibling) => {
-    const own = there.filter(({ service }) => service === sibling.service.key);
+    const own = [...(there.get(sibling.service.key) ?? [])];
     return { sibling, own, due: own.filter((one) => isDue(sibling, one)) };
   });
   if (releases.some(({ due, sibling }) => due.length > 0 && isHeldBack(sibling, due))) return false;
@@ -138,8 +143,7 @@ export function reportTrial(
   const { observations, state } = context;
   if (service.application === undefined || assignment.removal || assignment.generation) return {};
   const copies = state.instancesOfAssignment(assignment.id);
-  const siblings = siblingsOf(state, service).filter((one) => !stopOf(one));
-  const isAwaited = siblings.some((one) => isUnderWay(one, context));
+  const isAwaited = someSibling(context, service, isAwaitedMember);
   if (isRemoved(service)) return reportRemoved(service, copies, isAwaited, context);
   if (!isOnTrial(service)) return {};
   // A refusal would make the parent take this one member away, so the site judges it instead.
@@ -147,11 +151,11 @@ export function reportTrial(
   const isStaged = copies.some((one) => one.isStaging && observations.reportOf(one)?.isStaged);
   // The other nodes still switch after a rollback has skipped one, and the parent waits for them.
   const isSkipped = (one: InstanceRecord) =>
-    awaitsSuitableNode(context, one) && (isAwaited || isUnderWay(service, context));
-  const deferred = siblings
-    .flatMap(({ key }) => state.instancesOf(key))
-    .find((one) => one.isStaging && isDeferred(context, one) && !isSkipped(one));
-  if (isStaged && deferred) {
+    awaitsSuitableNode(context, one) && (isAwaited || isUnderWay(context, service));
+  const deferred = (isStaged ? filterMembers(context, service, hasDeferredInstance) : [])
+    .flatMap((one) => (one === service ? [] : findDeferredInstances(context, one)))
+    .find((one) => !isSkipped(one));
+  if (deferred) {
     const reason = reportedReason(stateOf(deferred, context).reason);
     return { updateFailures: 0, isDeferred: true, reason };
   }
@@ -160,8 +164,21 @@ export function reportTrial(
   return isAwaited && (isStaged || isDone) ? { updateFailures: 0, isQueued: true } : {};
 }
 
+function findDeferredInstances(context: ViewContext, service: ServiceRecord): InstanceRecord[] {
+  const instances = stopOf(service) ? [] : context.state.instancesOf(service.key);
+  return instances.filter((one) => one.isStaging && isDeferred(context, one));
+}
+
+function hasDeferredInstance(context: ViewContext, service: ServiceRecord): boolean {
+  return findDeferredInstances(context, service).length > 0;
+}
+
+function isAwaitedMember(context: ViewContext, service: ServiceRecord): boolean {
+  return !stopOf(service) && isUnderWay(context, service);
+}
+
 /** Whether the service is being updated, and the parent's deadline limits how long that takes. */
-function isUnderWay(service: ServiceRecord, context: ViewContext): boolean {
+function isUnderWay(context: ViewContext, service: ServiceRecord): boolean {
   const { observations, state } = context;
   if (!isOnTrial(service) || isRemoved(service)) return false;
   const kept = state.instancesOf(service.key).filter(({ leaving }) => leaving === null);

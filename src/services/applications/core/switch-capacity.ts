@@ -68,11 +68,16 @@ export function canOverlap(plan: ServicePlan, old: InstanceRecord): boolean {
   const name = old.child ?? '';
   const summary = observations.children.get(name)?.summary;
   if (!summary || state.children.get(name)?.record.kind !== 'node') return true;
-  const earlier = plan.siblings
-    .filter(({ isStopFirst, service }) => !isStopFirst && service.key < plan.service.key)
-    .flatMap(({ kept }) => kept)
-    .filter((one) => one.child === name && state.successorOf(one.id)?.startsBeside);
-  const after = reservedAfterSwitch(state, plan.service, { name, summary }, []);
+  const { application = '' } = plan.service;
+  const { after, overlapping } = state.cache.get(canOverlap, `${application} ${name}`, () => ({
+    after: reservedAfterSwitch(state, plan.service, { name, summary }, []),
+    overlapping: state
+      .servicesOfApplication(application)
+      .flatMap((member) => plan.plansOf(member))
+      .flatMap(({ isStopFirst, kept }) => (isStopFirst ? [] : kept))
+      .filter((one) => one.child === name && state.successorOf(one.id)?.startsBeside),
+  }));
+  const earlier = overlapping.filter(({ service }) => service < plan.service.key);
   return fits(add(after, sumOf(state, [old, ...earlier])), summary.total);
 }
 

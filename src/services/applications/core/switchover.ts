@@ -30,8 +30,9 @@ import {
   isColocated,
   isOutdatedInstance,
   isRemoved,
-  siblingInstancesOn,
   siblingsOf,
+  someSibling,
+  someSiblingOn,
 } from './members.ts';
 
 /** Whether a child or a place is not a cluster. Without one, a node may still be chosen. */
@@ -70,6 +71,10 @@ function isChanging(context: ReconcileContext, service: ServiceRecord): boolean 
 
 /** Whether another member changes too, so that new instances have to wait for it. */
 export function isJointUpdate({ context, service }: ServicePlan): boolean {
+  return someSibling(context, service, takesPartInSwitch);
+}
+
+function takesPartInSwitch(context: ReconcileContext, service: ServiceRecord): boolean {
   const { state } = context;
   // A lost or stopped instance counts too, because it keeps its ports and may run again.
   const isOutdated = (one: InstanceRecord) =>
@@ -77,9 +82,7 @@ export function isJointUpdate({ context, service }: ServicePlan): boolean {
     one.child !== null &&
     isLocalPlace(state, one.child) &&
     isOutdatedInstance(state, one);
-  return siblingsOf(state, service).some(
-    (one) => isChanging(context, one) || state.instancesOf(one.key).some(isOutdated),
-  );
+  return isChanging(context, service) || state.instancesOf(service.key).some(isOutdated);
 }
 
 /**
@@ -95,42 +98,42 @@ export function hasMissedUpdate(plan: ServicePlan, instance: InstanceRecord): bo
 
 /** Whether all other members are ready for the switch (applications/stage-all-first). */
 export function areSiblingsStaged({ context, service }: ServicePlan): boolean {
+  return !someSibling(context, service, hasYetToStage);
+}
+
+function hasYetToStage(context: ReconcileContext, service: ServiceRecord): boolean {
   const { observations, state } = context;
   const isReady = (one: InstanceRecord) =>
     one.child !== null &&
     !isOutdatedInstance(state, one) &&
     (!one.isStaging || observations.reportOf(one)?.isStaged === true);
-  return siblingsOf(state, service).every(
-    (sibling) =>
-      isRemoved(sibling) ||
-      !isChanging(context, sibling) ||
-      localInstancesOf(state, sibling).some(isReady),
-  );
+  if (isRemoved(service) || !isChanging(context, service)) return false;
+  return !localInstancesOf(state, service).some(isReady);
 }
 
 /** Whether another member on the instance's node is stopping (applications/stop-before-start). */
 export function hasStoppingSibling(plan: ServicePlan, { child }: InstanceRecord): boolean {
-  const { observations, state } = plan.context;
-  if (!isLocalPlace(state, child)) return false;
-  return siblingInstancesOn(state, plan.service, child ?? '').some(
-    (one) => one.leaving !== null && one.leaving !== 'idle' && !observations.isGone(one),
-  );
+  const { context, service } = plan;
+  if (!isLocalPlace(context.state, child)) return false;
+  return someSiblingOn(context, service, child ?? '', isStopping);
+}
+
+function isStopping({ observations }: ReconcileContext, instance: InstanceRecord): boolean {
+  return instance.leaving !== null && instance.leaving !== 'idle' && !observations.isGone(instance);
 }
 
 /** Whether all members are staged, and none on the instance's node has yet to begin stopping. */
-export function hasSwitchBegun(plan: ServicePlan, instance: InstanceRecord): boolean {
-  const { state } = plan.context;
-  const isAboutToStop = (one: InstanceRecord) => {
-    const successor = state.successorOf(one.id);
-    const service = state.services.get(one.service);
-    if (one.leaving !== null || !service) return false;
-    if (isRemoved(service)) return true;
-    return !stopOf(service) && successor?.isStaging === true && !successor.startsBeside;
-  };
-  return (
-    areSiblingsStaged(plan) &&
-    !siblingInstancesOn(state, plan.service, instance.child ?? '').some(isAboutToStop)
-  );
+export function hasSwitchBegun(plan: ServicePlan, { child }: InstanceRecord): boolean {
+  const { context, service } = plan;
+  return areSiblingsStaged(plan) && !someSiblingOn(context, service, child ?? '', isAboutToStop);
+}
+
+function isAboutToStop({ state }: ReconcileContext, instance: InstanceRecord): boolean {
+  const successor = state.successorOf(instance.id);
+  const service = state.services.get(instance.service);
+  if (instance.leaving !== null || !service) return false;
+  if (isRemoved(service)) return true;
+  return !stopOf(service) && successor?.isStaging === true && !successor.startsBeside;
 }
 
 /** An outdated instance of another member, whose node may have room once it has stopped. */
@@ -177,7 +180,7 @@ export function hasSwitched(plan: ServicePlan, successor: InstanceRecord): boole
   if (plan.isBeforeSwitch(successor) && successor.generation === plan.servingGeneration)
     return plan.isReady(successor);
   return (
-    plan.siblings.length > 0 &&
+    plan.hasSiblings &&
     isLocalPlace(context.state, successor.child) &&
     versionOf(service, successor.generation)?.outcome === 'open' &&
     currentVersion(service)?.outcome === 'open' &&
@@ -215,19 +218,13 @@ export function isAwaitedRun({ context, service, spec }: ServicePlan): boolean {
  * one by one, and an update that went ahead now would leave that member out.
  */
 export function isRegainingSiblings({ context, service }: ServicePlan): boolean {
-  const { nowMs, observations, returningMembers, state } = context;
-  const { application } = service;
-  if (application === undefined) return false;
-  const isReturning = ({ child, leaving, lost }: InstanceRecord) => {
+  return someSibling(context, service, isBeingRegained);
+}
+
+function isBeingRegained(context: ReconcileContext, { key }: ServiceRecord): boolean {
+  const { nowMs, observations, state } = context;
+  return state.instancesOf(key).some(({ child, leaving, lost }) => {
     const link = lost && leaving === null && observations.children.get(child ?? '');
     return !!link && link.session !== null && !isSilent(link, nowMs);
-  };
-  // All members ask in the same round, and each has an instance at every site.
-  const members =
-    returningMembers.get(application) ??
-    state
-      .servicesOfApplication(application)
-      .flatMap(({ key }) => (state.instancesOf(key).some(isReturning) ? key : []));
-  returningMembers.set(application, members);
-  return members.some((key) => key !== service.key);
+  });
 }

@@ -35,9 +35,10 @@ export function decideSwitch(plan: ServicePlan): boolean {
       context.observations.restartDeadline(id);
     if (hold.cause !== 'lock') return false;
   }
+  if (!canSwitch(plan)) return false;
   const others = plan.siblings.filter((one) => one.awaitsSwitch);
+  if (!others.every(canSwitch)) return false;
   const members = [plan, ...others];
-  if (!members.every(canSwitch)) return false;
   if (members.some((one) => awaitsLocks(one, firstToSwitch(one))) || decisions.length > 0)
     return false;
   const siblings = others.map((one) => ({ service: one.service.key, generation: one.generation }));

@@ -7,25 +7,20 @@
  *  - maintenance/in-window-only: Outside its windows, a site switches only for a first deployment,
  *    a rollback, `--now`, or a version that changes a broken service or one of its dependencies.
  */
+import { addTo } from '../../../core/base/collections/set-index.ts';
 import { isEqual } from '../../../core/base/equal.ts';
+import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';
 import type { UpdateHold } from '../../../core/model/rollouts/maintenance.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
-import { currentSpecOf } from '../../applications/core/members.ts';
+import { currentSpecOf, queryMembers, someMember } from '../../applications/core/members.ts';
 import { hasWorked } from '../../applications/core/trials.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { findLockHold, hasClosedLocks } from '../../update-locks/core/handshake.ts';
 import { RETURN_GRACE_MS } from './parent-contact.ts';
 import { type HoldCause, SiteClock } from './site-clock.ts';
-import {
-  awaitsSwitch,
-  isUnreleased,
-  isUrgent,
-  membersWith,
-  ownInstancesOf,
-  pendingMembersOf,
-} from './switches.ts';
+import { awaitsSwitch, isPending, isUnreleased, isUrgent, ownInstancesOf } from './switches.ts';
 
 type HoldContext = Pick<OrchestratorContext, 'local' | 'observations' | 'state'>;
 
@@ -44,24 +39,33 @@ function findCause(
   service: ServiceRecord,
   isStaged: boolean,
 ): HoldCause | undefined {
-  const { local, state } = context;
-  const pending = pendingMembersOf(state, service);
-  if (pending.some((one) => isUnreleased(state, one)))
+  const { local } = context;
+  if (someMember(context, service, isPendingAndUnreleased))
     return { cause: 'release', reason: 'waiting for the version to be released to the site' };
-  if (pending.some(isUrgent)) return undefined;
+  if (someMember(context, service, isPendingAndUrgent)) return undefined;
   const watch = local(HoldWatch);
-  const isServing = isDeployed(context, service) && !watch.isBroken(service);
+  const isServing = queryMembers(context, service, isDeployed) && !watch.isBroken(service);
   const closed = isServing ? local(SiteClock).findWindowHold() : undefined;
   if (closed || !watch.awaitsParent(service, isStaged)) return closed;
   return { cause: 'parent', reason: 'waiting for the parent to confirm the release' };
+}
+
+function isPendingAndUnreleased({ state }: HoldContext, service: ServiceRecord): boolean {
+  return isPending(service) && isUnreleased(state, service);
+}
+
+function isPendingAndUrgent(_: HoldContext, service: ServiceRecord): boolean {
+  return isPending(service) && isUrgent(service);
 }
 
 /**
  * Whether the first deployment has succeeded. If the next version arrived within `provenAfter`, the
  * first one was never recorded as working, although it may have served for days since.
  */
-function isDeployed({ observations, state }: HoldContext, service: ServiceRecord): boolean {
-  const members = membersWith(state, service);
+function isDeployed(
+  { observations, state }: HoldContext,
+  members: readonly ServiceRecord[],
+): boolean {
   if (members.some(hasWorked)) return true;
   const instances = members.flatMap((member) => ownInstancesOf(state, member));
   const active = instances.filter(({ isStaging }) => !isStaging);
@@ -72,15 +76,20 @@ function isDeployed({ observations, state }: HoldContext, service: ServiceRecord
 
 /** A new instance of the application that has no place yet, or is still downloading. */
 export function findUnstaged(
-  { observations, state }: HoldContext,
+  context: HoldContext,
   service: ServiceRecord,
 ): InstanceRecord | undefined {
-  const unstaged = pendingMembersOf(state, service)
-    .filter((member) => !stopOf(member))
-    .flatMap((member) => ownInstancesOf(state, member))
-    .filter((one) => one.isStaging && !one.lost && !observations.reportOf(one)?.isStaged);
+  const own = listUnstaged(context, [service]);
+  const unstaged = [...own, ...queryMembers(context, service, listUnstaged)];
   // An added member may lack a place only because another member does not fit.
   return unstaged.find(({ replaces }) => replaces !== null) ?? unstaged[0];
+}
+
+function listUnstaged({ observations, state }: HoldContext, members: readonly ServiceRecord[]) {
+  return members
+    .filter((member) => isPending(member) && !stopOf(member))
+    .flatMap((member) => ownInstancesOf(state, member))
+    .filter((one) => one.isStaging && !one.lost && !observations.reportOf(one)?.isStaged);
 }
 
 /** The times are steady times. */
@@ -123,6 +132,10 @@ export class HoldWatch {
   }
 
   refresh(): void {
+    if (this.#switches.size > 0) this.#context.state.cache.during(() => this.#refreshAll());
+  }
+
+  #refreshAll(): void {
     const context = this.#context;
     const { clock, feed, state } = context;
     for (const [key, watched] of this.#switches) {
@@ -132,9 +145,7 @@ export class HoldWatch {
         !(watched.hold || awaitsSwitch(state, service) || hasClosedLocks(state, service))
       )
         continue;
-      const [down] = findFixableMembers(context, service).flatMap((one) =>
-        findOutage(context, one),
-      );
+      const down = queryMembers(context, service, findFixableOutage);
       if (down) watched.brokenAtMs ??= clock.steadyMs + state.specOf(down).update.deadline;
       else watched.brokenAtMs = undefined;
       if (findUnstaged(context, service)) watched.stagedAtMs = undefined;
@@ -148,16 +159,22 @@ export class HoldWatch {
   }
 }
 
-/** The members that the switch changes, and all that depend on them, directly or not. */
-function findFixableMembers({ state }: HoldContext, service: ServiceRecord): ServiceRecord[] {
-  const members = membersWith(state, service);
-  const fixable = new Set(pendingMembersOf(state, service));
-  for (const { service: name } of fixable)
-    for (const member of members) {
-      const { dependsOn = [], uses } = currentSpecOf(member);
-      if ([...dependsOn, ...uses].some((one) => one.service === name)) fixable.add(member);
-    }
-  return [...fixable];
+/** Looks at the members that the switch changes, and all that depend on them, directly or not. */
+function findFixableOutage(
+  context: HoldContext,
+  members: readonly ServiceRecord[],
+): InstanceRecord | undefined {
+  const dependents = new Map<string, Set<ServiceRecord>>();
+  for (const member of members) {
+    const { dependsOn = [], uses } = currentSpecOf(member);
+    const namespace = namespaceOf(member.service);
+    for (const { service } of dependsOn) addTo(dependents, fullName(service, namespace), member);
+    for (const { service } of uses) addTo(dependents, service, member);
+  }
+  const fixable = new Set(members.filter(isPending));
+  for (const { service } of fixable)
+    for (const member of dependents.get(service) ?? []) fixable.add(member);
+  return [...fixable].flatMap((one) => findOutage(context, one))[0];
 }
 
 /** The instances that should serve, if none of them does and their nodes are not to blame. */

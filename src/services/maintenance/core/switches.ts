@@ -20,7 +20,13 @@ import type {
   VersionRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { currentSpecOf, isOutdatedInstance, siblingsOf } from '../../applications/core/members.ts';
+import {
+  currentSpecOf,
+  isOutdatedInstance,
+  type StateContext,
+  siblingsOf,
+  someMember,
+} from '../../applications/core/members.ts';
 import { activeAssignments, recountReplicas } from '../../reconcile/core/assignments.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
 import { isOnTrial, versionOf } from '../../rollouts/core/versions.ts';
@@ -32,7 +38,11 @@ export function membersWith(state: OrchestratorState, service: ServiceRecord): S
 }
 
 export function pendingMembersOf(state: OrchestratorState, service: ServiceRecord) {
-  return membersWith(state, service).filter((one) => one.pendingSwitch && !one.deleting);
+  return membersWith(state, service).filter(isPending);
+}
+
+export function isPending({ deleting, pendingSwitch }: ServiceRecord): boolean {
+  return pendingSwitch !== undefined && !deleting;
 }
 
 /** The instances that are meant to run on this site's own nodes. */
@@ -50,8 +60,15 @@ function hasActivation(service: ServiceRecord, wanted: 'held' | 'now'): boolean 
 
 /** A rollback needs no release, even if it arrives together with new values that are held. */
 export function isUnreleased(state: OrchestratorState, service: ServiceRecord): boolean {
-  const isRollback = pendingMembersOf(state, service).some((one) => one.pendingSwitch?.isRollback);
-  return hasActivation(service, 'held') && !isRollback;
+  return hasActivation(service, 'held') && !someMember({ state }, service, isPendingRollback);
+}
+
+function isPendingRollback(_: StateContext, service: ServiceRecord): boolean {
+  return isPending(service) && service.pendingSwitch?.isRollback === true;
+}
+
+function mayBeHeld(_: StateContext, service: ServiceRecord): boolean {
+  return isPending(service) && service.mayBeHeld === true;
 }
 
 export function isUrgent(service: ServiceRecord): boolean {
@@ -60,9 +77,8 @@ export function isUrgent(service: ServiceRecord): boolean {
 
 /** Whether the current version may only be staged on the own nodes, until `beginSwitch`. */
 export function awaitsSwitch(state: OrchestratorState, service: ServiceRecord): boolean {
-  if (!service.pendingSwitch || service.deleting) return false;
-  const mayBeHeld = pendingMembersOf(state, service).some((one) => one.mayBeHeld);
-  if (!mayBeHeld && !ownScheduleOf(state)) return false;
+  if (!isPending(service)) return false;
+  if (!someMember({ state }, service, mayBeHeld) && !ownScheduleOf(state)) return false;
   // A region only passes the version on, and each of its sites chooses the moment.
   const kept = state.instancesOf(service.key).filter(({ leaving }) => leaving === null);
   if (kept.length > 0 && ownInstancesOf(state, service).length === 0) return false;

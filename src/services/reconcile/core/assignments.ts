@@ -2,6 +2,7 @@
  * A cluster runs each service of its parent as one service, with one assignment for each instance
  * that the parent has placed there (ADR 0003). These functions say what an assignment asks for.
  */
+
 import { must } from '../../../core/base/assert.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { SelfOrganising } from '../../../core/model/spec/self-organising.ts';
@@ -12,6 +13,7 @@ import type {
   ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import type { StateContext } from '../../applications/core/members.ts';
 
 /** The assignments that the parent has not removed. Empty for a service that was declared here. */
 export function activeAssignments({ assignments }: ServiceRecord): AssignmentRecord[] {
@@ -86,6 +88,15 @@ export function groupsOf(service: ServiceRecord, state: OrchestratorState): Inst
     const instances = assignments.flatMap(({ id }) => state.instancesOfAssignment(id));
     return { generation, replicas, instances, assignments };
   });
+}
+
+/** The group with the service's current version, if any assignment wants that version. */
+export function currentGroupsOf({ state }: StateContext, service: ServiceRecord): InstanceGroup[] {
+  return groupsOf(service, state).filter(({ generation }) => generation === service.generation);
+}
+
+export function hasCurrentGroup(context: StateContext, service: ServiceRecord): boolean {
+  return currentGroupsOf(context, service).length > 0;
 }
 
 /**

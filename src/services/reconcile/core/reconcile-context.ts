@@ -66,8 +66,6 @@ export interface ReconcileContext extends Pick<OrchestratorContext, 'clock' | 'l
   /** The instances whose update locks this service needs closed in this round. */
   readonly neededLocks: Set<string>;
   readonly isParentConnected: boolean;
-  /** For each application, the members that are lost at a child which has returned. */
-  readonly returningMembers: Map<string, readonly string[]>;
   /** Returns a number that is unique within the round. */
   readonly nextNumber: () => number;
   /**

@@ -62,7 +62,7 @@ export interface ReconcileQueueComponents {
 
 type RoundContext = Pick<
   ReconcileContext,
-  'nowMs' | 'unseenLostAfterMs' | 'placementBudget' | 'nextNumber' | 'returningMembers'
+  'nowMs' | 'unseenLostAfterMs' | 'placementBudget' | 'nextNumber'
 >;
 
 export class ReconcileQueue {
@@ -209,6 +209,10 @@ export class ReconcileQueue {
   next(nowMs: number, unseenLostAfterMs: number): Decision[] {
     const isIdle = this.#dirty.size === 0 && !this.#scores?.due.length;
     if ((isIdle && !this.#searches.isAnyUnfinished) || this.#state.epoch === '') return [];
+    return this.#state.cache.during(() => this.#decideRound(nowMs, unseenLostAfterMs));
+  }
+
+  #decideRound(nowMs: number, unseenLostAfterMs: number): Decision[] {
     const { budget, clock } = this.#components;
     let number = this.#state.nextNumber;
     this.#placer.beginRound(nowMs);
@@ -218,7 +222,6 @@ export class ReconcileQueue {
     this.#addSiblings();
     for (const key of this.#dirty) this.#postponed.add(key);
     const nextNumber = () => number++;
-    const returningMembers = new Map<string, readonly string[]>();
     const partners = new Set<string>();
     const decided = new Set<string | undefined>();
     const begun = new Set<string | undefined>();
@@ -246,7 +249,7 @@ export class ReconcileQueue {
       }
       if (service.application !== undefined) begun.add(service.application);
       if (!partners.has(key)) for (const one of this.#placer.partnersOf(key)) partners.add(one);
-      const round = { nowMs, unseenLostAfterMs, placementBudget, nextNumber, returningMembers };
+      const round = { nowMs, unseenLostAfterMs, placementBudget, nextNumber };
       const steps = this.#takeTurn(service, round, partners.has(key));
       // The other members would decide on outdated facts, so they wait for the next round.
       if (service.application !== undefined && steps.some(concernsSiblings))
@@ -273,7 +276,8 @@ export class ReconcileQueue {
       this.#forEachPlace.add(key);
     else this.#forEachPlace.delete(key);
     const places = this.#forEachPlace.has(key) ? this.#state.children.size : 0;
-    this.#components.budget.spend(Math.max(this.#state.countOf(key), places));
+    const members = this.#state.servicesOfApplication(service.application ?? '').length;
+    this.#components.budget.spend(Math.max(this.#state.countOf(key), places, members));
     const steps = reconcileService(service, this.#contextFor(key, round));
     this.#backOff.noteTurn(service, steps.length);
     const isFull = steps.length >= round.placementBudget;
@@ -301,7 +305,6 @@ export class ReconcileQueue {
       minParallel: this.#components.init.minParallel,
       nextNumber: round.nextNumber,
       placementBudget: round.placementBudget,
-      returningMembers: round.returningMembers,
       searches: this.#searches,
       findPreemption: (...asked) => this.#findPreemption(...asked),
       findPlace: (spec, request) => this.#findPlace(key, spec, keepInGroup(state, request)),

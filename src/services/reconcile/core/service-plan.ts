@@ -24,7 +24,7 @@ import type {
   ServiceRecord,
   StopReason,
 } from '../../../core/orchestrator/state/records.ts';
-import { siblingsOf } from '../../applications/core/members.ts';
+import { siblingsOf, someSibling } from '../../applications/core/members.ts';
 import { isAwaitedRun, isJointUpdate, isLocalPlace } from '../../applications/core/switchover.ts';
 import { awaitsSwitch, servingGenerationOf } from '../../maintenance/core/switches.ts';
 import { canProgress } from '../../rollouts/core/availability.ts';
@@ -40,7 +40,13 @@ import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { isStateful } from '../../volumes/core/volumes.ts';
 import { isFailureAccepted } from '../../waves/core/held-sites.ts';
 import { keptOwnGeneration } from '../../waves/core/orders.ts';
-import { groupsOf, type InstanceGroup, placementHintsOf, wantedCopies } from './assignments.ts';
+import {
+  currentGroupsOf,
+  hasCurrentGroup,
+  type InstanceGroup,
+  placementHintsOf,
+  wantedCopies,
+} from './assignments.ts';
 import { placeOfInstance } from './instance-place.ts';
 import type { ReconcileContext } from './reconcile-context.ts';
 
@@ -158,13 +164,21 @@ export class ServicePlan {
 
   /** Plans for the current versions of the other members of the service's application. */
   get siblings(): readonly ServicePlan[] {
-    const { context, decisions, service, whole } = this;
-    whole.#siblings ??= siblingsOf(context.state, service).flatMap((sibling) =>
-      groupsOf(sibling, context.state)
-        .filter(({ generation }) => generation === sibling.generation)
-        .map((group) => new ServicePlan(sibling, context, group, decisions)),
-    );
+    const { context, service, whole } = this;
+    whole.#siblings ??= siblingsOf(context.state, service).flatMap((one) => this.plansOf(one));
     return whole.#siblings;
+  }
+
+  get hasSiblings(): boolean {
+    return someSibling(this.context, this.service, hasCurrentGroup);
+  }
+
+  /** A new plan for the current version of a member, unless no assignment wants that version. */
+  plansOf(member: ServiceRecord): ServicePlan[] {
+    const { context, decisions } = this;
+    return currentGroupsOf(context, member).map(
+      (group) => new ServicePlan(member, context, group, decisions),
+    );
   }
 
   /** The generation that the instances should run. */

@@ -58,7 +58,7 @@ export function canClusterUpdate(plan: ServicePlan, instance: InstanceRecord): b
   if (isForEachPlace(spec) || isAbsent(spec)) return true;
   // The rest of its application is there, so there is no better place.
   const isAtHome = isColocated(spec) && isSamePlace(context.state.specOf(instance), spec);
-  if (isAtHome && plan.siblings.length > 0) return mayStayAtCluster(plan, instance);
+  if (isAtHome && plan.hasSiblings) return mayStayAtCluster(plan, instance);
   const isInReplacement =
     successors.has(instance.id) || replacedNow.has(instance.id) || plan.isSuccessor(instance);
   if (isInReplacement || !mayStayAtCluster(plan, instance)) return false;

@@ -198,8 +198,7 @@ export function advanceStaging(plan: ServicePlan): void {
 
 function takeOver(plan: ServicePlan, staged: InstanceRecord, old: InstanceRecord): void {
   // A later release may have enlarged another member since this instance was placed.
-  const lacksRoom = () =>
-    plan.siblings.length > 0 && mustMakeWay(plan, staged, old, staged.child ?? '');
+  const lacksRoom = () => plan.hasSiblings && mustMakeWay(plan, staged, old, staged.child ?? '');
   if (!staged.startsBeside || plan.isStopFirst || lacksRoom()) {
     if (areSiblingsStaged(plan)) stopPredecessor(plan, old);
   } else startInSwitch(plan, staged);

@@ -19,8 +19,9 @@ import {
   currentSpecOf,
   isOutdatedInstance,
   isRemoved,
-  siblingInstancesOn,
-  siblingsOf,
+  type StateContext,
+  someMember,
+  someSiblingOn,
 } from '../../applications/core/members.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
@@ -60,7 +61,7 @@ export function awaitsSuitableNode(context: SuitabilityContext, instance: Instan
   const service = state.services.get(instance.service);
   if (!service?.application || !(isStaging || isRemoved(service)) || !isNode(state, child))
     return false;
-  return siblingInstancesOn(state, service, child).some((one) => cannotRollBack(context, one));
+  return someSiblingOn(context, service, child, cannotRollBack);
 }
 
 /**
@@ -85,8 +86,11 @@ function cannotRollBack(context: SuitabilityContext, old: InstanceRecord): boole
   if (!isTied || state.successorOf(id)?.child || !isRolledBack(state, service, old)) return false;
   if (!isUnsuitable(context, child, currentSpecOf(service))) return false;
   // `recreate` promises that two versions never run at once, so it cannot skip a node.
-  const members = [service, ...siblingsOf(state, service)];
-  return members.every((one) => currentSpecOf(one).update.strategy !== 'recreate');
+  return !someMember(context, service, isRecreated);
+}
+
+function isRecreated(_: StateContext, service: ServiceRecord): boolean {
+  return currentSpecOf(service).update.strategy === 'recreate';
 }
 
 /** Whether a rollback, here or further up the tree, has undone the version of the instance. */

@@ -18,7 +18,7 @@ import {
   type ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { siblingsOf } from '../../applications/core/members.ts';
+import { queryMembers, type StateContext, siblingsOf } from '../../applications/core/members.ts';
 import type { ReconcileContext } from '../../reconcile/core/reconcile-context.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { currentVersion, isFallback } from '../../rollouts/core/versions.ts';
@@ -109,11 +109,14 @@ export function hasClosedLocks(state: OrchestratorState, service: ServiceRecord)
 }
 
 /** The instances on own nodes, of the service or its application, that can take a lock. */
-export function holdersOf(state: OrchestratorState, service: ServiceRecord): InstanceRecord[] {
-  return holdersIn(state, [service, ...siblingsOf(state, service)]);
+export function holdersOf(
+  state: OrchestratorState,
+  service: ServiceRecord,
+): readonly InstanceRecord[] {
+  return queryMembers({ state }, service, holdersIn);
 }
 
-function holdersIn(state: OrchestratorState, services: readonly ServiceRecord[]) {
+function holdersIn({ state }: StateContext, services: readonly ServiceRecord[]) {
   return services
     .filter(({ specs }) => [...specs.values()].some(({ update }) => update.maxLock))
     .flatMap(({ key }) => state.instancesOf(key).filter((one) => canLock(state, one)));
@@ -123,9 +126,8 @@ function holdersFor(context: LockContext, service: ServiceRecord, instance: Inst
   const { state } = context;
   if (!isOnNode(state, instance)) return [];
   const own = canLock(state, instance) && !instance.isStaging ? [instance] : [];
-  return [...own, ...holdersIn(state, siblingsOf(state, service))].filter(
-    (one) => !isLongLost(context, service, one),
-  );
+  const others = holdersOf(state, service).filter((one) => one.service !== service.key);
+  return [...own, ...others].filter((one) => !isLongLost(context, service, one));
 }
 
 function closingOf({ lockClosings }: InstanceRecord, { key }: ServiceRecord) {

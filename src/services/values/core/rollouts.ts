@@ -13,7 +13,12 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import { sentGenerationOf } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { currentSpecOf, sharesSite, siblingsOf } from '../../applications/core/members.ts';
+import {
+  currentSpecOf,
+  filterMembers,
+  type StateContext,
+  sharesSite,
+} from '../../applications/core/members.ts';
 import {
   changeAtChild,
   isChangedElsewhere,
@@ -29,6 +34,11 @@ function pathOf(state: OrchestratorState, { child, place }: InstanceRecord): str
   return pathOfChild(state, child ?? place);
 }
 
+function skipsSites(_: StateContext, service: ServiceRecord): boolean {
+  const spec = currentSpecOf(service);
+  return !!spec.siteTable && problemsOfSites(spec).size > 0;
+}
+
 /** Why the instance's site cannot get the service's current version, or null if it can. */
 export function explainSkippedSite(
   state: OrchestratorState,
@@ -40,9 +50,8 @@ export function explainSkippedSite(
   const own = problemAtChild(currentSpecOf(service), path);
   if (own !== null) return own;
   // A site gets the new version of an application completely or not at all.
-  for (const sibling of siblingsOf(state, service)) {
-    const spec = currentSpecOf(sibling);
-    const problem = spec.siteTable && problemsOfSites(spec).size > 0 && problemAtChild(spec, path);
+  for (const sibling of filterMembers({ state }, service, skipsSites)) {
+    const problem = problemAtChild(currentSpecOf(sibling), path);
     if (problem && sharesSite(state, service, sibling, instance.child)) return problem;
   }
   return null;

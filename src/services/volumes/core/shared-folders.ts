@@ -19,7 +19,7 @@ import { findCommonVolumes, hasState, isShared } from '../../../core/model/spec/
 import type { RefusalView } from '../../../core/model/views/views.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { isColocated, siblingInstancesOn } from '../../applications/core/members.ts';
+import { isColocated, type StateContext, someSiblingOn } from '../../applications/core/members.ts';
 import {
   type GivenPlace,
   hasVolumes,
@@ -148,9 +148,11 @@ export function isBoundToData(state: OrchestratorState, instance: InstanceRecord
   if (child === null) return false;
   if (usesDataOfChild(state, instance)) return true;
   const service = isColocated(state.specOf(instance)) && state.services.get(instance.service);
-  const isBinding = (one: InstanceRecord) =>
-    isColocated(state.specOf(one)) && usesDataOfChild(state, one);
-  return !!service && siblingInstancesOn(state, service, child).some(isBinding);
+  return !!service && someSiblingOn({ state }, service, child, bindsApplication);
+}
+
+function bindsApplication({ state }: StateContext, instance: InstanceRecord): boolean {
+  return isColocated(state.specOf(instance)) && usesDataOfChild(state, instance);
 }
 
 function usesDataOfChild(state: OrchestratorState, instance: InstanceRecord): boolean {

@@ -1,5 +1,6 @@
 /** Builds the request for an application as the API does, for tests and simulations. */
 import { assert } from '../../../../core/base/assert.ts';
+import { namespaceOf, shortName } from '../../../../core/base/namespaces.ts';
 import type { Resource } from '../../../../core/kinds/kind.ts';
 import { resolveNames } from '../../../../core/kinds/resolve-names.ts';
 import type { ClientRequest } from '../../../../core/model/requests.ts';
@@ -34,13 +35,15 @@ export function applicationManifest(
   });
 }
 
+/** `name` may end in a namespace, as in `shop.team`. */
 export function applicationRequest(
   name: string,
   members: MemberSpecs,
   spread = false,
   rollout?: object,
 ): ClientRequest {
-  const resolved = resolveNames(applicationManifest(name, members, spread, rollout), 'default');
+  const manifest = applicationManifest(shortName(name), members, spread, rollout);
+  const resolved = resolveNames(manifest, namespaceOf(name));
   assert(resolved.ok, JSON.stringify(resolved));
   const { metadata, spec } = resolved.value as Resource<ApplicationSpec>;
   const declaration = { ...metadata, spec };
