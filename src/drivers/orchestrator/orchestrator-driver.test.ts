@@ -10,6 +10,7 @@ import { Prng } from '../../core/base/prng.ts';
 import { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { putUser } from '../../core/orchestrator/testing/access.ts';
 import { testInit } from '../../core/orchestrator/testing/init.ts';
+import { web } from '../../core/orchestrator/testing/site.ts';
 import type { Log, LogListener } from '../../ports/log.ts';
 import { sha256 } from '../sha256.ts';
 import { OrchestratorDriver } from './orchestrator-driver.ts';
@@ -124,4 +125,39 @@ it('pushes back on a sender whose requests pile up, and on no other', async () =
   const retried = submit('ci', 'late');
   clock.advance(10 * limits.backlogMs);
   expect(await retried).toMatchObject({ ok: true });
+});
+
+it('decides once for all requests that arrive during the break after a slow step', async () => {
+  const clock = new VirtualClock(1_000);
+  const core = new Orchestrator(testInit());
+  let busyMs = 0;
+  const driver = new OrchestratorDriver(
+    {
+      clock: {
+        nowMs: () => clock.nowMs(),
+        elapsedMs: () => clock.elapsedMs() + busyMs,
+        startTimer: clock.startTimer.bind(clock),
+      },
+      log: new MemoryLog(new MemoryDisk(clock)),
+      downlink: new MemoryDownlink({ clock, schedule: (callback) => callback() }),
+      parent: null,
+      logger: quiet,
+      onStreamRequest: () => undefined,
+      onFailure: (error) => expect.unreachable(error.message),
+    },
+    core,
+  );
+  const started = driver.start();
+  clock.advance(1_000);
+  await started;
+  const step = core.step.bind(core);
+  core.step = (...input) => {
+    busyMs += 400;
+    return step(...input);
+  };
+  for (const name of ['a', 'b']) void driver.submit(web({ replicas: 2 }, name));
+  clock.advance(99);
+  expect([core.state.services.size, core.state.instances.size]).toEqual([2, 0]);
+  clock.advance(50);
+  expect(core.state.instances.size).toBe(4);
 });

@@ -108,7 +108,10 @@ export class OrchestratorDriver {
   #parentLink: ParentLink | null;
   readonly #inputs = new InputQueue<OrchestratorInput>((input) => {
     const { clock } = this.#components;
-    this.#drain(this.core.step(clock.nowMs(), input, clock.elapsedMs()));
+    const startMs = clock.elapsedMs();
+    const effects = this.core.step(clock.nowMs(), input, startMs, this.#pacer.defersWork);
+    this.#pacer.stepTook(clock.elapsedMs() - startMs);
+    this.#drain(effects);
   });
   readonly #pacer: StepPacer;
   readonly #backlog: RequestBacklog;

@@ -3,7 +3,9 @@
  * heartbeats and requests. During a snapshot, committed entries wait, because the core would
  * complete the snapshot in one long step before it applies an entry (snapshot/state-at-index).
  * Entries also wait once a turn of the event loop has applied others for too long, so that a
- * replica with a backlog still sends and answers heartbeats (ADR 0088).
+ * replica with a backlog still sends and answers heartbeats (ADR 0088). After a slow
+ * step, inputs cause no decisions or reports for a while, so that a backlog of messages leads to
+ * one more slow step instead of one for each message (ADR 0153).
  *
  * Invariants:
  *  - snapshot/only-entries-wait: The core receives the inputs of the log in their order. Only
@@ -30,6 +32,12 @@ const PAUSE_MS = 1;
 /** How long entries are applied without a break. Well below the shortest election timeout. */
 const TURN_MS = 25;
 
+/** A step that takes this long is followed by a break, which lasts for a part of its duration. */
+const SLOW_STEP_MS = 50;
+const BREAK_PER_STEP_MS = 0.25;
+/** A step can seem arbitrarily slow if the process was suspended. */
+const MAX_BREAK_MS = 500;
+
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
@@ -46,8 +54,24 @@ export class StepPacer {
   /** Cancels the timer that ends a break. Null unless entries wait for the next turn. */
   #cancelBreak: (() => void) | null = null;
 
+  #defersWork = false;
+
   constructor(components: StepPacerComponents) {
     this.#components = components;
+  }
+
+  /** Whether the core should leave its decisions and its report to a later step. */
+  get defersWork(): boolean {
+    return this.#defersWork;
+  }
+
+  stepTook(durationMs: number): void {
+    // Slow steps during a break do not extend it, or the core might never decide again.
+    if (durationMs < SLOW_STEP_MS || this.#defersWork) return;
+    this.#defersWork = true;
+    this.#cancelWork?.();
+    this.#cancelWork = null;
+    this.#continueWork(Math.min(durationMs * BREAK_PER_STEP_MS, MAX_BREAK_MS));
   }
 
   committed(entries: readonly LogEntry[]): void {
@@ -78,9 +102,10 @@ export class StepPacer {
     this.#giveUpSnapshot();
   }
 
-  #continueWork(): void {
-    this.#cancelWork ??= this.#components.clock.startTimer(0, () => {
+  #continueWork(delayMs = 0): void {
+    this.#cancelWork ??= this.#components.clock.startTimer(delayMs, () => {
       this.#cancelWork = null;
+      this.#defersWork = false;
       this.#components.take({ type: 'workContinued' });
     });
   }
