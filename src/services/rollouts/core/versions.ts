@@ -89,17 +89,26 @@ export function noteVersion(
   const outcome = source?.outcome === 'worked' ? 'worked' : 'open';
   const { generation } = service;
   const proof = source?.hasRunWithoutData && { hasRunWithoutData: true as const };
-  versions.push({ generation, createdAtMs: atMs, cause, sameAs, declared, outcome, ...proof });
+  // Each of a series of restarts refers to the same version, which the history can therefore keep.
+  const origin = (cause === 'restart' && findRestarted(source)) || sameAs;
+  const version = { generation, createdAtMs: atMs, cause, sameAs: origin, declared };
+  versions.push({ ...version, outcome, ...proof });
   service.versions = recentVersions(service, versions);
+}
+
+/** For a site's own restart: the generation that it has restarted. */
+function findRestarted(version: VersionRecord | undefined): number | undefined {
+  return version?.cause === 'restart' ? version.sameAs : undefined;
 }
 
 function recentVersions(service: ServiceRecord, versions: VersionRecord[]): VersionRecord[] {
   const returnsTo = lastWorking({ ...service, versions });
+  const restarted = [versions.at(-1), returnsTo].map(findRestarted);
   let bytes = 0;
   const kept = versions.toReversed().filter((version, at) => {
     bytes += JSON.stringify(writeSpec(specOf(service, version))).length;
     const fits = at < limits.serviceVersions && bytes <= limits.serviceVersionsBytes;
-    return fits || at === 0 || version === returnsTo;
+    return fits || at === 0 || version === returnsTo || restarted.includes(version.generation);
   });
   return kept.toReversed();
 }
