@@ -1,6 +1,7 @@
 /** A till with a fixed port, whose migration fails or rejects a newer schema (ADR 0151). */
 import { describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
+import { limits } from '../../src/core/base/limits/limits.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
 import { SHOP, WaveFleet } from './wave-fleet.ts';
 
@@ -262,4 +263,37 @@ describe.each(['b', 'north/b'])('a new box at %s, whose data has the newer schem
   test('otherwise keeps waiting for a migration that has failed', async () => {
     expect((await joinAfter('2')).tills()).toEqual(['2']);
   });
+});
+
+describe.each(['a', 'north/a'])('a replacement box at %s with the newer schema', (site) => {
+  test.each(['halt', 'pin'])(
+    'starts the earlier till after a %s, and gets a fix',
+    async (cause) => {
+      const shop = await openShop(site, WAVES, 'never');
+      const { fleet } = shop;
+      const { version } = fleet.application;
+      await shop.release('2', cause === 'halt' ? 'bad' : '2', 25);
+      if (cause === 'pin') await shop.send({ type: 'pinSite', ...SHOP, site, version });
+      await fleet.replace(site);
+      shop.schemas.set(must(fleet.world.nodes.at(-1), 'the new box').host, 2);
+      await shop.run(2 * DEADLINE_SECONDS);
+      expect(shop.tills()).toEqual(['1']);
+      await shop.release('3', '3', 0);
+      if (cause === 'pin') await shop.send({ type: 'unpinSite', ...SHOP, site });
+      await shop.run(2 * DEADLINE_SECONDS);
+      expect(shop.tills()).toEqual(['3']);
+    },
+  );
+});
+
+test('after a rollback, the till survives more restarts at its site than the history keeps', async () => {
+  const shop = await openShop('a', {}, 'never');
+  await shop.release('2', 'bad', 25);
+  const { world } = shop.fleet;
+  for (let restart = 0; restart < limits.serviceVersions + 2; restart++) {
+    const request = { ...RESTART_SHOP, name: 'parent:shop' };
+    expect(await world.submit(world.orchestrator('a'), request)).toMatchObject({ ok: true });
+    await shop.run(8);
+    expect(shop.tills(), `restart ${restart}`).toEqual(['1']);
+  }
 });

@@ -44,7 +44,10 @@ export interface VersionRecord {
   hasRunWithoutData?: true | undefined;
   /** For a service of the parent: the number that the parent has given this version. */
   parentVersion?: number | undefined;
-  /** For a service of the parent: the parent has returned to this version after a failure. */
+  /**
+   * For a service of the parent: the parent has returned to this version after a failure, or has
+   * given it to this site as its first one although a later one exists.
+   */
   isParentFallback?: true | undefined;
   /** Why the version failed. */
   reason?: string | undefined;

@@ -207,7 +207,18 @@ function followLimits(
 function recordParentVersion(service: ServiceRecord, assigned?: AssignedVersion): void {
   const current = must(currentVersion(service), 'current version');
   current.parentVersion = service.parentVersion;
-  current.isParentFallback = assigned?.isFallback;
+  current.isParentFallback =
+    assigned?.isFallback ?? (beginsWithEarlierVersion(service) || undefined);
+}
+
+/**
+ * Whether a new site has been given an earlier version than the parent's newest, because of a
+ * rollback, a pin or a halt. It may be a replacement box, whose data is from the newer version.
+ */
+function beginsWithEarlierVersion(service: ServiceRecord): boolean {
+  const { parentOrders, parentVersion = 0, versions = [] } = service;
+  if (versions.some(({ outcome }) => outcome === 'worked')) return false;
+  return !!parentOrders?.undone || versions.some((one) => (one.parentVersion ?? 0) > parentVersion);
 }
 
 /**
