@@ -127,7 +127,7 @@ it('pushes back on a sender whose requests pile up, and on no other', async () =
   expect(await retried).toMatchObject({ ok: true });
 });
 
-it('decides once for all requests that arrive during the break after a slow step', async () => {
+it('decides once for all requests that arrive just after a slow step', async () => {
   const clock = new VirtualClock(1_000);
   const core = new Orchestrator(testInit());
   let busyMs = 0;

@@ -32,11 +32,11 @@ const PAUSE_MS = 1;
 /** How long entries are applied without a break. Well below the shortest election timeout. */
 const TURN_MS = 25;
 
-/** A step that takes this long is followed by a break, which lasts for a part of its duration. */
+/** After a step that takes this long, work is deferred for a share of the step's duration. */
 const SLOW_STEP_MS = 50;
-const BREAK_PER_STEP_MS = 0.25;
+const DEFERRAL_SHARE = 0.25;
 /** A step can seem arbitrarily slow if the process was suspended. */
-const MAX_BREAK_MS = 500;
+const MAX_DEFERRAL_MS = 500;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -66,12 +66,12 @@ export class StepPacer {
   }
 
   stepTook(durationMs: number): void {
-    // Slow steps during a break do not extend it, or the core might never decide again.
+    // Slow steps during a deferral do not extend it, or the core might never decide again.
     if (durationMs < SLOW_STEP_MS || this.#defersWork) return;
     this.#defersWork = true;
     this.#cancelWork?.();
     this.#cancelWork = null;
-    this.#continueWork(Math.min(durationMs * BREAK_PER_STEP_MS, MAX_BREAK_MS));
+    this.#continueWork(Math.min(durationMs * DEFERRAL_SHARE, MAX_DEFERRAL_MS));
   }
 
   committed(entries: readonly LogEntry[]): void {

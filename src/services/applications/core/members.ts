@@ -59,9 +59,9 @@ export function queryMembers<Context extends StateContext, Result>(
 }
 
 /**
- * The members of the service's application that meet the condition, including the service itself.
- * Empty if it belongs to no application. Prefer this to `siblingsOf` in rounds and reports, where
- * it examines the members once for all of them.
+ * The members of the service's application that meet the condition, including the service itself
+ * unless it is being deleted. Empty if it belongs to no application. Prefer this to `siblingsOf` in
+ * rounds and reports, where it examines the members once for all of them.
  */
 export function filterMembers<Context extends StateContext>(
   context: Context,
