@@ -297,3 +297,25 @@ test('after a rollback, the till survives more restarts at its site than the his
     expect(shop.tills(), `restart ${restart}`).toEqual(['1']);
   }
 });
+
+test("a replacement box's till survives a release that keeps the earlier migration", async () => {
+  const shop = await openShop('a', WAVES, 'never');
+  await shop.release('2', 'bad', 25);
+  await shop.fleet.replace('a');
+  shop.schemas.set(must(shop.fleet.world.nodes.at(-1), 'the new box').host, 2);
+  await shop.run(2 * DEADLINE_SECONDS);
+  await shop.release('1', '3', 2 * DEADLINE_SECONDS);
+  await shop.send({ type: 'stopApplication', name: 'shop' });
+  await shop.send({ type: 'startApplication', name: 'shop' });
+  expect(shop.tills()).toEqual(['3']);
+});
+
+test('a new box that is pinned to the newest version waits for its migration', async () => {
+  const shop = await openShop('a', WAVES, 'never');
+  const { fleet } = shop;
+  await shop.send({ type: 'pinSite', ...SHOP, site: 'a', version: fleet.application.version });
+  await fleet.replace('a');
+  shop.schemas.set(must(fleet.world.nodes.at(-1), 'the new box').host, 2);
+  await shop.run(2 * DEADLINE_SECONDS);
+  expect(shop.tills()).toEqual([]);
+});

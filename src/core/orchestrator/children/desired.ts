@@ -75,8 +75,7 @@ export function assignmentFor(
     ...(!isCluster && activationForNode(state, instance)),
     ...(instance.displaces && { displaces: [...instance.displaces] }),
     ...(!isCluster && isRestoring(state, service, instance) && { isRollback: true as const }),
-    ...(!isCluster &&
-      hasJoinedAfterFallback(state, service, instance) && { isFallback: true as const }),
+    ...(!isCluster && mayFindNewerData(state, service, instance) && { isFallback: true as const }),
     ...(knownVolumes && { knownVolumes }),
     ...(stop && { stop }),
     ...(instance.lockClosings && { closeLock: closeLockOf(instance) }),
@@ -90,15 +89,15 @@ function withoutPolicy({ rollout: _, ...spec }: ServiceSpec): ServiceSpec {
   return spec;
 }
 
-/** Whether the site began with its parent's rollback, so its restored data may be newer. */
-function hasJoinedAfterFallback(
+/** Whether the site began with this program, and its restored data may be from a later one. */
+function mayFindNewerData(
   state: OrchestratorState,
   service: ServiceRecord,
   instance: InstanceRecord,
 ): boolean {
   if (lastWorking(service)) return false;
   return (service.versions ?? []).some(
-    (one) => one.isParentFallback && isSameProgram(specOf(service, one), state.specOf(instance)),
+    (one) => one.mayHaveNewerData && isSameProgram(specOf(service, one), state.specOf(instance)),
   );
 }
 

@@ -44,11 +44,13 @@ export interface VersionRecord {
   hasRunWithoutData?: true | undefined;
   /** For a service of the parent: the number that the parent has given this version. */
   parentVersion?: number | undefined;
-  /**
-   * For a service of the parent: the parent has returned to this version after a failure, or has
-   * given it to this site as its first one although a later one exists.
-   */
+  /** For a service of the parent: the parent has returned to this version after a failure. */
   isParentFallback?: true | undefined;
+  /**
+   * The site began with this version although its parent had a later one. It may be a replacement
+   * box, whose data was restored from that later version (ADR 0151).
+   */
+  mayHaveNewerData?: true | undefined;
   /** Why the version failed. */
   reason?: string | undefined;
 }

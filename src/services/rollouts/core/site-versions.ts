@@ -33,6 +33,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { hasWorked } from '../../applications/core/trials.ts';
 import { ownScheduleOf } from '../../maintenance/core/schedules.ts';
 import { membersWith } from '../../maintenance/core/switches.ts';
 import { withPriority } from '../../preemption/core/admission.ts';
@@ -207,17 +208,13 @@ function followLimits(
 function recordParentVersion(service: ServiceRecord, assigned?: AssignedVersion): void {
   const current = must(currentVersion(service), 'current version');
   current.parentVersion = service.parentVersion;
-  current.isParentFallback =
-    assigned?.isFallback ?? (beginsWithEarlierVersion(service) || undefined);
+  current.isParentFallback = assigned?.isFallback;
+  if (!hasWorked(service) && (assigned?.isFallback || isBehindParent(service)))
+    current.mayHaveNewerData = true;
 }
 
-/**
- * Whether a new site has been given an earlier version than the parent's newest, because of a
- * rollback, a pin or a halt. It may be a replacement box, whose data is from the newer version.
- */
-function beginsWithEarlierVersion(service: ServiceRecord): boolean {
-  const { parentOrders, parentVersion = 0, versions = [] } = service;
-  if (versions.some(({ outcome }) => outcome === 'worked')) return false;
+/** Whether a rollback, a pin or a halt keeps this site from a later version of its parent. */
+function isBehindParent({ parentOrders, parentVersion = 0, versions = [] }: ServiceRecord) {
   return !!parentOrders?.undone || versions.some((one) => (one.parentVersion ?? 0) > parentVersion);
 }
 
