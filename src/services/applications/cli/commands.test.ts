@@ -19,7 +19,7 @@ async function write(path: string, text: string): Promise<void> {
 }
 
 async function apply(services: object, flags = '', options = {}, folder = 'shop') {
-  const file = { services, volumes: { data: {}, pgdata: {} } };
+  const file = { services, volumes: { data: {}, pgdata: {}, wal: {} } };
   await write(`${folder}/compose.yaml`, JSON.stringify(file, null, 1));
   return rig.run(`apply -f ${folder} ${flags}`, options);
 }
@@ -280,6 +280,28 @@ test.each([[['data:/dta']], [[]]])(
     expect((await change(volumes, '--yes')).code).toBe(0);
   },
 );
+
+test.each([
+  [true, { volumes: ['data:/pg', 'wal:/wal'] }],
+  [true, { volumes: ['data:/wal', 'wal:/pg/data'] }],
+  [true, { volumes: [mountPart('data', '/pg/data', 'main'), 'wal:/wal'] }],
+  [true, { volumes: ['data:/pg/data', 'wal:/wal', 'pgdata:/pg/data/base'] }],
+  [true, { volumes: ['data:/pg/data', 'wal:/wal'], tmpfs: ['/pg/data/base'] }],
+  [false, { volumes: ['data:/pg/data', 'wal:/wal', 'pgdata:/pg'] }],
+  [false, { volumes: ['data:/pg/data', 'wal:/wal', '/etc/pg.conf:/pg/data/pg.conf:ro'] }],
+  [false, { volumes: ['data:/pg/data', 'wal:/wal', mountPart('data', '/pg/data/base', 'base')] }],
+])('whether other files would appear at the path of used data is %s for %j', async (asks, next) => {
+  await apply({ db: { image: 'postgres:16', volumes: ['data:/pg/data', 'wal:/wal'] } });
+  for (const name of ['shop/data', 'shop/wal'])
+    rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
+  const { code, stderr } = await apply({ db: { image: 'postgres:16', ...next } });
+  expect(stderr.includes('no longer have the volume shop/data'), stderr).toBe(asks);
+  expect(code === 0, stderr).toBe(!asks);
+});
+
+function mountPart(source: string, target: string, subpath: string) {
+  return { type: 'volume', source, target, volume: { subpath } };
+}
 
 test('a missing variable suggests --per-site, unless the flag is given', async () => {
   const services = { web: { image: `web:\${TAG:?}` } };

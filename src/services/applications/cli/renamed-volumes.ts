@@ -35,7 +35,7 @@ export async function confirmRenames(preparation: Preparation, written: Resource
   const before = previous ? usesOf(previous.name, previous.spec.resources) : [];
   const lacks = (uses: readonly VolumeUse[], { volume }: VolumeUse) =>
     uses.every((one) => one.volume !== volume);
-  const renames = before
+  const renamed = before
     .filter((old) => used.has(old.volume) && lacks(after, old))
     .flatMap((old) => {
       const candidates = after.filter(
@@ -43,12 +43,14 @@ export async function confirmRenames(preparation: Preparation, written: Resource
       );
       // A database and its migration often have the same image.
       const fresh = candidates.find((one) => one.member === old.member) ?? candidates[0];
-      return fresh
-        ? `The volume ${fresh.volume} would start empty; the data stays in ${old.volume}.`
-        : [];
+      return fresh ? { from: old.volume, to: fresh.volume } : [];
     });
+  const renames = renamed.map(
+    ({ from, to }) => `The volume ${to} would start empty; the data stays in ${from}.`,
+  );
   if (current) renames.push(...describeCoveredImageVolumes(name, resources, before, used));
-  const uncovered = current ? describeUncoveredPaths(current, resources, used) : [];
+  const replaced = new Set(renamed.map(({ from }) => from));
+  const uncovered = current ? describeUncoveredPaths(current, resources, used, replaced) : [];
   // A host path is often a socket or a config file, so a script may change it.
   if (current && canAsk(preparation.shell))
     uncovered.push(...describeLostHostPaths(current, resources));
@@ -104,30 +106,61 @@ function describeCoveredImageVolumes(
   });
 }
 
-/** After a typo in a mount's path, the next update would delete the service's new data. */
+/**
+ * Finds the data that a service would no longer see at its path, because its volume has moved or is
+ * hidden by a new mount. The caller asks separately about the volumes in `renamed`.
+ */
 function describeUncoveredPaths(
   current: ApplicationView,
   members: readonly ListedMember[],
   used: ReadonlySet<string>,
+  renamed: ReadonlySet<string>,
 ): string[] {
-  const nameOf = volumeNamer(current.name);
   const next = new Map(servicesOf(members).map(({ name, spec }) => [name, spec]));
   return servicesOf(current.spec.resources).flatMap(({ name, spec }) => {
-    const after = next.get(name);
-    if (!after || after.runtime !== spec.runtime) return [];
-    const covers = after.volumes.map(({ path }) => path);
-    const asFolder = (path: string) => `${toAbsolutePath(path)}/`;
-    return spec.volumes.flatMap(({ name: own, owner, path, readOnly }) => {
-      const volume = nameOf(owner ?? name, own);
-      if (
-        readOnly ||
-        !used.has(volume) ||
-        covers.some((one) => asFolder(path).startsWith(asFolder(one)))
-      )
+    const nextSpec = next.get(name);
+    if (!nextSpec || nextSpec.runtime !== spec.runtime) return [];
+    const before = listMounts(current.name, name, spec);
+    const after = listMounts(current.name, name, nextSpec);
+    // A new read-only mount is usually a config file.
+    const paths = [...before, ...after.filter(({ readOnly }) => !readOnly)].map(({ path }) => path);
+    return [...new Set(paths)].flatMap((path) => {
+      const [old, now] = [resolvePath(before, path), resolvePath(after, path)];
+      if (!old?.volume || old.readOnly || !used.has(old.volume) || renamed.has(old.volume))
         return [];
-      return `${name} would no longer have the volume ${volume} at ${path}.`;
+      if (now?.volume === old.volume && now.subpath === old.subpath) return [];
+      return `${name} would no longer have the volume ${old.volume} at ${path}.`;
     });
   });
+}
+
+interface Mount {
+  /** Absolute, and without a trailing slash. */
+  readonly path: string;
+  /** Undefined for a host path or a tmpfs. */
+  readonly volume?: string;
+  readonly subpath?: string | undefined;
+  readonly readOnly?: boolean | undefined;
+}
+
+function listMounts(application: string, service: string, spec: ServiceSpec): Mount[] {
+  const nameOf = volumeNamer(application);
+  const { mounts = [], tmpfs = [] } = spec.runtime === 'container' ? spec : {};
+  return [
+    ...spec.volumes.map((one) => ({ ...one, volume: nameOf(one.owner ?? service, one.name) })),
+    ...mounts.map(({ readOnly, target }) => ({ path: target, readOnly })),
+    ...tmpfs,
+  ].map((one) => ({ ...one, path: toAbsolutePath(one.path) }));
+}
+
+/** The innermost mount that contains `path`, with the subpath at which it keeps that path. */
+function resolvePath(mounts: readonly Mount[], path: string): Mount | undefined {
+  const [mount] = mounts
+    .filter((one) => `${path}/`.startsWith(`${one.path}/`))
+    .sort((a, b) => b.path.length - a.path.length);
+  if (!mount) return undefined;
+  const subpath = toAbsolutePath(`${mount.subpath ?? ''}/${path.slice(mount.path.length)}`);
+  return { ...mount, subpath };
 }
 
 function describeLostHostPaths(
