@@ -139,9 +139,18 @@ function ofWidened(
   // See `replicasAfterRollback`.
   const countAfterFailure = (earlier: ServiceSpec) =>
     isForEachPlace(spec) || spec.autoscale ? replicasOf(earlier) : replicasAfter(service, spec);
+  // A service that scales itself raises its count without a request, and a later version keeps it.
+  const isWider = (earlier: ServiceSpec) =>
+    countAfterFailure(earlier) > service.replicas ||
+    maximumOf(spec) > Math.max(service.replicas, maximumOf(earlier));
   return findFallbacks(service).filter(({ specs }) =>
-    specs.some((one) => !isForEachPlace(one) && countAfterFailure(one) > service.replicas),
+    specs.some((one) => !isForEachPlace(one) && isWider(one)),
   );
+}
+
+/** The count to which the service can scale itself, or 0 if it cannot. */
+function maximumOf({ autoscale, selfOrganising }: ServiceSpec): number {
+  return (autoscale ?? selfOrganising)?.max ?? 0;
 }
 
 /** host-access/source-can-reapply */

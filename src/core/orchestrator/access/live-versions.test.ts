@@ -59,6 +59,9 @@ test('a failing release neither scales, shares nor starts the version that it re
   asDeveloper(fleet);
   expect(fleet.pos({ ...harmless, replicas: 2 })).toMatch(EARLIER);
   expect(fleet.pos({ ...harmless, sharedWith: ['other'] })).toMatch(EARLIER);
+  expect(fleet.pos({ command: ['harmless'], autoscale: { min: 4, max: 4, cpu: 50 } })).toMatch(
+    EARLIER,
+  );
   expect(fleet.pos(harmless)).toBe('changed');
   expect(send({ type: 'scaleService', name: 'pos', replicas: 2 })).toMatchObject(refused);
   fleet.run(60_000);
