@@ -4,6 +4,7 @@
  *
  * Maintains agent/dependencies-first.
  */
+import { levelOf } from '../base/ids.ts';
 import { limits } from '../base/limits/limits.ts';
 import { type ServiceDependency, startDependenciesOf } from '../model/spec/lifecycle.ts';
 import { DependencyIndex, isAccepted } from './dependency-index.ts';
@@ -42,6 +43,8 @@ export class InstanceDependencies {
   readonly #waitingSinceMs = new WeakMap<InstanceOnNode, number>();
   #cachedIndex: DependencyIndex | undefined;
   #cachedBlockers: ReadonlyMap<InstanceOnNode, DependencyWait> | undefined;
+  /** The replicas of a service share a result, because each may depend on many other replicas. */
+  readonly #cachedWaits = new Map<string, DependencyWait | null>();
 
   constructor(instances: ReadonlyMap<string, InstanceOnNode>) {
     this.#instances = instances;
@@ -50,6 +53,7 @@ export class InstanceDependencies {
   /** Call this once an input has been handled, and before any query. */
   beginStep(): void {
     this.#cachedBlockers = undefined;
+    this.#cachedWaits.clear();
     if (!this.#cachedIndex?.isValidFor(this.#instances)) this.#cachedIndex = undefined;
   }
 
@@ -148,9 +152,18 @@ export class InstanceDependencies {
   }
 
   #findWait(instance: InstanceOnNode): DependencyWait | null {
-    const { assignment, dependencyRule } = instance;
-    if (dependencyRule === 'none') return null;
-    const waits = startDependenciesOf(assignment.spec).flatMap((dependency) => {
+    const { assignment, dependencyRule, wasStaged } = instance;
+    const { id, service, spec } = assignment;
+    const dependencies = startDependenciesOf(spec);
+    if (dependencyRule === 'none' || dependencies.length === 0) return null;
+    const inputs = [levelOf(id), service, dependencyRule, wasStaged, !spec.application];
+    const key = JSON.stringify([...inputs, dependencies]);
+    if (!this.#cachedWaits.has(key)) this.#cachedWaits.set(key, this.#computeWait(instance));
+    return this.#cachedWaits.get(key) ?? null;
+  }
+
+  #computeWait(instance: InstanceOnNode): DependencyWait | null {
+    const waits = startDependenciesOf(instance.assignment.spec).flatMap((dependency) => {
       const obstacle = this.#findObstacleFor(instance, dependency);
       return obstacle ? describeWait(dependency, obstacle) : [];
     });

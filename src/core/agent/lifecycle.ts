@@ -139,9 +139,8 @@ export class InstanceLifecycle {
     const isStartDue =
       instance.state === 'SCHEDULED_NODE' ||
       (instance.state === 'FAILED' && !instance.isPaused(nowMs));
-    const mustWait =
-      this.#crashedStarts.mustWait(instance, nowMs) || this.#areVolumesInUse(instance);
-    if (!isStartDue || mustWait || this.#areAddressesInUse(instance)) return;
+    if (this.#crashedStarts.mustWait(instance, nowMs) || !isStartDue) return;
+    if (this.#areVolumesInUse(instance) || this.#areAddressesInUse(instance)) return;
     if (!this.#dependencies.holdsBack(instance, nowMs)) this.#start(instance, nowMs);
   }
 
@@ -278,7 +277,8 @@ export class InstanceLifecycle {
         continue;
       }
       if (this.diskVerdict.stops.has(instance.id)) continue;
-      if (this.#areVolumesInUse(instance) || isHeldByMigration(instance)) continue;
+      if (isHeldByMigration(instance)) continue;
+      if (!instance.isProcessRunning && this.#areVolumesInUse(instance)) continue;
       wakeMs = Math.min(wakeMs, this.#health.nextCheckMs(instance));
       if (!instance.isProcessRunning && this.#areAddressesInUse(instance)) continue;
       if (this.#crashedStarts.mustWait(instance, nowMs))

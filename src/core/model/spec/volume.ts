@@ -157,6 +157,9 @@ export function findCommonVolumes(
   one: ServiceVolumes,
   other: ServiceVolumes,
 ): (readonly [DeclaredVolume, DeclaredVolume])[] {
+  // A node compares each waiting instance with all others, most of which share nothing.
+  const hasShared = one.volumes.some(isShared) || other.volumes.some(isShared);
+  if (!hasShared && one.service !== other.service) return [];
   return one.volumes.flatMap((own) =>
     other.volumes
       .filter(({ name }) => name === own.name)
