@@ -20,6 +20,11 @@ export const configLimits = {
    */
   childAssignmentBytes: 16 * 1024 * 1024,
   /**
+   * Instances of one namespace on one node, apart from the successors in an update. Protects the
+   * node from instances that reserve nothing, because it examines all of them in every step.
+   */
+  nodeInstances: 1_000,
+  /**
    * Size of one namespace's resources and of all versions of its services, with their configs.
    * Protects the other namespaces' share of `storedBytes`. Additions stop at 75 % of each limit.
    */

@@ -56,6 +56,17 @@ test('the remaining instances go to other children, and other namespaces still f
   expect(root.on('n2')).toHaveLength(33);
 });
 
+test('a node gets a limited number of instances of each namespace', () => {
+  const root = withNode();
+  const resources = { cpu: 0, memory: 0 };
+  for (const name of ['a', 'b']) root.request(service({ resources, replicas: 520 }, name));
+  root.request({ type: 'applyResource', kind: 'Namespace', name: 'shop', labels: {}, spec: {} });
+  root.request(service({ replicas: 1 }, 'till.shop'));
+  settle(root, 'n1');
+  expect(root.on('n1')).toHaveLength(limits.nodeInstances + 1);
+  expect(root.view('b-1040').reason).toContain('already has 1000 instances');
+});
+
 test('a full child can still be updated', () => {
   const root = withNode();
   const update = { provenAfter: '0s', order: 'start-first', maxParallel: 100 };

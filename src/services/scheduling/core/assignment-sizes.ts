@@ -6,6 +6,7 @@
  *  - placer/bounded-assignments: A child that has reached `limits.childAssignmentBytes` for a
  *    namespace gets no additional instance of that namespace, and a request may not make the
  *    instances that the child has grow beyond the limit. Other namespaces are not affected.
+ *    A node that has reached `limits.nodeInstances` gets no additional instance either.
  */
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
@@ -15,6 +16,7 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { currentSpecOf } from '../../applications/core/members.ts';
+import { isNode } from '../../connections/core/site-scope.ts';
 import { rollbackSpecOf } from '../../rollouts/core/rollback-capacity.ts';
 import { estimateValueBytes } from '../../values/core/value-sizes.ts';
 
@@ -37,13 +39,18 @@ function sizeOfService(service: ServiceRecord): number {
   return Math.max(sizeOfSpec(currentSpecOf(service)), fallback ? sizeOfSpec(fallback) : 0);
 }
 
+interface Assigned {
+  readonly bytes: number;
+  readonly count: number;
+}
+
 function sumAtChild(
   state: OrchestratorState,
   { child, namespace }: { readonly child: string; readonly namespace: string },
   sizeOf = sizeOfService,
-): number {
+): Assigned {
   const sizes = new Map<string, number | null>();
-  let total = 0;
+  const total = { bytes: 0, count: 0 };
   for (const instance of state.instancesOn(child)) {
     let bytes = sizes.get(instance.service);
     if (bytes === undefined) {
@@ -51,8 +58,9 @@ function sumAtChild(
       bytes = service && namespaceOf(service.service) === namespace ? sizeOf(service) : null;
       sizes.set(instance.service, bytes);
     }
-    if (bytes !== null && instance.leaving === null)
-      total += Math.max(bytes, sizeOfSpec(state.specOf(instance)));
+    if (bytes === null || instance.leaving !== null) continue;
+    total.bytes += Math.max(bytes, sizeOfSpec(state.specOf(instance)));
+    total.count += 1;
   }
   return total;
 }
@@ -78,7 +86,8 @@ export function refuseGrowth(
       const sizeOf = (one: ServiceRecord) =>
         Math.max(sizeOfService(one), (next.get(one) ?? 0) * copiesOf(one));
       const namespace = namespaceOf(key);
-      if (sumAtChild(state, { child, namespace }, sizeOf) <= limits.childAssignmentBytes) continue;
+      const { bytes } = sumAtChild(state, { child, namespace }, sizeOf);
+      if (bytes <= limits.childAssignmentBytes) continue;
       const what = `service ${key} would give ${child} more than ${LIMIT} in the namespace ${namespace}; run fewer instances there, or put large files into an artifact`;
       return { code: 'conflict', what, details: [] };
     }
@@ -94,7 +103,7 @@ export class AssignmentSizes {
   /** The children that were full when they were last measured, by namespace. */
   readonly #full = new Map<string, Set<string>>();
   /** The totals with the placements of this round, by namespace and child. */
-  readonly #totals = new Map<string, number>();
+  readonly #totals = new Map<string, Assigned>();
 
   constructor(state: OrchestratorState) {
     this.#state = state;
@@ -118,9 +127,12 @@ export class AssignmentSizes {
     const allowed = limits.childAssignmentBytes * (service.owner === 'parent' ? 2 : 1);
     const all = new Map(excluded);
     for (const child of full) {
-      const total = this.#add(namespace, child, 0);
-      if (total < limits.childAssignmentBytes) full.delete(child);
-      else if (total >= allowed && child !== predecessorChild)
+      const total = this.#measure(namespace, child);
+      if (!this.#isFull(child, total)) full.delete(child);
+      else if (child === predecessorChild) continue;
+      else if (this.#isCrowded(child, total))
+        all.set(child, `already has ${limits.nodeInstances} instances in this namespace`);
+      else if (total.bytes >= allowed)
         all.set(child, `already has ${LIMIT} in this namespace; put large files into an artifact`);
     }
     if (full.size === 0) this.#full.delete(namespace);
@@ -131,14 +143,25 @@ export class AssignmentSizes {
     const service = this.#state.services.get(key);
     if (!service) return;
     const namespace = namespaceOf(service.service);
-    if (this.#add(namespace, child, sizeOfService(service)) >= limits.childAssignmentBytes)
+    const { bytes, count } = this.#measure(namespace, child);
+    const total = { bytes: bytes + sizeOfService(service), count: count + 1 };
+    this.#totals.set(`${namespace}/${child}`, total);
+    if (this.#isFull(child, total))
       this.#full.set(namespace, (this.#full.get(namespace) ?? new Set<string>()).add(child));
   }
 
-  #add(namespace: string, child: string, bytes: number): number {
+  #measure(namespace: string, child: string): Assigned {
     const key = `${namespace}/${child}`;
-    const total = (this.#totals.get(key) ?? sumAtChild(this.#state, { child, namespace })) + bytes;
+    const total = this.#totals.get(key) ?? sumAtChild(this.#state, { child, namespace });
     this.#totals.set(key, total);
     return total;
+  }
+
+  #isFull(child: string, total: Assigned): boolean {
+    return total.bytes >= limits.childAssignmentBytes || this.#isCrowded(child, total);
+  }
+
+  #isCrowded(child: string, { count }: Assigned): boolean {
+    return count >= limits.nodeInstances && isNode(this.#state, child);
   }
 }
