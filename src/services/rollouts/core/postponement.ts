@@ -21,6 +21,11 @@ import type {
   VersionRecord,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import {
+  isOutdatedInstance,
+  type StateContext,
+  someMember,
+} from '../../applications/core/members.ts';
 import { areSiblingsStaged } from '../../applications/core/switchover.ts';
 import { hasWorked } from '../../applications/core/trials.ts';
 import { findExcuse } from '../../conditions/core/excuses.ts';
@@ -131,6 +136,8 @@ function mayPostpone(
   { context, service }: ServicePlan,
   failed: InstanceRecord | VersionRecord,
 ): boolean {
+  // Such a member has no version to return to, and would switch without the others.
+  if (someMember(context, service, isReplacingFirstVersion)) return false;
   const trial = membersWith(context.state, service).filter(isOnTrial);
   // The site has tried already, so the newer version is its only chance. The times are equal if
   // `failed` is that attempt itself.
@@ -139,6 +146,11 @@ function mayPostpone(
     return cause === 'rollback' && createdAtMs >= failed.createdAtMs;
   };
   return trial.length > 0 && !trial.some((one) => isRollbackManual(one) || hasTried(one));
+}
+
+function isReplacingFirstVersion({ state }: StateContext, service: ServiceRecord): boolean {
+  const isOutdated = (one: InstanceRecord) => isOutdatedInstance(state, one);
+  return !hasWorked(service) && state.instancesOf(service.key).some(isOutdated);
 }
 
 function isRestored(plan: ServicePlan): boolean {
