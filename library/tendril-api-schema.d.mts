@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 49136740c920aa2032b4724481aecda87c7bd833638cdabb2c238579b307a915
+// 77c50627c6bf916c696ce90a1d460492ce139644fdc2f5d6388b9d157c8625d0
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -17330,6 +17330,7 @@ export interface operations {
                 manualVersion?: number;
                 sameReleaseSince?: number;
                 isFallback?: true;
+                mayHaveNewerData?: true;
                 version?: number;
                 activation?: "held" | "now";
                 orders?: {

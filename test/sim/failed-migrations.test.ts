@@ -319,3 +319,36 @@ test('a new box that is pinned to the newest version waits for its migration', a
   await shop.run(2 * DEADLINE_SECONDS);
   expect(shop.tills()).toEqual([]);
 });
+
+test.each(['restart', 'release'])(
+  'a box that is replaced after a rollback and a %s starts its till',
+  async (next) => {
+    const shop = await openShop('a', {}, 'never');
+    await shop.release('2', 'bad', 25);
+    if (next === 'restart') await shop.send(RESTART_SHOP);
+    else await shop.release('1', '3');
+    await shop.run(DEADLINE_SECONDS);
+    await shop.fleet.replace('a');
+    shop.schemas.set(must(shop.fleet.world.nodes.at(-1), 'the new box').host, 2);
+    await shop.run(2 * DEADLINE_SECONDS);
+    expect(shop.tills()).toEqual([next === 'restart' ? '1' : '3']);
+  },
+);
+
+test('a till that has never worked at its site waits for the migration of its fix', async () => {
+  const shop = await openShop('a', WAVES, 'never');
+  await shop.release('1', 'bad', 1);
+  await shop.fleet.replace('a');
+  await shop.run(30);
+  const downloads: (() => void)[] = [];
+  const { host } = must(shop.fleet.world.nodes.at(-1), 'the new box');
+  host.download = async ({ service }) => {
+    if (service === 'shop-migrate') await new Promise<void>((resolve) => downloads.push(resolve));
+  };
+  await shop.release('3', '3', 10);
+  expect(shop.tills()).not.toContain('3');
+  host.download = () => Promise.resolve();
+  for (const finish of downloads) finish();
+  await shop.run();
+  expect([shop.tills(), shop.schemas.get(host)]).toEqual([['3'], 3]);
+});

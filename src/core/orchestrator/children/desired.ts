@@ -150,10 +150,27 @@ function fieldsForCluster(
     ...(manualGeneration && manualGeneration <= version && { manualVersion: manualGeneration }),
     ...(application !== undefined && sameReleaseSince < version && { sameReleaseSince }),
     ...(isFallback(versionOf(service, version)) && { isFallback: true as const }),
+    ...(hasLaterProgram(service, version) && { mayHaveNewerData: true as const }),
     ...(target?.node && { node: target.node }),
     ...(selfOrganising && addition?.near && { near: addition.near }),
     ...((selfOrganising || hasLimitedCopies(state, service)) && { allowedCopies: share }),
   };
+}
+
+/**
+ * Whether a rollback, a pin or a halt has left a program that can complete behind a later one.
+ * Restarts and further releases renumber the program, so its first version counts.
+ */
+function hasLaterProgram(service: ServiceRecord, generation: number): boolean {
+  const { specs, versions = [] } = service;
+  const spec = specs.get(generation);
+  if (!spec || spec.restart.policy === 'always') return false;
+  if (isFallback(versionOf(service, generation))) return true;
+  // The table changes whenever a site joins.
+  const isSame = (one: VersionRecord) =>
+    isSameProgram({ ...specOf(service, one), siteTable: spec.siteTable }, spec);
+  const first = versions.find(isSame)?.generation ?? generation;
+  return versions.some((one) => (isSame(one) ? one.mayHaveNewerData : one.generation > first));
 }
 
 /** A `desired` message that changes no assignments. */

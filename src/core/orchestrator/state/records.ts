@@ -46,10 +46,7 @@ export interface VersionRecord {
   parentVersion?: number | undefined;
   /** For a service of the parent: the parent has returned to this version after a failure. */
   isParentFallback?: true | undefined;
-  /**
-   * The site began with this version although its parent had a later one. It may be a replacement
-   * box, whose data was restored from that later version (ADR 0151).
-   */
+  /** For a service of the parent: see the field of the same name in an assignment. */
   mayHaveNewerData?: true | undefined;
   /** Why the version failed. */
   reason?: string | undefined;

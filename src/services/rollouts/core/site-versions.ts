@@ -33,7 +33,6 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
-import { hasWorked } from '../../applications/core/trials.ts';
 import { ownScheduleOf } from '../../maintenance/core/schedules.ts';
 import { membersWith } from '../../maintenance/core/switches.ts';
 import { withPriority } from '../../preemption/core/admission.ts';
@@ -65,6 +64,7 @@ type AssignedVersion = Pick<
   | 'manualVersion'
   | 'sameReleaseSince'
   | 'isFallback'
+  | 'mayHaveNewerData'
   | 'activation'
 >;
 
@@ -209,13 +209,7 @@ function recordParentVersion(service: ServiceRecord, assigned?: AssignedVersion)
   const current = must(currentVersion(service), 'current version');
   current.parentVersion = service.parentVersion;
   current.isParentFallback = assigned?.isFallback;
-  if (!hasWorked(service) && (assigned?.isFallback || isBehindParent(service)))
-    current.mayHaveNewerData = true;
-}
-
-/** Whether a rollback, a pin or a halt keeps this site from a later version of its parent. */
-function isBehindParent({ parentOrders, parentVersion = 0, versions = [] }: ServiceRecord) {
-  return !!parentOrders?.undone || versions.some((one) => (one.parentVersion ?? 0) > parentVersion);
+  current.mayHaveNewerData = assigned?.mayHaveNewerData ?? current.mayHaveNewerData;
 }
 
 /**

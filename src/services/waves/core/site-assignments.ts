@@ -103,10 +103,7 @@ function followOrders(update: AssignmentUpdate): RolloutOrders {
     instance.stays = 'pinned';
     // Only the site knows whether it serves a later version, which makes the pin a rollback.
     const undone = { first: (pin.version ?? 0) + 1, last: Number.MAX_SAFE_INTEGER };
-    // A restore may have lost the later versions.
-    const hasLater = service.generation >= undone.first || service.restoredGeneration !== undefined;
-    if (!moveTo(update, pin.version)) return { released: [] };
-    return hasLater ? { undone } : {};
+    return moveTo(update, pin.version) ? { undone } : { released: [] };
   }
   const isBehind = instance.stays === 'behind' && given.released?.length === 0;
   const isDeselected = instance.stays === 'deselected' && given.waves === 'running';
