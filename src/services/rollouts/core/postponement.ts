@@ -136,7 +136,7 @@ function mayPostpone(
   { context, service }: ServicePlan,
   failed: InstanceRecord | VersionRecord,
 ): boolean {
-  // Such a member has no version to return to, and would switch without the others.
+  // A member that has never worked cannot roll back, and would switch without the others.
   if (someMember(context, service, isReplacingFirstVersion)) return false;
   const trial = membersWith(context.state, service).filter(isOnTrial);
   // The site has tried already, so the newer version is its only chance. The times are equal if
