@@ -3,7 +3,10 @@ import { CodedError } from '../../core/model/errors.ts';
 import { completeProject } from '../../features/cli.ts';
 import { readApplication } from '../../services/applications/cli/application-client.ts';
 import { confirmStops } from '../../services/applications/cli/forgotten-flags.ts';
-import { confirmRenames } from '../../services/applications/cli/renamed-volumes.ts';
+import {
+  confirmRenames,
+  confirmServiceRenames,
+} from '../../services/applications/cli/renamed-volumes.ts';
 import type { ApplicationView } from '../../services/applications/core/schema.ts';
 import { confirmLostLabels } from '../../services/sites/cli/lost-labels.ts';
 import type { HookContext } from '../feature.ts';
@@ -39,6 +42,7 @@ export async function withPrepared<T>(
   const sites = resources.filter(({ kind }) => kind === 'Site');
   const labels = new Map(sites.map(({ metadata }) => [metadata.name, metadata.labels]));
   if (labels.size > 0) await confirmLostLabels({ ...context, flags }, labels, resources);
+  await confirmServiceRenames({ ...context, flags }, resources);
   const prepared: Manifest[] = [];
   for (const manifest of manifests) {
     if (!manifest.members) {

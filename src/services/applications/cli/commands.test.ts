@@ -299,6 +299,28 @@ test.each([
   expect(code === 0, stderr).toBe(!asks);
 });
 
+test.each([
+  ['would start empty; the data stays in db.team/data', [{ name: 'pgdata', path: 'pg/data' }]],
+  ['no longer have the volume db.team/data at /pg/data', [{ name: 'data', path: 'pg' }]],
+  ['no longer have the volume db.team/data at /pg/data', []],
+])('outside an application, apply asks too: %s', async (fact, next) => {
+  await rig.run('namespace create team');
+  const change = (volumes: object[], flags = '') => {
+    const spec = { ...serviceView().spec, volumes };
+    const service = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'db' }, spec };
+    return rig.run(`apply -n team -f - ${flags}`, { stdin: JSON.stringify(service) });
+  };
+  const first = [{ name: 'data', path: 'pg/data' }];
+  const { spec } = serviceView();
+  rig.backend.putService(serviceView({ name: 'db.team', spec: { ...spec, volumes: first } }));
+  expect((await change(next, '--dry-run')).stderr).toBe('');
+  const name = 'db.team/data';
+  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
+  expect(await change(first)).toMatchObject({ code: 0, stderr: '' });
+  expect(await change(next)).toMatchObject({ stdout: '', stderr: expect.stringContaining(fact) });
+  expect((await change(next, '--yes')).code).toBe(0);
+});
+
 function mountPart(source: string, target: string, subpath: string) {
   return { type: 'volume', source, target, volume: { subpath } };
 }

@@ -21,18 +21,70 @@ interface VolumeUse {
   readonly member: string;
 }
 
-/** Asks the user about each such rename, and throws unless all are wanted. */
+/** The members of an application, or a single service outside any application. */
+interface Workload {
+  readonly name: string;
+  readonly resources: readonly ListedMember[];
+  /** The host paths of a per-site project may contain values that only the orchestrator has. */
+  readonly isPerSiteProject?: boolean;
+}
+
+type Context = Omit<Preparation, 'current'>;
+
+/** Asks the user about each such rename in an application, and throws unless all are wanted. */
 export async function confirmRenames(preparation: Preparation, written: Resource): Promise<void> {
   const { client, current } = preparation;
   const { name } = written.metadata;
   const resolved = resolveNames(written, namespaceOf(name));
   if (!resolved.ok) return; // the API reports the errors
   const { resources } = resolved.value.spec as ApplicationSpec; // the resource is an application
-  const volumes = await unlessForbidden(client.volumes(), []);
-  const used = new Set(volumes.flatMap((one) => (one.id === undefined ? [] : one.name)));
+  const used = await listUsedVolumes(client);
   const previous = current ?? (await findFormerName(preparation, name, resources, used));
+  if (!previous) return;
+  const { source, resources: deployed } = previous.spec;
+  const before = { name: previous.name, resources: deployed, isPerSiteProject: source === null };
+  await confirmVolumeChanges(preparation, before, { name, resources }, used);
+}
+
+/** Like `confirmRenames`, for the services among `resources`, which belong to no application. */
+export async function confirmServiceRenames(
+  context: Context,
+  resources: readonly Resource[],
+): Promise<void> {
+  const services = resources.filter(({ kind }) => kind === 'Service');
+  if (services.length === 0) return;
+  const { client } = context;
+  const used = await listUsedVolumes(client);
+  if (used.size === 0 && !canAsk(context.shell)) return;
+  const deployed = await unlessForbidden(client.services(), []);
+  const specs = new Map(
+    deployed
+      .filter(({ application, owner }) => owner === 'user' && application === undefined)
+      .map(({ name, spec }) => [name, spec]),
+  );
+  for (const service of services) {
+    const { name } = service.metadata;
+    const spec = specs.get(name);
+    if (!spec) continue;
+    const before = { name, resources: [{ ...service, spec }] };
+    await confirmVolumeChanges(context, before, { name, resources: [service] }, used);
+  }
+}
+
+async function listUsedVolumes(client: Context['client']): Promise<ReadonlySet<string>> {
+  const volumes = await unlessForbidden(client.volumes(), []);
+  return new Set(volumes.flatMap((one) => (one.id === undefined ? [] : one.name)));
+}
+
+async function confirmVolumeChanges(
+  preparation: Context,
+  previous: Workload,
+  { name, resources }: Workload,
+  used: ReadonlySet<string>,
+): Promise<void> {
+  const current = previous.name === name ? previous : null;
   const after = usesOf(name, resources);
-  const before = previous ? usesOf(previous.name, previous.spec.resources) : [];
+  const before = usesOf(previous.name, previous.resources);
   const lacks = (uses: readonly VolumeUse[], { volume }: VolumeUse) =>
     uses.every((one) => one.volume !== volume);
   const renamed = before
@@ -64,7 +116,7 @@ export async function confirmRenames(preparation: Preparation, written: Resource
   if (renames.length === 0) return;
   const cause = current
     ? []
-    : [`The application ${previous?.name} has the same services as ${name}.`];
+    : [`The application ${previous.name} has the same services as ${name}.`];
   const facts = [...cause, ...new Set(renames)];
   const hint = 'To keep the data, restore the old name. To start empty, add --yes.';
   await confirmChange(preparation, name, facts, hint);
@@ -111,13 +163,13 @@ function describeCoveredImageVolumes(
  * hidden by a new mount. The caller asks separately about the volumes in `renamed`.
  */
 function describeUncoveredPaths(
-  current: ApplicationView,
+  current: Workload,
   members: readonly ListedMember[],
   used: ReadonlySet<string>,
   renamed: ReadonlySet<string>,
 ): string[] {
   const next = new Map(servicesOf(members).map(({ name, spec }) => [name, spec]));
-  return servicesOf(current.spec.resources).flatMap(({ name, spec }) => {
+  return servicesOf(current.resources).flatMap(({ name, spec }) => {
     const nextSpec = next.get(name);
     if (!nextSpec || nextSpec.runtime !== spec.runtime) return [];
     const before = listMounts(current.name, name, spec);
@@ -163,19 +215,16 @@ function resolvePath(mounts: readonly Mount[], path: string): Mount | undefined 
   return { ...mount, subpath };
 }
 
-function describeLostHostPaths(
-  current: ApplicationView,
-  members: readonly ListedMember[],
-): string[] {
+function describeLostHostPaths(current: Workload, members: readonly ListedMember[]): string[] {
   const mountsOf = (spec: ServiceSpec) => (spec.runtime === 'container' && spec.mounts) || [];
   const next = new Map(servicesOf(members).map(({ name, spec }) => [name, mountsOf(spec)]));
-  // The sources of a per-site project may contain values that only the orchestrator has.
-  const isPerSite = current.spec.source === null;
-  return servicesOf(current.spec.resources).flatMap(({ name, spec }) =>
+  return servicesOf(current.resources).flatMap(({ name, spec }) =>
     mountsOf(spec).flatMap(({ readOnly, source, target }) => {
       const isKept = next
         .get(name)
-        ?.some((one) => one.target === target && (isPerSite || one.source === source));
+        ?.some(
+          (one) => one.target === target && (current.isPerSiteProject || one.source === source),
+        );
       return readOnly || isKept !== false
         ? []
         : `${name} would no longer have ${source} at ${target}.`;
