@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { request } from 'node:https';
 import { connect as connectPlain, createServer, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
-import { connect, type TLSSocket } from 'node:tls';
+import { connect, createSecureContext, type TLSSocket } from 'node:tls';
 import { limits } from '../../src/core/base/limits/limits.ts';
 import { flipped, integerBetween, Prng } from '../../src/core/base/prng.ts';
 import type { AttackRun } from './attacker.ts';
@@ -36,12 +36,16 @@ export function unauthenticatedAttempt(run: AttackRun): AttackAttempt | null {
 
 const addressOf = (index: number) => `127.0.1.${1 + (index % ADDRESSES)}`;
 
+/** Creating a context for each connection would cost the attacker more than the handshake. */
+const secureContext = createSecureContext();
+
 async function dial({ port }: AttackRun, index: number): Promise<TLSSocket> {
   const options = {
     host: '127.0.0.1',
     port,
     localAddress: addressOf(index),
     rejectUnauthorized: false,
+    secureContext,
   };
   const socket = connect(options);
   socket.on('error', () => socket.destroy());

@@ -4,7 +4,7 @@
  * attack.
  */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { constants, getPriority, setPriority } from 'node:os';
+import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
@@ -18,6 +18,7 @@ import { limits } from '../../src/core/base/limits/limits.ts';
 import type { AttackInit } from '../hostile/attacker.ts';
 import { buildProgram, runProgram } from '../rig/child-program.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { buildPatched } from '../rig/patched-build.ts';
 import { rawRequest } from '../rig/raw-request.ts';
 import { series } from '../rig/series.ts';
 
@@ -110,6 +111,18 @@ function linksOf(pid: number): string[] {
   return descriptors.filter((target) => open.has(target));
 }
 
+async function restartRoot(program: string): Promise<void> {
+  await site.root.stop();
+  site.root.program = program;
+  await site.root.start();
+  const isConnected = async (name: string) =>
+    (await site.api('root').child('node', name)).state === 'ready' &&
+    linksOf(site.node(name).pid).length === 1;
+  for (const name of WORKERS)
+    await site.until(`${name} has its link again`, () => isConnected(name), RESPONSE_MS);
+  before = untouched();
+}
+
 /** Sends one request over a new connection, and returns its duration. */
 async function askAsAdmin(): Promise<number> {
   const { server, token, caPem } = await site.target('root');
@@ -175,16 +188,25 @@ describe('unauthenticated clients', () => {
 
   test('idle connections block neither an administrator nor a node that reconnects', async () => {
     const node = site.node('root-2');
-    // The port fills only if the root accepts connections faster than they time out, which is about
-    // 200 a second. Beside other test files, the root needs a higher priority to keep up.
-    const priority = getPriority(site.root.pid);
+    // With the real timeout, a busy machine loses silent connections faster than it opens them.
+    // Without it, the port stays full, and only an eviction can let the node in.
+    const patient = await buildPatched(join(site.directory, 'patient'), [
+      {
+        file: 'src/core/base/limits/limits.ts',
+        find: 'handshakeTimeoutMs: 10_000',
+        replace: 'handshakeTimeoutMs: 600_000',
+      },
+    ]);
+    const { program } = site.root;
+    onTestFinished(() => restartRoot(program));
+    await restartRoot(patient);
+    // Other test files must not be the reason for a slow response.
     setPriority(site.root.pid, constants.priority.PRIORITY_HIGH);
-    onTestFinished(() => setPriority(site.root.pid, priority));
     await attack('idle connections', 2_400, async () => {
       await site.until(
         'the port is full',
         () => openConnections('local').size >= limits.unauthenticatedConnections,
-        30_000,
+        120_000,
       );
       await node.kill();
       await node.start();
@@ -197,7 +219,7 @@ describe('unauthenticated clients', () => {
     });
     const isReady = async () => (await site.api('root').child('node', 'root-2')).state === 'ready';
     await site.until('root-2 is ready', isReady, RESPONSE_MS);
-  });
+  }, 360_000);
 });
 
 test('certificates of non-members are refused by every route', async () => {
