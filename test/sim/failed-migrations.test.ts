@@ -310,6 +310,42 @@ test("a replacement box's till survives a release that keeps the earlier migrati
   expect(shop.tills()).toEqual(['3']);
 });
 
+describe('after an aborted release', () => {
+  async function replaceBox(valueChanges = 0) {
+    const shop = await openShop('a b', WAVES, 'never');
+    const { fleet } = shop;
+    await shop.release('2', 'bad', 2 * DEADLINE_SECONDS);
+    await fleet.steer('abort', 5);
+    for (let change = 0; change < valueChanges; change++) {
+      await fleet.declare('b', { values: { KEY: `${change}` } });
+      await shop.run(2 * DEADLINE_SECONDS);
+    }
+    await fleet.replace('a');
+    shop.schemas.set(must(fleet.world.nodes.at(-1), 'the new box').host, 2);
+    await shop.run(2 * DEADLINE_SECONDS);
+    expect(shop.tills()).toEqual(['1', '1']);
+    return shop;
+  }
+
+  test('a replacement box starts its till although the history has dropped the release', async () => {
+    await replaceBox(limits.serviceVersions + 1);
+  });
+
+  test('a replacement box rolls back a release whose migration fails', async () => {
+    const shop = await replaceBox();
+    await shop.release('0', '3', 3 * DEADLINE_SECONDS);
+    expect(shop.tills()).toEqual(['1', '1']);
+  });
+
+  test("a replacement box's till survives a new value during its trial", async () => {
+    const shop = await replaceBox();
+    await shop.release('1', '3', 2);
+    await shop.fleet.declare('a', { values: { KEY: 'new' } });
+    await shop.run(5 * DEADLINE_SECONDS);
+    expect(shop.tills()).toHaveLength(2);
+  });
+});
+
 test('a new box that is pinned to the newest version waits for its migration', async () => {
   const shop = await openShop('a', WAVES, 'never');
   const { fleet } = shop;
@@ -320,14 +356,20 @@ test('a new box that is pinned to the newest version waits for its migration', a
   expect(shop.tills()).toEqual([]);
 });
 
-test.each(['restart', 'release'])(
-  'a box that is replaced after a rollback and a %s starts its till',
-  async (next) => {
+test.each([
+  ['restart', 1],
+  ['restart', 2 * limits.serviceVersions + 2],
+  ['release', 1],
+])(
+  'a box that is replaced after a rollback and a %s (%i times) starts its till',
+  async (next, times) => {
     const shop = await openShop('a', {}, 'never');
     await shop.release('2', 'bad', 25);
-    if (next === 'restart') await shop.send(RESTART_SHOP);
-    else await shop.release('1', '3');
-    await shop.run(DEADLINE_SECONDS);
+    for (let time = 0; time < times; time++) {
+      if (next === 'restart') await shop.send(RESTART_SHOP);
+      else await shop.release('1', '3');
+      await shop.run(DEADLINE_SECONDS);
+    }
     await shop.fleet.replace('a');
     shop.schemas.set(must(shop.fleet.world.nodes.at(-1), 'the new box').host, 2);
     await shop.run(2 * DEADLINE_SECONDS);

@@ -12,9 +12,9 @@ import { specOfAssignment } from '../../../services/reconcile/core/services.ts';
 import { parentVersionOf } from '../../../services/rollouts/core/site-versions.ts';
 import { stopOf } from '../../../services/rollouts/core/stops.ts';
 import {
+  hasLaterProgram,
   isFallback,
   isRollback,
-  lastWorking,
   replacedInstances,
   specOf,
   versionOf,
@@ -95,9 +95,13 @@ function mayFindNewerData(
   service: ServiceRecord,
   instance: InstanceRecord,
 ): boolean {
-  if (lastWorking(service)) return false;
-  return (service.versions ?? []).some(
-    (one) => one.mayHaveNewerData && isSameProgram(specOf(service, one), state.specOf(instance)),
+  const { versions = [] } = service;
+  const firstWorking = versions.find(({ outcome }) => outcome === 'worked');
+  return versions.some(
+    (one) =>
+      one.mayHaveNewerData &&
+      one.generation <= (firstWorking?.generation ?? one.generation) &&
+      isSameProgram(specOf(service, one), state.specOf(instance)),
   );
 }
 
@@ -137,6 +141,8 @@ function fieldsForCluster(
   const { orders, share = 1 } = instance;
   const activation = activationIn(orders);
   const version = sentGenerationOf(instance);
+  // A change that does not affect the site is not sent, so the history can outgrow its version.
+  const program = service.specs.has(version) ? version : instance.generation;
   const { manualGeneration, restartedAt: restart = Number.POSITIVE_INFINITY } = service;
   const { application, sameReleaseSince = version } = service;
   const { addition, target } = placementHintsOf(state, instance);
@@ -150,27 +156,11 @@ function fieldsForCluster(
     ...(manualGeneration && manualGeneration <= version && { manualVersion: manualGeneration }),
     ...(application !== undefined && sameReleaseSince < version && { sameReleaseSince }),
     ...(isFallback(versionOf(service, version)) && { isFallback: true as const }),
-    ...(hasLaterProgram(service, version) && { mayHaveNewerData: true as const }),
+    ...(hasLaterProgram(service, program) && { mayHaveNewerData: true as const }),
     ...(target?.node && { node: target.node }),
     ...(selfOrganising && addition?.near && { near: addition.near }),
     ...((selfOrganising || hasLimitedCopies(state, service)) && { allowedCopies: share }),
   };
-}
-
-/**
- * Whether a rollback, a pin or a halt has left a program that can complete behind a later one.
- * Restarts and further releases renumber the program, so its first version counts.
- */
-function hasLaterProgram(service: ServiceRecord, generation: number): boolean {
-  const { specs, versions = [] } = service;
-  const spec = specs.get(generation);
-  if (!spec || spec.restart.policy === 'always') return false;
-  if (isFallback(versionOf(service, generation))) return true;
-  // The table changes whenever a site joins.
-  const isSame = (one: VersionRecord) =>
-    isSameProgram({ ...specOf(service, one), siteTable: spec.siteTable }, spec);
-  const first = versions.find(isSame)?.generation ?? generation;
-  return versions.some((one) => (isSame(one) ? one.mayHaveNewerData : one.generation > first));
 }
 
 /** A `desired` message that changes no assignments. */

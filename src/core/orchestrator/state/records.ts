@@ -46,7 +46,7 @@ export interface VersionRecord {
   parentVersion?: number | undefined;
   /** For a service of the parent: the parent has returned to this version after a failure. */
   isParentFallback?: true | undefined;
-  /** For a service of the parent: see the field of the same name in an assignment. */
+  /** Set by the parent, or when the history drops the later program. See `Assignment`. */
   mayHaveNewerData?: true | undefined;
   /** Why the version failed. */
   reason?: string | undefined;
