@@ -36,6 +36,10 @@ export function keyAt(key: string, root: string, node: string): string {
   return key.replace(PLACE, (_, scope: string) => (scope === 'node' ? name : cluster));
 }
 
+export function usesSiteName(key: string): boolean {
+  return [...key.matchAll(PLACE)].some(([, scope]) => scope !== 'node');
+}
+
 /** A key in which each `*` stands for any characters, within one namespace. */
 export const keyPatternSchema = boundedString(limits.objectKeyLength).check(
   z.minLength(1),

@@ -3,10 +3,20 @@
  * 0030).
  */
 
+import { isName } from '../../../core/base/ids.ts';
 import { namespaceOfKey } from '../../../core/base/namespaces.ts';
+import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { explainScarcity, NO_USE } from '../../../core/capacity/quota-use.ts';
-import { keyAt, type ObjectValue, objectKeySchema } from '../../../core/model/object.ts';
+import {
+  keyAt,
+  type ObjectValue,
+  objectKeySchema,
+  usesSiteName,
+} from '../../../core/model/object.ts';
+import { regionOfSite } from '../../../core/model/sites/site-path.ts';
 import type { FileBlob } from '../../../core/model/spec/artifact.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { declaredSite, declaredSites } from '../../../services/sites/core/declared-sites.ts';
 import { artifactLimits } from '../../artifacts/core/limits.ts';
 import type { ObjectTable } from '../../artifacts/core/object-table.ts';
 import type { TaskReport, TaskRules } from './task-messages.ts';
@@ -19,8 +29,39 @@ export function filesOf({ outputs = [], places = [] }: TaskReport): FileBlob[] {
 
 export interface OutputsStore {
   readonly objects: ObjectTable;
-  /** The name of this orchestrator, for the keys of its own nodes. */
-  readonly name: string;
+  readonly state: OrchestratorState;
+}
+
+/**
+ * Only the first name in a node's path is authenticated, so a stolen site could invent a site below
+ * itself with the name of another shop.
+ */
+function isImpersonating(state: OrchestratorState, node: string): boolean {
+  const site = regionOfSite(node);
+  const name = site.slice(site.lastIndexOf('/') + 1);
+  if (name === site || declaredSite(state, site)) return false;
+  return (
+    name === state.name ||
+    state.children.get(name)?.record.kind === 'cluster' ||
+    declaredSites(state).some((one) => `/${one.name}`.endsWith(`/${name}`))
+  );
+}
+
+/** Expands the key of an output for the node at `path`, or explains why the key is refused. */
+function resolveKey(
+  state: OrchestratorState,
+  template: string,
+  path: string,
+): Result<string, string> {
+  if (!path.split('/').every(isName)) return refused('a result has an invalid node name');
+  if (usesSiteName(template) && isImpersonating(state, path))
+    return refused(
+      `${regionOfSite(path)} has the name of another site, whose output it would replace; if it is genuine, declare its Site`,
+    );
+  const key = keyAt(template, state.name, path);
+  return objectKeySchema.safeParse(key).success
+    ? ok(key)
+    : refused(`"${key}" is not a valid object key`);
 }
 
 /**
@@ -28,19 +69,21 @@ export interface OutputsStore {
  * why they cannot be stored.
  */
 export function storeOutputs(
-  { name, objects }: OutputsStore,
+  { objects, state }: OutputsStore,
   { outputs: declared }: TaskRules,
   child: string,
   report: TaskReport,
   { atMs, quotas }: { readonly atMs: number; readonly quotas: QuotaLookup },
 ): string | null {
   const values = new Map<string, ObjectValue>();
+  let refusal: string | null = null;
   for (const { node, outputs = [] } of report.places ?? [report]) {
     const path = node === undefined ? child : `${child}/${node}`;
     for (const [index, file] of outputs.entries()) {
-      const key = keyAt(declared[index]?.object ?? '', name, path);
-      if (!objectKeySchema.safeParse(key).success) return `"${key}" is not a valid object key`;
-      values.set(key, { key, ...file });
+      const key = resolveKey(state, declared[index]?.object ?? '', path);
+      // One site of a region must not keep the files of the others from being stored.
+      if (key.ok) values.set(key.value, { key: key.value, ...file });
+      else refusal ??= key.error;
     }
   }
   const added = [...values.keys()].filter((key) => objects.get(key) === undefined).length;
@@ -54,5 +97,5 @@ export function storeOutputs(
   }
   for (const value of values.values())
     if (objects.get(value.key)?.sha256 !== value.sha256) objects.set(value, atMs);
-  return null;
+  return refusal;
 }

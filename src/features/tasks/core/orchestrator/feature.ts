@@ -46,7 +46,7 @@ export const tasks: OrchestratorFeature<TaskTypes['command']> = {
   commands: {
     tasks(state, { steps }, atMs, changes) {
       const quotas = quotaLookup(state);
-      const store = { name: state.name, objects: state.part(ObjectTable) };
+      const store = { objects: state.part(ObjectTable), state };
       const context = {
         queue: state.part(TaskQueue),
         atMs,

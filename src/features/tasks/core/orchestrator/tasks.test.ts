@@ -5,6 +5,9 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../../../core/base/assert.ts';
 import { summary, TestOrchestrator } from '../../../../core/orchestrator/testing/site.ts';
+import { siteKind } from '../../../../services/sites/core/kind.ts';
+import { siteSchema } from '../../../../services/sites/core/schema.ts';
+import { manifest } from '../../../../services/sites/core/testing/tree.ts';
 import { ObjectTable } from '../../../artifacts/core/object-table.ts';
 import type { RunView } from '../run-view.ts';
 import { runView } from '../run-views.ts';
@@ -309,6 +312,35 @@ describe('tasks', () => {
         .map(({ key }) => key),
     ).toEqual(['sums/g1']);
   });
+
+  it.each(['munich/box', 'site/box', 'bonn/box', 'finance:payroll/box', 'finance:payroll'])(
+    'store no output for a site that claims the node %s',
+    (node) => {
+      const site = new TaskSite();
+      site.cluster('ulm', ['box']);
+      site.cluster('munich', ['box']);
+      const { metadata, spec } = siteSchema.parse(manifest('north/bonn', {}));
+      site.request(siteKind.applyRequest({ ...metadata, spec }));
+      const outputs = [{ path: 'sum', object: `\${site.name}/sum` }];
+      site.submit('a', { parallel: 'per-node', outputs });
+      const result = {
+        outcome: 'succeeded' as const,
+        outputs: [{ sha256: 'ab'.repeat(32), bytes: 3 }],
+      };
+      const places = [node, 'box', 'below/box'].map((one) => ({ ...result, node: one }));
+      site.result('ulm', 'a.1.1', { places });
+      const fetch = site.featureEffects.find((effect) => effect.type === 'fetchOutputs');
+      site.step({ ...must(fetch, 'a fetch'), type: 'outputsFetched' });
+      const objects = site.core.state.part(ObjectTable);
+      expect([
+        objects.size,
+        ...objects
+          .matching('*')
+          .map(({ key }) => key)
+          .sort(),
+      ]).toEqual([2, 'below/sum', 'ulm/sum']);
+    },
+  );
 
   it('are stopped when they are cancelled', () => {
     const site = new TaskSite();
