@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 77c50627c6bf916c696ce90a1d460492ce139644fdc2f5d6388b9d157c8625d0
+// 30ca6cf7b7d46cf63522e1fea8b4fc5f0e83a32dd13d002d2f62e5763523b687
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -14782,6 +14782,7 @@ export interface operations {
         "application/json": {
           application: string;
           id: string;
+          site?: string;
         };
       };
     };

@@ -17,6 +17,7 @@ import { COPY_CONTENT_TYPE, COPY_PATH, idPrefixSchema } from '../../core/copies/
 import {
   backupKeySchema,
   FORGET_PATH,
+  type ForgetRequest,
   type ForgottenCopy,
   forgottenSchema,
   KEY_PATH,
@@ -31,8 +32,7 @@ interface CopyApiComponents {
   serve(peer: ChildPeer, frame: Buffer, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>>;
   keyOf(site: string): string | Promise<string>;
   forget(
-    application: string,
-    id: string,
+    request: ForgetRequest,
     audit: (id: string) => Promise<unknown>,
     signal: AbortSignal,
   ): Promise<ForgottenCopy>;
@@ -77,7 +77,11 @@ function userRoutes(api: Api, context: RouteContext, copies: CopyApiComponents):
         operationId: 'forgetBackupCopy',
         summary: "Deletes the copies of a snapshot in this orchestrator's store and on its nodes",
         tags,
-        body: z.strictObject({ application: applicationNameSchema, id: idPrefixSchema }),
+        body: z.strictObject({
+          application: applicationNameSchema,
+          id: idPrefixSchema,
+          site: z.optional(treePathSchema),
+        }),
         response: { 200: forgottenSchema },
       },
       config: {
@@ -86,10 +90,10 @@ function userRoutes(api: Api, context: RouteContext, copies: CopyApiComponents):
       },
     },
     (request, reply) => {
-      const { application, id } = request.body;
+      const { application } = request.body;
       request.backend.require('services.write', scopeOfVolume(application));
       const record = (snapshot: string) => audit(request, 'forget', { application, snapshot });
-      return copies.forget(application, id, record, signalOf(reply, context));
+      return copies.forget(request.body, record, signalOf(reply, context));
     },
   );
 }

@@ -41,13 +41,19 @@ export function addCopyCommands(volumeGroup: Command, shell: Shell): void {
     )
     .argument('<name>', 'name of the application, or of a service outside an application')
     .argument('<id>', 'id of the snapshot, or at least its first 8 characters')
+    .option('--on <site>', 'the site that took the snapshot, if several have its id')
     .option('--local', 'delete the snapshot on the node that took it, instead of its copies');
   addExamples(forget, 'tendril volume forget shop 4f2a91c7').action(
-    (name: string, id: string, { local }: { readonly local?: boolean }, called: Command) =>
+    (
+      name: string,
+      id: string,
+      { local, on }: { readonly local?: boolean; readonly on?: string },
+      called: Command,
+    ) =>
       local
         ? withVolumes(shell, called, name, (client) => forgetLocally(shell, client, id))
         : withClient(shell, called, async (client) => {
-            const body = { application: fullNameIn(client, 'service', name), id };
+            const body = { application: fullNameIn(client, 'service', name), id, site: on };
             const forgotten = accept(
               forgottenSchema,
               await client.transport.json('POST', FORGET_PATH, { body }).catch(suggestLocal),

@@ -124,7 +124,14 @@ export const copyRequestSchema = z.discriminatedUnion('type', [
     offset: amount,
     bytes: upTo(copyLimits.copyChunkBytes).check(z.minimum(1)),
   }),
-  z.object({ type: z.literal('forget'), ...sender, id: idPrefixSchema, isDryRun: z.boolean() }),
+  /** With `origin`, only the copies of that site are deleted. */
+  z.object({
+    type: z.literal('forget'),
+    ...sender,
+    id: idPrefixSchema,
+    isDryRun: z.boolean(),
+    origin: z.optional(treePathSchema),
+  }),
 ]);
 export type CopyRequest = z.output<typeof copyRequestSchema>;
 
@@ -153,7 +160,12 @@ export const copyReplySchema = z.discriminatedUnion('type', [
     isForeign: z.boolean(),
   }),
   z.object({ type: z.literal('read') }),
-  z.object({ type: z.literal('forget'), ids: z.array(hash) }),
+  /** `origins` are the sites that have one of these copies. */
+  z.object({
+    type: z.literal('forget'),
+    ids: z.array(hash),
+    origins: z._default(z.array(treePathSchema), () => []),
+  }),
 ]);
 
 interface WithData {

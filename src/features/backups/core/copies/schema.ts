@@ -115,6 +115,13 @@ export const KEY_PATH = '/v1/backup-copies/key';
 export const backupKeySchema = z.strictObject({ key: z.string() });
 
 export const FORGET_PATH = '/v1/backup-copies/forget';
+export interface ForgetRequest {
+  readonly application: string;
+  /** The id of the snapshot, or a prefix of it. */
+  readonly id: string;
+  /** Needed only if several sites have a copy with that id. */
+  readonly site?: string | undefined;
+}
 export const forgottenSchema = z.strictObject({
   id: z.string(),
   /** The places that could not be searched, and may still have a copy. */

@@ -1,7 +1,7 @@
 /** A tree of routers and folder stores in one process: root, the region south, and two sites. */
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -141,8 +141,12 @@ const check = ({ snapshot }: SnapshotCopy) =>
   tree.box.check('store', application, snapshot.id, signal);
 const storedOrders = async () => (await tree.root.list('shop')).items.map(({ order }) => order);
 const packOf = ({ files }: SnapshotCopy) => must(files[1], 'a pack').path;
-const forget = ({ snapshot }: SnapshotCopy, audit = async () => {}) =>
-  tree.root.router.forget('shop', snapshot.id.slice(0, 8), audit, signal);
+const forget = ({ snapshot }: SnapshotCopy, audit = async () => {}, site?: string) =>
+  tree.root.router.forget(
+    { application: 'shop', id: snapshot.id.slice(0, 8), site },
+    audit,
+    signal,
+  );
 
 beforeEach(async () => {
   tree = new StoreTree();
@@ -387,6 +391,16 @@ test('the files of a damaged record stay until an audited `forget`', async () =>
   expect(existsSync(at(STORED, packOf(first)))).toBe(true);
   await forget(first);
   expect(existsSync(at(STORED, packOf(first)))).toBe(false);
+});
+
+test("forgetting a thief's copy keeps another site's copy with the same id", async () => {
+  const copy = await store(1);
+  await cp(at(STORED, '../..'), at('root/munich'), { recursive: true });
+  await expect(forget(copy)).rejects.toThrow(/several sites .* munich, south\/ulm/);
+  await forget(copy, undefined, 'south/ulm');
+  const hasRecord = (site: string) =>
+    existsSync(at('root', site, application, `_records/${copy.snapshot.id}.json`));
+  expect(['munich', 'south.ulm'].filter(hasRecord)).toEqual(['munich']);
 });
 
 test('a peer works offline, and the store supplies what the peer has lost', async () => {

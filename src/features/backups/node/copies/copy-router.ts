@@ -5,6 +5,7 @@
 
 import { unreachable } from '../../../../core/base/assert.ts';
 import { limits } from '../../../../core/base/limits/limits.ts';
+import { listNames } from '../../../../core/base/list-names.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
 import { ARCHIVES, translateApplication } from '../../core/copies/layout.ts';
 import { copyLimits } from '../../core/copies/limits.ts';
@@ -15,7 +16,7 @@ import {
   expectReply,
   PEER_SOURCE,
 } from '../../core/copies/messages.ts';
-import type { ForgottenCopy } from '../../core/copies/schema.ts';
+import type { ForgetRequest, ForgottenCopy } from '../../core/copies/schema.ts';
 import { backupLimits } from '../../core/limits.ts';
 import type { ListedSnapshot } from '../../core/snapshot.ts';
 import { hashOf } from './files.ts';
@@ -79,12 +80,18 @@ export class CopyRouter {
 
   /** Deletes a snapshot from the orchestrator's own stores and nodes, once `audit` has resolved. */
   async forget(
-    application: string,
-    prefix: string,
+    { application, id: prefix, site: origin }: ForgetRequest,
     audit: (id: string) => Promise<unknown>,
     signal: AbortSignal,
   ): Promise<ForgottenCopy> {
-    const call = { type: 'forget', site: '', application, id: prefix, isDryRun: true } as const;
+    const call = {
+      type: 'forget',
+      site: '',
+      application,
+      id: prefix,
+      isDryRun: true,
+      origin,
+    } as const;
     const own = this.#sourcesFor(call).filter(({ name }) => name !== UP);
     const { problems, replies } = await askAll(own, call, signal);
     const ids = replies.flatMap(({ reply }) => reply.ids);
@@ -98,6 +105,13 @@ export class CopyRouter {
         details,
       );
     }
+    // A thief can upload a copy under the id of another site's snapshot.
+    const origins = [...new Set(replies.flatMap(({ reply }) => reply.origins))].sort();
+    if (origins.length > 1)
+      throw new CodedError(
+        'conflict',
+        `several sites have a copy of ${prefix}: ${listNames(origins.map((one) => one || '""'))}; choose one with --on`,
+      );
     await audit(id);
     for (const { reply, source } of replies)
       if (reply.ids.includes(id)) await source.send({ ...call, id, isDryRun: false }, signal);

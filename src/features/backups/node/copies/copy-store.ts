@@ -382,10 +382,10 @@ export class CopyStore {
   }
 
   /** Ignores the level of the application, so that those of the sites can be named too. */
-  async #forget({ application, id, isDryRun }: CopyCall<'forget'>): Promise<CopyReply> {
+  async #forget({ application, id, isDryRun, origin }: CopyCall<'forget'>): Promise<CopyReply> {
     const { storage } = this.#components;
-    const ids: string[] = [];
-    for (const site of await listSites(storage))
+    const [ids, origins]: [string[], string[]] = [[], []];
+    for (const site of (await listSites(storage)).filter((one) => one === (origin ?? one)))
       for (const name of await storage.folders(folderOfSite(site))) {
         if (splitLevel(name).name !== splitLevel(application).name) continue;
         const copies = new ApplicationCopies(storage, site, name);
@@ -393,10 +393,11 @@ export class CopyStore {
           .map((one) => one.id)
           .filter((one) => one.startsWith(id));
         ids.push(...found);
+        if (found.length > 0) origins.push(site);
         if (!isDryRun && found.length > 0)
           await this.#exclusively(site, () => this.#sweep(copies, () => found));
       }
-    return { type: 'forget', ids };
+    return { type: 'forget', ids, origins };
   }
 
   async #sweepIfDue(site: string): Promise<void> {
