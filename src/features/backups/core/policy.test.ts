@@ -3,6 +3,8 @@ import { assignment } from '../../../core/agent/testing.ts';
 import { findExpired, policyOf } from './policy.ts';
 import { snapshotAt } from './testing.ts';
 
+const volumes = ['db/data'];
+
 test('without settings, nothing happens by itself', () => {
   expect(policyOf([assignment('db-1')])).toEqual({
     schedules: { snapshot: [], verify: [] },
@@ -47,11 +49,17 @@ test('the settings of services and volumes are merged', () => {
 
 test('each trigger is counted by itself, in the order of creation and not by the clock', () => {
   const all = [snapshotAt(1, { trigger: 'manual' }), snapshotAt(9), snapshotAt(2, { order: 10 })];
-  expect(findExpired(all, { isReady: true, keep: 1 })).toEqual([snapshotAt(9)]);
+  expect(findExpired(all, { isReady: true, keep: 1, volumes })).toEqual([snapshotAt(9)]);
 });
 
 test('replaced data is kept until the application is ready', () => {
   const all = [1, 2].map((atMs) => snapshotAt(atMs, { trigger: 'before-restore' }));
-  expect(findExpired(all, { isReady: false, keep: 1 })).toEqual([]);
-  expect(findExpired(all, { isReady: true, keep: 1 })).toEqual([all[0]]);
+  expect(findExpired(all, { isReady: false, keep: 1, volumes })).toEqual([]);
+  expect(findExpired(all, { isReady: true, keep: 1, volumes })).toEqual([all[0]]);
+});
+
+test('a member without an instance does not lower the number of kept snapshots', () => {
+  const all = [1, 2, 3].map((atMs) => snapshotAt(atMs, { keep: 2 }));
+  expect(findExpired(all, { isReady: true, keep: 1, volumes })).toHaveLength(2);
+  expect(findExpired(all, { isReady: true, keep: 1, volumes: ['till/data'] })).toEqual([all[0]]);
 });

@@ -1,8 +1,9 @@
 /** The backup policy of an application, and what it means for its snapshots. */
+import { CLOCK_SKEW_MAX_MS, isClockSet } from '../../../core/base/clock-history.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { CopyDestination } from '../../../core/model/spec/volume.ts';
 import { backupSettingsOf } from '../../../services/volumes/core/backup-settings.ts';
-import type { VolumeSnapshot } from './snapshot.ts';
+import type { ListedSnapshot, VolumeSnapshot } from './snapshot.ts';
 
 const DEFAULT_KEEP = 7;
 
@@ -52,17 +53,46 @@ export function sortNewestFirst<T extends VolumeSnapshot>(snapshots: readonly T[
 }
 
 /**
+ * Finds a snapshot that was taken after `latest` had been copied, although it is sorted below.
+ * A clock that was ahead raises the `order` of one box, which its successor does not inherit.
+ */
+export function findNewerThanLatest(
+  latest: ListedSnapshot,
+  others: readonly ListedSnapshot[],
+  nowMs: number,
+): ListedSnapshot | undefined {
+  const { storedAtMs = 0 } = latest;
+  if (!isClockSet(storedAtMs)) return undefined;
+  return others.find(
+    (one) =>
+      one.id !== latest.id &&
+      one.createdAtMs > storedAtMs &&
+      one.createdAtMs <= (one.storedAtMs ?? nowMs) + CLOCK_SKEW_MAX_MS,
+  );
+}
+
+interface Retention {
+  readonly isReady: boolean;
+  readonly keep: number;
+  /** The volumes of the members that are on the node, and whose settings `keep` reflects. */
+  readonly volumes: readonly string[];
+}
+
+/**
  * The snapshots that a node no longer keeps. They are counted, so no clock can expire one early.
  * While the application is not ready, the data that restores have replaced is kept regardless.
  */
 export function findExpired<T extends VolumeSnapshot>(
   snapshots: readonly T[],
-  { isReady, keep }: { readonly isReady: boolean; readonly keep: number },
+  { isReady, keep, volumes }: Retention,
 ): T[] {
   const counts = new Map<string, number>();
-  return sortNewestFirst(snapshots).filter(({ trigger }) => {
-    const count = (counts.get(trigger) ?? 0) + 1;
-    counts.set(trigger, count);
-    return count > keep && (isReady || trigger !== 'before-restore');
+  return sortNewestFirst(snapshots).filter((one) => {
+    const count = (counts.get(one.trigger) ?? 0) + 1;
+    counts.set(one.trigger, count);
+    // A member that has no instance at the moment may have asked for more.
+    const isMemberAbsent = one.volumes.some((name) => !volumes.includes(name));
+    const kept = isMemberAbsent ? Math.max(keep, one.keep) : keep;
+    return count > kept && (isReady || one.trigger !== 'before-restore');
   });
 }

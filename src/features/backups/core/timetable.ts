@@ -4,6 +4,7 @@
  *
  *  - backups/survive-clock-steps: A step of the clock neither stops a schedule nor makes it repeat.
  */
+import { isClockSet } from '../../../core/base/clock-history.ts';
 import type { BackupSchedule } from './policy.ts';
 
 /** As in cron, a clock that goes back by less than this does not repeat a time. */
@@ -12,9 +13,17 @@ const GRACE_MS = { min: 600_000, max: 6 * 3_600_000 };
 
 export type FindStart = (schedule: BackupSchedule, afterMs: number) => number | null;
 
+/**
+ * Whether a run was recorded by a clock that was ahead. The caller has to store a new time, because
+ * a box that is off at the scheduled time would otherwise never catch up.
+ */
+export function isFromFuture(lastRunMs: number, nowMs: number): boolean {
+  return isClockSet(nowMs) && nowMs < lastRunMs - SMALL_STEP_MS;
+}
+
 export class Timetable {
   readonly #findStart: FindStart;
-  /** When the clock was first seen far behind the last run. */
+  /** When a clock that is not set was first seen far behind the last run. */
   #behindSinceMs = Number.POSITIVE_INFINITY;
   /** Parsing a schedule with its time zone is too slow for every check of an idle node. */
   readonly #starts = new Map<string, number>();

@@ -19,7 +19,8 @@ import {
   dataUserOf,
   foldersOfApplication,
 } from '../../../services/volumes/core/application-data.ts';
-import { type BackupPolicy, policyOf } from '../core/policy.ts';
+import { backupLimits } from '../core/limits.ts';
+import { type BackupPolicy, isBackup, policyOf } from '../core/policy.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
 import { findUndoPoint } from '../core/undo-points.ts';
 import type { SnapshotCopies } from '../ports/snapshot-copies.ts';
@@ -125,8 +126,16 @@ export class LocalApplication {
       : [])
       if (!reports.some(({ name }) => name === expected))
         throw new CodedError('volume_missing', expected);
+    // A member without an instance, such as one scaled to 0, must not drop out of the backups.
+    const previous = members.length > 0 ? this.snapshots.all.find(isBackup) : undefined;
+    const unattended = all.filter(
+      ({ name, state }) =>
+        state !== 'missing' && !names.includes(name) && previous?.volumes.includes(name),
+    );
     return this.keepExisting({
-      volumes: reports.map(({ name }) => name),
+      volumes: [...reports, ...unattended]
+        .map(({ name }) => name)
+        .slice(0, Math.max(reports.length, backupLimits.snapshotFolders)),
       hostFolders: policy.hostFolders ? folders.hostFolders : [],
     });
   }

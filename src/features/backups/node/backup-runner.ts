@@ -14,7 +14,7 @@ import {
 import { dataUserOf } from '../../../services/volumes/core/application-data.ts';
 import { findExpired, isBackup } from '../core/policy.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
-import { Timetable } from '../core/timetable.ts';
+import { isFromFuture, Timetable } from '../core/timetable.ts';
 import type { LocalApplication } from './application.ts';
 import { type JobProgress, toCodedError, UNWATCHED } from './job.ts';
 import { verifySnapshot } from './restore.ts';
@@ -54,7 +54,7 @@ export class BackupRunner {
 
   /** Starts whatever is due. */
   check(): void {
-    const { members, policy, snapshots } = this.#application;
+    const { folders, members, policy, snapshots } = this.#application;
     if (members.length === 0) return;
     this.#followSchedule('snapshot', () => this.#takeScheduled());
     this.#followSchedule('verify', async () => {
@@ -64,9 +64,11 @@ export class BackupRunner {
     const isReady = this.#application.findUnready() === null;
     // A manual rollback takes a snapshot too, which must not displace the one that it will offer.
     const needed = snapshots.index.undoPoints.slice(-2).map(({ snapshot }) => snapshot);
-    const expired = findExpired(snapshots.all, { isReady, keep: policy.keep }).filter(
-      (one) => !needed.includes(one.id) && one !== this.#application.findUndoSnapshot(),
-    );
+    const expired = findExpired(snapshots.all, {
+      isReady,
+      keep: policy.keep,
+      volumes: folders.volumes,
+    }).filter((one) => !needed.includes(one.id) && one !== this.#application.findUndoSnapshot());
     if (expired.length > 0 && this.#uploading === 0)
       this.#attempt('cleanup', () => this.remove(expired));
     for (const to of COPY_DESTINATIONS) {
@@ -265,7 +267,7 @@ export class BackupRunner {
       this.#failures.delete(activity);
       return;
     }
-    const isNew = lastRunMs === undefined;
+    const isNew = lastRunMs === undefined || isFromFuture(lastRunMs, clock.nowMs());
     if (!isNew && !this.#timetables[activity].isDue(schedules, lastRunMs, clock.nowMs())) return;
     this.#attempt(activity, async () => {
       if (!isNew) await run();

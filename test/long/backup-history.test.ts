@@ -1,0 +1,125 @@
+/** Which snapshots a node takes and keeps, and which one is the latest, with Debian's restic. */
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import type { ListedSnapshot } from '../../src/features/backups/core/snapshot.ts';
+import { startDeployment } from '../rig/deployment.ts';
+import { boot, setClock } from '../rig/fake-clocks.ts';
+import { manifestOf, succeeds } from '../rig/image-site.ts';
+
+const BOUND_MS = 120_000;
+const OPTIONS = { timeout: 420_000 };
+const DAY_SECONDS = 86_400;
+const volumes = [{ name: 'data', path: 'data' }];
+
+async function openShop() {
+  const fleet = await startDeployment();
+  onTestFinished(() => fleet.close());
+  await fleet.addOrchestrator('ulm', 'root', true);
+  const { directory, port } = fleet.node('ulm');
+  const attempt = (words: string) => fleet.cli('--context', 'root', ...words.split(' '));
+  const tendril = (words: string) => succeeds(attempt(words));
+  const list = async (name: string): Promise<ListedSnapshot[]> =>
+    JSON.parse(await tendril(`volume snapshots ${name} -o json`)).items;
+  const readIndex = () => readFile(join(directory, 'backups/till.1/index.json'), 'utf8');
+  return {
+    attempt,
+    directory,
+    fleet,
+    list,
+    tendril,
+    sales: join(directory, 'volumes/till.1/data/sales'),
+    untilIndex: (what: string, check: (index: string) => boolean) =>
+      fleet.until(what, async () => check(await readIndex()), BOUND_MS),
+    async reboot(daysAhead: number) {
+      await fleet.node('ulm').powerCut();
+      await setClock(fleet, 'ulm', daysAhead * DAY_SECONDS);
+      await boot(fleet, 'ulm', port, []);
+    },
+  };
+}
+
+const countScheduled = (index: string) => index.match(/"trigger":"schedule"/g)?.length ?? 0;
+
+/** The box takes a manual snapshot, then a scheduled one while offline and a year ahead. */
+async function openShopWithFastClock() {
+  const shop = await openShop();
+  const { fleet } = shop;
+  const backup = { schedule: '0 3 * * *' };
+  await fleet.apply('root', 'till', { replicas: 'per-site', volumes, backup });
+  await fleet.running('root', 'till', 1, BOUND_MS);
+  await shop.tendril('volume snapshot till');
+  await shop.untilIndex('the schedule is seen', (index) => index.includes('scheduledSinceMs'));
+  await fleet.root.stop();
+  await shop.reboot(365);
+  const hasRun = (index: string) => JSON.parse(index).lastRunMs.snapshot > Date.now();
+  await shop.untilIndex('the snapshot is taken', hasRun);
+  return { ...shop, hasRun };
+}
+
+test('backups/survive-clock-steps: a box that is off at night catches up', OPTIONS, async () => {
+  const shop = await openShopWithFastClock();
+  await shop.reboot(0);
+  await shop.untilIndex('the future is forgotten', (index) => !shop.hasRun(index));
+  await shop.reboot(1);
+  await shop.untilIndex('the missed snapshot is taken', (index) => countScheduled(index) === 2);
+});
+
+test("a restore does not take a former box's fast clock for the latest", OPTIONS, async () => {
+  const { attempt, directory, fleet, list, sales, tendril } = await openShopWithFastClock();
+  await setClock(fleet, 'ulm', 0);
+  await fleet.root.start();
+  const areCopied = async () =>
+    (await list('till')).filter(({ storedAtMs }) => storedAtMs !== undefined).length === 2;
+  await fleet.until('all snapshots are copied', areCopied, BOUND_MS);
+  const [stale, manual] = await list('till');
+
+  await fleet.node('ulm').powerCut();
+  await rm(directory, { recursive: true });
+  await tendril('site replace ulm --yes');
+  await fleet.addOrchestrator('ulm', 'root', true);
+  const isWaiting = async () =>
+    (await fleet.api('root').instances('till')).some(({ reason }) => reason.includes('volume'));
+  await fleet.until('the till waits for its data', isWaiting, BOUND_MS);
+  await tendril(`volume restore till ${manual?.id} --on ulm --yes`);
+  await writeFile(sales, 'months of sales');
+  await tendril('volume snapshot till');
+
+  const restore = 'volume restore till --on ulm --yes';
+  expect((await attempt(restore)).stderr).toContain('a clock was wrong');
+  await tendril(`volume forget till ${stale?.id} --yes`);
+  await tendril(restore);
+  expect(await readFile(sales, 'utf8')).toBe('months of sales');
+});
+
+test('a member without an instance keeps its place in the backups', OPTIONS, async () => {
+  const { fleet, list, tendril } = await openShop();
+  const service = (name: string, fields: object) =>
+    manifestOf('Service', name, {
+      runtime: 'process',
+      command: ['sleep', '1d'],
+      volumes,
+      ...fields,
+    });
+  const apply = async (replicas: number) => {
+    const resources = [
+      service('db', { replicas, backup: { keep: 3 } }),
+      service('till', { backup: { keep: 1 } }),
+    ];
+    const manifest = JSON.stringify(manifestOf('Application', 'shop', { resources }));
+    await succeeds(fleet.cliWithInput(manifest, '--context', 'root', 'apply', '-f', '-', '--wait'));
+  };
+  await apply(1);
+  for (const _ of [1, 2, 3]) await tendril('volume snapshot shop');
+  await apply(0);
+  const hasStopped = () => fleet.instanceProcesses().length === 1;
+  await fleet.until('the database has stopped', hasStopped, BOUND_MS);
+  await tendril('volume snapshot shop');
+  const [latest, previous] = await list('shop');
+  expect(latest?.volumes.toSorted()).toEqual(previous?.volumes);
+  expect(latest?.volumes).toHaveLength(2);
+  const countLocal = async () =>
+    (await list('shop')).filter(({ locations }) => locations.includes('local')).length;
+  await fleet.until('a snapshot has expired', async () => (await countLocal()) < 4, BOUND_MS);
+  expect(await countLocal()).toBe(3);
+});
