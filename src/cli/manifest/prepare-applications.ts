@@ -7,6 +7,7 @@ import {
   confirmRenames,
   confirmServiceRenames,
 } from '../../services/applications/cli/renamed-volumes.ts';
+import { confirmServiceChanges } from '../../services/applications/cli/service-changes.ts';
 import type { ApplicationView } from '../../services/applications/core/schema.ts';
 import { confirmLostLabels } from '../../services/sites/cli/lost-labels.ts';
 import type { HookContext } from '../feature.ts';
@@ -42,7 +43,11 @@ export async function withPrepared<T>(
   const sites = resources.filter(({ kind }) => kind === 'Site');
   const labels = new Map(sites.map(({ metadata }) => [metadata.name, metadata.labels]));
   if (labels.size > 0) await confirmLostLabels({ ...context, flags }, labels, resources);
-  await confirmServiceRenames({ ...context, flags }, resources);
+  // A Compose file has neither of these slips, and `confirmStops` asks about its flags.
+  const native = manifests.flatMap(({ localWork, resource }) => (localWork ? [] : resource));
+  const changes = await confirmServiceChanges({ ...context, flags }, native);
+  const standalone = changes.filter(({ isMember }) => !isMember);
+  if (standalone.length > 0) await confirmServiceRenames({ ...context, flags }, standalone);
   const prepared: Manifest[] = [];
   for (const manifest of manifests) {
     if (!manifest.members) {

@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { CliRig } from '../../../cli/testing/cli-rig.ts';
 import { childView, eventView, instanceView, serviceView } from '../../../cli/testing/views.ts';
 import { must } from '../../../core/base/assert.ts';
+import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 
 let rig: CliRig;
 beforeEach(async () => {
@@ -319,6 +320,47 @@ test.each([
   expect(await change(first)).toMatchObject({ code: 0, stderr: '' });
   expect(await change(next)).toMatchObject({ stdout: '', stderr: expect.stringContaining(fact) });
   expect((await change(next, '--yes')).code).toBe(0);
+});
+
+test.each([
+  ['shop/data', database('data'), { pg: { image: 'pg:17', volumes: ['data:/pg'] } }],
+  ['shop/data', database('data'), { pg: { image: 'postgres:17', volumes: ['pgdata:/pg'] } }],
+  ['shop-db/image-volumes', { image: 'postgres:16' }, { db: database('/srv/pg') }],
+])('hiding %s of %j with %j needs an answer', async (name, db, next) => {
+  await apply({ db });
+  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
+  expect(await apply(next)).toMatchObject({ stdout: '', stderr: expect.stringContaining(name) });
+  expect((await apply(next, '--yes')).code).toBe(0);
+  expect((await apply(next)).code).toBe(0);
+});
+
+test('renaming a volume that a deleted application has left needs an answer', async () => {
+  const name = 'shop/data';
+  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
+  expect((await apply({ db: database('pgdata') })).stderr).toContain(`data stays in ${name}`);
+  expect((await apply({ db: database('data') })).code).toBe(0);
+});
+
+test.each([
+  [{ replicas: undefined }, 'web runs per-site, and would stop'],
+  [{ uses: [{ service: 'bd' }] }, 'web would use the service bd, which does not exist'],
+  [{ replicas: 0 }, ''],
+  [{ uses: [{ service: 'db' }, { service: 'cache' }] }, ''],
+])('changing a per-site service with %j asks: %s', async (change, fact) => {
+  const fields = { replicas: 'per-site', uses: [{ service: 'db' }] };
+  const spec = serviceSpecSchema.parse({ runtime: 'process', command: ['web'], ...fields });
+  rig.backend.putService(serviceView({ name: 'db' }));
+  rig.backend.putService(serviceView({ spec }));
+  const metadata = { name: 'web' };
+  const service = {
+    apiVersion: 'tendril/v1',
+    kind: 'Service',
+    metadata,
+    spec: { ...spec, ...change },
+  };
+  const { code, stderr } = await rig.run('apply -f -', { stdin: JSON.stringify(service) });
+  expect(stderr).toContain(fact);
+  expect(code === 0, stderr).toBe(fact === '');
 });
 
 function mountPart(source: string, target: string, subpath: string) {

@@ -2,6 +2,7 @@
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
 import type { Preparation } from '../../../cli/manifest/prepare-applications.ts';
 import { canAsk, confirmChange } from '../../../cli/manifest/questions.ts';
+import { listNames } from '../../../core/base/list-names.ts';
 import { fullName, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { resolveNames } from '../../../core/kinds/resolve-names.ts';
@@ -11,6 +12,14 @@ import { IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
 import { applicationKind } from '../core/kind.ts';
 import type { ApplicationSpec, ApplicationView } from '../core/schema.ts';
 import { readApplication } from './application-client.ts';
+import {
+  type ListedMember,
+  type NamedSpec,
+  type RedeclaredService,
+  servicesOf,
+} from './service-changes.ts';
+
+const RENAME_HINT = 'To keep the data, restore the old name. To start empty, add --yes.';
 
 interface VolumeUse {
   /** As in `tendril get volumes`. */
@@ -40,34 +49,24 @@ export async function confirmRenames(preparation: Preparation, written: Resource
   const { resources } = resolved.value.spec as ApplicationSpec; // the resource is an application
   const used = await listUsedVolumes(client);
   const previous = current ?? (await findFormerName(preparation, name, resources, used));
-  if (!previous) return;
+  if (!previous) return confirmKeptVolumes(preparation, { name, resources }, used);
   const { source, resources: deployed } = previous.spec;
   const before = { name: previous.name, resources: deployed, isPerSiteProject: source === null };
   await confirmVolumeChanges(preparation, before, { name, resources }, used);
 }
 
-/** Like `confirmRenames`, for the services among `resources`, which belong to no application. */
+/** Like `confirmRenames`, for services that belong to no application. */
 export async function confirmServiceRenames(
   context: Context,
-  resources: readonly Resource[],
+  changes: readonly RedeclaredService[],
 ): Promise<void> {
-  const services = resources.filter(({ kind }) => kind === 'Service');
-  if (services.length === 0) return;
-  const { client } = context;
-  const used = await listUsedVolumes(client);
-  if (used.size === 0 && !canAsk(context.shell)) return;
-  const deployed = await unlessForbidden(client.services(), []);
-  const specs = new Map(
-    deployed
-      .filter(({ application, owner }) => owner === 'user' && application === undefined)
-      .map(({ name, spec }) => [name, spec]),
-  );
-  for (const service of services) {
-    const { name } = service.metadata;
-    const spec = specs.get(name);
-    if (!spec) continue;
-    const before = { name, resources: [{ ...service, spec }] };
-    await confirmVolumeChanges(context, before, { name, resources: [service] }, used);
+  const used = await listUsedVolumes(context.client);
+  for (const { name, before, after } of changes) {
+    const workloadOf = (spec: ServiceSpec) => ({
+      name,
+      resources: [{ kind: 'Service', metadata: { name, labels: {} }, spec }],
+    });
+    await confirmVolumeChanges(context, workloadOf(before), workloadOf(after), used);
   }
 }
 
@@ -103,6 +102,7 @@ async function confirmVolumeChanges(
   if (current) renames.push(...describeCoveredImageVolumes(name, resources, before, used));
   const replaced = new Set(renamed.map(({ from }) => from));
   const uncovered = current ? describeUncoveredPaths(current, resources, used, replaced) : [];
+  if (current) uncovered.push(...describeHiddenImageVolumes(current, resources, used));
   // A host path is often a socket or a config file, so a script may change it.
   if (current && canAsk(preparation.shell))
     uncovered.push(...describeLostHostPaths(current, resources));
@@ -118,17 +118,7 @@ async function confirmVolumeChanges(
     ? []
     : [`The application ${previous.name} has the same services as ${name}.`];
   const facts = [...cause, ...new Set(renames)];
-  const hint = 'To keep the data, restore the old name. To start empty, add --yes.';
-  await confirmChange(preparation, name, facts, hint);
-}
-
-type ListedMember = Pick<Resource, 'kind' | 'metadata' | 'spec'>;
-
-function servicesOf(members: readonly ListedMember[]) {
-  return members.flatMap(({ kind, metadata, spec }) =>
-    // The cast is safe, because the spec was parsed with the schema of its kind.
-    kind === 'Service' ? { name: shortName(metadata.name), spec: spec as ServiceSpec } : [],
-  );
+  await confirmChange(preparation, name, facts, RENAME_HINT);
 }
 
 function volumeNamer(application: string) {
@@ -158,6 +148,42 @@ function describeCoveredImageVolumes(
   });
 }
 
+/** Like `describeCoveredImageVolumes`, for a new writable host path or tmpfs. */
+function describeHiddenImageVolumes(
+  current: Workload,
+  members: readonly ListedMember[],
+  used: ReadonlySet<string>,
+): string[] {
+  const deployed = new Map(servicesOf(current.resources).map(({ name, spec }) => [name, spec]));
+  return servicesOf(members).flatMap(({ name, spec }) => {
+    const volume = volumeNamer(current.name)(name, IMAGE_VOLUMES);
+    const old = deployed.get(name);
+    if (!old || !used.has(volume)) return [];
+    const before = listMounts(current.name, name, old);
+    return listMounts(current.name, name, spec)
+      .filter((one) => !one.volume && !one.readOnly && !resolvePath(before, one.path))
+      .map(({ path }) => `${name} would no longer see any data that ${volume} has at ${path}.`);
+  });
+}
+
+/** After `delete app`, only the names of the kept volumes tell what the application was. */
+async function confirmKeptVolumes(
+  preparation: Context,
+  { name, resources }: Workload,
+  used: ReadonlySet<string>,
+): Promise<void> {
+  const mounted = usesOf(name, resources).map(({ volume }) => volume);
+  const isOwn = (volume: string) =>
+    volume.startsWith(`${name}/`) && !volume.endsWith(`/${IMAGE_VOLUMES}`);
+  const kept = [...used].filter((volume) => isOwn(volume) && !mounted.includes(volume));
+  const fresh = [...new Set(mounted)].filter((volume) => isOwn(volume) && !used.has(volume));
+  if (kept.length === 0 || fresh.length === 0) return;
+  const facts = fresh.map(
+    (volume) => `The volume ${volume} would start empty; the data stays in ${listNames(kept)}.`,
+  );
+  await confirmChange(preparation, name, facts, RENAME_HINT);
+}
+
 /**
  * Finds the data that a service would no longer see at its path, because its volume has moved or is
  * hidden by a new mount. The caller asks separately about the volumes in `renamed`.
@@ -168,12 +194,23 @@ function describeUncoveredPaths(
   used: ReadonlySet<string>,
   renamed: ReadonlySet<string>,
 ): string[] {
-  const next = new Map(servicesOf(members).map(({ name, spec }) => [name, spec]));
-  return servicesOf(current.resources).flatMap(({ name, spec }) => {
-    const nextSpec = next.get(name);
-    if (!nextSpec || nextSpec.runtime !== spec.runtime) return [];
+  const [deployed, next] = [servicesOf(current.resources), servicesOf(members)];
+  const added = next.filter((one) => deployed.every(({ name }) => name !== one.name));
+  return deployed.flatMap(({ name, spec }) => {
     const before = listMounts(current.name, name, spec);
-    const after = listMounts(current.name, name, nextSpec);
+    const sharesVolume = (one: NamedSpec) =>
+      listMounts(current.name, one.name, one.spec).some(
+        ({ volume }) => volume && before.some((old) => old.volume === volume),
+      );
+    const hasSameImage = (one: NamedSpec) =>
+      spec.runtime === 'container' &&
+      one.spec.runtime === 'container' &&
+      repositoryOf(one.spec.image) === repositoryOf(spec.image);
+    // The service may have been renamed in the same edit.
+    const successor =
+      next.find((one) => one.name === name) ?? added.find(sharesVolume) ?? added.find(hasSameImage);
+    if (!successor || successor.spec.runtime !== spec.runtime) return [];
+    const after = listMounts(current.name, successor.name, successor.spec);
     // A new read-only mount is usually a config file.
     const paths = [...before, ...after.filter(({ readOnly }) => !readOnly)].map(({ path }) => path);
     return [...new Set(paths)].flatMap((path) => {
@@ -181,7 +218,7 @@ function describeUncoveredPaths(
       if (!old?.volume || old.readOnly || !used.has(old.volume) || renamed.has(old.volume))
         return [];
       if (now?.volume === old.volume && now.subpath === old.subpath) return [];
-      return `${name} would no longer have the volume ${old.volume} at ${path}.`;
+      return `${successor.name} would no longer have the volume ${old.volume} at ${path}.`;
     });
   });
 }
