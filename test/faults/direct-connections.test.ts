@@ -147,6 +147,13 @@ test('services that have never connected find each other after a power cut witho
   await fleet.node('ulm').start();
 });
 
+test('--peer-public opens the port on all addresses', async () => {
+  await fleet.node('ulm-3').stop();
+  await fleet.node('ulm-3').start(['--peer-public']);
+  const isOpen = async () => /^(\*|0\.0\.0\.0|\[::\]):7444$/.test(await listensAt('ulm-3'));
+  await fleet.until('the port is open on all addresses', isOpen, SETTLED_MS);
+});
+
 test('--peer-port 0 keeps the port closed, and connections take the relay', async () => {
   await fleet.node('ulm-3').stop();
   await fleet.node('ulm-3').start(['--peer-port', '0']);
