@@ -346,6 +346,17 @@ describe('after an aborted release', () => {
   });
 });
 
+test('a new box waits for a migration that is released again after its rollback', async () => {
+  const shop = await openShop('a', {}, 'never');
+  await shop.release('2', 'bad', 25);
+  await shop.release('2', '2', 2 * DEADLINE_SECONDS);
+  expect(shop.tills()).toEqual(['2']);
+  await shop.fleet.replace('a');
+  shop.schemas.set(must(shop.fleet.world.nodes.at(-1), 'the new box').host, 3);
+  await shop.run(2 * DEADLINE_SECONDS);
+  expect(shop.tills()).toEqual([]);
+});
+
 test('a new box that is pinned to the newest version waits for its migration', async () => {
   const shop = await openShop('a', WAVES, 'never');
   const { fleet } = shop;

@@ -113,8 +113,10 @@ export function hasLaterProgram(service: ServiceRecord, generation: number): boo
   const isSame = (one: VersionRecord) =>
     isSameProgram({ ...specOf(service, one), siteTable: spec.siteTable }, spec);
   const first = versions.find(isSame)?.generation ?? generation;
+  // A return to an even earlier program is not a later one.
+  const isLater = (one: VersionRecord) => (one.sameAs ?? one.generation) > first;
   return versions.some((one) =>
-    isSame(one) ? one.mayHaveNewerData || isFallback(one) : one.generation > first,
+    isSame(one) ? one.mayHaveNewerData || isFallback(one) : isLater(one),
   );
 }
 
