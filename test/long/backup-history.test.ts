@@ -87,7 +87,7 @@ test("a restore does not take a former box's fast clock for the latest", OPTIONS
 
   const restore = 'volume restore till --on ulm --yes';
   expect((await attempt(restore)).stderr).toContain('a clock was wrong');
-  await tendril(`volume forget till ${stale?.id} --yes`);
+  await tendril(`volume forget till ${stale?.id}`);
   await tendril(restore);
   expect(await readFile(sales, 'utf8')).toBe('months of sales');
 });
