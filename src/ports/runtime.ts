@@ -241,7 +241,10 @@ export interface CommandRequest {
   readonly signal: AbortSignal;
   /** If undefined, the command has no input and `output` includes its standard error. */
   readonly streams?: CommandStreams | undefined;
-  /** Runs the command even if the program has stopped, if the runtime is able to. */
+  /**
+   * Runs the command even if the program has stopped, if the runtime is able to. The command has
+   * the program's limits, and is killed when the instance starts or is removed.
+   */
   readonly mayBeStopped?: boolean | undefined;
 }
 

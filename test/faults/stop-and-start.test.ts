@@ -51,6 +51,10 @@ test('files that are copied into a stopped service are there when it starts', as
   const ambiguous = await site.cli('--context', 'root', 'exec', 'db', '--', 'true');
   expect(ambiguous.stderr).toContain('choose one with --site: graz, ulm');
   await each('stop', 'NAME', '--site', 'ulm');
+  const haveStopped = async () =>
+    (await site.api('ulm').instances()).every(({ state }) => state === 'STOPPED');
+  await site.until('the services have stopped', haveStopped, 60_000);
+  await each('cp', '--site', 'ulm', 'NAME:data', 'NAME-copy');
 
   await site.cluster('ulm').powerCut();
   await site.cluster('ulm').start();

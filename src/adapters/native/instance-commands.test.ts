@@ -1,12 +1,13 @@
 /** What ends with a command. These tests need control groups. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { until } from '../../../test/conformance/runtime-node.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import type { RunningCommand, Runtime } from '../../ports/runtime.ts';
+import { Cgroups } from '../shared/linux/cgroup.ts';
 import { isEnded, readStat } from '../shared/linux/proc.ts';
 import { createProcessRuntime } from './process.ts';
 import { clock, leftovers } from './testing.ts';
@@ -23,16 +24,16 @@ const DETACH = '(setsid sh -c "echo \\$\\$; exec sleep 1000" &)';
 let directory: string;
 let runtimes: Runtime[];
 
-async function open(): Promise<Runtime> {
-  const runtime = createProcessRuntime({ clock }, { directory, nodeUid: NODE_UID });
+async function open(cgroups?: Cgroups): Promise<Runtime> {
+  const runtime = createProcessRuntime({ clock, cgroups }, { directory, nodeUid: NODE_UID });
   runtimes.push(runtime);
   await runtime.open({ exited: () => undefined });
   return runtime;
 }
 
-function run(runtime: Runtime, script: string): Promise<RunningCommand> {
+function run(runtime: Runtime, script: string, mayBeStopped = false): Promise<RunningCommand> {
   const { signal } = new AbortController();
-  return runtime.execute(ASSIGNMENT, { command: ['sh', '-c', script], signal });
+  return runtime.execute(ASSIGNMENT, { command: ['sh', '-c', script], signal, mayBeStopped });
 }
 
 /** The process id that the command prints. */
@@ -88,3 +89,24 @@ test.each(['stops', 'crashes'])(
     expect(await after.exit).toMatchObject({ exitCode: 0 });
   },
 );
+
+test('a command in a stopped instance has its limits, and leaves no process behind', async () => {
+  const [runtime] = runtimes;
+  if (!runtime) throw new Error('no runtime');
+  await runtime.stop('a-1', 0);
+  const pid = await printedPid(await run(runtime, `${DETACH}; sleep 2`, true));
+  expect(await readFile(`/proc/${pid}/cgroup`, 'utf8')).toContain(`${NODE_UID}-process/a-1`);
+  await until('it has ended', () => !runs(pid));
+});
+
+test.each([
+  ['with', undefined],
+  ['without', Cgroups.none()],
+])('a command ends with its stopped instance, %s control groups', async (_, cgroups) => {
+  await runtimes[0]?.stop('a-1', 0);
+  await runtimes[0]?.close();
+  const runtime = await open(cgroups);
+  const pid = await printedPid(await run(runtime, `${DETACH}; sleep 1000`, true));
+  await runtime.remove('a-1');
+  expect(runs(pid)).toBe(false);
+});

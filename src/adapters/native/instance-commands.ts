@@ -8,6 +8,7 @@ import { explainInability } from '../../core/model/spec/runtime-abilities.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { CommandRequest, RunningCommand } from '../../ports/runtime.ts';
 import {
+  type Cgroups,
   cgroupMembers,
   createInnerGroup,
   innerGroups,
@@ -24,20 +25,21 @@ import { chainTo } from './linux/exec-chain.ts';
 import { findProgram } from './linux/executable.ts';
 import type { Isolation } from './linux/isolation.ts';
 
-/** The control groups of a stopped instance are gone. */
-const NO_SCOPE: ProcessScope = { cgroups: [], uid: null };
-
 export class InstanceCommands {
   readonly #clock: Clock;
   readonly #isolation: Isolation;
+  readonly #cgroups: () => Cgroups;
   readonly #nodeUid: string;
   readonly #running = new Set<ProcessTree>();
+  /** The instances that have had a command while they were stopped, and may have its processes. */
+  readonly usedWhileStopped = new Set<string>();
   #started = 0;
   #isClosed = false;
 
-  constructor(clock: Clock, isolation: Isolation, nodeUid: string) {
+  constructor(clock: Clock, isolation: Isolation, cgroups: () => Cgroups, nodeUid: string) {
     this.#clock = clock;
     this.#isolation = isolation;
+    this.#cgroups = cgroups;
     this.#nodeUid = nodeUid;
   }
 
@@ -73,7 +75,7 @@ export class InstanceCommands {
     if (this.#isClosed) throw new CodedError('unavailable', 'the runtime is closed');
     const hasEnded = instance.run === null || instance.run.exit !== null;
     const run = hasEnded
-      ? request.mayBeStopped && NO_SCOPE
+      ? request.mayBeStopped && this.#restoreScope(instance, assignment)
       : !instance.run?.stopRequested && instance.run;
     if (!run) throw new CodedError('conflict', `instance ${id} is not running`);
     this.#started += 1;
@@ -105,5 +107,16 @@ export class InstanceCommands {
   close(): void {
     this.#isClosed = true;
     for (const tree of this.#running) killProcessTree(tree);
+  }
+
+  /**
+   * Creates the control groups of a stopped instance again. The instance's environment and files
+   * decide what a command runs, so the command needs the same limits as the program. The groups are
+   * removed when the instance starts or is removed.
+   */
+  #restoreScope({ folders }: NativeInstance, { id, spec }: Assignment): ProcessScope {
+    this.usedWhileStopped.add(id);
+    const cgroups = this.#cgroups().create(id, spec.resources);
+    return { cgroups, uid: this.#isolation.idOf(folders) };
   }
 }

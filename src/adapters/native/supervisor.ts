@@ -102,7 +102,12 @@ export class NativeRuntime extends Supervisor implements Runtime {
       },
       init.nodeUid,
     );
-    this.#commands = new InstanceCommands(components.clock, this.#isolation, init.nodeUid);
+    this.#commands = new InstanceCommands(
+      components.clock,
+      this.#isolation,
+      () => this.#limiter(),
+      init.nodeUid,
+    );
   }
 
   async detect(): Promise<Detection> {
@@ -169,8 +174,10 @@ export class NativeRuntime extends Supervisor implements Runtime {
 
   protected async killRemains({ folders, id }: NativeInstance): Promise<void> {
     const cgroups = this.#limiter().groupsOf(id);
-    if (cgroups.length > 0 || this.#mayHaveStrays)
+    const { usedWhileStopped } = this.#commands;
+    if (cgroups.length > 0 || this.#mayHaveStrays || usedWhileStopped.has(id))
       await this.#killer.killAll(id, null, { cgroups, uid: this.#isolation.idOf(folders) });
+    usedWhileStopped.delete(id);
   }
 
   protected terminate(instance: NativeInstance, run: InstanceRun, graceMs: number): Promise<void> {

@@ -46,9 +46,10 @@ export class NodeDebugger {
         await session.end(await runShell(session, action, policy));
         return;
       }
-      // While an instance is being replaced, its last assignment is the one that runs.
-      const assignment = driver.core.assignmentsOf(instance).at(-1);
-      if (!assignment) throw instanceEnded();
+      const [wanted, started = wanted] = driver.core.assignmentsOf(instance);
+      if (!started) throw instanceEnded();
+      // The runtime's assignment has the spec that runs, but predates a `tendril stop`.
+      const assignment = { ...started, stop: wanted?.stop };
       this.#checkStarted(instance);
       await session.end(await this.#perform(session, assignment, action));
     } catch (error) {
