@@ -1,19 +1,23 @@
 /** Which snapshots a node takes and keeps, and which one is the latest, with Debian's restic. */
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { ListedSnapshot } from '../../src/features/backups/core/snapshot.ts';
 import { startDeployment } from '../rig/deployment.ts';
 import { boot, setClock } from '../rig/fake-clocks.ts';
 import { manifestOf, succeeds } from '../rig/image-site.ts';
+import { Network } from '../rig/network.ts';
+import { buildPostgresImage, POSTGRES_DATA } from '../rig/postgres-image.ts';
 
 const BOUND_MS = 120_000;
 const OPTIONS = { timeout: 420_000 };
 const DAY_SECONDS = 86_400;
 const volumes = [{ name: 'data', path: 'data' }];
 
-async function openShop() {
-  const fleet = await startDeployment();
+async function openShop(options: Parameters<typeof startDeployment>[0] = {}) {
+  const fleet = await startDeployment(options);
   onTestFinished(() => fleet.close());
   await fleet.addOrchestrator('ulm', 'root', true);
   const { directory, port } = fleet.node('ulm');
@@ -122,4 +126,67 @@ test('a member without an instance keeps its place in the backups', OPTIONS, asy
     (await list('shop')).filter(({ locations }) => locations.includes('local')).length;
   await fleet.until('a snapshot has expired', async () => (await countLocal()) < 4, BOUND_MS);
   expect(await countLocal()).toBe(3);
+});
+
+test('so does a member that keeps its data in a host folder', OPTIONS, async () => {
+  const network = await Network.open();
+  onTestFinished(() => network.close());
+  const { fleet, list, tendril } = await openShop({
+    network,
+    env: { DOCKER_HOST: 'unix:///nonexistent' },
+    flags: (name) => (name === 'root' ? [] : ['--containers', 'builtin']),
+  });
+  await tendril(`image push postgres:16 --archive ${(await buildPostgresImage()).archive}`);
+  const source = join(fleet.directory, 'pgdata');
+  await mkdir(source);
+  const apply = async (fields: object) => {
+    const resources = [
+      manifestOf('Service', 'db', {
+        runtime: 'container',
+        image: 'postgres:16',
+        env: { POSTGRES_HOST_AUTH_METHOD: 'trust' },
+        mounts: [{ source, target: POSTGRES_DATA }],
+        ...fields,
+      }),
+      manifestOf('Service', 'till', { runtime: 'process', command: ['sleep', '1d'], volumes }),
+    ];
+    const manifest = manifestOf('Application', 'shop', {
+      backup: { hostFolders: true },
+      resources,
+    });
+    const words = '--context root apply -f - --wait'.split(' ');
+    await succeeds(fleet.cliWithInput(JSON.stringify(manifest), ...words));
+  };
+  const snapshotHostFolders = async () => {
+    await tendril('volume snapshot shop');
+    return (await list('shop'))[0]?.hostFolders;
+  };
+  await apply({});
+  expect(await snapshotHostFolders()).toEqual([source]);
+  await apply({ replicas: 0 });
+  const hasStopped = async () => (await fleet.api('ulm').instances()).length === 1;
+  await fleet.until('the database has stopped', hasStopped, BOUND_MS);
+  expect(await snapshotHostFolders()).toEqual([source]);
+  await apply({ mounts: [] });
+  expect(await snapshotHostFolders()).toEqual([]);
+});
+
+test('space that a cleanup could not free is freed without a new snapshot', OPTIONS, async () => {
+  const { directory, fleet, list, reboot, tendril } = await openShop();
+  await fleet.apply('root', 'till', { replicas: 'per-site', volumes, backup: { keep: 1 } });
+  await fleet.running('root', 'till', 1, BOUND_MS);
+  await tendril('volume snapshot till');
+  const [first] = await list('till');
+  const file = join(directory, `backups/till.1/${first?.repository}/snapshots/${first?.id}`);
+  execFileSync('chattr', ['+i', file]);
+  try {
+    await tendril('volume snapshot till');
+    const hasFailed = async () =>
+      (await fleet.api('ulm').volumes()).some(({ backup }) => backup?.problem?.includes('cleanup'));
+    await fleet.until('the cleanup has failed', hasFailed, BOUND_MS);
+  } finally {
+    execFileSync('chattr', ['-i', file]);
+  }
+  await reboot(0);
+  await fleet.until('the snapshot is deleted', () => !existsSync(file), BOUND_MS);
 });

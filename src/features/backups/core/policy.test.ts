@@ -49,17 +49,22 @@ test('the settings of services and volumes are merged', () => {
 
 test('each trigger is counted by itself, in the order of creation and not by the clock', () => {
   const all = [snapshotAt(1, { trigger: 'manual' }), snapshotAt(9), snapshotAt(2, { order: 10 })];
-  expect(findExpired(all, { isReady: true, keep: 1, volumes })).toEqual([snapshotAt(9)]);
+  expect(findExpired(all, { isReady: true, keep: 1, folders: volumes })).toEqual([snapshotAt(9)]);
 });
 
 test('replaced data is kept until the application is ready', () => {
   const all = [1, 2].map((atMs) => snapshotAt(atMs, { trigger: 'before-restore' }));
-  expect(findExpired(all, { isReady: false, keep: 1, volumes })).toEqual([]);
-  expect(findExpired(all, { isReady: true, keep: 1, volumes })).toEqual([all[0]]);
+  expect(findExpired(all, { isReady: false, keep: 1, folders: volumes })).toEqual([]);
+  expect(findExpired(all, { isReady: true, keep: 1, folders: volumes })).toEqual([all[0]]);
 });
 
 test('a member without an instance does not lower the number of kept snapshots', () => {
   const all = [1, 2, 3].map((atMs) => snapshotAt(atMs, { keep: 2 }));
-  expect(findExpired(all, { isReady: true, keep: 1, volumes })).toHaveLength(2);
-  expect(findExpired(all, { isReady: true, keep: 1, volumes: ['till/data'] })).toEqual([all[0]]);
+  expect(findExpired(all, { isReady: true, keep: 1, folders: volumes })).toHaveLength(2);
+  expect(findExpired(all, { isReady: true, keep: 1, folders: ['till/data'] })).toEqual([all[0]]);
+});
+
+test('neither does a member that has only a host folder', () => {
+  const all = [1, 2, 3].map((atMs) => snapshotAt(atMs, { keep: 2, hostFolders: ['/srv/db'] }));
+  expect(findExpired(all, { isReady: true, keep: 1, folders: volumes })).toEqual([all[0]]);
 });

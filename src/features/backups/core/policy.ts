@@ -74,8 +74,8 @@ export function findNewerThanLatest(
 interface Retention {
   readonly isReady: boolean;
   readonly keep: number;
-  /** The volumes of the members that are on the node, and whose settings `keep` reflects. */
-  readonly volumes: readonly string[];
+  /** The volumes and host folders of the members on the node, whose settings `keep` reflects. */
+  readonly folders: readonly string[];
 }
 
 /**
@@ -84,14 +84,16 @@ interface Retention {
  */
 export function findExpired<T extends VolumeSnapshot>(
   snapshots: readonly T[],
-  { isReady, keep, volumes }: Retention,
+  { folders, isReady, keep }: Retention,
 ): T[] {
   const counts = new Map<string, number>();
   return sortNewestFirst(snapshots).filter((one) => {
     const count = (counts.get(one.trigger) ?? 0) + 1;
     counts.set(one.trigger, count);
     // A member that has no instance at the moment may have asked for more.
-    const isMemberAbsent = one.volumes.some((name) => !volumes.includes(name));
+    const isMemberAbsent = [...one.volumes, ...one.hostFolders].some(
+      (name) => !folders.includes(name),
+    );
     const kept = isMemberAbsent ? Math.max(keep, one.keep) : keep;
     return count > kept && (isReady || one.trigger !== 'before-restore');
   });

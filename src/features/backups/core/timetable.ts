@@ -2,7 +2,8 @@
  * Decides when a node takes and verifies snapshots. As with anacron, the times that a box has
  * missed while it was off lead to one run.
  *
- *  - backups/survive-clock-steps: A step of the clock neither stops a schedule nor makes it repeat.
+ *  - backups/survive-clock-steps: A step of the clock never stops a schedule, and causes at most
+ *    one extra run.
  */
 import { isClockSet } from '../../../core/base/clock-history.ts';
 import type { BackupSchedule } from './policy.ts';

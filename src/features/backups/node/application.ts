@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
-import { expectsHostFolders } from '../../../core/model/messages/volume-ids.ts';
+import { expectsHostFolders, type VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { overlaps } from '../../../core/model/spec/host-folders.ts';
 import { programOf } from '../../../core/model/spec/spec-change.ts';
 import { HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
@@ -114,7 +114,6 @@ export class LocalApplication {
    */
   async findData(): Promise<DataFolders | null> {
     const { folders, members, policy } = this;
-    const hostVolumeOf = (one: Assignment) => `${dataUserOf(one).owner}/${HOST_FOLDERS}`;
     const names = [...folders.volumes, ...(policy.hostFolders ? members.map(hostVolumeOf) : [])];
     const all = await this.components.agent.volumes.list();
     const reports = all.filter(({ name }) => names.includes(name));
@@ -126,18 +125,39 @@ export class LocalApplication {
       : [])
       if (!reports.some(({ name }) => name === expected))
         throw new CodedError('volume_missing', expected);
-    // A member without an instance, such as one scaled to 0, must not drop out of the backups.
-    const previous = members.length > 0 ? this.snapshots.all.find(isBackup) : undefined;
-    const unattended = all.filter(
-      ({ name, state }) =>
-        state !== 'missing' && !names.includes(name) && previous?.volumes.includes(name),
-    );
+    const unattended = this.#findUnattended(all);
+    const merge = (own: readonly string[], others: readonly string[]) =>
+      [...own, ...others].slice(0, Math.max(own.length, backupLimits.snapshotFolders));
     return this.keepExisting({
-      volumes: [...reports, ...unattended]
-        .map(({ name }) => name)
-        .slice(0, Math.max(reports.length, backupLimits.snapshotFolders)),
-      hostFolders: policy.hostFolders ? folders.hostFolders : [],
+      volumes: merge(
+        reports.map(({ name }) => name),
+        unattended.volumes,
+      ),
+      hostFolders: merge(policy.hostFolders ? folders.hostFolders : [], unattended.hostFolders),
     });
+  }
+
+  /**
+   * The folders of the previous backup that belong to a member without an instance, such as one
+   * scaled to 0. They must not drop out of the backups.
+   */
+  #findUnattended(reports: readonly VolumeReport[]): DataFolders {
+    const { folders, members } = this;
+    const previous = members.length > 0 ? this.snapshots.all.find(isBackup) : undefined;
+    // A host folder that a running service has stopped mounting is left out on purpose.
+    const attended = this.components.agent.core.assignments.map(hostVolumeOf);
+    const kept = reports.filter(
+      ({ name, state }) => state !== 'missing' && !attended.includes(name),
+    );
+    return {
+      volumes: (previous?.volumes ?? []).filter(
+        (name) => !folders.volumes.includes(name) && kept.some((one) => one.name === name),
+      ),
+      hostFolders: (previous?.hostFolders ?? []).filter(
+        (path) =>
+          !folders.hostFolders.includes(path) && kept.some((one) => one.folders?.includes(path)),
+      ),
+    };
   }
 
   /** The folders and host files that exist, without nested ones. Null if there are none. */
@@ -164,6 +184,11 @@ export class LocalApplication {
     const path = hostFolders.find((one) => overlaps(one, own));
     if (path) throw new CodedError('conflict', `${path} overlaps the data directory of the node`);
   }
+}
+
+/** The name under which the node records the host folders of an instance. */
+export function hostVolumeOf(assignment: Assignment): string {
+  return `${dataUserOf(assignment).owner}/${HOST_FOLDERS}`;
 }
 
 /** Leaves out the secrets, which may have been rotated before a rollback. */

@@ -6,16 +6,11 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { BackupStatus } from '../../../core/model/messages/volume-ids.ts';
-import {
-  COPY_DESTINATIONS,
-  type CopyDestination,
-  HOST_FOLDERS,
-} from '../../../core/model/spec/volume.ts';
-import { dataUserOf } from '../../../services/volumes/core/application-data.ts';
+import { COPY_DESTINATIONS, type CopyDestination } from '../../../core/model/spec/volume.ts';
 import { findExpired, isBackup } from '../core/policy.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
 import { isFromFuture, Timetable } from '../core/timetable.ts';
-import type { LocalApplication } from './application.ts';
+import { hostVolumeOf, type LocalApplication } from './application.ts';
 import { type JobProgress, toCodedError, UNWATCHED } from './job.ts';
 import { verifySnapshot } from './restore.ts';
 import { takeSnapshot } from './take-snapshot.ts';
@@ -67,9 +62,9 @@ export class BackupRunner {
     const expired = findExpired(snapshots.all, {
       isReady,
       keep: policy.keep,
-      volumes: folders.volumes,
+      folders: [...folders.volumes, ...folders.hostFolders],
     }).filter((one) => !needed.includes(one.id) && one !== this.#application.findUndoSnapshot());
-    if (expired.length > 0 && this.#uploading === 0)
+    if ((expired.length > 0 || snapshots.index.isPruneDue) && this.#uploading === 0)
       this.#attempt('cleanup', () => this.remove(expired));
     for (const to of COPY_DESTINATIONS) {
       const next = snapshots.all.find((one) => this.#needsCopy(one, to) && !expired.includes(one));
@@ -101,7 +96,7 @@ export class BackupRunner {
   statusOf(volume: string): BackupStatus | undefined {
     const { folders, members, policy, snapshots } = this.#application;
     const { copies, damaged, scheduledSinceMs, verifiedAtMs, verifyProblem } = snapshots.index;
-    const isHost = members.some((one) => `${dataUserOf(one).owner}/${HOST_FOLDERS}` === volume);
+    const isHost = members.some((one) => hostVolumeOf(one) === volume);
     const own = snapshots.all.filter((one) =>
       isHost ? one.hostFolders.length > 0 : one.volumes.includes(volume),
     );
@@ -140,7 +135,10 @@ export class BackupRunner {
     const omitted = policy.hostFolders ? '' : folders.hostFolders.join(', ');
     if (omitted) progress.warn(`to include ${omitted}, set backup.hostFolders: true`);
     if (snapshot === null)
-      throw new CodedError('not_found', `a volume of the application on ${node}`);
+      throw new CodedError(
+        'conflict',
+        `the application has no data on ${node} yet; on a replacement box, run tendril volume restore`,
+      );
     this.#failures.delete('snapshot');
     for (const to of policy.copyTo)
       await this.#upload(snapshot, to, progress).catch((error: unknown) =>

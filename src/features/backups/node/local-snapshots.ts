@@ -30,6 +30,8 @@ const indexSchema = z.object({
   copies: z._default(z.record(snapshotId, z.array(z.enum(COPY_DESTINATIONS))), () => ({})),
   /** The repository for new snapshots. */
   current: z.optional(repositoryId),
+  /** Set while the space of deleted snapshots is being freed, so that a failure is retried. */
+  isPruneDue: z.optional(z.literal(true)),
   /** When each schedule last ran, or was first seen. */
   lastRunMs: z._default(z.partialRecord(z.enum(['snapshot', 'verify']), z.number()), () => ({})),
   scheduledSinceMs: z.optional(z.number()),
@@ -127,8 +129,17 @@ export class LocalSnapshots {
 
   /** Deletes snapshots, and frees the space of everything that the others do not need. */
   async remove(removed: readonly VolumeSnapshot[], signal: AbortSignal): Promise<void> {
-    await this.unlist(removed.map(({ id }) => id));
-    for (const id of new Set(removed.map(({ repository }) => repository))) {
+    const { current, isPruneDue } = this.#index;
+    const repositories = new Set(removed.map(({ repository }) => repository));
+    if (isPruneDue && current) repositories.add(current);
+    await this.change((index) => {
+      dropSnapshots(
+        index,
+        removed.map(({ id }) => id),
+      );
+      index.isPruneDue = true;
+    });
+    for (const id of repositories) {
       const kept = this.all.flatMap((one) => (one.repository === id ? one.id : []));
       const repository = await this.openRepository(id);
       if (kept.length === 0) {
@@ -137,15 +148,12 @@ export class LocalSnapshots {
           await rm(repository.directory + end, { recursive: true, force: true });
       } else if (id === this.#index.current) await repository.pruneTo(kept, signal);
     }
+    await this.change((index) => delete index.isPruneDue);
   }
 
   /** Forgets snapshots. The next `remove` frees their space. */
   unlist(ids: readonly string[]): Promise<void> {
-    return this.change((index) => {
-      index.snapshots = index.snapshots.filter(({ id }) => !ids.includes(id));
-      index.damaged = index.damaged.filter((id) => !ids.includes(id));
-      for (const id of ids) delete index.copies[id];
-    });
+    return this.change((index) => dropSnapshots(index, ids));
   }
 
   async #install(
@@ -163,6 +171,12 @@ export class LocalSnapshots {
       index.copies[copy.snapshot.id] = [copy.location];
     });
   }
+}
+
+function dropSnapshots(index: SnapshotIndex, ids: readonly string[]): void {
+  index.snapshots = index.snapshots.filter(({ id }) => !ids.includes(id));
+  index.damaged = index.damaged.filter((id) => !ids.includes(id));
+  for (const id of ids) delete index.copies[id];
 }
 
 /** Empty if the file is absent or damaged. A shortage on the node says nothing about the file. */

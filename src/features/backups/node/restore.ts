@@ -199,7 +199,6 @@ async function unpackCopy(
       'the snapshot has the data of another site; name it with --from',
     );
   await requireTerms(application, order, snapshot);
-  await requireSpace(order.draft, snapshot.sizeBytes);
   // Only the latest download is kept, so that the next attempt can continue it.
   const downloads = join(snapshots.directory, `${order.type}-download`);
   const directory = join(downloads, snapshot.id);
@@ -207,6 +206,7 @@ async function unpackCopy(
   const remove = (path: string) => rm(path, { recursive: true, force: true });
   for (const other of await readdir(downloads))
     if (other !== snapshot.id) await remove(join(downloads, other));
+  await requireSpace(order.draft, snapshot.sizeBytes);
   try {
     await download(application, copy, directory, order.progress);
     await unpackFrom(application, new ResticRepository(directory, password), snapshot, order);
