@@ -301,6 +301,43 @@ test.each([
 });
 
 test.each([
+  [true, { tmpfs: ['/pg/data'] }],
+  [true, { volumes: ['/srv/pg:/pg/data'] }],
+  [false, { tmpfs: ['/tmp', '/run'] }],
+  [false, { volumes: ['/run/docker.sock:/var/run/docker.sock'] }],
+])('whether a new mount may hide the VOLUME of an image is %s for %j', async (asks, next) => {
+  await apply({ db: { image: 'postgres:16' } });
+  const name = 'shop-db/image-volumes';
+  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
+  const { code, stderr } = await apply({ db: { image: 'postgres:16', ...next } });
+  expect(stderr.includes('If the image has a VOLUME there'), stderr).toBe(asks);
+  expect(code === 0, stderr).toBe(!asks);
+});
+
+test.each([
+  ['shop/data', { volumes: ['data:/data'] }],
+  ['shop-db/image-volumes', {}],
+  ['shop-db/host-folders', { volumes: ['/srv/db:/data'] }],
+])('apply asks before a forgotten second file ends the backups of %s', async (name, db) => {
+  await write(
+    'backup.yaml',
+    JSON.stringify({ 'x-tendril': { backup: { schedule: '0 3 * * *' } } }),
+  );
+  const services = { db: { image: 'postgres:16', ...db } };
+  await apply(services);
+  const applyBoth = () => rig.run('apply -f shop/compose.yaml -f backup.yaml');
+  expect((await applyBoth()).code).toBe(0);
+  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
+  expect((await applyBoth()).code).toBe(0);
+  expect(await apply(services)).toMatchObject({
+    stdout: '',
+    stderr: expect.stringContaining('shop would no longer be backed up'),
+  });
+  expect((await apply(services, '--yes')).code).toBe(0);
+  expect((await apply(services)).code).toBe(0);
+});
+
+test.each([
   ['would start empty; the data stays in db.team/data', [{ name: 'pgdata', path: 'pg/data' }]],
   ['no longer have the volume db.team/data at /pg/data', [{ name: 'data', path: 'pg' }]],
   ['no longer have the volume db.team/data at /pg/data', []],

@@ -1,4 +1,4 @@
-/** Finds renames after which a service would start with an empty volume instead of its data. */
+/** Finds the changes after which a service would start without its data, or lose its backups. */
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
 import type { Preparation } from '../../../cli/manifest/prepare-applications.ts';
 import { canAsk, confirmChange } from '../../../cli/manifest/questions.ts';
@@ -8,7 +8,8 @@ import type { Resource } from '../../../core/kinds/kind.ts';
 import { resolveNames } from '../../../core/kinds/resolve-names.ts';
 import { toAbsolutePath } from '../../../core/model/spec/paths.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
+import { HOST_FOLDERS, IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
+import { backupSettingsOf } from '../../volumes/core/backup-settings.ts';
 import { applicationKind } from '../core/kind.ts';
 import type { ApplicationSpec, ApplicationView } from '../core/schema.ts';
 import { readApplication } from './application-client.ts';
@@ -20,6 +21,9 @@ import {
 } from './service-changes.ts';
 
 const RENAME_HINT = 'To keep the data, restore the old name. To start empty, add --yes.';
+const HIDDEN_HINT = 'If the image has a VOLUME there, remove the new mount. Otherwise, add --yes.';
+/** Sockets, devices and scratch files are mounted here, and no image keeps its data here. */
+const TRANSIENT_PATH = /^\/(dev|run|tmp|var\/run|var\/tmp)(\/|$)/;
 
 interface VolumeUse {
   /** As in `tendril get volumes`. */
@@ -99,10 +103,8 @@ async function confirmVolumeChanges(
   const renames = renamed.map(
     ({ from, to }) => `The volume ${to} would start empty; the data stays in ${from}.`,
   );
-  if (current) renames.push(...describeCoveredImageVolumes(name, resources, before, used));
   const replaced = new Set(renamed.map(({ from }) => from));
   const uncovered = current ? describeUncoveredPaths(current, resources, used, replaced) : [];
-  if (current) uncovered.push(...describeHiddenImageVolumes(current, resources, used));
   // A host path is often a socket or a config file, so a script may change it.
   if (current && canAsk(preparation.shell))
     uncovered.push(...describeLostHostPaths(current, resources));
@@ -113,12 +115,40 @@ async function confirmVolumeChanges(
       uncovered,
       'To keep storing data there, restore the mount. To continue, add --yes.',
     );
-  if (renames.length === 0) return;
   const cause = current
     ? []
     : [`The application ${previous.name} has the same services as ${name}.`];
-  const facts = [...cause, ...new Set(renames)];
-  await confirmChange(preparation, name, facts, RENAME_HINT);
+  if (renames.length > 0)
+    await confirmChange(preparation, name, [...cause, ...new Set(renames)], RENAME_HINT);
+  if (!current) return;
+  const hidden = [
+    ...describeCoveredImageVolumes(name, resources, before, used),
+    ...describeHiddenImageVolumes(current, resources, used),
+  ];
+  if (hidden.length > 0) await confirmChange(preparation, name, hidden, HIDDEN_HINT);
+  if (isScheduled(current.resources) && !isScheduled(resources) && hasData(name, resources, used))
+    await confirmChange(
+      preparation,
+      name,
+      [`${name} would no longer be backed up, and no alert would say so.`],
+      'To keep the backups, set backup.schedule again. To end them, add --yes.',
+    );
+}
+
+/** One member's schedule covers the data of all members on its node. */
+function isScheduled(members: readonly ListedMember[]): boolean {
+  return servicesOf(members).some(({ spec }) => backupSettingsOf(spec).some((one) => one.schedule));
+}
+
+function hasData(
+  application: string,
+  members: readonly ListedMember[],
+  used: ReadonlySet<string>,
+): boolean {
+  return (
+    usesOf(application, members).some(({ volume }) => used.has(volume)) ||
+    servicesOf(members).some(({ name }) => used.has(volumeNamer(application)(name, HOST_FOLDERS)))
+  );
 }
 
 function volumeNamer(application: string) {
@@ -162,6 +192,7 @@ function describeHiddenImageVolumes(
     const before = listMounts(current.name, name, old);
     return listMounts(current.name, name, spec)
       .filter((one) => !one.volume && !one.readOnly && !resolvePath(before, one.path))
+      .filter(({ path }) => !TRANSIENT_PATH.test(path))
       .map(({ path }) => `${name} would no longer see any data that ${volume} has at ${path}.`);
   });
 }
