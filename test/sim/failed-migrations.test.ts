@@ -346,9 +346,9 @@ describe('after an aborted release', () => {
   });
 });
 
-test('a new box waits for a migration that is released again after its rollback', async () => {
+test.each([1, 2])('a new box waits for a migration released after %i rollbacks', async (count) => {
   const shop = await openShop('a', {}, 'never');
-  await shop.release('2', 'bad', 25);
+  for (let release = 0; release < count; release++) await shop.release('2', 'bad', 45);
   await shop.release('2', '2', 2 * DEADLINE_SECONDS);
   expect(shop.tills()).toEqual(['2']);
   await shop.fleet.replace('a');

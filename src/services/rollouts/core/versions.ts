@@ -114,10 +114,17 @@ export function hasLaterProgram(service: ServiceRecord, generation: number): boo
     isSameProgram({ ...specOf(service, one), siteTable: spec.siteTable }, spec);
   const first = versions.find(isSame)?.generation ?? generation;
   // A return to an even earlier program is not a later one.
-  const isLater = (one: VersionRecord) => (one.sameAs ?? one.generation) > first;
+  const isLater = (one: VersionRecord) => findOrigin(versions, one) > first;
   return versions.some((one) =>
     isSame(one) ? one.mayHaveNewerData || isFallback(one) : isLater(one),
   );
+}
+
+/** The generation that a version repeats, through any number of rollbacks. */
+function findOrigin(versions: readonly VersionRecord[], version: VersionRecord): number {
+  const earlier = versions.slice(0, versions.indexOf(version));
+  const source = earlier.find(({ generation }) => generation === version.sameAs);
+  return source ? findOrigin(earlier, source) : (version.sameAs ?? version.generation);
 }
 
 /** For a site's own restart: the generation that it has restarted. */
