@@ -54,6 +54,9 @@ function resolveKey(
   path: string,
 ): Result<string, string> {
   if (!path.split('/').every(isName)) return refused('a result has an invalid node name');
+  // Without a node, a site would pass for one of this orchestrator's own nodes.
+  if (usesSiteName(template) && state.children.get(path)?.record.kind === 'cluster')
+    return refused(`a result of ${path} has no node name`);
   if (usesSiteName(template) && isImpersonating(state, path))
     return refused(
       `${regionOfSite(path)} has the name of another site, whose output it would replace; if it is genuine, declare its Site`,

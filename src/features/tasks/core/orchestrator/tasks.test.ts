@@ -313,34 +313,38 @@ describe('tasks', () => {
     ).toEqual(['sums/g1']);
   });
 
-  it.each(['munich/box', 'site/box', 'bonn/box', 'finance:payroll/box', 'finance:payroll'])(
-    'store no output for a site that claims the node %s',
-    (node) => {
-      const site = new TaskSite();
-      site.cluster('ulm', ['box']);
-      site.cluster('munich', ['box']);
-      const { metadata, spec } = siteSchema.parse(manifest('north/bonn', {}));
-      site.request(siteKind.applyRequest({ ...metadata, spec }));
-      const outputs = [{ path: 'sum', object: `\${site.name}/sum` }];
-      site.submit('a', { parallel: 'per-node', outputs });
-      const result = {
-        outcome: 'succeeded' as const,
-        outputs: [{ sha256: 'ab'.repeat(32), bytes: 3 }],
-      };
-      const places = [node, 'box', 'below/box'].map((one) => ({ ...result, node: one }));
-      site.result('ulm', 'a.1.1', { places });
-      const fetch = site.featureEffects.find((effect) => effect.type === 'fetchOutputs');
-      site.step({ ...must(fetch, 'a fetch'), type: 'outputsFetched' });
-      const objects = site.core.state.part(ObjectTable);
-      expect([
-        objects.size,
-        ...objects
-          .matching('*')
-          .map(({ key }) => key)
-          .sort(),
-      ]).toEqual([2, 'below/sum', 'ulm/sum']);
-    },
-  );
+  it.each([
+    'munich/box',
+    'site/box',
+    'bonn/box',
+    'finance:payroll/box',
+    'finance:payroll',
+    undefined,
+  ])('store no output for a site that claims the node %s', (node) => {
+    const site = new TaskSite();
+    site.cluster('ulm', ['box']);
+    site.cluster('munich', ['box']);
+    const { metadata, spec } = siteSchema.parse(manifest('north/bonn', {}));
+    site.request(siteKind.applyRequest({ ...metadata, spec }));
+    const outputs = [{ path: 'sum', object: `\${site.name}/sum` }];
+    site.submit('a', { parallel: 'per-node', outputs });
+    const result = {
+      outcome: 'succeeded' as const,
+      outputs: [{ sha256: 'ab'.repeat(32), bytes: 3 }],
+    };
+    const places = [node, 'box', 'below/box'].map((one) => ({ ...result, node: one }));
+    site.result('ulm', 'a.1.1', { places });
+    const fetch = site.featureEffects.find((effect) => effect.type === 'fetchOutputs');
+    site.step({ ...must(fetch, 'a fetch'), type: 'outputsFetched' });
+    const objects = site.core.state.part(ObjectTable);
+    expect([
+      objects.size,
+      ...objects
+        .matching('*')
+        .map(({ key }) => key)
+        .sort(),
+    ]).toEqual([2, 'below/sum', 'ulm/sum']);
+  });
 
   it('are stopped when they are cancelled', () => {
     const site = new TaskSite();
