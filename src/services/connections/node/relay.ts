@@ -137,7 +137,7 @@ export class Relay implements Subsystem {
         );
       else if (target === undefined) this.#list(request, () => this.#targetsOf(use));
       else
-        this.#answer(request, () =>
+        this.#answer(request, async () =>
           this.#connect(use, target, { [KEY]: this.#keyOf(child, request) }),
         );
     });
