@@ -55,13 +55,14 @@ export function addRotationCommands(group: Command, shell: Shell): void {
     withTransport(shell, approve, async (transport) => {
       if (all === given.length > 0)
         throw new CodedError('invalid_request', 'pass either names or --all');
-      const names = all ? unapprovedOf(await readAuthority(transport)) : given;
+      const waiting = unapprovedOf(await readAuthority(transport));
+      const names = all ? waiting : given;
       if (names.length > 0)
         await transport.json('POST', '/v1/authority/approve', { body: { names } });
-      shell.stdout.write(
-        printable(names.map((name) => `${name} approved\n`).join('')) ||
-          'No member needs approval.\n',
+      const lines = names.map((name) =>
+        waiting.includes(name) ? `${name} approved\n` : `${name} was not waiting for approval\n`,
       );
+      shell.stdout.write(printable(lines.join('')) || 'No member needs approval.\n');
     }),
   );
 }
