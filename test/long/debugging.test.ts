@@ -55,7 +55,9 @@ test('all four commands work in a container', async () => {
   expect(await readFile(join(site.directory, 'back/index.html'), 'utf8')).toBe('copied');
   const forward = RunningCli.start(site, 'port-forward', 'web', ':80');
   const [address] = await forward.shows(/127\.0\.0\.1:\d+/);
-  expect(await (await fetch(`http://${address}/`)).text()).toBe('copied');
+  const readWarning = async () => (await forward.shows(/warning: .*/))[0];
+  const page = await fetch(`http://${address}/`).then((response) => response.text(), readWarning);
+  expect(page).toBe('copied');
   forward.child.kill();
   expect((await site.cli('top', 'web')).stdout).toMatch(/^web-\d+ +garching\/\S+ +\d+m +\S+i$/m);
 
