@@ -7,7 +7,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import type { ApplyJob } from '../core/apply-messages.ts';
 
 const WORD = 'x'.repeat(limits.commandWordBytes);
-const NO_VOLUMES = { status: 200, text: '{"items":[]}' };
+const EMPTY_LIST = { status: 200, text: '{"items":[]}' };
 const NOT_FOUND = {
   status: 404,
   text: JSON.stringify({ error: { code: 'not_found', message: 'shop', hint: '', details: [] } }),
@@ -39,7 +39,8 @@ it('sends the leader no request that YAML aliases have expanded beyond the limit
   };
   const apply = async (words: number) => {
     await writeFile(join(rig.directory, 'shop.yaml'), manifestsWith(words));
-    const stdin = [job, NOT_FOUND, NO_VOLUMES]
+    // The job asks for the services, the application and the volumes.
+    const stdin = [job, EMPTY_LIST, NOT_FOUND, EMPTY_LIST]
       .map((message) => `${JSON.stringify(message)}\n`)
       .join('');
     return (await rig.run('git _apply', { stdin })).stdout;
