@@ -3,12 +3,14 @@
  * and to a port scan; real processes, real TLS.
  */
 
+import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { connect } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Context, loadConfig } from '../../src/cli/context/config-file.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { freePort } from '../rig/free-port.ts';
 import { codeOf, rawRequest } from '../rig/raw-request.ts';
 
 let site: Deployment;
@@ -185,6 +187,15 @@ test('a worker has no open port, an orchestrator exactly one', () => {
   expect(openPorts(site.node('garching-1').pid)).toEqual([]);
   expect(openPorts(site.root.pid)).toEqual([`tcp ${site.root.port}`]);
   expect(openPorts(site.cluster('garching').pid)).toEqual([`tcp ${site.cluster('garching').port}`]);
+});
+
+test('a site that listens on loopback publishes its ports only there', async () => {
+  const port = await freePort();
+  await site.apply('root', 'web', { ports: [{}], publish: [{ at: ['garching'], port }] });
+  const listListeners = () =>
+    execFileSync('ss', ['-Hltn', `sport = ${port}`], { encoding: 'utf8' });
+  const listeners = await site.until('the port is open', () => listListeners().trim() || null);
+  expect(listeners.split('\n').map((line) => line.split(/\s+/)[3])).toEqual([`127.0.0.1:${port}`]);
 });
 
 test('TLS 1.2 is refused', async () => {
