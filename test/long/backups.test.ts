@@ -31,14 +31,14 @@ async function tendril(words: string): Promise<string> {
   return stdout + stderr;
 }
 
-async function apply(release: string, backup: object): Promise<void> {
+async function apply(release: string, backup: object, ...flags: string[]): Promise<void> {
   const command = ['sh', '-c', `psql -U postgres -Atc 'table sales' >${POSTGRES_DATA}/dump`];
   const environment = { POSTGRES_HOST_AUTH_METHOD: 'trust', RELEASE: release };
   const own = { backup: { command }, update: { provenAfter: '1s' } };
   const services = { db: { image, environment, restart: 'always', 'x-tendril': own } };
   const project = { services, 'x-tendril': { backup } };
   await writeFile(join(edge.directory, 'compose.yaml'), JSON.stringify(project));
-  await tendril('apply -f compose.yaml -p shop --per-site --wait');
+  await tendril(['apply -f compose.yaml -p shop --per-site --wait', ...flags].join(' '));
 }
 
 function query(sql: string): Promise<string> {
@@ -66,7 +66,7 @@ test('an offline site follows its schedule, and snapshots undo an update and out
   const copied = await findSnapshot('local,store');
 
   await query('insert into sales values (2) returning id');
-  await apply('2', { beforeUpdate: true });
+  await apply('2', { beforeUpdate: true }, '--yes'); // this ends the schedule
   await query('drop table sales; select 1');
   await tendril(`volume restore shop ${await findSnapshot('before-update')} --yes`);
   expect(await query('select count(*) from sales')).toBe('2');
