@@ -145,7 +145,7 @@ class OneBoxSite {
       return JSON.stringify({ apiVersion: 'tendril/v1', kind, metadata: { name }, spec });
     });
     writeFileSync(`${artifact}.yaml`, manifests.join('\n---\n'));
-    await this.cli('apply', '-f', `${artifact}.yaml`);
+    await this.cli('apply', '-f', `${artifact}.yaml`, '--yes'); // the new volume starts empty
   }
 
   #specOf(RELEASE: string, env: object): object {
