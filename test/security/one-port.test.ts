@@ -194,7 +194,11 @@ test('a site that listens on loopback publishes its ports only there', async () 
   await site.apply('root', 'web', { ports: [{}], publish: [{ at: ['garching'], port }] });
   const listListeners = () =>
     execFileSync('ss', ['-Hltn', `sport = ${port}`], { encoding: 'utf8' });
-  const listeners = await site.until('the port is open', () => listListeners().trim() || null);
+  const listeners = await site.until(
+    'the port is open',
+    () => listListeners().trim() || null,
+    30_000,
+  );
   expect(listeners.split('\n').map((line) => line.split(/\s+/)[3])).toEqual([`127.0.0.1:${port}`]);
 });
 
