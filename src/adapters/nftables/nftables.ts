@@ -96,15 +96,11 @@ export class Nftables implements NetworkRules {
 
   async replace(rules: readonly InstanceRules[]): Promise<void> {
     this.#written = null;
-    const families: Family[] = (await this.#findBridges()) ? ['inet', 'bridge'] : ['inet'];
+    const hasBridges = await this.#findBridges().catch(throwFirewallError);
+    const families: Family[] = hasBridges ? ['inet', 'bridge'] : ['inet'];
     const own = await Promise.all(rules.map(withOwnGateway));
     const all = families.map((family) => tableOf(family, this.#table, own));
-    await run('nft', ['-f', '-'], all.map(({ text }) => text).join('')).catch((error: unknown) => {
-      throw new CodedError(
-        'runtime_failed',
-        `cannot manage the firewall rules: ${problemOf(error)}`,
-      );
-    });
+    await run('nft', ['-f', '-'], all.map(({ text }) => text).join('')).catch(throwFirewallError);
     const tables = all.filter(({ objects }) => objects > 0);
     // List the tables in the background, so that starting an instance does not wait for it.
     this.#written = { tables, listing: this.#list(tables).catch(() => null) };
@@ -142,10 +138,10 @@ export class Nftables implements NetworkRules {
     try {
       const text = containerRulesetOf({ address, gateway, subnets }, closed);
       await run('nsenter', [`--net=${namespace}`, 'nft', '-f', '-'], text);
+      return (await this.#findBridges()) ? null : 'the kernel lacks nftables for bridges';
     } catch (error) {
       return existsSync(namespace) ? problemOf(error) : null; // it has exited
     }
-    return (await this.#findBridges()) ? null : 'the kernel lacks nftables for bridges';
   }
 
   /** A failure is not remembered, because it may be a timeout on a busy machine. */
@@ -169,8 +165,15 @@ export class Nftables implements NetworkRules {
     return device === undefined ? null : { address, gateway, device };
   }
 
+  /** Rejects if nft has not finished, so that a busy machine does not lose its bridge rules. */
   async #findBridges(): Promise<boolean> {
-    this.#hasBridges ??= await succeeds(this.#check('bridge'));
+    this.#hasBridges ??= await this.#check('bridge').then(
+      () => true,
+      (error: { readonly code?: unknown }) => {
+        if (typeof error.code !== 'number') throw error;
+        return false;
+      },
+    );
     return this.#hasBridges;
   }
 
@@ -186,13 +189,8 @@ export class Nftables implements NetworkRules {
     let listing = '';
     for (const { family, objects } of tables) {
       const text = await run('nft', ['--handle', 'list', 'table', family, this.#table]).catch(
-        (error: unknown) => {
-          if (problemOf(error).includes('No such file or directory')) return '';
-          throw new CodedError(
-            'runtime_failed',
-            `cannot manage the firewall rules: ${problemOf(error)}`,
-          );
-        },
+        (error: unknown) =>
+          problemOf(error).includes('No such file or directory') ? '' : throwFirewallError(error),
       );
       if (text.split('# handle ').length - 1 !== objects) return null;
       listing += text;
@@ -210,6 +208,10 @@ async function withOwnGateway(rules: InstanceRules): Promise<InstanceRules> {
   if ('uid' in client || !client.gateway || closed.length === 0) return rules;
   if (await isOwnAddress(client.gateway)) return rules;
   return { ...rules, client: { ...client, gateway: undefined, startsIn: undefined } };
+}
+
+function throwFirewallError(error: unknown): never {
+  throw new CodedError('runtime_failed', `cannot manage the firewall rules: ${problemOf(error)}`);
 }
 
 function succeeds(action: Promise<unknown>): Promise<boolean> {
@@ -231,10 +233,11 @@ export function isOwnAddress(host: string): Promise<boolean> {
 }
 
 export function problemOf(error: unknown): string {
-  const { code, path, stderr } = error as Readonly<Record<string, unknown>>;
+  const { code, killed, message, path, stderr } = error as Readonly<Record<string, unknown>>;
   if (code === 'ENOENT' && path === 'nsenter')
     return 'nsenter is not installed; it is part of util-linux';
   if (code === 'ENOENT') return 'nft is not installed; it is part of nftables';
+  if (killed) return String(message);
   const [line] = String(stderr || error)
     .trim()
     .split('\n', 1);
