@@ -49,6 +49,8 @@ const TIERS = [
   { prefix: 'test/broken/', tier: 'faults' },
   { prefix: 'test/long/broken-journeys.test.ts', tier: 'long', runsAlone: true },
   { prefix: 'test/long/busy-leader.test.ts', tier: 'long', isRetried: true, runsAlone: true },
+  { prefix: 'test/long/join-storm.test.ts', tier: 'long', isRetried: true, runsAlone: true },
+  { prefix: 'test/long/oci-guest.test.ts', tier: 'long', isRetried: true, runsAlone: true },
   { prefix: 'test/long/shop-fleet.test.ts', tier: 'long', runsAlone: true },
   { prefix: 'test/long/shop-images.test.ts', tier: 'long', runsAlone: true },
   { prefix: 'test/long/shop-', tier: 'long' },
