@@ -43,7 +43,14 @@ export function runLinkedSites(): void {
 
 async function startSite({ name, token, url }: SiteInvitation): Promise<() => LinkedSiteStatus> {
   const keyPem = await makeKey();
-  const joined = await joinParent({ url, token, name, kind: 'cluster', keyPem, nowMs: Date.now() });
+  const joined = await joinParent({
+    url,
+    token,
+    name,
+    kind: 'cluster',
+    keyPem,
+    clock: systemClock,
+  });
   // With the same seed, all sites would reconnect at the same moment.
   const random = new Prng(textHash([name]));
   const uplink = new MqttUplink(

@@ -89,7 +89,7 @@ test('a node joins and renews through the API', async () => {
     name: 'n1',
     kind: 'node',
     keyPem,
-    nowMs: Date.now(),
+    clock: systemClock,
   });
   expect(joined.orchestratorName).toBe('root');
   const identity = { keyPem, caPem: joined.caPem, certificatePem: joined.certificatePem };
@@ -103,7 +103,7 @@ test('a node joins and renews through the API', async () => {
     name: 'n2',
     kind: 'node',
     keyPem,
-    nowMs: Date.now(),
+    clock: systemClock,
   });
   await expect(asking).rejects.toMatchObject({ code: 'token_unknown' });
 });

@@ -62,7 +62,7 @@ beforeEach(async () => {
     token: first.token(),
     name: 'n1',
     kind: 'node' as const,
-    nowMs: Date.now(),
+    clock: systemClock,
   };
   parent = await join(store, request);
   // The replicas have one state.
@@ -153,7 +153,7 @@ it('forgets the replicas of a former parent', async () => {
     token: second.token(),
     name: 'n1',
     kind: 'node' as const,
-    nowMs: Date.now(),
+    clock: systemClock,
   };
   second.children.clear();
   await join(store, request);

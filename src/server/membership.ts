@@ -164,7 +164,7 @@ interface JoinParameters {
   readonly caFingerprint?: string | undefined;
   readonly name: string;
   readonly kind: ChildKind;
-  readonly nowMs: number;
+  readonly clock: Pick<Clock, 'nowMs'>;
 }
 
 /**

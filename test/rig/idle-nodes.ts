@@ -21,8 +21,8 @@ export async function joinIdleNode(
   url: string,
 ): Promise<ChildIdentity> {
   const keyPem = await makeKey();
-  const nowMs = Date.now();
-  return { ...(await joinParent({ url, token, name, kind: 'node', keyPem, nowMs })), keyPem };
+  const joined = await joinParent({ url, token, name, kind: 'node', keyPem, clock: systemClock });
+  return { ...joined, keyPem };
 }
 
 /** Resolves with its link when the orchestrator has answered its hello. */

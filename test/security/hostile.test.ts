@@ -7,6 +7,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import {
   Authority,
   type AuthorityDocuments,
@@ -48,7 +49,7 @@ beforeAll(async () => {
     name: 'mallory',
     kind: 'node',
     keyPem,
-    nowMs: Date.now(),
+    clock: systemClock,
   });
   mallory = { ...joined, keyPem };
   viewer = await site.token('root', 'viewer');

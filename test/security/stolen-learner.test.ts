@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { encodeFrame } from '../../src/adapters/peer/frames.ts';
 import { openPeerWebSocket } from '../../src/adapters/peer/peer-dial.ts';
+import { systemClock } from '../../src/adapters/system-clock/clock.ts';
 import { call } from '../../src/adapters/tls/call.ts';
 import { dialOptions } from '../../src/adapters/tls/dial.ts';
 import { joinGroup } from '../../src/adapters/tls/join-client.ts';
@@ -104,7 +105,7 @@ test('it sees no token of a joining voter, and cannot tell a joining learner who
       works: false,
       serverNames: ['127.0.0.1'],
       keyPem: String(privateKey.export({ type: 'pkcs8', format: 'pem' })),
-      nowMs: Date.now(),
+      clock: systemClock,
     });
   await expect(joinWithTokenOf('voter')).rejects.toThrow('tendril node promote n4');
   const joined = await joinWithTokenOf('learner');

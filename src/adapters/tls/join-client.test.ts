@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vit
 import { TlsSite } from '../../../test/rig/tls-site.ts';
 import type { TokenRecord } from '../../core/model/messages/membership.ts';
 import { idPrefixOfToken } from '../../core/model/token.ts';
+import { systemClock } from '../system-clock/clock.ts';
 import { Authority, makeAuthority } from './authority.ts';
 import { call } from './call.ts';
 import { makeCertificateRequest, makeKey } from './certificate-request.ts';
@@ -29,7 +30,7 @@ describe('joining', () => {
       name: 'n1',
       kind: 'node',
       keyPem,
-      nowMs: Date.now(),
+      clock: systemClock,
       ...change,
     });
 
@@ -154,7 +155,9 @@ describe('joining', () => {
 
   it('refuses skewed clocks on the child, before the secret is sent, and on the parent', async () => {
     const nowMs = Date.now() - 6 * 60_000;
-    await expect(join({ nowMs })).rejects.toMatchObject({ code: 'clock_skew' });
+    await expect(join({ clock: { nowMs: () => nowMs } })).rejects.toMatchObject({
+      code: 'clock_skew',
+    });
     expect(site.bodies).toEqual(['']);
     const body = {
       token: site.token(),
@@ -169,6 +172,13 @@ describe('joining', () => {
       code: 'clock_skew',
       message: expect.stringContaining('the time on n1 is '),
     });
+  });
+
+  it('does not blame the clocks if the retries take longer than the tolerated skew', async () => {
+    site.nowMs = () => Date.now() + site.bodies.length * 4 * 60_000;
+    site.hasLeader = false;
+    await expect(join({ clock: site })).resolves.toMatchObject({ orchestratorName: 'root' });
+    expect(site.bodies).toHaveLength(3);
   });
 
   it('names the fields of a malformed request', async () => {
@@ -311,6 +321,7 @@ it('a joining replica accepts only a confirmed broker from a learner (ADR 0144)'
       url: 'https://n2:7443',
       works: false,
       keyPem,
+      clock: systemClock,
       broker,
     });
   for (const broker of [undefined, 'mqtts://other:8883'])

@@ -25,6 +25,7 @@ import type { ChildKind } from '../../core/model/messages/membership.ts';
 import { isTokenOfLearner, parseToken } from '../../core/model/token.ts';
 import { childOf, replicaOf } from '../../formats/identity-name.ts';
 import { lineageOf } from '../../formats/pinned-ca.ts';
+import type { Clock } from '../../ports/clock.ts';
 import { call, type HttpsCall } from './call.ts';
 import { makeCertificateRequest } from './certificate-request.ts';
 import type { ChildIdentity } from './dial.ts';
@@ -45,6 +46,8 @@ const DROPPED_PAUSE_MS_MAX = 16_000;
  */
 const QUEUED_TIMEOUT_MS = 120_000;
 
+type WallClock = Pick<Clock, 'nowMs'>;
+
 export interface JoinInput {
   /** The parent's URL, such as `https://host:7443`. */
   readonly url: string;
@@ -58,10 +61,11 @@ export interface JoinInput {
   readonly name: string;
   readonly kind: ChildKind;
   readonly keyPem: string;
-  readonly nowMs: number;
+  /** Read for each attempt, because retries can take longer than the tolerated clock skew. */
+  readonly clock: WallClock;
 }
 
-export interface ReplicaJoinInput extends Omit<ReplicaJoinRequest, 'csrPem'> {
+export interface ReplicaJoinInput extends Omit<ReplicaJoinRequest, 'csrPem' | 'nowMs'> {
   /** The address of any replica. */
   readonly at: string;
   /** The only external broker that a learner may report. */
@@ -69,6 +73,8 @@ export interface ReplicaJoinInput extends Omit<ReplicaJoinRequest, 'csrPem'> {
   /** See `JoinInput`. */
   readonly caFingerprint?: string | undefined;
   readonly keyPem: string;
+  /** See `JoinInput`. */
+  readonly clock: WallClock;
 }
 
 /**
@@ -76,23 +82,22 @@ export interface ReplicaJoinInput extends Omit<ReplicaJoinRequest, 'csrPem'> {
  * error that the parent returns.
  */
 export async function joinParent(input: JoinInput): Promise<JoinResponse> {
-  const { url, name, kind, keyPem, nowMs } = input;
-  const { caPem } = await fetchAuthority(url, input, nowMs);
-  const body: JoinRequest = {
+  const { url, name, kind, keyPem, clock } = input;
+  const { caPem } = await fetchAuthority(url, input, clock);
+  const body: Omit<JoinRequest, 'nowMs'> = {
     token: input.token.trim(),
     name,
     kind,
     csrPem: makeCertificateRequest(keyPem, name),
-    nowMs,
   };
   const answer = await callPatiently(
-    {
+    () => ({
       url,
       method: 'POST',
       path: '/v1/join',
       trust: { caPem },
-      body,
-    },
+      body: { ...body, nowMs: clock.nowMs() },
+    }),
     body.token,
   );
   const response = readResponse(joinResponseSchema, answer);
@@ -108,11 +113,12 @@ export async function joinGroup({
   at,
   broker,
   caFingerprint,
+  clock,
   keyPem,
   ...request
 }: ReplicaJoinInput): Promise<ReplicaJoinResponse & CaHistory> {
-  const { nowMs, token } = request;
-  const { caPem, formerCas } = await fetchAuthority(at, { caFingerprint, token }, nowMs);
+  const { token } = request;
+  const { caPem, formerCas } = await fetchAuthority(at, { caFingerprint, token }, clock);
   const learner = await identifyLearner(at, { caPem });
   if (learner !== null && !isTokenOfLearner(token))
     throw new CodedError(
@@ -120,19 +126,19 @@ export async function joinGroup({
       `${at} is a learner, which may see only a learner's token; use a voter's address, or join ` +
         `with --role learner and a learner's token, and then run: tendril node promote ${request.name}`,
     );
-  const body: ReplicaJoinRequest = {
+  const body: Omit<ReplicaJoinRequest, 'nowMs'> = {
     ...request,
     token: request.token.trim(),
     csrPem: makeCertificateRequest(keyPem, request.name),
   };
   const answer = await callPatiently(
-    {
+    () => ({
       url: at,
       method: 'POST',
       path: '/v1/replicas/join',
       trust: learner === null ? { caPem } : { caPem, replica: learner },
-      body,
-    },
+      body: { ...body, nowMs: clock.nowMs() },
+    }),
     body.token,
   );
   const response = readResponse(replicaJoinResponseSchema, answer);
@@ -159,10 +165,11 @@ export async function joinGroup({
  * A member of a formation has no token. It does not wait for a busy orchestrator here, because its
  * formation may change meanwhile.
  */
-async function callPatiently(request: HttpsCall, token: string): Promise<unknown> {
+async function callPatiently(makeRequest: () => HttpsCall, token: string): Promise<unknown> {
   const waits = token !== '';
   let [elections, drops] = [0, 0];
   for (;;) {
+    const request = makeRequest();
     try {
       return await call(waits ? { ...request, connectedTimeoutMs: QUEUED_TIMEOUT_MS } : request);
     } catch (error) {
@@ -187,20 +194,21 @@ function isDropped({ cause }: CodedError): boolean {
 
 /**
  * Returns the authority at `url`. Checks that it is the expected one or has replaced it, and that
- * the clocks agree unless `nowMs` is null.
+ * the clocks agree unless `clock` is null.
  */
 export async function fetchAuthority(
   url: string,
   pin: Pick<JoinInput, 'caFingerprint' | 'token'>,
-  nowMs: number | null,
+  clock: WallClock | null,
 ): Promise<CaHistory> {
   const expected = pin.caFingerprint ?? fingerprintIn(pin.token);
   const server = readResponse(
     caResponseSchema,
-    await callPatiently({ url, method: 'GET', path: '/v1/ca', trust: null }, pin.token),
+    await callPatiently(() => ({ url, method: 'GET', path: '/v1/ca', trust: null }), pin.token),
   );
   if (!lineageOf(server).includes(expected)) throw new CodedError('wrong_ca', url);
-  if (nowMs !== null && Math.abs(server.nowMs - nowMs) > CLOCK_SKEW_MAX_MS)
+  const nowMs = clock?.nowMs();
+  if (nowMs !== undefined && Math.abs(server.nowMs - nowMs) > CLOCK_SKEW_MAX_MS)
     throw new CodedError(
       'clock_skew',
       `this machine's time is ${timeText(nowMs)}, the orchestrator's is ${timeText(server.nowMs)}`,

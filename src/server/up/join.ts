@@ -42,7 +42,7 @@ export async function joinParent(
     return url === parent.url ? parent : moveParent(store, parent, url);
   if (token === undefined) throw tokenMissing(url, orchestrates ? `site --name ${name}` : 'worker');
   const kind = orchestrates ? 'cluster' : 'node';
-  const request = { url, token, name, kind, nowMs: clock.nowMs() } as const;
+  const request = { url, token, name, kind, clock } as const;
   const joined = await (parent === null ? join : rejoin)(store, request);
   return {
     url: joined.url,
@@ -99,7 +99,7 @@ export async function joinAsReplica(
     keyPem: await readReplicaKey(store),
     url: portUrl(profile, parseListen(profile.listen).port),
     serverNames: [...serverNames(profile.advertise)],
-    nowMs: clock.nowMs(),
+    clock,
   });
   checkShared(answer.log, profile.log);
   await storeJoined(store, answer);

@@ -71,7 +71,7 @@ export class ClusterDirectory implements ClusterFiles<Profile> {
     const { caFingerprint, url } = part.meetingPoint;
     logMessage(logger, { type: 'join', node: part.member.node, formation: part.formation });
     await writeMemberKey(this.store, home.identity.keyPem);
-    const request = { url, token: '', caFingerprint, name: profile.name, nowMs: clock.nowMs() };
+    const request = { url, token: '', caFingerprint, name: profile.name, clock };
     return { ...profile, parent: await joinCluster(this.store, { ...request, kind: 'node' }) };
   }
 
