@@ -180,7 +180,10 @@ export interface InstanceRules {
 
 export interface NetworkRules {
   readonly routing?: LocalRouting;
-  /** Why firewall rules cannot be set on this machine, or null if they can. */
+  /**
+   * Why firewall rules cannot be set on this machine, or null if they can. Rejects with
+   * `runtime_failed` if the check itself has failed, for example with a timeout.
+   */
   findObstacle(): Promise<string | null>;
   /** Like `findObstacle`, for the rules of a `ServiceAddress` with `keepsPort`. */
   findKeptPortObstacle?(): Promise<string | null>;

@@ -6,7 +6,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { ENV } from '../shared/networks/network-programs.ts';
 import { Nftables } from './nftables.ts';
 
-test('a timeout is reported, and does not count as a kernel without tables for bridges', async () => {
+/** Resolves with the folder in which `written` receives the rules. */
+async function makeNftHangOnce(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'tendril-nft-'));
   const { PATH } = ENV;
   onTestFinished(async () => {
@@ -21,6 +22,11 @@ test('a timeout is reported, and does not count as a kernel without tables for b
     tee written | unshare --net nft "$@"`;
   await writeFile(join(folder, 'nft'), hangsOnce, { mode: 0o755 });
   ENV.PATH = `${folder}:${PATH}`;
+  return folder;
+}
+
+test('a timeout is reported, and does not count as a kernel without tables for bridges', async () => {
+  const folder = await makeNftHangOnce();
   const firewall = new Nftables('n1');
   const client = { address: '198.18.0.1' };
   const closed = [{ port: 5432, containerPort: 5432, protocol: 'tcp', reach: 'services' }] as const;
@@ -30,4 +36,20 @@ test('a timeout is reported, and does not count as a kernel without tables for b
   await write();
   await firewall.isIntact(); // waits for the listing, which still needs the folder
   expect(await readFile(join(folder, 'written'), 'utf8')).toContain('table bridge tendril-n1');
+});
+
+test.each(['findObstacle', 'findKeptPortObstacle'] as const)(
+  '%s rejects after a timeout, so that no instance starts without its rules',
+  async (probe) => {
+    await makeNftHangOnce();
+    const firewall = new Nftables('n1');
+    await expect(firewall[probe]()).rejects.toMatchObject({ code: 'runtime_failed' });
+    expect(await firewall[probe]()).toBeNull();
+  },
+);
+
+test('a missing nft is an obstacle', async () => {
+  await makeNftHangOnce();
+  ENV.PATH = '/nonexistent';
+  expect(await new Nftables('n1').findObstacle()).toContain('nft is not installed');
 });

@@ -74,7 +74,7 @@ export class Nftables implements NetworkRules {
       this.#isPossible = true;
       return null;
     } catch (error) {
-      return problemOf(error);
+      return obstacleOf(error);
     }
   }
 
@@ -82,7 +82,7 @@ export class Nftables implements NetworkRules {
     const sample = SAMPLE.map((rules) => {
       return { ...rules, services: rules.services.map((one) => ({ ...one, keepsPort: true })) };
     });
-    return await this.#check('inet', sample).then(() => null, problemOf);
+    return await this.#check('inet', sample).then(() => null, obstacleOf);
   }
 
   async canFilterSources(sourceFilter: SourceFilter): Promise<boolean> {
@@ -91,13 +91,12 @@ export class Nftables implements NetworkRules {
     const devices = readFileSync('/proc/net/dev', 'utf8');
     if (!sourceFilter.bridges.every((bridge) => devices.includes(`${bridge}:`))) return false;
     const sample = { client: { address: null }, services: [], closed: [], sourceFilter };
-    return await succeeds(this.#check('inet', [sample]));
+    return (await this.#check('inet', [sample]).then(() => null, obstacleOf)) === null;
   }
 
   async replace(rules: readonly InstanceRules[]): Promise<void> {
     this.#written = null;
-    const hasBridges = await this.#findBridges().catch(throwFirewallError);
-    const families: Family[] = hasBridges ? ['inet', 'bridge'] : ['inet'];
+    const families: Family[] = (await this.#findBridges()) ? ['inet', 'bridge'] : ['inet'];
     const own = await Promise.all(rules.map(withOwnGateway));
     const all = families.map((family) => tableOf(family, this.#table, own));
     await run('nft', ['-f', '-'], all.map(({ text }) => text).join('')).catch(throwFirewallError);
@@ -165,15 +164,8 @@ export class Nftables implements NetworkRules {
     return device === undefined ? null : { address, gateway, device };
   }
 
-  /** Rejects if nft has not finished, so that a busy machine does not lose its bridge rules. */
   async #findBridges(): Promise<boolean> {
-    this.#hasBridges ??= await this.#check('bridge').then(
-      () => true,
-      (error: { readonly code?: unknown }) => {
-        if (typeof error.code !== 'number') throw error;
-        return false;
-      },
-    );
+    this.#hasBridges ??= (await this.#check('bridge').then(() => null, obstacleOf)) === null;
     return this.#hasBridges;
   }
 
@@ -208,6 +200,16 @@ async function withOwnGateway(rules: InstanceRules): Promise<InstanceRules> {
   if ('uid' in client || !client.gateway || closed.length === 0) return rules;
   if (await isOwnAddress(client.gateway)) return rules;
   return { ...rules, client: { ...client, gateway: undefined, startsIn: undefined } };
+}
+
+/**
+ * What a failed probe says about this machine. Throws if nft has not exited by itself, as after a
+ * timeout, so that the caller retries instead of continuing without rules.
+ */
+function obstacleOf(error: unknown): string {
+  const { code } = error as { readonly code?: unknown };
+  const isAnswer = typeof code === 'number' || code === 'ENOENT' || code === 'EACCES';
+  return isAnswer ? problemOf(error) : throwFirewallError(error);
 }
 
 function throwFirewallError(error: unknown): never {
