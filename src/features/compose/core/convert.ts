@@ -41,6 +41,9 @@ import { convertResources } from './resources.ts';
 import { convertStorage } from './storage.ts';
 import { createScope, describeSecretMisuse, type VariableLayers } from './variables.ts';
 
+/** Each repair of an invalid value validates its service again. */
+const SURVEY_REPAIRS = 100;
+
 export interface ComposeInput {
   /** The project's folder, or null if only the Compose files themselves are available. */
   readonly tree: FileTree | null;
@@ -57,7 +60,7 @@ export interface ComposeInput {
   readonly target?: Partial<ApplicationTarget>;
   /**
    * Makes the conversion a survey of what the project reads. Variables without a value get this
-   * one, and only the errors that stop the conversion are reported.
+   * one, invalid values are left out, and only the errors that stop the conversion are reported.
    */
   readonly standIn?: string | undefined;
 }
@@ -229,7 +232,14 @@ function checkData({ field, spec }: ManifestDraft): boolean {
 function toManifest(draft: ManifestDraft): ComposeManifest[] {
   const { field, kind, name, origins, spec } = draft;
   const value = { apiVersion: API_VERSION, kind, metadata: { name }, spec };
-  const outcome = validate(kind === 'Service' ? serviceSchema : secretSchema, value);
+  const check = () => validate(kind === 'Service' ? serviceSchema : secretSchema, value);
+  let outcome = check();
+  // A survey keeps the service, because `apply` compares its volumes with the deployed ones.
+  const { standIn } = field.origin.document.findings;
+  for (let count = 0; standIn !== undefined && count < SURVEY_REPAIRS; count += 1) {
+    if (outcome.ok || !draft.replaceOrRemove(outcome.error[0]?.path.slice(1) ?? [], standIn)) break;
+    outcome = check();
+  }
   if (outcome.ok) return [{ resource: outcome.value, place: field.place, origins }];
   for (const { message, path } of outcome.error) {
     const origin = draft.originOf(path.slice(1));

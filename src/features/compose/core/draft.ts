@@ -64,6 +64,26 @@ export class ManifestDraft {
     list.push(copyValue(item, from));
   }
 
+  /**
+   * Replaces the innermost value on `path` with `replacement`, or removes the value if it is the
+   * replacement already. Returns false if the spec has no value on that path.
+   */
+  replaceOrRemove(path: SpecPath, replacement: string): boolean {
+    let found: { readonly parent: object; readonly key: string | number } | undefined;
+    let value: unknown = this.spec;
+    for (const key of path) {
+      if (typeof value !== 'object' || value === null || !Object.hasOwn(value, key)) break;
+      found = { parent: value, key };
+      value = Reflect.get(value, key);
+    }
+    if (!found) return false;
+    const { key, parent } = found;
+    if (value !== replacement) Reflect.set(parent, key, replacement);
+    else if (Array.isArray(parent)) parent.splice(Number(key), 1);
+    else Reflect.deleteProperty(parent, key);
+    return true;
+  }
+
   /** The field that caused the value at a path in the spec. */
   originOf(path: SpecPath): ComposeField {
     return findOrigin(path, (key) => this.#origins.get(key)) ?? this.field;
