@@ -43,6 +43,18 @@ async function openShop(options: Parameters<typeof startDeployment>[0] = {}) {
   };
 }
 
+async function openShopWithPostgresImage() {
+  const network = await Network.open();
+  onTestFinished(() => network.close());
+  const shop = await openShop({
+    network,
+    env: { DOCKER_HOST: 'unix:///nonexistent' },
+    flags: (name) => (name === 'root' ? [] : ['--containers', 'builtin']),
+  });
+  await shop.tendril(`image push postgres:16 --archive ${(await buildPostgresImage()).archive}`);
+  return shop;
+}
+
 const countScheduled = (index: string) => index.match(/"trigger":"schedule"/g)?.length ?? 0;
 
 /** The box takes a manual snapshot, then a scheduled one while offline and a year ahead. */
@@ -129,14 +141,7 @@ test('a member without an instance keeps its place in the backups', OPTIONS, asy
 });
 
 test('so does a member that keeps its data in a host folder', OPTIONS, async () => {
-  const network = await Network.open();
-  onTestFinished(() => network.close());
-  const { fleet, list, tendril } = await openShop({
-    network,
-    env: { DOCKER_HOST: 'unix:///nonexistent' },
-    flags: (name) => (name === 'root' ? [] : ['--containers', 'builtin']),
-  });
-  await tendril(`image push postgres:16 --archive ${(await buildPostgresImage()).archive}`);
+  const { fleet, list, tendril } = await openShopWithPostgresImage();
   const source = join(fleet.directory, 'pgdata');
   await mkdir(source);
   const apply = async (fields: object) => {
@@ -169,6 +174,52 @@ test('so does a member that keeps its data in a host folder', OPTIONS, async () 
   expect(await snapshotHostFolders()).toEqual([source]);
   await apply({ mounts: [] });
   expect(await snapshotHostFolders()).toEqual([]);
+});
+
+test("a site's values hide neither a broken schedule nor a renamed volume", OPTIONS, async () => {
+  const { fleet } = await openShopWithPostgresImage();
+  const apply = (manifest: object, ...flags: string[]) =>
+    fleet.cliWithInput(JSON.stringify(manifest), '--context', 'root', 'apply', '-f', '-', ...flags);
+  const declare = (ZONE: string) =>
+    succeeds(apply(manifestOf('Site', 'ulm', { values: { ZONE } })));
+  const projectWith = (volume: string) => ({
+    name: 'shop',
+    'x-tendril': { perSite: true, backup: { schedule: '0 3 1 1 *', timeZone: '$ZONE' } },
+    services: {
+      db: {
+        image: 'postgres:16',
+        environment: { POSTGRES_HOST_AUTH_METHOD: 'trust' },
+        volumes: [`${volume}:${POSTGRES_DATA}`],
+      },
+    },
+    volumes: { [volume]: {} },
+  });
+  const readBackup = async () =>
+    (await fleet.api('root').volumes()).find(({ name }) => name === 'shop/data')?.backup ?? {};
+  await declare('Europe/Berlin');
+  await succeeds(apply(projectWith('data'), '--wait'));
+  const isScheduled = async () => {
+    const { overdueAtMs = 0, problem } = await readBackup();
+    return problem === undefined && overdueAtMs > Date.now() + 3_600_000;
+  };
+  await fleet.until('the schedule is known', isScheduled, BOUND_MS);
+
+  await declare('Europe/Viena');
+  await fleet.until(
+    'the node reports a problem',
+    async () => (await readBackup()).problem,
+    BOUND_MS,
+  );
+  const { overdueAtMs, problem } = await readBackup();
+  expect(problem).toContain('"Europe/Viena" is not a time zone');
+  expect(overdueAtMs).toBeLessThan(Date.now() + 600_000);
+  await declare('Europe/Vienna');
+  await fleet.until('the schedule is valid again', isScheduled, BOUND_MS);
+
+  await succeeds(apply(projectWith('data')));
+  const { exitCode, stderr } = await apply(projectWith('pgdata'));
+  expect(stderr).toContain('shop/pgdata would start empty');
+  expect(exitCode).not.toBe(0);
 });
 
 test('space that a cleanup could not free is freed without a new snapshot', OPTIONS, async () => {

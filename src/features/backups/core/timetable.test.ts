@@ -32,3 +32,7 @@ test('the grace period is one interval, between 10 minutes and 6 hours', () => {
   expect(deadlines).toEqual([11, 120, 1_800].map((minutes) => minutes * MINUTE_MS));
   expect(create().findDeadline([], 0)).toBeUndefined();
 });
+
+test('a schedule without a start is overdue after the shortest grace period', () => {
+  expect(new Timetable(() => null).findDeadline(every(60), MINUTE_MS)).toBe(11 * MINUTE_MS);
+});

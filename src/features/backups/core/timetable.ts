@@ -41,10 +41,14 @@ export class Timetable {
     return this.#next(schedules, Math.min(lastRunMs, this.#behindSinceMs)) <= nowMs;
   }
 
-  /** When the backup after the one at `lastMs` is overdue. Undefined if none is scheduled. */
+  /**
+   * When the backup after the one at `lastMs` is overdue. Undefined if none is scheduled. Invalid
+   * schedules have a deadline too, because no other alert would say that they never start.
+   */
   findDeadline(schedules: readonly BackupSchedule[], lastMs: number): number | undefined {
+    if (schedules.length === 0) return undefined;
     const dueMs = this.#next(schedules, lastMs);
-    if (!Number.isFinite(dueMs)) return undefined;
+    if (!Number.isFinite(dueMs)) return lastMs + GRACE_MS.min;
     const intervalMs = this.#next(schedules, dueMs) - dueMs;
     return dueMs + Math.max(GRACE_MS.min, Math.min(intervalMs, GRACE_MS.max));
   }

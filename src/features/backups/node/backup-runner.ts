@@ -1,13 +1,15 @@
 /** Follows the backup policy of one application: takes, copies, verifies and expires snapshots. */
 import { nextStart } from '../../../adapters/cron/next-start.ts';
+import { scheduleProblem } from '../../../adapters/cron/schedule-problem.ts';
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
 import { backOffMs } from '../../../core/base/back-off.ts';
+import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { BackupStatus } from '../../../core/model/messages/volume-ids.ts';
 import { COPY_DESTINATIONS, type CopyDestination } from '../../../core/model/spec/volume.ts';
-import { findExpired, isBackup } from '../core/policy.ts';
+import { type BackupSchedule, findExpired, isBackup } from '../core/policy.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
 import { isFromFuture, Timetable } from '../core/timetable.ts';
 import { hostVolumeOf, type LocalApplication } from './application.ts';
@@ -41,6 +43,7 @@ export class BackupRunner {
   #scheduleSeenMs: number | undefined;
   /** What the latest scheduled snapshot lacks, which only the status can show. */
   #warning: string | undefined;
+  #checked: { schedules: readonly BackupSchedule[]; problem: string | undefined } | undefined;
   #storeCheckAtMs = 0;
 
   constructor(application: LocalApplication) {
@@ -124,8 +127,24 @@ export class BackupRunner {
         deadlineFromMs: sinceMs,
       }),
       verifyProblem: isCovered ? verifyProblem : undefined,
-      problem: [...this.#failures.values()][0]?.problem ?? this.#warning,
+      problem:
+        this.#findScheduleProblem() ?? [...this.#failures.values()][0]?.problem ?? this.#warning,
     };
+  }
+
+  /** The orchestrator checks the schedules of a manifest, but not those with a site's values. */
+  #findScheduleProblem(): string | undefined {
+    const { components, policy } = this.#application;
+    const schedules = [...policy.schedules.snapshot, ...policy.schedules.verify];
+    // Parsing a schedule is too slow for every report.
+    if (!isEqual(schedules, this.#checked?.schedules)) {
+      const [first] = schedules.flatMap(
+        (one) => scheduleProblem(one, components.clock.nowMs()) ?? [],
+      );
+      const problem = first && `schedule: ${first.message}`.slice(0, limits.backupProblemLength);
+      this.#checked = { schedules, problem };
+    }
+    return this.#checked?.problem;
   }
 
   /** Takes a snapshot for an operator, and makes one attempt at each copy. */
