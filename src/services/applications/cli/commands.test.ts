@@ -337,6 +337,52 @@ test.each([
   expect((await apply(services)).code).toBe(0);
 });
 
+test('apply asks before host folders leave the backups, unless none is left', async () => {
+  const change = (hostFolders: boolean, volumes: string[]) => {
+    const backup = { schedule: '0 3 * * *', hostFolders };
+    return apply({ db: { image: 'postgres:16', volumes, 'x-tendril': { backup } } });
+  };
+  await change(true, ['/srv/db:/data']);
+  const name = 'shop-db/host-folders';
+  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
+  expect((await change(true, ['/srv/db:/data'])).code).toBe(0);
+  expect(await change(false, ['/srv/db:/data'])).toMatchObject({
+    stdout: '',
+    stderr: expect.stringContaining('The host folders of shop would no longer be backed up'),
+  });
+  expect((await change(false, ['/srv/db:/data:ro'])).code).toBe(0);
+});
+
+test('a rollback warns if the restored version has no backup schedule', async () => {
+  const extension = { 'x-tendril': { backup: { schedule: '0 3 * * *' } } };
+  await apply({ db: database('data') });
+  for (const image of ['postgres:17', 'postgres:18'])
+    await apply({ db: { ...database('data'), image, ...extension } });
+  expect(await rig.run('rollback shop')).toMatchObject({ code: 0, stderr: '' });
+  expect(await rig.run('rollback shop --to 1')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('warning: shop is no longer backed up'),
+  });
+});
+
+test.each([
+  { extra_hosts: ['printer:$PRINTER'] },
+  { dns: ['$DNS'], mem_limit: '$MEMORY', ports: ['$ADDRESS:5432:5432'] },
+  { image: '$REGISTRY/postgres@sha256:$DIGEST' },
+  { 'x-tendril': { backup: { schedule: '$CRON', keep: '$KEEP' } } },
+])('apply sees the volumes and schedule of a per-site service with %j', async (fields) => {
+  const db = { ...database('data'), 'x-tendril': { backup: { schedule: '0 3 * * *' } } };
+  await apply({ db });
+  const name = 'shop/data';
+  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
+  const warningsOf = async (volume: string) => {
+    const { volumes } = database(volume);
+    return (await apply({ db: { ...db, ...fields, volumes } }, '--per-site --dry-run')).stderr;
+  };
+  expect(await warningsOf('data')).not.toContain('would');
+  expect(await warningsOf('pgdata')).toContain('shop/pgdata would start empty');
+});
+
 test.each([
   ['would start empty; the data stays in db.team/data', [{ name: 'pgdata', path: 'pg/data' }]],
   ['no longer have the volume db.team/data at /pg/data', [{ name: 'data', path: 'pg' }]],

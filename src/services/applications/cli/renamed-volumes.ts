@@ -9,10 +9,10 @@ import { resolveNames } from '../../../core/kinds/resolve-names.ts';
 import { toAbsolutePath } from '../../../core/model/spec/paths.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import { HOST_FOLDERS, IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
-import { backupSettingsOf } from '../../volumes/core/backup-settings.ts';
 import { applicationKind } from '../core/kind.ts';
 import type { ApplicationSpec, ApplicationView } from '../core/schema.ts';
 import { readApplication } from './application-client.ts';
+import { findLostBackupSetting } from './ended-backups.ts';
 import {
   type ListedMember,
   type NamedSpec,
@@ -126,18 +126,15 @@ async function confirmVolumeChanges(
     ...describeHiddenImageVolumes(current, resources, used),
   ];
   if (hidden.length > 0) await confirmChange(preparation, name, hidden, HIDDEN_HINT);
-  if (isScheduled(current.resources) && !isScheduled(resources) && hasData(name, resources, used))
+  const lost = findLostBackupSetting(servicesOf(current.resources), servicesOf(resources));
+  const subject = lost === 'hostFolders' ? `The host folders of ${name}` : name;
+  if (lost && hasData(name, resources, used))
     await confirmChange(
       preparation,
       name,
-      [`${name} would no longer be backed up, and no alert would say so.`],
-      'To keep the backups, set backup.schedule again. To end them, add --yes.',
+      [`${subject} would no longer be backed up, and no alert would say so.`],
+      `To keep the backups, set backup.${lost} again. To end them, add --yes.`,
     );
-}
-
-/** One member's schedule covers the data of all members on its node. */
-function isScheduled(members: readonly ListedMember[]): boolean {
-  return servicesOf(members).some(({ spec }) => backupSettingsOf(spec).some((one) => one.schedule));
 }
 
 function hasData(

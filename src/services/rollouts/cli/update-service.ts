@@ -12,8 +12,11 @@ import type { Reference } from '../../../cli/kinds.ts';
 import type { NowFlag, UpdateWaitFlags } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { ServiceView } from '../../../core/model/views/views.ts';
 import { readApplication } from '../../applications/cli/application-client.ts';
+import { findLostBackupSetting } from '../../applications/cli/ended-backups.ts';
 import { findTarget } from '../../applications/cli/find-target.ts';
+import { servicesOf } from '../../applications/cli/service-changes.ts';
 import type { ApplicationView } from '../../applications/core/schema.ts';
 import { printUndoOffers, readUndoOffers } from '../../volumes/cli/undo-offers.ts';
 import { steerRollout } from '../../waves/cli/rollout-client.ts';
@@ -45,6 +48,7 @@ export async function updateService(
     };
     const message = typeof changed === 'string' ? changed : await changed(client, target);
     shell.stdout.write(`${kind}/${name} ${effect === 'unchanged' ? effect : message}\n`);
+    if (owner) await warnOfEndedBackups(client, shell, target, owner);
     try {
       if (flags.wait)
         shell.stdout.write(`${await waitForTarget(client, shell, name, before, flags)}\n`);
@@ -56,6 +60,24 @@ export async function updateService(
     }
     await offerUndo();
   });
+}
+
+/** A rollback is often urgent, so it does not ask as `apply` does. */
+async function warnOfEndedBackups(
+  client: ApiClient,
+  shell: Shell,
+  { kind, name }: Reference,
+  before: ApplicationView | ServiceView,
+): Promise<void> {
+  const servicesIn = (view: typeof before) =>
+    'services' in view ? servicesOf(view.spec.resources) : [view];
+  const after = await (kind === 'service' ? client.service(name) : readApplication(client, name));
+  const lost = findLostBackupSetting(servicesIn(before), servicesIn(after));
+  if (!lost) return;
+  const subject = lost === 'hostFolders' ? `the host folders of ${name} are` : `${name} is`;
+  shell.stderr.write(
+    `warning: ${subject} no longer backed up, because the restored version lacks backup.${lost}; apply the manifest with that setting\n`,
+  );
 }
 
 /** Null at a site, whose own restart of its parent's service has no rollout and never waits. */
