@@ -7,6 +7,7 @@ set -eu
 tools='
 dockerd:docker.io
 docker:docker.io
+podman:podman
 busybox:busybox-static
 mosquitto:mosquitto
 zstd:zstd
@@ -37,7 +38,6 @@ qemu-system-x86_64:qemu-system-x86
 '
 # Only `npm run test:long` needs these.
 [ "${TENDRIL_TEST_SERIES:-}" != long ] || tools="$tools
-podman:podman
 caddy:caddy
 pebble:pebble
 certutil:libnss3-tools

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Shows that a fresh machine passes: makes a Debian with nothing but Node, npm and git, and there clones what is committed
-# here, runs `npm start -- --once` and `npm test`, and looks for what they leave behind.
+# here, runs `npm start -- --once`, `npm test` and the fault tests, and looks for what they leave behind.
 #
 # Needs root and debootstrap. Node, npm and the settings by which apt and npm reach their servers are this machine's.
 set -eu
@@ -43,6 +43,7 @@ unshare --mount sh -eu -c '
   cd tendril
   npm start -- --once
   npm test
+  npm run test:faults
   left=$(ls -A /tmp; git status --short)
   [ -z "$left" ] || { echo "Left behind: $left" >&2; exit 1; }
 ' sh "$debian"

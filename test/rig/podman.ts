@@ -29,6 +29,8 @@ export async function startPodmanRig(
   registries = REGISTRIES,
   runtime: 'runc' | 'crun' = 'runc',
 ): Promise<EngineRig> {
+  // Names a missing program, for which the wait below would only time out.
+  await promisify(execFile)('podman', ['--version']);
   const directory = await mkdtemp(join(tmpdir(), 'podman-'));
   await writeFile(join(directory, 'registries.conf'), registries);
   await writeFile(join(directory, 'containers.conf'), `${SETTINGS}runtime = "${runtime}"\n`);
