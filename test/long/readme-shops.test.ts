@@ -43,6 +43,12 @@ afterAll(async () => {
 const apply = (text: string) =>
   fleet.cliWithInput(text, '--context', 'root', 'apply', '-f', '-', '--wait');
 
+/** Runs the command on another machine of the shops' network, and returns its output. */
+async function runOnLan(...command: string[]): Promise<string> {
+  const [program = '', ...words] = [...must(fleet.root.place, 'a host').command, ...command];
+  return (await promisify(execFile)(program, words)).stdout;
+}
+
 /** Runs the query from the shop's till, with the till's own settings. */
 function query(shop: string, sql: string): Promise<string> {
   const script = `PGPASSWORD=$POSTGRES_PASSWORD psql -h db -U postgres -qAtc "${sql}"`;
@@ -61,16 +67,17 @@ test('each shop has its own database, also one that joins later', {
   for (const shop of SHOPS) {
     expect(await query(shop, 'select shop from sales')).toBe(`${shop}\n`);
     const url = `http://${fleet.node(shop).place?.address}:8080/etc/passwd`;
-    const [program = '', ...words] = must(fleet.root.place, 'a host').command;
-    const { stdout } = await promisify(execFile)(program, [
-      ...words,
-      'busybox',
-      'wget',
-      '-qO-',
-      url,
-    ]);
-    expect(stdout).toContain('postgres');
+    expect(await runOnLan('busybox', 'wget', '-qO-', url)).toContain('postgres');
   }
+});
+
+test('another machine cannot connect to the database', async () => {
+  const [db] = await fleet.running('ulm', 'db', 1);
+  const port = String(must(db?.endpoints[0], 'an endpoint').port);
+  const address = must(fleet.node('ulm').place, 'a host').address;
+  await expect(runOnLan('pg_isready', '-h', address, '-p', port)).rejects.toMatchObject({
+    stdout: expect.stringContaining('no response'),
+  });
 });
 
 test.each([
