@@ -139,7 +139,7 @@ export class Nftables implements NetworkRules {
       await run('nsenter', [`--net=${namespace}`, 'nft', '-f', '-'], text);
       return (await this.#findBridges()) ? null : 'the kernel lacks nftables for bridges';
     } catch (error) {
-      return existsSync(namespace) ? problemOf(error) : null; // it has exited
+      return existsSync(namespace) ? obstacleOf(error) : null; // it has exited
     }
   }
 
