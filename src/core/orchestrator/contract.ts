@@ -124,6 +124,8 @@ export interface OrchestratorInit extends FeatureInit {
   readonly name: string;
   readonly epoch: string;
   readonly software: string;
+  /** The node that runs in the same process, if there is one. */
+  readonly ownNode?: string | undefined;
   /**
    * The protocol version to use, which defaults to `PROTOCOL_VERSION`. A newly installed version
    * uses its predecessor's until its trial is over (upgrade/trial-writes-compatible).

@@ -170,6 +170,7 @@ function createCore(
     name: orchestratorName(profile),
     epoch: randomBytes(12).toString('hex'),
     software,
+    ownNode: profile.works ? name : undefined,
     protocol,
     random: systemRandom,
     labels: profile.labels,

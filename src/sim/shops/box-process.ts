@@ -137,6 +137,7 @@ export class BoxProcess {
         name,
         formation,
         software: SOFTWARE,
+        ownNode: this.#part.parent === name ? box.name : undefined,
         policy: 'spread',
         hash: sha256,
         epoch: world.newId('epoch'),

@@ -35,6 +35,7 @@ import type { Candidate } from '../../placement/requirement.ts';
 import { copiesOf } from '../../quotas/allowed-copies.ts';
 import type { ChildStatus } from '../../uplink/uplink-session.ts';
 import { progressOf } from '../children/node-contents.ts';
+import type { OrchestratorInit } from '../contract.ts';
 import type { FeatureController } from '../feature.ts';
 import type { ChangeFeed } from '../state/change-feed.ts';
 import type { AssignmentRecord, InstanceRecord, ServiceRecord } from '../state/records.ts';
@@ -45,6 +46,7 @@ import { stateOfPlaces } from './places-report.ts';
 
 export interface ClusterStatusComponents {
   readonly feed: ChangeFeed;
+  readonly init: Pick<OrchestratorInit, 'ownNode'>;
   readonly state: OrchestratorState;
   readonly users: UserContext;
 }
@@ -59,6 +61,7 @@ export class ClusterStatus {
   readonly #touchedServices = new Set<string>();
   readonly #generations = new WeakMap<ServiceRecord, number>();
   readonly #users: UserContext;
+  readonly #ownNode: string | undefined;
   readonly #features: readonly FeatureController[];
   readonly #featureStatus: FeatureStatus = {};
   readonly #summary = new ClusterSummary();
@@ -79,10 +82,11 @@ export class ClusterStatus {
   #hasNewContents = true;
 
   constructor(
-    { feed, state, users }: ClusterStatusComponents,
+    { feed, init, state, users }: ClusterStatusComponents,
     features: readonly FeatureController[],
   ) {
     this.#users = users;
+    this.#ownNode = init.ownNode;
     this.#features = features;
     feed.subscribe({
       serviceChanged: (key) => {
@@ -242,10 +246,13 @@ export class ClusterStatus {
       return;
     }
     const before = this.#reports.get(id);
-    const report = upwardReport(service, assignment, context, settled);
+    const copies = context.state.instancesOfAssignment(id);
+    // The orchestrator's own machine is up, so that node is only late, as after a slow boot. A
+    // refusal would stop the instance until the parent can assign it again.
+    const isNodeLate = copies.some(({ child, lost }) => lost && child === this.#ownNode);
+    const report = upwardReport(service, assignment, context, settled && !isNodeLate);
     const usage = clusterUsage(service, id, context, this.#users);
     const readyCopies = copiesForParent(context, id, wantedSpec(service, assignment));
-    const copies = context.state.instancesOfAssignment(id);
     const slot = report.isDeferred && reportOfflineTrial(service, copies, context);
     if (slot) this.#keepingSlots.add(id);
     const fresh = {

@@ -22,11 +22,11 @@ export class TestTree {
   siteReports = 0;
 
   /** Adds a cluster with the node `box`, or a region without one. */
-  add(path: string, kind: 'site' | 'region' = 'site'): TestOrchestrator {
+  add(path: string, kind: 'site' | 'region' = 'site', ownNode?: string): TestOrchestrator {
     const names = path.split('/');
     const name = must(names.pop(), 'a name');
     const parent = this.#links.get(names.join('/'))?.child ?? this.root;
-    const child = new TestOrchestrator({ name, software: '1.2.3' });
+    const child = new TestOrchestrator({ name, ownNode, software: '1.2.3' });
     child.nowMs = this.root.nowMs + 3_600_000;
     parent.cluster(name, []);
     if (kind === 'site') {
