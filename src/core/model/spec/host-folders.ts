@@ -43,7 +43,8 @@ function isSystemPath(path: string): boolean {
   return !isWithin(path, REMOVABLE_DISKS) && SYSTEM_TREES.some((tree) => isWithin(path, tree));
 }
 
-function isWithin(path: string, folder: string): boolean {
+/** Whether `path` is `folder`, or is inside it. */
+export function isWithin(path: string, folder: string): boolean {
   return path === folder || path.startsWith(`${folder}/`);
 }
 

@@ -7,12 +7,14 @@
  *    the operator has chosen to discard it.
  */
 
-import { link, mkdir, readdir, rm, stat } from 'node:fs/promises';
+import { link, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
+import { isWithin } from '../../../core/model/spec/host-folders.ts';
+import { IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
 import { hasFiles } from '../../../io/has-files.ts';
 import { emptyFolder } from '../../../io/remove-folder.ts';
 import { draftPathOf, type VolumeReplacement } from '../../../ports/volume-folders.ts';
@@ -53,24 +55,15 @@ export async function restoreSnapshot(
   await volumes.files.withDraft(application.name, async (draft) => {
     const snapshot = await unpack(application, { ...action, draft, progress });
     const saved = [...snapshot.volumes, ...snapshot.hostFolders];
-    const isAmong = (names: readonly string[]) => (name: string) =>
-      names.map(draftPathOf).includes(draftPathOf(name));
     // The orchestrator decides which folders are replaced, because a snapshot can be forged.
     const folders = {
       volumes: layout.volumes.filter(isAmong(saved)),
-      hostFolders: layout.hostFolders.filter(isAmong(saved)),
+      hostFolders: await findSavedFolders(layout.hostFolders, snapshot, draft),
       hostVolumes: layout.hostVolumes,
     };
-    const restored = [...folders.volumes, ...folders.hostFolders];
-    if (restored.length === 0)
+    if (folders.volumes.length + folders.hostFolders.length === 0)
       throw new CodedError('conflict', `the application uses none of ${saved.join(', ')}`);
-    for (const name of saved.filter((one) => !isAmong(restored)(one)))
-      progress.warn(`${name} was skipped, because the application no longer uses it`);
-    const present = (await volumes.list())
-      .filter(({ name, state }) => layout.volumes.includes(name) && state !== 'missing')
-      .map(({ name }) => name);
-    for (const name of present.filter((one) => !restored.includes(one)))
-      progress.warn(`${name} is not in the snapshot, and keeps its data`);
+    await warnOfOmissions(application, layout, snapshot, folders, progress);
     const confirm =
       action.automatic &&
       (() => requireNoData(application, { ...folders, volumes: layout.volumes }));
@@ -82,6 +75,65 @@ export async function restoreSnapshot(
       index.undoPoints = dropUndone(index.undoPoints, application.members.map(digestProgram));
     });
   await waitUntilReady(application, progress);
+}
+
+/** Ignores the level in the names of volumes. */
+function isAmong(names: readonly string[]): (name: string) => boolean {
+  return (name) => names.map(draftPathOf).includes(draftPathOf(name));
+}
+
+/** Names the data that only the snapshot has, and the data that only the application has. */
+async function warnOfOmissions(
+  { components, policy }: LocalApplication,
+  layout: DataLayout,
+  snapshot: DataFolders,
+  restored: DataFolders,
+  progress: JobProgress,
+): Promise<void> {
+  const isRestored = isAmong([...restored.volumes, ...restored.hostFolders]);
+  for (const name of [...snapshot.volumes, ...snapshot.hostFolders]) {
+    if (isRestored(name)) continue;
+    const isInPart = restored.hostFolders.some((path) => isWithin(path, name));
+    const skipped = isInPart ? `the rest of ${name}` : name;
+    progress.warn(`${skipped} was skipped, because the application no longer uses it`);
+  }
+  const reports = await components.agent.volumes.list();
+  for (const name of layout.volumes.filter((one) => !isRestored(one))) {
+    if (reports.some((one) => one.name === name && one.state !== 'missing'))
+      progress.warn(`${name} is not in the snapshot, and keeps its data`);
+    // Most images have no VOLUME.
+    else if (!name.endsWith(`/${IMAGE_VOLUMES}`))
+      progress.warn(
+        `${name} is not in the snapshot; if it is missing, run tendril volume accept-loss`,
+      );
+  }
+  for (const path of policy.hostFolders ? layout.hostFolders : [])
+    if (!restored.hostFolders.some((outer) => isWithin(path, outer)))
+      progress.warn(`${path} is not in the snapshot, and keeps its data`);
+}
+
+/**
+ * The outermost of the host folders that the snapshot contains. A snapshot lists no nested folders,
+ * and the member that mounted the outer one may have been removed since.
+ */
+async function findSavedFolders(
+  paths: readonly string[],
+  { hostFolders }: VolumeSnapshot,
+  draft: string,
+): Promise<string[]> {
+  const found: string[] = [];
+  for (const path of paths.toSorted()) {
+    if (found.some((outer) => isWithin(path, outer))) continue;
+    const unpacked = join(draft, draftPathOf(path));
+    const isNested = hostFolders.some((outer) => isWithin(path, outer));
+    // A link inside the outer folder has none of the data that it points to.
+    if (
+      hostFolders.includes(path) ||
+      (isNested && (await realpath(unpacked).catch(() => null)) === unpacked)
+    )
+      found.push(path);
+  }
+  return found;
 }
 
 /** Unpacks a snapshot into a scratch folder, and reads it back. Rejects with `snapshot_damaged`. */
