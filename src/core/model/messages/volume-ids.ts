@@ -32,7 +32,10 @@ export const backupStatusSchema = z.strictObject({
    * The backup is overdue unless the node reports a newer one by then. Absent without a schedule.
    */
   overdueAtMs: z.optional(z.number()),
-  /** When the last complete backup was taken, or else when the schedule began. */
+  /**
+   * When the last complete backup was taken, or else when the schedule began. Without
+   * `overdueAtMs`, the volume is still in use but has lost its schedule.
+   */
   deadlineFromMs: z.optional(z.number()),
   /** Why the latest verification has failed. */
   verifyProblem: z.optional(boundedString(limits.backupProblemLength)),

@@ -78,3 +78,22 @@ test('a failed verification raises an alert until one succeeds', () => {
   tree.pass(2 * MINUTE_MS);
   expect(alertsOf(root)).toEqual([]);
 });
+
+test.each(['ulm', 'south/ulm'])('alerts/schedule-in-effect: %s has lost the schedule', (path) => {
+  const { backUp, report, root, tree } = shop(path);
+  const volumes = ['a', 'b'].map((name) => ({ name, path: name }));
+  const alertsAfter = (status: BackupStatus) => {
+    report(status);
+    tree.pass(12 * MINUTE_MS);
+    return alertsOf(root);
+  };
+  const unscheduled = { snapshotAtMs: root.nowMs, deadlineFromMs: root.nowMs };
+  expect(alertsAfter(unscheduled)).toEqual([]);
+  root.request(web({ replicas: 'per-site', volumes, backup: { schedule: '0 3 * * *' } }, 'db'));
+  // The service no longer uses this volume on its node.
+  expect(alertsAfter({ snapshotAtMs: root.nowMs })).toEqual([]);
+  expect(alertsAfter(unscheduled)).toEqual([`application db has an overdue backup at ${path}`]);
+  backUp(root.nowMs);
+  tree.pass(2 * MINUTE_MS);
+  expect(alertsOf(root)).toEqual([]);
+});

@@ -95,7 +95,7 @@ export class BackupRunner {
     }
   }
 
-  /** Undefined without a snapshot or a schedule, except for requested host folders. */
+  /** Undefined without a snapshot or any schedule so far, except for requested host folders. */
   statusOf(volume: string): BackupStatus | undefined {
     const { folders, members, policy, snapshots } = this.#application;
     const { copies, damaged, scheduledSinceMs, verifiedAtMs, verifyProblem } = snapshots.index;
@@ -105,7 +105,9 @@ export class BackupRunner {
     );
     const isCovered = isHost ? policy.hostFolders : folders.volumes.includes(volume);
     const schedules = isCovered ? policy.schedules.snapshot : [];
-    if (own.length + schedules.length === 0) return isHost && isCovered ? {} : undefined;
+    const hadSchedule = scheduledSinceMs !== undefined && (isCovered || (isHost && own.length > 0));
+    if (own.length + schedules.length === 0 && !hadSchedule)
+      return isHost && isCovered ? {} : undefined;
     const backups = own.filter((one) => isBackup(one) && !damaged.includes(one.id));
     const complete = backups.find(({ id }) =>
       policy.copyTo.every((to) => copies[id]?.includes(to)),
@@ -122,10 +124,8 @@ export class BackupRunner {
       snapshotAtMs: backups[0]?.createdAtMs,
       copiedAtMs: backups.find(({ id }) => copies[id]?.length)?.createdAtMs,
       verifiedAtMs,
-      ...(deadlineMs !== undefined && {
-        overdueAtMs: deadlineMs - clockSkewMs,
-        deadlineFromMs: sinceMs,
-      }),
+      ...(deadlineMs !== undefined && { overdueAtMs: deadlineMs - clockSkewMs }),
+      ...((deadlineMs !== undefined || hadSchedule) && { deadlineFromMs: sinceMs }),
       verifyProblem: isCovered ? verifyProblem : undefined,
       problem:
         this.#findScheduleProblem() ?? [...this.#failures.values()][0]?.problem ?? this.#warning,
