@@ -1,16 +1,20 @@
 /** Completes applications with what depends on their deployed version, before they are sent. */
+import { namespaceOf } from '../../core/base/namespaces.ts';
+import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { completeProject } from '../../features/cli.ts';
 import { readApplication } from '../../services/applications/cli/application-client.ts';
+import type { MemberList } from '../../services/applications/cli/data-risks.ts';
 import { confirmStops } from '../../services/applications/cli/forgotten-flags.ts';
 import {
   confirmRenames,
   confirmServiceRenames,
 } from '../../services/applications/cli/renamed-volumes.ts';
 import { confirmServiceChanges } from '../../services/applications/cli/service-changes.ts';
-import type { ApplicationView } from '../../services/applications/core/schema.ts';
+import type { ApplicationSpec, ApplicationView } from '../../services/applications/core/schema.ts';
 import { confirmLostLabels } from '../../services/sites/cli/lost-labels.ts';
 import type { HookContext } from '../feature.ts';
+import { applyAll } from './apply-all.ts';
 import type { Manifest } from './parse-manifests.ts';
 
 export interface PreparationFlags {
@@ -49,6 +53,7 @@ export async function withPrepared<T>(
   const standalone = changes.filter(({ isMember }) => !isMember);
   if (standalone.length > 0) await confirmServiceRenames({ ...context, flags }, standalone);
   const prepared: Manifest[] = [];
+  const projects: { manifest: Manifest; preparation: Preparation }[] = [];
   for (const manifest of manifests) {
     if (!manifest.members) {
       prepared.push(manifest);
@@ -56,15 +61,55 @@ export async function withPrepared<T>(
     }
     const current = await readCurrent(context, manifest.resource.metadata.name);
     const preparation = { ...context, flags, current };
-    const { resource, survey } = manifest;
     await confirmStops(preparation, manifest);
-    await confirmRenames(
-      preparation,
-      survey ? { ...resource, spec: { resources: survey } } : resource,
-    );
+    if (isPerSiteProject(manifest)) projects.push({ manifest, preparation });
+    else await confirmRenames(preparation, readMembers(manifest));
     prepared.push(manifest.localWork ? await completeProject(preparation, manifest) : manifest);
   }
+  const previews = projects.length > 0 ? await preview(context, prepared) : [];
+  for (const { manifest, preparation } of projects) {
+    const { name } = manifest.resource.metadata;
+    const after = previews.find((one) => one.kind === 'Application' && one.name === name)?.after;
+    // The cast is safe, because the result belongs to an application.
+    const converted = after && {
+      name,
+      resources: (after.spec as ApplicationView['spec']).resources,
+    };
+    await confirmRenames(preparation, converted ?? readMembers(manifest));
+  }
   return send(prepared);
+}
+
+function isPerSiteProject({ resource }: Manifest): boolean {
+  return (resource.spec as ApplicationSpec).source !== undefined; // the manifest has members
+}
+
+/**
+ * Only the orchestrator has the sites' values, so a dry run has to show the members of a per-site
+ * project. A refusal is left for the real request to report.
+ */
+async function preview({ client }: HookContext, manifests: readonly Manifest[]) {
+  try {
+    return await applyAll(
+      client,
+      manifests.map(({ resource }) => resource),
+      true,
+    );
+  } catch (error) {
+    if (error instanceof CodedError && ['invalid_manifest', 'forbidden'].includes(error.code))
+      return [];
+    throw error;
+  }
+}
+
+/** The members as far as this machine knows them. Null if they are invalid. */
+function readMembers({ resource, survey }: Manifest): MemberList | null {
+  const { name } = resource.metadata;
+  const written = survey ? { ...resource, spec: { resources: survey } } : resource;
+  const resolved = resolveNames(written, namespaceOf(name));
+  return resolved.ok
+    ? { name, resources: (resolved.value.spec as ApplicationSpec).resources }
+    : null;
 }
 
 async function readCurrent({ client }: HookContext, name: string) {

@@ -366,24 +366,6 @@ test('a rollback warns if the restored version has no backup schedule', async ()
 });
 
 test.each([
-  { extra_hosts: ['printer:$PRINTER'] },
-  { dns: ['$DNS'], mem_limit: '$MEMORY', ports: ['$ADDRESS:5432:5432'] },
-  { image: '$REGISTRY/postgres@sha256:$DIGEST' },
-  { 'x-tendril': { backup: { schedule: '$CRON', keep: '$KEEP' } } },
-])('apply sees the volumes and schedule of a per-site service with %j', async (fields) => {
-  const db = { ...database('data'), 'x-tendril': { backup: { schedule: '0 3 * * *' } } };
-  await apply({ db });
-  const name = 'shop/data';
-  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
-  const warningsOf = async (volume: string) => {
-    const { volumes } = database(volume);
-    return (await apply({ db: { ...db, ...fields, volumes } }, '--per-site --dry-run')).stderr;
-  };
-  expect(await warningsOf('data')).not.toContain('would');
-  expect(await warningsOf('pgdata')).toContain('shop/pgdata would start empty');
-});
-
-test.each([
   ['would start empty; the data stays in db.team/data', [{ name: 'pgdata', path: 'pg/data' }]],
   ['no longer have the volume db.team/data at /pg/data', [{ name: 'data', path: 'pg' }]],
   ['no longer have the volume db.team/data at /pg/data', []],

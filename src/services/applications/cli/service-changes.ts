@@ -6,12 +6,13 @@
 import { unlessForbidden } from '../../../cli/api/unless-forbidden.ts';
 import type { Preparation } from '../../../cli/manifest/prepare-applications.ts';
 import { confirmChange } from '../../../cli/manifest/questions.ts';
-import { fullName, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
+import { fullName, namespaceOf } from '../../../core/base/namespaces.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
 import { resolveNames } from '../../../core/kinds/resolve-names.ts';
 import { isForEachPlace, replicasOf } from '../../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { ApplicationSpec } from '../core/schema.ts';
+import { servicesOf } from './listed-members.ts';
 
 type Context = Omit<Preparation, 'current'>;
 
@@ -21,21 +22,6 @@ export interface RedeclaredService {
   readonly before: ServiceSpec;
   readonly after: ServiceSpec;
   readonly isMember: boolean;
-}
-
-export type ListedMember = Pick<Resource, 'kind' | 'metadata' | 'spec'>;
-
-export interface NamedSpec {
-  /** Without the namespace. */
-  readonly name: string;
-  readonly spec: ServiceSpec;
-}
-
-export function servicesOf(members: readonly ListedMember[]): NamedSpec[] {
-  return members.flatMap(({ kind, metadata, spec }) =>
-    // The cast is safe, because the spec was parsed with the schema of its kind.
-    kind === 'Service' ? { name: shortName(metadata.name), spec: spec as ServiceSpec } : [],
-  );
 }
 
 /**

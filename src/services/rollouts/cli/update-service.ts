@@ -16,7 +16,7 @@ import type { ServiceView } from '../../../core/model/views/views.ts';
 import { readApplication } from '../../applications/cli/application-client.ts';
 import { findLostBackupSetting } from '../../applications/cli/ended-backups.ts';
 import { findTarget } from '../../applications/cli/find-target.ts';
-import { servicesOf } from '../../applications/cli/service-changes.ts';
+import { servicesOf } from '../../applications/cli/listed-members.ts';
 import type { ApplicationView } from '../../applications/core/schema.ts';
 import { printUndoOffers, readUndoOffers } from '../../volumes/cli/undo-offers.ts';
 import { steerRollout } from '../../waves/cli/rollout-client.ts';
@@ -28,7 +28,7 @@ import { steerRollout } from '../../waves/cli/rollout-client.ts';
 export async function updateService(
   { shell, command }: { readonly shell: Shell; readonly command: Command },
   words: readonly string[],
-  flags: UpdateWaitFlags & NowFlag & { readonly isRollback?: true },
+  flags: UpdateWaitFlags & NowFlag & { readonly isRollback?: true; readonly isAbort?: boolean },
   changed: string | ((client: ApiClient, target: Reference) => Promise<string>),
   send: (client: ApiClient, target: Reference) => Promise<ApplyOutcome>,
 ): Promise<void> {
@@ -37,8 +37,10 @@ export async function updateService(
     const { kind, name } = target;
     const before = kind === 'application' ? await readApplication(client, name) : null;
     announceSite(shell, client.transport);
-    const owner =
-      flags.isRollback && (before ?? (await unlessForbidden(client.service(name), null)));
+    const replaced =
+      (flags.isRollback || flags.isAbort) &&
+      (before ?? (await unlessForbidden(client.service(name), null)));
+    const owner = (flags.isRollback && replaced) || null;
     const earlier = owner && (await readUndoOffers(client, owner));
     const sent = await send(client, target);
     const hurried = (flags.now && (await expedite(client, target))) || sent;
@@ -48,7 +50,8 @@ export async function updateService(
     };
     const message = typeof changed === 'string' ? changed : await changed(client, target);
     shell.stdout.write(`${kind}/${name} ${effect === 'unchanged' ? effect : message}\n`);
-    if (owner) await warnOfEndedBackups(client, shell, target, owner);
+    // The rollback has succeeded, so a failed read must not fail the command.
+    if (replaced) await warnOfEndedBackups(client, shell, target, replaced).catch(() => undefined);
     try {
       if (flags.wait)
         shell.stdout.write(`${await waitForTarget(client, shell, name, before, flags)}\n`);
