@@ -10,6 +10,7 @@ import {
   rowsWith,
 } from '../rig/browser-actions.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { manifestOf, succeeds } from '../rig/image-site.ts';
 
 const MANIFESTS = `apiVersion: tendril/v1
 kind: Config
@@ -80,4 +81,33 @@ test('applies a file, explains a missing instance, scales, and shows logs and a 
   await logs.getByText('answer-42').waitFor();
   await page.keyboard.type('exit 3\n');
   await dialog.getByText('The shell exited with code 3').waitFor();
+});
+
+test('the preview warns of a volume that would start empty', async () => {
+  const manifestWith = (volume: string) =>
+    JSON.stringify(
+      manifestOf('Service', 'db', {
+        runtime: 'process',
+        command: ['sleep', '1d'],
+        volumes: [{ name: volume, path: 'data' }],
+      }),
+    );
+  await succeeds(site.cliWithInput(manifestWith('data'), 'apply', '-f', '-', '--wait'));
+  const hasVolume = async () => (await site.api('root').volumes()).some(({ id }) => id);
+  await site.until('the root knows the volume', hasVolume, 15_000);
+  const page = await browser.open(await site.target('root'));
+  await page.getByRole('link', { name: 'Services', exact: true }).click();
+  const dialog = await openDialog(page, 'Apply a file');
+  const [chooser] = await Promise.all([
+    page.waitForEvent('filechooser'),
+    pressButton(dialog, 'Open a file'),
+  ]);
+  const buffer = Buffer.from(manifestWith('date'));
+  await chooser.setFiles({ name: 'db.json', mimeType: 'application/json', buffer });
+  await editorIn(dialog).getByText('date').waitFor();
+  await pressButton(dialog, 'Preview');
+  await dialog
+    .getByText('The volume db/date would start empty; the data stays in db/data.')
+    .waitFor();
+  await dialog.getByRole('button', { name: 'Apply anyway' }).waitFor();
 });

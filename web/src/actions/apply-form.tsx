@@ -4,6 +4,7 @@ import type { ApplyResult } from '../../../src/api/schemas.ts';
 import { comparableManifest } from '../../../src/cli/manifest/comparable-manifest.ts';
 import { DEFAULT_NAMESPACE } from '../../../src/core/base/namespaces.ts';
 import type { ServiceView } from '../../../src/core/model/views/views.ts';
+import type { DataRisk } from '../../../src/services/applications/cli/data-risks.ts';
 import { ErrorNotice, Notice } from '../components/states.tsx';
 import type { openEditor } from '../editor/editor.ts';
 import type { Closable } from './action-dialog.tsx';
@@ -15,12 +16,14 @@ import {
   type ManifestText,
   type ParsedManifests,
   parseManifestText,
+  readDataRisks,
   readManifestFile,
 } from './manifests.ts';
 import { useAttempt } from './use-attempt.ts';
 
 interface Review extends ParsedManifests {
   readonly results: readonly ApplyResult[];
+  readonly risks: readonly DataRisk[];
   readonly isApplied: boolean;
 }
 
@@ -80,7 +83,7 @@ function Editor({
     void attempt(async () => {
       const parsed = await parseManifestText(manifest, namespace);
       const results = await applyResources(parsed.resources, true);
-      setReview({ ...parsed, results, isApplied: false });
+      setReview({ ...parsed, results, risks: await readDataRisks(results), isApplied: false });
     });
   };
   const frame = useRef<HTMLDivElement>(null);
@@ -143,7 +146,7 @@ interface ChangesProps extends Closable {
 
 function Changes({ words, review, setReview, onClose }: ChangesProps) {
   const { attempt, error, isBusy } = useAttempt();
-  const { isApplied, notes, resources, results } = review;
+  const { isApplied, notes, resources, results, risks } = review;
   // Each step removes the element that had the focus.
   const title = useRef<HTMLHeadingElement>(null);
   useLayoutEffect(() => title.current?.focus(), [isApplied]);
@@ -153,6 +156,7 @@ function Changes({ words, review, setReview, onClose }: ChangesProps) {
       setReview({ ...review, results: await applyResources(resources, false), isApplied: true }),
     );
   const isRefused = results.some(({ effect }) => effect === 'refused');
+  const action = risks.length > 0 ? 'Apply anyway' : 'Apply';
   const withoutChanges = isRefused ? 'This cannot be applied' : 'There is nothing to apply';
   const heading = hasChanges ? 'Preview: nothing has been applied yet' : withoutChanges;
   return (
@@ -160,6 +164,13 @@ function Changes({ words, review, setReview, onClose }: ChangesProps) {
       <h3 ref={title} class="step" tabIndex={-1}>
         {isApplied ? 'Results' : heading}
       </h3>
+      {risks.length > 0 && !isApplied && (
+        <Notice health="bad" title="This change puts data at risk">
+          {risks.map(({ facts, remedy }) => (
+            <p key={facts[0]}>{[...facts, remedy].join(' ')}</p>
+          ))}
+        </Notice>
+      )}
       {notes.length > 0 && !isApplied && (
         <Notice health="warning" title="Notes on the Compose file">
           {notes.map((note) => (
@@ -180,7 +191,7 @@ function Changes({ words, review, setReview, onClose }: ChangesProps) {
           disabled={!isApplied && !hasChanges}
           onClick={isApplied ? onClose : apply}
         >
-          {isApplied ? 'Done' : 'Apply'}
+          {isApplied ? 'Done' : action}
         </button>
       </div>
     </>

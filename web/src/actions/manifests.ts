@@ -10,6 +10,16 @@ import { refused } from '../../../src/core/base/result.ts';
 import type { Resource } from '../../../src/core/kinds/kind.ts';
 import { encodeResource } from '../../../src/core/kinds/registry.ts';
 import { CodedError, type ErrorDetail } from '../../../src/core/model/errors.ts';
+import type { VolumeView } from '../../../src/core/model/views/views.ts';
+import {
+  type DataRisk,
+  findDataRisks,
+  findKeptVolumeRisks,
+  type MemberList,
+  membersOfService,
+  namesOfUsed,
+} from '../../../src/services/applications/cli/data-risks.ts';
+import type { ApplicationView } from '../../../src/services/applications/core/schema.ts';
 import { request } from '../api/client.ts';
 import { RequestError } from '../api/error.ts';
 
@@ -79,6 +89,32 @@ export function applyResources(resources: readonly Resource[], isDryRun: boolean
       .items;
   };
   return applyAll({ apply }, resources, isDryRun);
+}
+
+/** The risks that `tendril apply` would ask about, from the results of a dry run. */
+export async function readDataRisks(results: readonly ApplyResult[]): Promise<DataRisk[]> {
+  const changes = results.filter(({ effect, kind }) =>
+    kind === 'Application' ? effect !== 'unchanged' : kind === 'Service' && effect === 'changed',
+  );
+  if (changes.length === 0) return [];
+  const { items } = await request<{ items: VolumeView[] }>('/v1/volumes').catch(
+    (error: unknown) => {
+      if (error instanceof RequestError && error.code === 'forbidden') return { items: [] };
+      throw error;
+    },
+  );
+  const used = namesOfUsed(items);
+  return changes.flatMap(({ after, before, kind, name }) => {
+    if (!after) return [];
+    const membersOf = ({ spec }: typeof after): MemberList => {
+      if (kind === 'Service') return membersOfService(name, spec);
+      const { resources, source } = spec as ApplicationView['spec']; // the kind is Application
+      return { name, resources, isPerSiteProject: source !== undefined };
+    };
+    return before
+      ? findDataRisks(membersOf(before), membersOf(after), used, { includesHostPaths: true })
+      : findKeptVolumeRisks(membersOf(after), used);
+  });
 }
 
 function tooLarge(): CodedError {
