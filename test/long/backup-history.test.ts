@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import type { BackupStatus } from '../../src/core/model/messages/volume-ids.ts';
 import type { ListedSnapshot } from '../../src/features/backups/core/snapshot.ts';
 import { startDeployment } from '../rig/deployment.ts';
 import { boot, setClock } from '../rig/fake-clocks.ts';
@@ -174,6 +175,122 @@ test('so does a member that keeps its data in a host folder', OPTIONS, async () 
   expect(await snapshotHostFolders()).toEqual([source]);
   await apply({ mounts: [] });
   expect(await snapshotHostFolders()).toEqual([]);
+});
+
+test('a host folder is restored after the member around it is removed', OPTIONS, async () => {
+  const { fleet, attempt, list, tendril } = await openShopWithPostgresImage();
+  const outer = join(fleet.directory, 'srv');
+  const sales = join(outer, 'till/sales');
+  await mkdir(join(outer, 'till'), { recursive: true });
+  const serviceOn = (source: string) => ({
+    image: 'postgres:16',
+    command: ['sleep', '1d'],
+    init: true,
+    volumes: [`${source}:/srv`],
+  });
+  const apply = (others: object) => {
+    const services = { till: serviceOn(join(outer, 'till')), ...others };
+    const project = { name: 'shop', 'x-tendril': { backup: { hostFolders: true } }, services };
+    const words = '--context root apply -f - --wait'.split(' ');
+    return succeeds(fleet.cliWithInput(JSON.stringify(project), ...words));
+  };
+  await apply({ files: serviceOn(outer) });
+  await tendril('volume snapshot shop');
+  await apply({});
+  const isRemoved = async () => (await fleet.api('ulm').instances()).length === 1;
+  await fleet.until('the member has stopped', isRemoved, BOUND_MS);
+  await writeFile(sales, 'saved');
+  await tendril('volume snapshot shop');
+  expect((await list('shop'))[0]?.hostFolders).toEqual([outer]);
+  await writeFile(sales, 'damaged');
+  await writeFile(join(outer, 'other'), 'kept');
+
+  const { exitCode, stderr } = await attempt('volume restore shop --on ulm --yes');
+  expect(exitCode, stderr).toBe(0);
+  expect(stderr).toContain(`the rest of ${outer} was skipped`);
+  expect(await readFile(sales, 'utf8')).toBe('saved');
+  expect(await readFile(join(outer, 'other'), 'utf8')).toBe('kept');
+});
+
+test('a restore names a missing volume that is newer than its snapshot', OPTIONS, async () => {
+  const { attempt, directory, fleet, tendril } = await openShop();
+  const apply = (...names: string[]) => {
+    const spec = {
+      runtime: 'process',
+      command: ['sleep', '1d'],
+      volumes: names.map((name) => ({ name, path: name })),
+    };
+    const manifest = JSON.stringify(manifestOf('Service', 'till', spec));
+    return succeeds(fleet.cliWithInput(manifest, ...'--context root apply -f - --wait'.split(' ')));
+  };
+  await apply('data');
+  await tendril('volume snapshot till');
+  await apply('data', 'cache');
+  await tendril('stop till');
+  await rm(join(directory, 'volumes/till.1/cache'), { recursive: true });
+  const { stderr } = await attempt('volume restore till --on ulm --yes');
+  expect(stderr).toContain('cache is not in the snapshot; if it is missing, run tendril volume');
+});
+
+test('a node reports the schedule that it has lost with a member', OPTIONS, async () => {
+  const { fleet } = await openShop();
+  const apply = (replicas: number) => {
+    const sleeper = { runtime: 'process', command: ['sleep', '1d'] };
+    const resources = [
+      manifestOf('Service', 'db', { ...sleeper, volumes }),
+      manifestOf('Service', 'till', { ...sleeper, replicas, backup: { schedule: '0 3 1 1 *' } }),
+    ];
+    const manifest = JSON.stringify(manifestOf('Application', 'shop', { resources }));
+    return succeeds(fleet.cliWithInput(manifest, ...'--context root apply -f - --wait'.split(' ')));
+  };
+  const untilBackup = (what: string, isMet: (backup: BackupStatus) => boolean) =>
+    fleet.until(
+      what,
+      async () => (await fleet.api('root').volumes()).some(({ backup }) => backup && isMet(backup)),
+      BOUND_MS,
+    );
+  await apply(1);
+  await untilBackup('the schedule is known', ({ overdueAtMs }) => overdueAtMs !== undefined);
+  await apply(0);
+  await untilBackup(
+    'the schedule is reported as lost',
+    ({ deadlineFromMs, overdueAtMs }) => deadlineFromMs !== undefined && overdueAtMs === undefined,
+  );
+});
+
+test("apply asks about mounts and images that depend on a site's values", OPTIONS, async () => {
+  const { fleet } = await openShopWithPostgresImage();
+  const apply = (manifest: object, ...flags: string[]) =>
+    fleet.cliWithInput(JSON.stringify(manifest), '--context', 'root', 'apply', '-f', '-', ...flags);
+  const values = { DIR: join(fleet.directory, 'pgdata'), IMAGE: 'postgres:16' };
+  await succeeds(apply(manifestOf('Site', 'ulm', { values })));
+  const projectWith = (name: string, mounts: string[], hostFolders = true) => ({
+    name: 'shop',
+    'x-tendril': { perSite: true, backup: { schedule: '0 3 1 1 *', hostFolders } },
+    services: {
+      [name]: {
+        image: '$IMAGE',
+        environment: { POSTGRES_HOST_AUTH_METHOD: 'trust' },
+        volumes: ['$DIR/dumps:/dumps', ...mounts],
+      },
+    },
+  });
+  await succeeds(apply(projectWith('db', []), '--wait'));
+  const hasData = async () =>
+    (await fleet.api('root').volumes()).some(
+      ({ id, name }) => id && name.endsWith('image-volumes'),
+    );
+  await fleet.until('the root knows the data', hasData, BOUND_MS);
+  await succeeds(apply(projectWith('db', [])));
+  for (const [project, fact] of [
+    [projectWith('db', [`$DIR:${POSTGRES_DATA}`]), 'would no longer see any data'],
+    [projectWith('postgres', []), 'shop-postgres/image-volumes would start empty'],
+    [projectWith('db', [], false), 'The host folders of shop would no longer be backed up'],
+  ] as const) {
+    const { exitCode, stderr } = await apply(project);
+    expect(stderr).toContain(fact);
+    expect(exitCode).not.toBe(0);
+  }
 });
 
 test("a site's values hide neither a broken schedule nor a renamed volume", OPTIONS, async () => {
