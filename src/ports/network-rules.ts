@@ -200,7 +200,7 @@ export interface NetworkRules {
   watch(listener: FirewallListener): () => void;
   /**
    * Closes ports in the network namespace of a running container, until it exits. Resolves to the
-   * reason if that is not possible, otherwise to null. Rejects if the attempt times out.
+   * reason if that is not possible, otherwise to null. Retries after a timeout.
    */
   closeInside(container: ContainerClient, closed: readonly ClosedPort[]): Promise<string | null>;
 }

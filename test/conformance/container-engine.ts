@@ -15,7 +15,7 @@ import { VirtualClock } from '../../src/adapters/memory/clock.ts';
 import { must } from '../../src/core/base/assert.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';
 import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
-import type { Client } from '../../src/ports/network-rules.ts';
+import { type Client, NO_ADDRESS } from '../../src/ports/network-rules.ts';
 import type { StartRequest } from '../../src/ports/runtime.ts';
 import { archiveOf } from '../rig/archives.ts';
 import type { EngineRig } from '../rig/docker.ts';
@@ -379,6 +379,24 @@ export function optionConformance(
           : await rig.docker('run', '--rm', '--privileged', image, 'sh', '-c', open).catch(causeOf);
       expect(['opened', 'unable to apply caps']).toContain(plain);
       expect(await run(requestOf('a-1', { privileged: true }), open).catch(causeOf)).toBe(plain);
+    });
+
+    it('sets the rules of a container when a start that failed at them is retried', async () => {
+      const addresses: string[] = [];
+      const admit = async (client: Client) => {
+        if (!('address' in client) || !client.address || client.address === NO_ADDRESS)
+          return undefined;
+        if (addresses.push(client.address) === 1) throw new Error('nft did not finish');
+        return undefined;
+      };
+      const request = requestOf(
+        'a-1',
+        { command: ['sleep', '600'] },
+        { network: { hosts: {}, admit } },
+      );
+      await expect(node.runtime.start(request)).rejects.toThrow('nft did not finish');
+      await node.runtime.start(request);
+      expect(addresses).toHaveLength(2);
     });
 
     it('listens in the network of its node, and finds used services by name', async () => {

@@ -24,10 +24,12 @@ export async function setSourceFilter(
 /** `subnets` is set for a container that joins networks instead of the default bridge. */
 export async function startBehindFirewall<Result>(
   runtime: Required<Pick<Runtime, 'bridge' | 'networkClient'>>,
-  { assignment: { id, spec }, network, onWarning }: StartRequest,
+  request: StartRequest,
   start: () => Promise<Result>,
   subnets?: readonly SharedSubnet[],
 ): Promise<Result> {
+  const { network } = request;
+  const { spec } = request.assignment;
   if (!network || !hasOwnNetwork(spec)) {
     await network?.admit({ uid: null });
     return start();
@@ -37,8 +39,7 @@ export async function startBehindFirewall<Result>(
   try {
     await network.admit({ address: null, isStarting: true, startsIn, subnets });
     const result = await start();
-    const warning = await network.admit((await runtime.networkClient(id)) ?? { address: null });
-    if (warning) onWarning?.(warning);
+    await admitRunning(runtime, request);
     return result;
   } catch (error) {
     // The start failed, so withdraw the temporary rules. They would keep blocking this container's
@@ -46,4 +47,14 @@ export async function startBehindFirewall<Result>(
     await network.admit({ address: NO_ADDRESS }).catch(() => undefined);
     throw error;
   }
+}
+
+/** Sets the final rules. A retried start repeats this, because it may have failed at this step. */
+export async function admitRunning(
+  runtime: Required<Pick<Runtime, 'networkClient'>>,
+  { assignment: { id, spec }, network, onWarning }: StartRequest,
+): Promise<void> {
+  if (!network || !hasOwnNetwork(spec)) return;
+  const warning = await network.admit((await runtime.networkClient(id)) ?? { address: null });
+  if (warning) onWarning?.(warning);
 }

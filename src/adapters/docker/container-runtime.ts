@@ -65,7 +65,7 @@ import {
 import { ContainerCreator } from './container-creator.ts';
 import { runs, startRefusal } from './container-exit.ts';
 import { ContainerFiles } from './container-files.ts';
-import { setSourceFilter, startBehindFirewall } from './container-firewall.ts';
+import { admitRunning, setSourceFilter, startBehindFirewall } from './container-firewall.ts';
 import { type ContainerInstance, ContainerInstances } from './container-instances.ts';
 import { mainNetworkOf } from './container-ports.ts';
 import { EngineApi, type EngineInfo } from './engine/engine-api.ts';
@@ -253,7 +253,10 @@ export class ContainerRuntime implements Runtime {
       await detachOverlongSubpaths();
       await this.#reachEngine();
       const known = this.#instances.get(id);
-      if (known?.phase === 'running') return known.endpoints;
+      if (known?.phase === 'running') {
+        await admitRunning(this, request);
+        return known.endpoints;
+      }
       const folders = request.secrets?.writeFiles(null).folders;
       request.devices?.allow(DEVICE_GROUP);
       const info = await this.#engineInfo();

@@ -54,10 +54,11 @@ test('a missing nft is an obstacle', async () => {
   expect(await new Nftables('n1').findObstacle()).toContain('nft is not installed');
 });
 
-test("closeInside rejects after a timeout, so that the container's ports do not stay open", async () => {
+test("closeInside retries after a timeout, so that the container's ports do not stay open", async () => {
   const folder = await makeNftHangOnce();
-  await writeFile(join(folder, 'nsenter'), '#!/bin/sh\nexec nft', { mode: 0o755 });
+  await writeFile(join(folder, 'nsenter'), '#!/bin/sh\nshift 2\nexec nft "$@"', { mode: 0o755 });
   const client = { address: '198.18.0.1', gateway: '127.0.0.1', pid: process.pid };
   const closed = [{ port: 5432, containerPort: 5432, protocol: 'tcp', reach: 'services' }] as const;
-  await expect(new Nftables('n1').closeInside(client, closed)).rejects.toThrow('did not finish');
+  expect(await new Nftables('n1').closeInside(client, closed)).toBeNull();
+  expect(await readFile(join(folder, 'written'), 'utf8')).toContain('5432');
 });

@@ -18,6 +18,9 @@ import { ENV, run } from '../shared/networks/network-programs.ts';
 import { allowForwarding, findBridgePorts, hasDevice, namespaceOf } from './bridge-ports.ts';
 import { containerRulesetOf, type Family, type Table, tableOf } from './ruleset.ts';
 
+/** Each attempt that times out takes 10 s, during which the start-up rules protect the ports. */
+const CLOSE_ATTEMPTS = 6;
+
 /** One rule of each kind, to test whether the kernel accepts them. */
 const SAMPLE: readonly InstanceRules[] = [
   { uid: 0 },
@@ -134,12 +137,16 @@ export class Nftables implements NetworkRules {
     const namespace = namespaceOf(client);
     if (!address || !gateway || !namespace || !(await isOwnAddress(gateway)))
       return 'the container is not on a bridge of this machine';
-    try {
-      const text = containerRulesetOf({ address, gateway, subnets }, closed);
-      await run('nsenter', [`--net=${namespace}`, 'nft', '-f', '-'], text);
-      return (await this.#findBridges()) ? null : 'the kernel lacks nftables for bridges';
-    } catch (error) {
-      return existsSync(namespace) ? obstacleOf(error) : null; // it has exited
+    const text = containerRulesetOf({ address, gateway, subnets }, closed);
+    // The container is running already, so a rejection could not keep it from starting.
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        await run('nsenter', [`--net=${namespace}`, 'nft', '-f', '-'], text);
+        return (await this.#findBridges()) ? null : 'the kernel lacks nftables for bridges';
+      } catch (error) {
+        if (!existsSync(namespace)) return null; // it has exited
+        if (hasExited(error) || attempt === CLOSE_ATTEMPTS) return problemOf(error);
+      }
     }
   }
 
@@ -207,9 +214,13 @@ async function withOwnGateway(rules: InstanceRules): Promise<InstanceRules> {
  * timeout, so that the caller retries instead of continuing without rules.
  */
 function obstacleOf(error: unknown): string {
+  return hasExited(error) ? problemOf(error) : throwFirewallError(error);
+}
+
+/** Whether the program has failed by itself or could not be started, so that a retry is useless. */
+function hasExited(error: unknown): boolean {
   const { code } = error as { readonly code?: unknown };
-  const isAnswer = typeof code === 'number' || code === 'ENOENT' || code === 'EACCES';
-  return isAnswer ? problemOf(error) : throwFirewallError(error);
+  return typeof code === 'number' || code === 'ENOENT' || code === 'EACCES';
 }
 
 function throwFirewallError(error: unknown): never {
