@@ -1,7 +1,8 @@
 /** Which snapshots a node takes and keeps, and which one is the latest, with Debian's restic. */
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { BackupStatus } from '../../src/core/model/messages/volume-ids.ts';
@@ -177,20 +178,27 @@ test('so does a member that keeps its data in a host folder', OPTIONS, async () 
   expect(await snapshotHostFolders()).toEqual([]);
 });
 
-test('a host folder is restored after the member around it is removed', OPTIONS, async () => {
-  const { fleet, attempt, list, tendril } = await openShopWithPostgresImage();
-  const outer = join(fleet.directory, 'srv');
-  const sales = join(outer, 'till/sales');
-  await mkdir(join(outer, 'till'), { recursive: true });
+/** Takes a snapshot of two members with nested host folders, and removes the outer member. */
+async function removeOuterMember({ hasOwnDisk }: { readonly hasOwnDisk: boolean }) {
+  const outer = await mkdtemp(join(tmpdir(), 'tendril-srv-'));
+  await mkdir(join(outer, 'till'));
+  if (hasOwnDisk) execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', join(outer, 'till')]);
+  onTestFinished(async () => {
+    if (hasOwnDisk) execFileSync('umount', ['--lazy', join(outer, 'till')]);
+    await rm(outer, { recursive: true });
+  });
+  const shop = await openShopWithPostgresImage();
+  const { fleet, tendril } = shop;
   const serviceOn = (source: string) => ({
     image: 'postgres:16',
     command: ['sleep', '1d'],
     init: true,
-    volumes: [`${source}:/srv`],
+    volumes: [`${source}:/srv`, 'data:/data'],
   });
   const apply = (others: object) => {
     const services = { till: serviceOn(join(outer, 'till')), ...others };
-    const project = { name: 'shop', 'x-tendril': { backup: { hostFolders: true } }, services };
+    const backup = { hostFolders: true };
+    const project = { name: 'shop', 'x-tendril': { backup }, services, volumes: { data: {} } };
     const words = '--context root apply -f - --wait'.split(' ');
     return succeeds(fleet.cliWithInput(JSON.stringify(project), ...words));
   };
@@ -199,6 +207,11 @@ test('a host folder is restored after the member around it is removed', OPTIONS,
   await apply({});
   const isRemoved = async () => (await fleet.api('ulm').instances()).length === 1;
   await fleet.until('the member has stopped', isRemoved, BOUND_MS);
+  return { ...shop, outer, sales: join(outer, 'till/sales') };
+}
+
+test('a host folder is restored after the member around it is removed', OPTIONS, async () => {
+  const { attempt, list, outer, sales, tendril } = await removeOuterMember({ hasOwnDisk: false });
   await writeFile(sales, 'saved');
   await tendril('volume snapshot shop');
   expect((await list('shop'))[0]?.hostFolders).toEqual([outer]);
@@ -210,6 +223,19 @@ test('a host folder is restored after the member around it is removed', OPTIONS,
   expect(stderr).toContain(`the rest of ${outer} was skipped`);
   expect(await readFile(sales, 'utf8')).toBe('saved');
   expect(await readFile(join(outer, 'other'), 'utf8')).toBe('kept');
+});
+
+test('a folder on its own disk is not emptied, and gets its own backups', OPTIONS, async () => {
+  const { attempt, outer, sales, tendril } = await removeOuterMember({ hasOwnDisk: true });
+  await writeFile(sales, 'saved');
+  const { stderr } = await attempt('volume restore shop --on ulm --yes');
+  expect(stderr).toContain(`${outer}/till is not in the snapshot, and keeps its data`);
+  expect(await readFile(sales, 'utf8')).toBe('saved');
+
+  await tendril('volume snapshot shop');
+  await writeFile(sales, 'damaged');
+  await tendril('volume restore shop --on ulm --yes');
+  expect(await readFile(sales, 'utf8')).toBe('saved');
 });
 
 test('a restore names a missing volume that is newer than its snapshot', OPTIONS, async () => {

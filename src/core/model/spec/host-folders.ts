@@ -48,6 +48,17 @@ export function isWithin(path: string, folder: string): boolean {
   return path === folder || path.startsWith(`${folder}/`);
 }
 
+/** Whether `path` is on a file system that is mounted inside `outer`. */
+export function isOnInnerMount(
+  path: string,
+  outer: string,
+  mountPoints: readonly string[],
+): boolean {
+  return mountPoints.some(
+    (point) => point !== outer && isWithin(point, outer) && isWithin(path, point),
+  );
+}
+
 /** Whether the paths are equal, or one contains the other. */
 export function overlaps(one: string, other: string): boolean {
   return isWithin(one, other) || isWithin(other, one);

@@ -28,7 +28,7 @@ const OVERDUE_MS = 120_000;
 /** Longer than an update, during which the member with the schedule has no instance. */
 const UNSCHEDULED_MS = 600_000;
 const UNSCHEDULED =
-  'no instance there has the backup schedule; check for a pin, a rollback or a member with 0 replicas';
+  'no instance there has the backup settings; check for a pin, a rollback or a member with 0 replicas';
 
 export function findBackupSymptoms(state: OrchestratorState, referenceMs: number): Symptom[] {
   const symptoms: Symptom[] = [];

@@ -3,11 +3,12 @@
 import { createHash } from 'node:crypto';
 import { realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { listMountPoints } from '../../../adapters/native/host-folder-probe.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { expectsHostFolders, type VolumeReport } from '../../../core/model/messages/volume-ids.ts';
-import { overlaps } from '../../../core/model/spec/host-folders.ts';
+import { isOnInnerMount, overlaps } from '../../../core/model/spec/host-folders.ts';
 import { programOf } from '../../../core/model/spec/spec-change.ts';
 import { HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
@@ -125,7 +126,7 @@ export class LocalApplication {
       : [])
       if (!reports.some(({ name }) => name === expected))
         throw new CodedError('volume_missing', expected);
-    const unattended = this.#findUnattended(all);
+    const unattended = this.#findUnattended(all, await listMountPoints());
     const merge = (own: readonly string[], others: readonly string[]) =>
       [...own, ...others].slice(0, Math.max(own.length, backupLimits.snapshotFolders));
     return this.keepExisting({
@@ -141,7 +142,7 @@ export class LocalApplication {
    * The folders of the previous backup that belong to a member without an instance, such as one
    * scaled to 0. They must not drop out of the backups.
    */
-  #findUnattended(reports: readonly VolumeReport[]): DataFolders {
+  #findUnattended(reports: readonly VolumeReport[], mountPoints: readonly string[]): DataFolders {
     const { folders, members } = this;
     const previous = members.length > 0 ? this.snapshots.all.find(isBackup) : undefined;
     // A host folder that a running service has stopped mounting is left out on purpose.
@@ -155,7 +156,10 @@ export class LocalApplication {
       ),
       hostFolders: (previous?.hostFolders ?? []).filter(
         (path) =>
-          !folders.hostFolders.includes(path) && kept.some((one) => one.folders?.includes(path)),
+          // The outer folder would stand for a folder in use, without containing its files.
+          !folders.hostFolders.some(
+            (own) => own === path || isOnInnerMount(own, path, mountPoints),
+          ) && kept.some((one) => one.folders?.includes(path)),
       ),
     };
   }

@@ -9,11 +9,12 @@
 
 import { link, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { listMountPoints } from '../../../adapters/native/host-folder-probe.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
-import { isWithin } from '../../../core/model/spec/host-folders.ts';
+import { isOnInnerMount, isWithin } from '../../../core/model/spec/host-folders.ts';
 import { IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
 import { hasFiles } from '../../../io/has-files.ts';
 import { emptyFolder } from '../../../io/remove-folder.ts';
@@ -95,7 +96,9 @@ async function warnOfOmissions(
     if (isRestored(name)) continue;
     const isInPart = restored.hostFolders.some((path) => isWithin(path, name));
     const skipped = isInPart ? `the rest of ${name}` : name;
-    progress.warn(`${skipped} was skipped, because the application no longer uses it`);
+    const outer = layout.hostFolders.find((path) => isWithin(name, path));
+    const cause = outer ? `now mounts ${outer} instead` : 'no longer uses it';
+    progress.warn(`${skipped} was skipped, because the application ${cause}`);
   }
   const reports = await components.agent.volumes.list();
   for (const name of layout.volumes.filter((one) => !isRestored(one))) {
@@ -121,17 +124,20 @@ async function findSavedFolders(
   { hostFolders }: VolumeSnapshot,
   draft: string,
 ): Promise<string[]> {
+  const mountPoints = await listMountPoints();
+  const isSavedInside = async (path: string, outer: string) => {
+    // A snapshot has neither the files of another file system, nor those that a link points to.
+    if (isOnInnerMount(path, outer, mountPoints)) return false;
+    const unpacked = join(draft, draftPathOf(path));
+    if ((await realpath(unpacked).catch(() => null)) !== unpacked) return false;
+    // An empty folder may have been a mount point at the time.
+    return (await stat(unpacked)).isFile() || (await hasFiles(unpacked)) || !(await hasFiles(path));
+  };
   const found: string[] = [];
   for (const path of paths.toSorted()) {
     if (found.some((outer) => isWithin(path, outer))) continue;
-    const unpacked = join(draft, draftPathOf(path));
-    const isNested = hostFolders.some((outer) => isWithin(path, outer));
-    // A link inside the outer folder has none of the data that it points to.
-    if (
-      hostFolders.includes(path) ||
-      (isNested && (await realpath(unpacked).catch(() => null)) === unpacked)
-    )
-      found.push(path);
+    const outer = hostFolders.find((one) => isWithin(path, one));
+    if (outer === path || (outer && (await isSavedInside(path, outer)))) found.push(path);
   }
   return found;
 }
