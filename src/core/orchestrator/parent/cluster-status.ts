@@ -34,6 +34,7 @@ import { isLackOfCapacity } from '../../placement/explain.ts';
 import type { Candidate } from '../../placement/requirement.ts';
 import { copiesOf } from '../../quotas/allowed-copies.ts';
 import type { ChildStatus } from '../../uplink/uplink-session.ts';
+import { offlineForMs } from '../children/failure-detection.ts';
 import { progressOf } from '../children/node-contents.ts';
 import type { OrchestratorInit } from '../contract.ts';
 import type { FeatureController } from '../feature.ts';
@@ -52,6 +53,8 @@ export interface ClusterStatusComponents {
 }
 
 const LARGE_SERVICE_ASSIGNMENTS = 16;
+/** After this time, a node is stuck, and another site may as well run its instances. */
+const OWN_NODE_WAIT_MS = 600_000;
 
 export class ClusterStatus {
   readonly #reports = new Map<string, InstanceReport>();
@@ -237,6 +240,16 @@ export class ClusterStatus {
     return this.#contents;
   }
 
+  /**
+   * The orchestrator's own machine is up, so its node is probably just late, as after a slow boot.
+   * A refusal would stop the instance until the parent can assign it again.
+   */
+  #awaitsOwnNode(copies: readonly InstanceRecord[], { nowMs, observations }: ViewContext): boolean {
+    if (!copies.some(({ child, lost }) => lost && child === this.#ownNode)) return false;
+    const link = observations.children.get(this.#ownNode ?? '');
+    return link !== undefined && offlineForMs(link, nowMs) < OWN_NODE_WAIT_MS;
+  }
+
   #refresh(id: string, context: ViewContext, settled: boolean): void {
     const service = context.state.serviceOfAssignment(id);
     const assignment = service?.assignments?.get(id);
@@ -247,10 +260,11 @@ export class ClusterStatus {
     }
     const before = this.#reports.get(id);
     const copies = context.state.instancesOfAssignment(id);
-    // The orchestrator's own machine is up, so that node is only late, as after a slow boot. A
-    // refusal would stop the instance until the parent can assign it again.
-    const isNodeLate = copies.some(({ child, lost }) => lost && child === this.#ownNode);
-    const report = upwardReport(service, assignment, context, settled && !isNodeLate);
+    // The parent has no other child for a pinned instance, so a refusal could only stop it.
+    const isPinned = wantedSpec(service, assignment).placement.cluster === context.state.name;
+    const awaitsNode =
+      (isPinned && copies.some(({ lost }) => lost)) || this.#awaitsOwnNode(copies, context);
+    const report = upwardReport(service, assignment, context, settled && !awaitsNode);
     const usage = clusterUsage(service, id, context, this.#users);
     const readyCopies = copiesForParent(context, id, wantedSpec(service, assignment));
     const slot = report.isDeferred && reportOfflineTrial(service, copies, context);
