@@ -4,12 +4,12 @@ import { resolveNames } from '../../core/kinds/resolve-names.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { completeProject } from '../../features/cli.ts';
 import { readApplication } from '../../services/applications/cli/application-client.ts';
-import type { MemberList } from '../../services/applications/cli/data-risks.ts';
-import { confirmStops } from '../../services/applications/cli/forgotten-flags.ts';
 import {
-  confirmRenames,
-  confirmServiceRenames,
-} from '../../services/applications/cli/renamed-volumes.ts';
+  confirmApplicationRisks,
+  confirmServiceRisks,
+} from '../../services/applications/cli/confirm-risks.ts';
+import type { NamedMembers } from '../../services/applications/cli/data-risks.ts';
+import { confirmStops } from '../../services/applications/cli/forgotten-flags.ts';
 import { confirmServiceChanges } from '../../services/applications/cli/service-changes.ts';
 import type { ApplicationSpec, ApplicationView } from '../../services/applications/core/schema.ts';
 import { confirmLostLabels } from '../../services/sites/cli/lost-labels.ts';
@@ -51,7 +51,7 @@ export async function withPrepared<T>(
   const native = manifests.flatMap(({ localWork, resource }) => (localWork ? [] : resource));
   const changes = await confirmServiceChanges({ ...context, flags }, native);
   const standalone = changes.filter(({ isMember }) => !isMember);
-  if (standalone.length > 0) await confirmServiceRenames({ ...context, flags }, standalone);
+  if (standalone.length > 0) await confirmServiceRisks({ ...context, flags }, standalone);
   const prepared: Manifest[] = [];
   const projects: { manifest: Manifest; preparation: Preparation }[] = [];
   for (const manifest of manifests) {
@@ -63,7 +63,7 @@ export async function withPrepared<T>(
     const preparation = { ...context, flags, current };
     await confirmStops(preparation, manifest);
     if (isPerSiteProject(manifest)) projects.push({ manifest, preparation });
-    else await confirmRenames(preparation, readMembers(manifest));
+    else await confirmApplicationRisks(preparation, readMembers(manifest));
     prepared.push(manifest.localWork ? await completeProject(preparation, manifest) : manifest);
   }
   const previews = projects.length > 0 ? await preview(context, prepared) : [];
@@ -71,11 +71,11 @@ export async function withPrepared<T>(
     const { name } = manifest.resource.metadata;
     const after = previews.find((one) => one.kind === 'Application' && one.name === name)?.after;
     // The cast is safe, because the result belongs to an application.
-    const converted = after && {
-      name,
-      resources: (after.spec as ApplicationView['spec']).resources,
-    };
-    await confirmRenames(preparation, converted ?? readMembers(manifest));
+    const spec = after?.spec as ApplicationView['spec'] | undefined;
+    // The members of an unchanged project differ only if another site has become the first.
+    if (spec?.source === null) continue;
+    const converted = spec && { name, resources: spec.resources };
+    await confirmApplicationRisks(preparation, converted ?? readMembers(manifest));
   }
   return send(prepared);
 }
@@ -103,7 +103,7 @@ async function preview({ client }: HookContext, manifests: readonly Manifest[]) 
 }
 
 /** The members as far as this machine knows them. Null if they are invalid. */
-function readMembers({ resource, survey }: Manifest): MemberList | null {
+function readMembers({ resource, survey }: Manifest): NamedMembers | null {
   const { name } = resource.metadata;
   const written = survey ? { ...resource, spec: { resources: survey } } : resource;
   const resolved = resolveNames(written, namespaceOf(name));

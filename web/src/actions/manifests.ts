@@ -15,8 +15,8 @@ import {
   type DataRisk,
   findDataRisks,
   findKeptVolumeRisks,
-  type MemberList,
   membersOfService,
+  type NamedMembers,
   namesOfUsed,
 } from '../../../src/services/applications/cli/data-risks.ts';
 import type { ApplicationView } from '../../../src/services/applications/core/schema.ts';
@@ -106,7 +106,7 @@ export async function readDataRisks(results: readonly ApplyResult[]): Promise<Da
   const used = namesOfUsed(items);
   return changes.flatMap(({ after, before, kind, name }) => {
     if (!after) return [];
-    const membersOf = ({ spec }: typeof after): MemberList => {
+    const membersOf = ({ spec }: typeof after): NamedMembers => {
       if (kind === 'Service') return membersOfService(name, spec);
       const { resources, source } = spec as ApplicationView['spec']; // the kind is Application
       return { name, resources, isPerSiteProject: source !== undefined };

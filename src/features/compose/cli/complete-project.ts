@@ -11,7 +11,7 @@ export async function completeCompose(
 ): Promise<Manifest> {
   const work = manifest.localWork as ComposeWork; // `composeFormat` has written it
   const members = new ProjectMembers(manifest, preparation.current);
-  // Ask all questions before a build makes the user wait.
+  // Ask about seeds before a build makes the user wait.
   await addSeeds(preparation, work, members);
   await addImages(preparation, work, members);
   return members.toManifest();

@@ -27,7 +27,7 @@ interface VolumeUse {
 }
 
 /** The members of an application, or a single service outside any application. */
-export interface MemberList {
+export interface NamedMembers {
   readonly name: string;
   readonly resources: readonly ListedMember[];
   /** The host paths of a per-site project may contain values that only the orchestrator has. */
@@ -46,7 +46,7 @@ export function namesOfUsed(volumes: readonly VolumeView[]): ReadonlySet<string>
   return new Set(volumes.flatMap((one) => (one.id === undefined ? [] : one.name)));
 }
 
-export function membersOfService(name: string, spec: unknown): MemberList {
+export function membersOfService(name: string, spec: unknown): NamedMembers {
   return { name, resources: [{ kind: 'Service', metadata: { name, labels: {} }, spec }] };
 }
 
@@ -55,8 +55,8 @@ export function membersOfService(name: string, spec: unknown): MemberList {
  * exist. A host path is often a socket or a config file, so its loss counts only on request.
  */
 export function findDataRisks(
-  previous: MemberList,
-  { name, resources }: MemberList,
+  previous: NamedMembers,
+  { name, resources }: NamedMembers,
   used: ReadonlySet<string>,
   { includesHostPaths }: { readonly includesHostPaths: boolean },
 ): DataRisk[] {
@@ -99,7 +99,7 @@ export function findDataRisks(
   return risks.filter(({ facts }) => facts.length > 0);
 }
 
-function findEndedBackups(current: MemberList, members: readonly ListedMember[]): DataRisk[] {
+function findEndedBackups(current: NamedMembers, members: readonly ListedMember[]): DataRisk[] {
   const lost = findLostBackupSetting(servicesOf(current.resources), servicesOf(members));
   if (!lost) return [];
   const subject = lost === 'hostFolders' ? `The host folders of ${current.name}` : current.name;
@@ -147,7 +147,7 @@ function describeCoveredImageVolumes(
 
 /** Like `describeCoveredImageVolumes`, for a new writable host path or tmpfs. */
 function describeHiddenImageVolumes(
-  current: MemberList,
+  current: NamedMembers,
   members: readonly ListedMember[],
   used: ReadonlySet<string>,
 ): string[] {
@@ -166,7 +166,7 @@ function describeHiddenImageVolumes(
 
 /** After `delete app`, only the names of the kept volumes tell what the application was. */
 export function findKeptVolumeRisks(
-  { name, resources }: MemberList,
+  { name, resources }: NamedMembers,
   used: ReadonlySet<string>,
 ): DataRisk[] {
   const mounted = usesOf(name, resources).map(({ volume }) => volume);
@@ -186,7 +186,7 @@ export function findKeptVolumeRisks(
  * hidden by a new mount. The caller asks separately about the volumes in `renamed`.
  */
 function describeUncoveredPaths(
-  current: MemberList,
+  current: NamedMembers,
   members: readonly ListedMember[],
   used: ReadonlySet<string>,
   renamed: ReadonlySet<string>,
@@ -249,7 +249,7 @@ function resolvePath(mounts: readonly Mount[], path: string): Mount | undefined 
   return { ...mount, subpath };
 }
 
-function describeLostHostPaths(current: MemberList, members: readonly ListedMember[]): string[] {
+function describeLostHostPaths(current: NamedMembers, members: readonly ListedMember[]): string[] {
   const mountsOf = (spec: ServiceSpec) => (spec.runtime === 'container' && spec.mounts) || [];
   const next = new Map(servicesOf(members).map(({ name, spec }) => [name, mountsOf(spec)]));
   return servicesOf(current.resources).flatMap(({ name, spec }) =>

@@ -10,8 +10,8 @@ import {
   type DataRisk,
   findDataRisks,
   findKeptVolumeRisks,
-  type MemberList,
   membersOfService,
+  type NamedMembers,
   namesOfUsed,
 } from './data-risks.ts';
 import { type ListedMember, servicesOf } from './listed-members.ts';
@@ -20,9 +20,9 @@ import type { RedeclaredService } from './service-changes.ts';
 type Context = Omit<Preparation, 'current'>;
 
 /** Throws unless the user accepts each risk of an application's next version. */
-export async function confirmRenames(
+export async function confirmApplicationRisks(
   preparation: Preparation,
-  next: MemberList | null,
+  next: NamedMembers | null,
 ): Promise<void> {
   if (!next) return; // the manifest is invalid, which the API reports
   const { client, current, shell } = preparation;
@@ -35,8 +35,8 @@ export async function confirmRenames(
   await confirmRisks(preparation, next.name, risks);
 }
 
-/** Like `confirmRenames`, for services that belong to no application. */
-export async function confirmServiceRenames(
+/** Like `confirmApplicationRisks`, for services that belong to no application. */
+export async function confirmServiceRisks(
   context: Context,
   changes: readonly RedeclaredService[],
 ): Promise<void> {
