@@ -23,3 +23,12 @@ test.each([
     { resource: { spec: { volumes: [{ name: 'data', path: '/data' }] } } },
   ]);
 });
+
+test("the project's backup settings may require a site's value", () => {
+  const text = `
+    x-tendril: { perSite: true, backup: { schedule: "\${CRON:?}" } }
+    services: { db: { image: postgres:16 } }`;
+  const files = [{ path: 'compose.yaml', text }];
+  const packed = packProject({ tree: null, files, variables: { shell: {} }, folderName: 'shop' });
+  expect(packed).toMatchObject({ ok: true, value: { isPerSite: true } });
+});

@@ -36,7 +36,8 @@ function expand(field: ComposeField, written: string, noted: Set<string>): Compo
   const isDefault = section === 'x-tendril' && path[1] === 'defaults';
   const extended = isDefault ? name : section === 'services' && name === 'x-tendril' && path[3];
   // The name and the target of the project are decided on the user's machine.
-  const isLocal = section === 'name' || (section === 'x-tendril' && !isDefault);
+  const isTarget = section === 'x-tendril' && !isDefault && path[1] !== 'backup';
+  const isLocal = section === 'name' || isTarget;
   try {
     const { secret, text, unset } = interpolate(
       written,
