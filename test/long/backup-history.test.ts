@@ -1,5 +1,5 @@
 /** Which snapshots a node takes and keeps, and which one is the latest, with Debian's restic. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -184,7 +184,7 @@ async function removeOuterMember({ hasOwnDisk }: { readonly hasOwnDisk: boolean 
   await mkdir(join(outer, 'till'));
   if (hasOwnDisk) execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', join(outer, 'till')]);
   onTestFinished(async () => {
-    if (hasOwnDisk) execFileSync('umount', ['--lazy', join(outer, 'till')]);
+    if (hasOwnDisk) spawnSync('umount', ['--lazy', join(outer, 'till')]);
     await rm(outer, { recursive: true });
   });
   const shop = await openShopWithPostgresImage();
@@ -236,6 +236,14 @@ test('a folder on its own disk is not emptied, and gets its own backups', OPTION
   await writeFile(sales, 'damaged');
   await tendril('volume restore shop --on ulm --yes');
   expect(await readFile(sales, 'utf8')).toBe('saved');
+});
+
+test('an empty mount point in a snapshot does not count as the data', OPTIONS, async () => {
+  const { attempt, outer, tendril } = await removeOuterMember({ hasOwnDisk: true });
+  await tendril('stop shop');
+  execFileSync('umount', [join(outer, 'till')]);
+  const { stderr } = await attempt('volume restore shop --on ulm --yes');
+  expect(stderr).toContain(`${outer}/till is not in the snapshot`);
 });
 
 test('a restore names a missing volume that is newer than its snapshot', OPTIONS, async () => {

@@ -143,7 +143,8 @@ export class LocalApplication {
    * scaled to 0. They must not drop out of the backups.
    */
   #findUnattended(reports: readonly VolumeReport[], mountPoints: readonly string[]): DataFolders {
-    const { folders, members } = this;
+    const { folders, members, policy } = this;
+    const saved = policy.hostFolders ? folders.hostFolders : [];
     const previous = members.length > 0 ? this.snapshots.all.find(isBackup) : undefined;
     // A host folder that a running service has stopped mounting is left out on purpose.
     const attended = this.components.agent.core.assignments.map(hostVolumeOf);
@@ -156,10 +157,10 @@ export class LocalApplication {
       ),
       hostFolders: (previous?.hostFolders ?? []).filter(
         (path) =>
-          // The outer folder would stand for a folder in use, without containing its files.
-          !folders.hostFolders.some(
-            (own) => own === path || isOnInnerMount(own, path, mountPoints),
-          ) && kept.some((one) => one.folders?.includes(path)),
+          !folders.hostFolders.includes(path) &&
+          // An outer folder would stand for a folder in use, without containing its files.
+          !saved.some((own) => isOnInnerMount(own, path, mountPoints)) &&
+          kept.some((one) => one.folders?.includes(path)),
       ),
     };
   }

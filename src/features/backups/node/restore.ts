@@ -110,7 +110,9 @@ async function warnOfOmissions(
         `${name} is not in the snapshot; if it is missing, run tendril volume accept-loss`,
       );
   }
-  for (const path of policy.hostFolders ? layout.hostFolders : [])
+  // A replacement box has no instances yet, and therefore no policy.
+  const hasHostFolders = policy.hostFolders || snapshot.hostFolders.length > 0;
+  for (const path of hasHostFolders ? layout.hostFolders : [])
     if (!restored.hostFolders.some((outer) => isWithin(path, outer)))
       progress.warn(`${path} is not in the snapshot, and keeps its data`);
 }
@@ -131,7 +133,7 @@ async function findSavedFolders(
     const unpacked = join(draft, draftPathOf(path));
     if ((await realpath(unpacked).catch(() => null)) !== unpacked) return false;
     // An empty folder may have been a mount point at the time.
-    return (await stat(unpacked)).isFile() || (await hasFiles(unpacked)) || !(await hasFiles(path));
+    return (await stat(unpacked)).isFile() || (await hasFiles(unpacked));
   };
   const found: string[] = [];
   for (const path of paths.toSorted()) {
