@@ -14,7 +14,7 @@ import { BodyTooLarge, createAgent, readBody, sendRequest } from '../../io/http-
 import type { ClusterPath } from '../context/cluster-path.ts';
 import { Exit } from '../exit-codes.ts';
 import { credentialFor } from './credential.ts';
-import { connectionFailure, Failure, notTendril, refusal, StreamBroken } from './failures.ts';
+import { connectionFailure, Failure, notTendril, refusal } from './failures.ts';
 import type { AdoptSocket } from './web-socket.ts';
 
 export interface RequestOptions {
@@ -26,6 +26,7 @@ export interface RequestOptions {
 /** The timeouts of one attempt, measured from its start. */
 export interface RequestTimeouts {
   readonly connectMs: number;
+  /** Until the response's headers arrive. A JSON body may then pause for as long again. */
   readonly answerMs: number;
 }
 
@@ -85,7 +86,7 @@ export class Exchange {
     timeouts: RequestTimeouts,
   ) {
     const head = await this.open(server, method, path, options, timeouts);
-    return { head, body: await this.#readJson(server, head) };
+    return { head, body: await this.#readJson(server, head, timeouts) };
   }
 
   /** Resolves to a 2xx response, whose body the caller reads. Rejects with a `Failure`. */
@@ -116,7 +117,7 @@ export class Exchange {
       },
       body: bytes,
     };
-    return this.#successful(server, await this.#send(agent, server, request, timeouts));
+    return this.#successful(server, await this.#send(agent, server, request, timeouts), timeouts);
   }
 
   /** Opens a WebSocket. Rejects with a `Failure`. */
@@ -134,7 +135,7 @@ export class Exchange {
     if (this.#ended.aborted) throw new Exit('interrupted');
     const name = this.describe(server);
     if ('error' in outcome) throw connectionFailure(name, outcome.error, outcome.progress);
-    throw refusal(name, outcome.refused, await this.#readText(server, outcome.refused));
+    throw refusal(name, outcome.refused, await this.#readText(server, outcome.refused, timeouts));
   }
 
   async close(): Promise<void> {
@@ -214,11 +215,9 @@ export class Exchange {
     });
     try {
       const request = { method: 'GET', path: '/v1/ca', headers: {} };
-      const response = await this.#successful(
-        server,
-        await this.#send(agent, server, request, timeouts),
-      );
-      return await this.#readJson(server, response);
+      const response = await this.#send(agent, server, request, timeouts);
+      await this.#successful(server, response, timeouts);
+      return await this.#readJson(server, response, timeouts);
     } finally {
       agent.destroy();
     }
@@ -265,14 +264,26 @@ export class Exchange {
     }
   }
 
-  async #successful(server: string, response: IncomingMessage): Promise<IncomingMessage> {
+  async #successful(
+    server: string,
+    response: IncomingMessage,
+    timeouts: RequestTimeouts,
+  ): Promise<IncomingMessage> {
     const { statusCode = 0 } = response;
     if (statusCode >= 200 && statusCode < 300) return response;
-    throw refusal(this.describe(server), response, await this.#readText(server, response));
+    throw refusal(
+      this.describe(server),
+      response,
+      await this.#readText(server, response, timeouts),
+    );
   }
 
-  async #readJson(server: string, response: IncomingMessage): Promise<unknown> {
-    const text = await this.#readText(server, response);
+  async #readJson(
+    server: string,
+    response: IncomingMessage,
+    timeouts: RequestTimeouts,
+  ): Promise<unknown> {
+    const text = await this.#readText(server, response, timeouts);
     if (text === '') return null;
     try {
       return JSON.parse(text);
@@ -281,9 +292,21 @@ export class Exchange {
     }
   }
 
-  async #readText(server: string, response: IncomingMessage): Promise<string> {
+  async #readText(
+    server: string,
+    response: IncomingMessage,
+    { answerMs }: RequestTimeouts,
+  ): Promise<string> {
+    const progress = { connected: true, timeout: '' };
+    // The connection stays open if the server, or the site that it forwards for, loses power.
+    const timer = setTimeout(() => {
+      progress.timeout = `the response stopped arriving for ${answerMs / 1000} s`;
+      response.destroy(new Error(progress.timeout));
+    }, answerMs);
     try {
-      return (await readBody(response, limits.responseBodyBytes)).toString();
+      const body = readBody(response, limits.responseBodyBytes);
+      response.on('data', () => timer.refresh());
+      return (await body).toString();
     } catch (error) {
       if (error instanceof BodyTooLarge)
         throw new Failure(
@@ -294,7 +317,9 @@ export class Exchange {
           ),
         );
       if (this.#ended.aborted) throw new Exit('interrupted');
-      throw new Failure('lost', new StreamBroken(this.describe(server), error));
+      throw connectionFailure(this.describe(server), error as Error, progress);
+    } finally {
+      clearTimeout(timer);
     }
   }
 }

@@ -108,6 +108,17 @@ describe('a request whose answer is lost', () => {
     expect(await connect(server).json('GET', '/v1/status')).toEqual({});
   });
 
+  it.each([200, 503])('times out if the body of a %i response stops arriving', async (status) => {
+    const server = await serve((_, response) => {
+      response.writeHead(status, { 'content-length': 100 });
+      response.write('{"half":');
+    });
+    await expect(connect(server, { retryMs: 500 }).json('GET', '/v1/nodes')).rejects.toMatchObject({
+      code: 'unreachable',
+      message: expect.stringContaining('the response stopped arriving'),
+    });
+  });
+
   it('is not sent again after a refusal', async () => {
     let asked = 0;
     let code: ErrorCode = 'conflict';
