@@ -1,6 +1,10 @@
 /** Other streams give up after half a minute. */
+import { appendFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { startDeployment } from '../rig/deployment.ts';
+import { Network } from '../rig/network.ts';
 import { startCommand } from '../rig/running-command.ts';
 
 const OUTAGE_MS = 45_000;
@@ -32,3 +36,30 @@ test.concurrent.each(['root', 'garching-1'])(
   },
   180_000,
 );
+
+// The site gives up the quiet connection during the outage, and its reset never arrives.
+test.concurrent("logs SERVICE -f continues after a site's uplink has dropped all packets", async () => {
+  const network = await Network.open();
+  const site = await startDeployment({ clusters: { garching: 1 }, network });
+  try {
+    const file = join(site.directory, 'lines');
+    await appendFile(file, 'before\n', { mode: 0o644 });
+    await site.apply('root', 'quiet', {
+      command: ['tail', '-f', file],
+      disconnect: { lostAfter: '10m' },
+    });
+    const followed = startCommand(site, '--context', 'root', 'logs', 'quiet', '-f');
+    await followed.says('| before\n');
+    await network.setCut('garching', 'root', true);
+    await delay(OUTAGE_MS);
+    await network.heal();
+    await appendFile(file, 'after\n');
+    const hasContinued = () => followed.said.stdout.includes('| after\n');
+    await site.until('the output continues', hasContinued, 90_000);
+    await followed.interrupt();
+    expect(followed.said.stdout.match(/\| \w+/g)).toEqual(['| before', '| after']);
+  } finally {
+    await site.abandon();
+    await network.close();
+  }
+}, 240_000);

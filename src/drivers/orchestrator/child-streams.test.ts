@@ -19,11 +19,11 @@ it('accepts a stream only from the child that was asked for it', async () => {
   const { streams, requested } = setUp();
   const dialled = streams.dial('n1');
   const [id = ''] = requested;
-  expect([streams.expects(id, 'n2'), streams.expects(id, 'n1')]).toEqual([false, true]);
+  expect([streams.findPurpose(id, 'n2'), streams.findPurpose(id, 'n1')]).toEqual([null, 'request']);
   const stream = new PassThrough();
   streams.arrived(id, stream);
   expect(await dialled).toBe(stream);
-  expect(streams.expects(id, 'n1')).toBe(false);
+  expect(streams.findPurpose(id, 'n1')).toBeNull();
 });
 
 it('asks a child again that has connected meanwhile', () => {
@@ -67,6 +67,6 @@ it('does not let a silent child use up the requests of the others', async () => 
   const [oldest] = Array.from({ length: limits.openStreams }, () => streams.dial('silent'));
   await expect(streams.dial('silent')).rejects.toMatchObject({ code: 'limit_reached' });
   void streams.dial('n1');
-  expect(streams.expects(requested.at(-1) ?? '', 'n1')).toBe(true);
+  expect(streams.findPurpose(requested.at(-1) ?? '', 'n1')).toBe('request');
   await expect(oldest).rejects.toMatchObject({ code: 'unavailable' });
 });

@@ -14,8 +14,12 @@ const DIAL_BACK_TIMEOUT_MS = 15_000;
 
 const STOPPING = 'the orchestrator is shutting down';
 
+/** A `tunnel` stays open while it is idle, and checks its own connection before each use. */
+export type StreamPurpose = 'request' | 'tunnel';
+
 interface PendingStream {
   readonly child: string;
+  readonly purpose: StreamPurpose;
   readonly arrived: (stream: Duplex) => void;
   readonly failed: (why: string) => void;
 }
@@ -41,7 +45,7 @@ export class ChildStreams {
    * Asks the child to dial back, and resolves with the stream. Rejects with `unavailable` if the
    * child does not do so in time.
    */
-  dial(child: string): Promise<Duplex> {
+  dial(child: string, purpose: StreamPurpose = 'request'): Promise<Duplex> {
     const { clock, newId, request } = this.#components;
     if (this.#isStopped) return Promise.reject(new CodedError('unavailable', STOPPING));
     if (this.#pending.size >= limits.openStreams && !this.#makeRoomFor(child))
@@ -63,6 +67,7 @@ export class ChildStreams {
       );
       this.#pending.set(id, {
         child,
+        purpose,
         arrived: (stream) => {
           cancelTimer();
           resolve(stream);
@@ -100,9 +105,10 @@ export class ChildStreams {
       if (pending.child === child) this.#components.request(child, id);
   }
 
-  /** Whether this child has been asked for this stream. Must be checked before the HTTP upgrade. */
-  expects(id: string, child: string): boolean {
-    return this.#pending.get(id)?.child === child;
+  /** Returns null unless this child has been asked for this stream. Call it before the upgrade. */
+  findPurpose(id: string, child: string): StreamPurpose | null {
+    const pending = this.#pending.get(id);
+    return pending?.child === child ? pending.purpose : null;
   }
 
   arrived(id: string, stream: Duplex): void {

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { dialReplicaOptions } from '../../adapters/tls/dial.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
-import type { ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
+import type { ChildStreams, StreamPurpose } from '../../drivers/orchestrator/child-streams.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 
@@ -19,10 +19,11 @@ export interface ChildDialer {
 export async function dialChild(
   { core, group, identity, streams }: ChildDialer,
   child: string,
+  purpose?: StreamPurpose,
 ): Promise<Duplex> {
   const via = core.viaOf(child);
   const replica = via === null ? null : group.replicaNamed(via);
-  if (replica === null) return streams.dial(child);
+  if (replica === null) return streams.dial(child, purpose);
   const { dialThrough } = await import('../../adapters/streams/dial-back.ts');
   return dialThrough(
     group.dialUrl(replica),

@@ -41,6 +41,12 @@ import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 import type { LocalNode } from '../worker/local-node.ts';
 import type { RejectionLog } from './rejection-log.ts';
 
+/**
+ * After a power cut or an outage at the child, nothing else would end a response that the child
+ * had begun, such as a log. Idle tunnels are not probed, because a metered link would pay for that.
+ */
+const STREAM_KEEPALIVE_MS = 60_000;
+
 export interface UpgradeComponents {
   readonly core: Pick<Orchestrator, 'state' | 'leads' | 'isServing' | 'viaOf'>;
   readonly driver: Pick<OrchestratorDriver, 'childRefused'>;
@@ -90,11 +96,12 @@ export function serveUpgrades(
     const child = admitChild(components, isOnDemand, request, socket);
     if (child === null) return;
     const id = lastSegment(STREAMS_PATH, request);
-    if (!streams.expects(id, child.name)) refuseUpgrade(socket, 'not_found');
-    else
-      webSockets.handleUpgrade(request, socket, head, (webSocket) =>
-        streams.arrived(id, streamOver(webSocket, bypassesOf(child))),
-      );
+    const purpose = streams.findPurpose(id, child.name);
+    if (purpose === null) return refuseUpgrade(socket, 'not_found');
+    if (purpose === 'request') request.socket.setKeepAlive(true, STREAM_KEEPALIVE_MS);
+    webSockets.handleUpgrade(request, socket, head, (webSocket) =>
+      streams.arrived(id, streamOver(webSocket, bypassesOf(child))),
+    );
   });
 
   server.onUpgrade(TUNNEL_PATH, (request, socket, head) => {

@@ -439,7 +439,7 @@ export class Relay implements Subsystem {
       // connections would queue up behind it.
       if (!this.#components.core.hasSession(child))
         throw new CodedError('unavailable', `${child} is not connected`);
-      return Tunnel.request(await dialChild(this.#components, child), child);
+      return Tunnel.request(await dialChild(this.#components, child, 'tunnel'), child);
     });
     this.#toChildren.set(member, tunnel);
     return tunnel;
