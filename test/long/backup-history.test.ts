@@ -267,7 +267,7 @@ test('a restore names a missing volume that is newer than its snapshot', OPTIONS
 });
 
 test('a node reports the schedule that it has lost with a member', OPTIONS, async () => {
-  const { fleet } = await openShop();
+  const { fleet, tendril } = await openShop();
   const apply = (replicas: number) => {
     const sleeper = { runtime: 'process', command: ['sleep', '1d'] };
     const resources = [
@@ -286,10 +286,28 @@ test('a node reports the schedule that it has lost with a member', OPTIONS, asyn
   await apply(1);
   await untilBackup('the schedule is known', ({ overdueAtMs }) => overdueAtMs !== undefined);
   await apply(0);
-  await untilBackup(
-    'the schedule is reported as lost',
-    ({ deadlineFromMs, overdueAtMs }) => deadlineFromMs !== undefined && overdueAtMs === undefined,
-  );
+  const isShown = async () => (await tendril('get volumes')).includes('unscheduled');
+  await fleet.until('the schedule is reported as lost', isShown, BOUND_MS);
+});
+
+test('an abort warns that it ends the backups, and the volume shows it', OPTIONS, async () => {
+  const { attempt, fleet, tendril } = await openShop();
+  const spec = { replicas: 'per-site' as const, volumes };
+  await fleet.apply('root', 'till', spec);
+  await tendril('restart till --wait');
+  await fleet.apply('root', 'till', {
+    ...spec,
+    command: ['sleep', '1d'],
+    update: { provenAfter: '10m' },
+    backup: { schedule: '0 3 1 1 *' },
+  });
+  const isScheduled = async () =>
+    (await fleet.api('root').volumes()).some(({ backup }) => backup?.overdueAtMs);
+  await fleet.until('the schedule is known', isScheduled, BOUND_MS);
+  expect(await tendril('get volumes')).not.toContain('unscheduled');
+  expect((await attempt('rollout abort till')).stderr).toContain('till is no longer backed up');
+  const isShown = async () => (await tendril('get volumes')).includes('unscheduled');
+  await fleet.until('the schedule is reported as lost', isShown, BOUND_MS);
 });
 
 test("apply asks about mounts and images that depend on a site's values", OPTIONS, async () => {
@@ -316,6 +334,10 @@ test("apply asks about mounts and images that depend on a site's values", OPTION
     );
   await fleet.until('the root knows the data', hasData, BOUND_MS);
   await succeeds(apply(projectWith('db', [])));
+  // The members of the unchanged project now have the paths of another first site.
+  await succeeds(apply(manifestOf('Site', 'aachen', { values: { ...values, DIR: '/srv/other' } })));
+  await succeeds(apply(projectWith('db', [])));
+  await succeeds(fleet.cli('--context', 'root', 'delete', 'site', 'aachen'));
   for (const [project, fact] of [
     [projectWith('db', [`$DIR:${POSTGRES_DATA}`]), 'would no longer see any data'],
     [projectWith('postgres', []), 'shop-postgres/image-volumes would start empty'],

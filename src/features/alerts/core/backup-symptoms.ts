@@ -7,6 +7,7 @@
  *    declares is overdue, for example after a pin or a rollback at its site.
  */
 import { splitLevel } from '../../../core/base/ids.ts';
+import { hasLostSchedule } from '../../../core/model/lost-schedule.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import {
   type BackupSettings,
@@ -39,7 +40,7 @@ export function findBackupSymptoms(state: OrchestratorState, referenceMs: number
       const backup = correctedBackupOf(record);
       if (!backup || record.state === 'deleted' || record.state === 'lost') continue;
       const isOverdue = referenceMs > (backup.overdueAtMs ?? Infinity);
-      const isUnscheduled = backup.deadlineFromMs !== undefined && backup.overdueAtMs === undefined;
+      const isUnscheduled = hasLostSchedule(backup);
       if (!isOverdue && !isUnscheduled && !backup.verifyProblem) continue;
       applications ??= indexApplications(state);
       const application = applications.get(record.name);
