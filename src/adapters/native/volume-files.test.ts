@@ -3,6 +3,7 @@ import {
   chown,
   mkdir,
   mkdtemp,
+  readdir,
   readFile,
   rename,
   rm,
@@ -11,8 +12,9 @@ import {
   writeFile,
 } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { draftPathOf } from '../../ports/volume-folders.ts';
 import { DraftedVolumeFiles } from './volume-files.ts';
 import { commitReplacement } from './volume-replacements.ts';
 
@@ -66,6 +68,19 @@ test.each(['db/c', 'db/image-volumes'])(
     expect(await readAfterRestart()).toEqual(['old', 'old']);
   },
 );
+
+test.each(['folder', 'file'])('a link above a host %s gets no new folders', async (type) => {
+  const [target, path] = [join(directory, 'target'), join(directory, 'link/inner/data')];
+  await mkdir(target);
+  await symlink(target, join(directory, 'link'));
+  const draft = join(directory, '.drafts/db/data', draftPathOf(path));
+  await mkdir(type === 'folder' ? draft : dirname(draft), { recursive: true });
+  if (type === 'file') await writeFile(draft, 'new');
+  const withHostPath = { ...plan, hostFolders: [path] };
+  const commit = commitReplacement(directory, join(directory, '.committed/db'), withHostPath);
+  await expect(commit).rejects.toThrow('behind a symbolic link');
+  expect(await readdir(target)).toEqual([]);
+});
 
 test("docker/private-image-volumes: an archive's owner and mode apply only to the data", async () => {
   const paths = ['db/image-volumes', 'db/image-volumes/db-1', 'db/image-volumes/db-1/data'];

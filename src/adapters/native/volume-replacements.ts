@@ -76,10 +76,8 @@ export async function commitReplacement(
     const depth = !isHostFolder && basename(name) === IMAGE_VOLUMES ? 2 : 0;
     if (!(await secureFolders(draft, depth))) throw notFolder(name);
     const folder = isHostFolder ? name : join(directory, name);
-    await mkdir(isHostFolder ? folder : dirname(folder), {
-      recursive: true,
-      mode: isHostFolder ? 0o755 : 0o700,
-    });
+    if (isHostFolder) await createHostFolder(folder);
+    else await mkdir(dirname(folder), { recursive: true, mode: 0o700 });
     mountPoints.push(...(await findOwnMounts(folder, drafts)));
     if (isHostFolder) await requireSpace(draft, folder, name, growth);
     else if (!(await isRenamable(folder, draft))) {
@@ -191,13 +189,22 @@ async function copyOverFile(draft: string, path: string): Promise<void> {
   await runOnBoth('cp -aT /new /old; sync -f /old', draft, path);
 }
 
+/** The sandbox also refuses a path with a link, but only after the folders have been created. */
+async function createHostFolder(path: string): Promise<void> {
+  let existing = path;
+  while (!existsSync(existing)) existing = dirname(existing);
+  if ((await realpath(existing)) !== existing)
+    throw new CodedError('volume_failed', `${path} is behind a symbolic link`);
+  await mkdir(path, { recursive: true, mode: 0o755 });
+}
+
 /** An absent file is created only after the commit, so that no service starts with an empty one. */
 async function checkHostFile(draft: string, path: string, growth: DiskGrowth): Promise<void> {
   const found = await lstat(path).catch(() => null);
   if (found?.isFile()) return requireSpace(draft, path, path, growth);
   if (found) throw new CodedError('conflict', `${path} is a file only in the new data; remove it`);
   const folder = dirname(path);
-  await mkdir(folder, { recursive: true, mode: 0o755 });
+  await createHostFolder(folder);
   await runOnBoth('touch /old', draft, folder);
   await addGrowth(growth, folder, path, { bytes: (await lstat(draft)).blocks * 512, inodes: 1 });
 }
