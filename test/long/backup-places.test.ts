@@ -83,12 +83,11 @@ test("a team reaches its own snapshots, and no other team's", async () => {
     expect(exitCode, stderr).toBe(0);
   }
   const { id: snapshot } = must((await listSnapshots('db.red'))[0], 'a snapshot');
-  for (const action of [
-    { type: 'restore', allowsOtherSite: true },
-    { type: 'verify' },
-    { type: 'forget' },
-  ])
-    expect(await runJob(blue.api, 'db.blue', 'ulm', { ...action, snapshot })).toBe('not_found');
+  for (const type of ['restore', 'verify', 'forget'])
+    expect(await runJob(blue.api, 'db.blue', 'ulm', { type, snapshot })).toBe('not_found');
+  const fromOtherSite = { type: 'restore', snapshot, allowsOtherSite: true };
+  expect(await runJob(edge.api('root'), 'db.blue', 'ulm', fromOtherSite)).toBe('not_found');
+  await expect(runJob(red.api, 'db.red', 'ulm', fromOtherSite)).rejects.toThrow('host.mounts');
   for (const at of ['/v1', '/v1/clusters/ulm/api'])
     for (const name of ['db.red', 'db.red.1']) {
       const body = { id: snapshot.slice(32), action: { type: 'restore', snapshot } };

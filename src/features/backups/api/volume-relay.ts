@@ -67,9 +67,13 @@ export class VolumeRelay {
     if (members.length === 0 && action.type !== 'forget' && action.type !== 'verify')
       throw new CodedError('not_found', `application or service ${order.name}; apply it first`);
     const child = await this.#authorise(target, action);
-    // A site reads its own copies anyway, and gets another site's only if the operator says so.
-    if (action.type === 'restore' && (action.allowsOtherSite || !this.#isCluster(child)))
-      this.#components.catalog.grant(child, layout.application, action.snapshot);
+    if (action.type === 'restore') {
+      const { allowsOtherSite = false, snapshot: id } = action;
+      const { application } = layout;
+      // A site reads its own copies anyway, and gets another site's only if the operator says so.
+      if (allowsOtherSite || !this.#isCluster(child))
+        this.#components.catalog.grant({ allowsOtherSite, application, child, id });
+    }
     const job = await this.#call(target, child, START_JOB, { ...order, layout });
     return { ...job, on: joinPath(child, job.on) };
   }

@@ -1,6 +1,7 @@
 /** The request that authorises and audits each access to an application's data. */
 
 import { hostAccessOf } from '../../../core/access/host-access.ts';
+import type { Permission } from '../../../core/access/permissions.ts';
 import { scopeOfVolume } from '../../../core/access/scopes.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok } from '../../../core/base/result.ts';
@@ -21,13 +22,19 @@ function touchesFiles(action: AccessVolumes['action']['type']): boolean {
   return action !== 'snapshot' && action !== 'verify' && action !== 'forget';
 }
 
+function listPermissions(action: AccessVolumes['action']): Permission[] {
+  const permissions: Permission[] = action.type === 'read' ? [] : ['services.write'];
+  if (touchesFiles(action.type)) permissions.push('instances.exec');
+  // The receiving box can read the whole copy, including the host folders of former members.
+  if (action.type === 'restore' && action.allowsOtherSite) permissions.push('host.mounts');
+  return permissions;
+}
+
 export const BACKUP_REQUESTS: RequestDefinitions<AccessVolumes> = {
   accessVolumes: {
     since: 1,
-    needs: ({ action: { type }, name }) => [
-      ...(type === 'read' ? [] : [['services.write', scopeOfVolume(name)] as const]),
-      ...(touchesFiles(type) ? [['instances.exec', scopeOfVolume(name)] as const] : []),
-    ],
+    needs: ({ action, name }) =>
+      listPermissions(action).map((permission) => [permission, scopeOfVolume(name)] as const),
     hostUsers: (state, { action, name }) =>
       touchesFiles(action.type)
         ? locateData(state, name).members.flatMap(({ service, spec }) =>

@@ -94,7 +94,7 @@ export class AutomaticRestores {
     const action = { type: 'restore', snapshot } as const;
     const outcome = await driver.submit({ type: 'accessVolumes', name, child, action });
     if (!outcome.ok) throw new CodedError(outcome.error.code, outcome.error.what);
-    catalog.grant(child, name, snapshot);
+    catalog.grant({ child, application: name, id: snapshot, allowsOtherSite: false });
     const id = randomBytes(16).toString('hex');
     let job = await callNode(child, START_JOB, { action, automatic, id, layout, name }, { signal });
     while (job.state === 'running') job = await callNode(child, READ_JOB, { id, name }, { signal });

@@ -33,7 +33,7 @@ export const backupsOnReplica: ReplicaFeature = {
       isOnline: (child) => core.isServing && relay.isOnline(child),
     });
     const catalogForUsers: CopyCatalog = {
-      grant: (...grant) => catalog.grant(...grant),
+      grant: (grant) => catalog.grant(grant),
       list: (name, signal) =>
         abortAfter(clock, LIST_COPIES_MS, signal, (limited) => catalog.list(name, limited)),
     };

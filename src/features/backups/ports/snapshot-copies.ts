@@ -2,6 +2,7 @@
  * The copies of snapshots outside the node that took them. All methods reject with a CodedError.
  */
 import type { CopyDestination } from '../../../core/model/spec/volume.ts';
+import type { CopyGrant } from '../core/copies/child-access.ts';
 import type { ListedSnapshot, SnapshotCopy } from '../core/snapshot.ts';
 
 export interface CopyTransfer {
@@ -56,9 +57,6 @@ export interface CopyCatalog {
     application: string,
     signal: AbortSignal,
   ): Promise<{ readonly items: readonly ListedSnapshot[]; readonly problems: readonly string[] }>;
-  /**
-   * Lets a child download a snapshot for a restore that an operator has ordered, even if the child
-   * does not run the application yet, or another child took the snapshot.
-   */
-  grant(child: string, application: string, id: string): void;
+  /** Lets a child download a snapshot for a restore that has been authorised. */
+  grant(grant: CopyGrant): void;
 }

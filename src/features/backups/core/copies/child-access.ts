@@ -16,18 +16,29 @@ import { translateApplication } from './layout.ts';
 import { copyLimits } from './limits.ts';
 import type { CopyCall } from './messages.ts';
 
+/** Lets a child read one snapshot, even if the child does not run the application yet. */
+export interface CopyGrant {
+  readonly child: string;
+  readonly application: string;
+  readonly id: string;
+  /** Whether the snapshot may come from a site whose copies the child cannot read otherwise. */
+  readonly allowsOtherSite: boolean;
+}
+
 export class ChildCopyAccess {
   readonly #hasApplication: (node: string, application: string) => boolean;
-  /** When each grant ends, in monotonic time. */
-  readonly #grants = new Map<string, number>();
+  /** `untilMs` is in monotonic time. */
+  readonly #grants = new Map<string, CopyGrant & { readonly untilMs: number }>();
 
   constructor(hasApplication: (node: string, application: string) => boolean) {
     this.#hasApplication = hasApplication;
   }
 
-  grant(child: string, application: string, id: string, elapsedMs: number): void {
-    for (const [key, untilMs] of this.#grants) if (untilMs <= elapsedMs) this.#grants.delete(key);
-    this.#grants.set(`${child} ${application} ${id}`, elapsedMs + copyLimits.copyGrantMs);
+  grant(grant: CopyGrant, elapsedMs: number): void {
+    for (const [key, { untilMs }] of this.#grants)
+      if (untilMs <= elapsedMs) this.#grants.delete(key);
+    const untilMs = elapsedMs + copyLimits.copyGrantMs;
+    this.#grants.set(`${grant.child} ${grant.application} ${grant.id}`, { ...grant, untilMs });
   }
 
   /** Returns the request to carry out for a current member. Throws `forbidden` or `not_found`. */
@@ -45,8 +56,9 @@ export class ChildCopyAccess {
     // A region uses its grant only for a site to which it has granted the snapshot in turn.
     if ((call.type === 'open' || call.type === 'read') && (call.scope ?? call.site) === '') {
       const application = translateApplication(call.application, site, '') ?? '';
-      const untilMs = this.#grants.get(`${name} ${application} ${call.id}`);
-      if (untilMs !== undefined && elapsedMs < untilMs) return { ...call, site, scope: '' };
+      const grant = this.#grants.get(`${name} ${application} ${call.id}`);
+      if (grant && elapsedMs < grant.untilMs)
+        return { ...call, site, scope: grant.allowsOtherSite ? '' : undefined };
     }
     if (!isCluster && !this.#hasApplication(name, call.application))
       throw new CodedError(

@@ -291,14 +291,17 @@ test('backups/own-copies-only: another site needs a grant, which covers one snap
     site: '',
   } as const;
   const asBonn = (call: CopyCall) => codeOf(tree.south.from('bonn')(call, signal));
-  tree.root.access.grant('south', 'shop', id, 0);
+  tree.root.access.grant({ child: 'south', application: 'shop', id, allowsOtherSite: true }, 0);
   for (const site of ['', 'ulm', 'south/ulm'])
     for (const scope of [undefined, '', site])
       expect(await asBonn({ ...read, site, scope })).toBe('not_found');
   expect(await asBonn({ ...read, site: '../ulm' })).toBe('invalid_request');
   expect((await tree.bonn.list(application)).items).toEqual([]);
-  tree.south.access.grant('bonn', 'shop.1', id, 0);
   const other = tree.copiesOf(tree.bonn.from('box'));
+  const grant = { child: 'bonn', application: 'shop.1', id };
+  tree.south.access.grant({ ...grant, allowsOtherSite: false }, 0);
+  expect(await asBonn(read)).toBe('not_found');
+  tree.south.access.grant({ ...grant, allowsOtherSite: true }, 0);
   expect((await restore(copy, other)).isForeign).toBe(true);
   expect(await asBonn(read)).toBe('ok');
   expect(await asBonn({ ...read, path: packOf(later) })).toBe('not_found');
@@ -311,7 +314,10 @@ test('backups/own-copies-only: a grant lets another node read, but not write', a
   const copy = await store(1);
   const spare = tree.copiesOf(tree.ulm.from('spare'));
   expect(await codeOf(restore(copy, spare))).toBe('not_found');
-  tree.ulm.access.grant('spare', application, copy.snapshot.id, 0);
+  tree.ulm.access.grant(
+    { child: 'spare', application, id: copy.snapshot.id, allowsOtherSite: false },
+    0,
+  );
   await restore(copy, spare);
   expect(await codeOf(spare.upload('store', copy, local()))).toBe('forbidden');
 });

@@ -32,7 +32,7 @@ export const copiesOnReplica: ReplicaFeature<
     return {
       catalog: {
         list: async (application, signal) => (await load()).list(application, signal),
-        grant: (child, application, id) => access.grant(child, application, id, clock.elapsedMs()),
+        grant: (grant) => access.grant(grant, clock.elapsedMs()),
       },
       archives: {
         put: async (...archive) => (await load()).archives.put(...archive),
