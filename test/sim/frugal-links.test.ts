@@ -1,5 +1,5 @@
 /** Heartbeats follow from how soon a child's loss must be noticed (ADR 0085), in virtual time. */
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { sleep } from '../../src/async/sleep.ts';
 import { must } from '../../src/core/base/assert.ts';
 import { UNACKNOWLEDGED_MS } from '../../src/core/model/messages/heartbeat.ts';
@@ -150,5 +150,48 @@ it.each([
     await s.world.until(() => s.places('db').length > 0, 13 * SECOND, 'the database runs again');
     await idle(s);
     expect(viewOf(s, 'n1').heartbeatMs).toBeGreaterThanOrEqual(24 * SECOND);
+  },
+);
+
+describe.each([
+  ['site', 1, 'c1', 'c1/n1', 'per-site'],
+  ['node', 0, 'n1', 'n1', 1],
+] as const)(
+  'the deadline of an update at a metered %s',
+  (_kind, clusters, child, node, replicas) => {
+    /** Releases a version whose program hangs until `resume` is called. */
+    async function release() {
+      const s = await Scenario.boot({ clusters }, 1);
+      if (clusters > 0) await meter(s, child);
+      else
+        await s.world.submit(s.root, { type: 'setNodeLink', child, settings: { link: 'metered' } });
+      const health = { readiness: { command: ['check'], interval: '2s', threshold: 1 } };
+      const spec = { ...VOLUME, health, replicas, update: { deadline: '40s' } };
+      await s.apply('db', { ...spec, env: { VERSION: '1' } });
+      await idle(s);
+      expect(viewOf(s, child).heartbeatMs).toBe(5 * MINUTE);
+      await s.apply('db', { ...spec, env: { VERSION: '2' } });
+      await s.world.until(() => s.versionsByNode().join() === '2', MINUTE, 'the program starts');
+      const { host } = s.world.node(node);
+      const resume = host.stall(must(host.running()[0], 'an instance'));
+      return { s, resume };
+    }
+
+    it('ignores an outage that has not been noticed yet (reports/silence-is-no-proof)', async () => {
+      const { s, resume } = await release();
+      await s.world.run(35 * SECOND);
+      s.cutOff(child);
+      resume();
+      await s.world.run(10 * MINUTE);
+      s.reconnect(child);
+      await s.world.run(10 * MINUTE);
+      expect(s.versionsByNode()).toEqual([['2']]);
+      expect(viewOf(s, child).heartbeatMs).toBe(5 * MINUTE);
+    });
+
+    it('does not wait for the next idle heartbeat', async () => {
+      const { s } = await release();
+      await s.world.until(() => s.versionsByNode().join() === '1', MINUTE, 'it is rolled back');
+    });
   },
 );

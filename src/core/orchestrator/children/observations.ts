@@ -9,8 +9,9 @@
  *    version that assigned it. Otherwise an old REFUSED could undo a new placement.
  *  - reports/gap-ends-session: A gap in the sequence of reports ends the session. The child sends a
  *    new hello and reports everything.
- *  - reports/silence-is-no-proof: An instance counts as having stayed ready only until its child's
- *    last report. A child that has just lost its link or its power still looks ready for seconds.
+ *  - reports/silence-is-no-proof: An instance counts as having stayed ready, or unready, only until
+ *    its child's last report. A child that has lost its link or its power looks unchanged until its
+ *    next heartbeat is due.
  *  - reports/via-other-replica: With leadership on demand, a child may have its session with
  *    another replica (`via`), which reports it. The latest report counts. While this replica is
  *    connected to that one, the child is not silent. A child that no replica reports to a new
@@ -318,6 +319,11 @@ export class Observations {
     const sinceMs = isSame ? Math.min(known.sinceMs, nowMs) : nowMs;
     this.#unproven.set(id, { generation, child, session, sinceMs });
     return sinceMs;
+  }
+
+  /** When the instance's deadline began, as of the last call of `unprovenSinceMs`. */
+  deadlineStartMs(instance: string): number | undefined {
+    return this.#unproven.get(instance)?.sinceMs;
   }
 
   /** Makes `unprovenSinceMs` count from its next call. */

@@ -24,7 +24,10 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
   // instance waits for its victims to stop.
   const mayWait = !!(plan.spec.application ?? instance.displaces);
   const isWaiting = mayWait && observations.reportOf(instance)?.isStaged === true;
-  const waitsMs = nowMs - observations.unprovenSinceMs(instance, provenAfter, nowMs, isWaiting);
+  // The child may be offline without that having been noticed (reports/silence-is-no-proof).
+  const { confirmedMs = nowMs } = observations.children.get(instance.child ?? '') ?? {};
+  const sinceMs = observations.unprovenSinceMs(instance, provenAfter, nowMs, isWaiting);
+  const waitsMs = Math.min(nowMs, confirmedMs) - sinceMs;
   // A program that alternates between ready and dead never proves itself.
   const limitMs = plan.isReady(instance) ? deadline + provenAfter : deadline;
   const failures = countFailures(plan, instance);
