@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// 30ca6cf7b7d46cf63522e1fea8b4fc5f0e83a32dd13d002d2f62e5763523b687
+// d416fdc3656bc884593280f7f4d9d6500c6b0c06603005196b1844ca8856af53
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -9064,12 +9064,13 @@ export interface components {
         };
       }[];
     };
-    Shared_e2e3a95c: {
+    Shared_fb033f56: {
       id: string;
       repository: string;
       application: string;
       volumes: string[];
       hostFolders: string[];
+      omittedMounts?: string[];
       /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
       node: string;
       createdAtMs: number;
@@ -9082,12 +9083,12 @@ export interface components {
       code: "invalid_request" | "invalid_manifest" | "no_context" | "invalid_config" | "invalid_package" | "unknown_kind" | "too_large" | "too_slow" | "slow_reader" | "migration_failed" | "move_failed" | "update_failed" | "service_failed" | "rollout_halted" | "rollout_pending" | "unauthenticated" | "forbidden" | "token_unknown" | "token_expired" | "token_used_up" | "login_refused" | "provider_failed" | "token_malformed" | "wrong_ca" | "wrong_role" | "wrong_name" | "name_reserved" | "name_taken" | "clock_skew" | "not_a_member" | "identity_in_use" | "needs_approval" | "certificate_refused" | "not_found" | "namespace_missing" | "namespace_not_empty" | "other_application" | "would_lose_data" | "would_stop_services" | "conflict" | "lock_closed" | "last_administrator" | "upgrade_needed" | "limit_reached" | "quota_exceeded" | "priority_not_allowed" | "rate_limited" | "impossible" | "unavailable" | "no_local_instance" | "not_leading" | "no_quorum" | "unreachable" | "timed_out" | "internal" | "data_dir_locked" | "data_dir_format" | "data_dir_read_only" | "data_dir_shared" | "data_dir_corrupt" | "data_dir_foreign" | "etcd_refused" | "etcd_untrusted" | "etcd_foreign" | "etcd_damaged" | "disk_full" | "port_in_use" | "cannot_listen" | "artifact_damaged" | "artifact_unavailable" | "command_not_found" | "instance_ended" | "copy_failed" | "image_not_found" | "image_refused" | "image_unavailable" | "image_invalid" | "volume_missing" | "node_unsuitable" | "device_missing" | "volume_failed" | "runtime_missing" | "users_unmeasurable" | "runtime_failed" | "artifact_missing" | "object_not_allowed" | "snapshot_damaged" | "backup_store_full" | "backup_store_refused" | "wrong_backup_key" | "no_backup_peer" | "image_unsigned" | "topology_failed" | "recovery_key_wrong" | "backup_damaged" | "backup_forged";
       what: string;
     };
-    Shared_5f294fb0: {
+    Shared_6cbb9fae: {
       id: string;
       on: string;
       state: "running" | "succeeded" | "failed";
       step: string;
-      taken?: components["schemas"]["Shared_e2e3a95c"];
+      taken?: components["schemas"]["Shared_fb033f56"];
       warnings: string[];
       error?: components["schemas"]["Shared_2f1b6a2a"];
     };
@@ -18336,7 +18337,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_5f294fb0"];
+          "application/json": components["schemas"]["Shared_6cbb9fae"];
         };
       };
       default: {
@@ -18385,7 +18386,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_5f294fb0"];
+          "application/json": components["schemas"]["Shared_6cbb9fae"];
         };
       };
       default: {
@@ -18415,7 +18416,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_5f294fb0"];
+          "application/json": components["schemas"]["Shared_6cbb9fae"];
         };
       };
       default: {
@@ -18445,6 +18446,7 @@ export interface operations {
               application: string;
               volumes: string[];
               hostFolders: string[];
+              omittedMounts?: string[];
               /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
               node: string;
               createdAtMs: number;

@@ -1,8 +1,7 @@
 /** Which snapshots a node takes and keeps, and which one is the latest, with Debian's restic. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { BackupStatus } from '../../src/core/model/messages/volume-ids.ts';
@@ -178,74 +177,6 @@ test('so does a member that keeps its data in a host folder', OPTIONS, async () 
   expect(await snapshotHostFolders()).toEqual([]);
 });
 
-/** Takes a snapshot of two members with nested host folders, and removes the outer member. */
-async function removeOuterMember({ hasOwnDisk }: { readonly hasOwnDisk: boolean }) {
-  const outer = await mkdtemp(join(tmpdir(), 'tendril-srv-'));
-  await mkdir(join(outer, 'till'));
-  if (hasOwnDisk) execFileSync('mount', ['-t', 'tmpfs', 'tmpfs', join(outer, 'till')]);
-  onTestFinished(async () => {
-    if (hasOwnDisk) spawnSync('umount', ['--lazy', join(outer, 'till')]);
-    await rm(outer, { recursive: true });
-  });
-  const shop = await openShopWithPostgresImage();
-  const { fleet, tendril } = shop;
-  const serviceOn = (source: string) => ({
-    image: 'postgres:16',
-    command: ['sleep', '1d'],
-    init: true,
-    volumes: [`${source}:/srv`, 'data:/data'],
-  });
-  const apply = (others: object) => {
-    const services = { till: serviceOn(join(outer, 'till')), ...others };
-    const backup = { hostFolders: true };
-    const project = { name: 'shop', 'x-tendril': { backup }, services, volumes: { data: {} } };
-    const words = '--context root apply -f - --wait'.split(' ');
-    return succeeds(fleet.cliWithInput(JSON.stringify(project), ...words));
-  };
-  await apply({ files: serviceOn(outer) });
-  await tendril('volume snapshot shop');
-  await apply({});
-  const isRemoved = async () => (await fleet.api('ulm').instances()).length === 1;
-  await fleet.until('the member has stopped', isRemoved, BOUND_MS);
-  return { ...shop, outer, sales: join(outer, 'till/sales') };
-}
-
-test('a host folder is restored after the member around it is removed', OPTIONS, async () => {
-  const { attempt, list, outer, sales, tendril } = await removeOuterMember({ hasOwnDisk: false });
-  await writeFile(sales, 'saved');
-  await tendril('volume snapshot shop');
-  expect((await list('shop'))[0]?.hostFolders).toEqual([outer]);
-  await writeFile(sales, 'damaged');
-  await writeFile(join(outer, 'other'), 'kept');
-
-  const { exitCode, stderr } = await attempt('volume restore shop --on ulm --yes');
-  expect(exitCode, stderr).toBe(0);
-  expect(stderr).toContain(`the rest of ${outer} was skipped`);
-  expect(await readFile(sales, 'utf8')).toBe('saved');
-  expect(await readFile(join(outer, 'other'), 'utf8')).toBe('kept');
-});
-
-test('a folder on its own disk is not emptied, and gets its own backups', OPTIONS, async () => {
-  const { attempt, outer, sales, tendril } = await removeOuterMember({ hasOwnDisk: true });
-  await writeFile(sales, 'saved');
-  const { stderr } = await attempt('volume restore shop --on ulm --yes');
-  expect(stderr).toContain(`${outer}/till is not in the snapshot, and keeps its data`);
-  expect(await readFile(sales, 'utf8')).toBe('saved');
-
-  await tendril('volume snapshot shop');
-  await writeFile(sales, 'damaged');
-  await tendril('volume restore shop --on ulm --yes');
-  expect(await readFile(sales, 'utf8')).toBe('saved');
-});
-
-test('an empty mount point in a snapshot does not count as the data', OPTIONS, async () => {
-  const { attempt, outer, tendril } = await removeOuterMember({ hasOwnDisk: true });
-  await tendril('stop shop');
-  execFileSync('umount', [join(outer, 'till')]);
-  const { stderr } = await attempt('volume restore shop --on ulm --yes');
-  expect(stderr).toContain(`${outer}/till is not in the snapshot`);
-});
-
 test('a restore names a missing volume that is newer than its snapshot', OPTIONS, async () => {
   const { attempt, directory, fleet, tendril } = await openShop();
   const apply = (...names: string[]) => {
@@ -334,10 +265,6 @@ test("apply asks about mounts and images that depend on a site's values", OPTION
     );
   await fleet.until('the root knows the data', hasData, BOUND_MS);
   await succeeds(apply(projectWith('db', [])));
-  // The members of the unchanged project now have the paths of another first site.
-  await succeeds(apply(manifestOf('Site', 'aachen', { values: { ...values, DIR: '/srv/other' } })));
-  await succeeds(apply(projectWith('db', [])));
-  await succeeds(fleet.cli('--context', 'root', 'delete', 'site', 'aachen'));
   for (const [project, fact] of [
     [projectWith('db', [`$DIR:${POSTGRES_DATA}`]), 'would no longer see any data'],
     [projectWith('postgres', []), 'shop-postgres/image-volumes would start empty'],

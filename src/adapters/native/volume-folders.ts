@@ -197,7 +197,9 @@ export class FileVolumeFolders implements VolumeFolders {
 
   /** Accepts the new folders as the data of their volumes, even if the old ones were missing. */
   async #markReplaced(plan: VolumeReplacement): Promise<void> {
-    const { hostFolders, hostVolumes = [], seeded, volumes } = plan;
+    const { hostFolders, hostVolumes = [], omittedFolders = [], seeded, volumes } = plan;
+    const isReplaced = (folder: string) =>
+      !omittedFolders.includes(folder) && hostFolders.some((path) => overlaps(path, folder));
     const all = await this.#used.read();
     for (const volume of volumes)
       await this.#run(volume, async () => {
@@ -208,17 +210,24 @@ export class FileVolumeFolders implements VolumeFolders {
         await this.#recordUse(volume);
       });
     for (const [volume, used] of all) {
-      const watched = used.watched?.map((one) =>
-        hostFolders.some((path) => overlaps(path, one.path)) ? { path: one.path } : one,
-      );
+      const watched = used.watched?.map((one) => (isReplaced(one.path) ? { path: one.path } : one));
       if (watched) await this.#used.set(volume, { ...used, watched });
     }
     for (const { folders, name } of hostVolumes) {
-      const restored = folders.filter((one) => hostFolders.some((path) => overlaps(path, one)));
+      const restored = folders.filter(isReplaced);
       if (all.has(name) || restored.length === 0) continue;
+      // Without a record, the service keeps waiting for the folders that it still lacks.
+      const omitted = folders.filter((one) => omittedFolders.includes(one));
+      if (await this.#findFolderWithoutFiles(omitted)) continue;
       const watched = restored.map((path) => ({ path }));
       await this.#used.set(name, { id: createId(), inode: '', folders: restored, watched });
     }
+  }
+
+  async #findFolderWithoutFiles(paths: readonly string[]): Promise<string | undefined> {
+    for (const path of paths)
+      if (['absent', 'empty'].includes((await this.#probe.inspect(path)).content)) return path;
+    return undefined;
   }
 
   async list(): Promise<readonly VolumeReport[]> {
@@ -325,11 +334,11 @@ export class FileVolumeFolders implements VolumeFolders {
     const all = await this.#used.read();
     const used = all.get(own);
     if (used && isLossAccepted(used, assignment)) return;
-    for (const path of !used && expectsHostFolders(assignment) ? writable : []) {
-      const { content } = await this.#probe.inspect(path);
-      if (content !== 'absent' && content !== 'empty') continue;
+    const empty =
+      !used && expectsHostFolders(assignment) && (await this.#findFolderWithoutFiles(writable));
+    if (empty) {
       const wayOut = describeRemedy(service, { name: HOST_FOLDERS });
-      throw new CodedError('volume_missing', `${path} has no files on this machine; ${wayOut}`);
+      throw new CodedError('volume_missing', `${empty} has no files on this machine; ${wayOut}`);
     }
     const absent: string[] = [];
     for (const path of creatable)

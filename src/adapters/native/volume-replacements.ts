@@ -37,6 +37,7 @@ const planSchema = z.object({
   application: z.string(),
   volumes: z.array(z.string()),
   hostFolders: z.array(z.string()),
+  omittedFolders: z.optional(z.array(z.string())),
   hostVolumes: z.optional(z.array(z.object({ name: z.string(), folders: z.array(z.string()) }))),
   seeded: z.optional(z.array(z.string())),
 });

@@ -106,7 +106,9 @@ export class VolumeClient {
               code,
               `the ${action.type} job on ${job.on}; the node may have restarted`,
               [],
-              'The job may not have finished. Check the data, and run the command again.',
+              action.type === 'restore' || action.type === 'import'
+                ? 'The data may have been replaced already. Check it before you try again, and note the newest before-restore snapshot in tendril volume snapshots, which would have the earlier data.'
+                : 'The job may not have finished. Check the data, and run the command again.',
             );
           if (code !== 'unreachable' && code !== 'unavailable') throw error;
           status = `${job.on} is not responding; the job continues if the node is up`;

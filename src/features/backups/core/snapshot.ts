@@ -36,6 +36,8 @@ export const snapshotSchema = z.strictObject({
   /** The application and its volumes have the names that the node uses. */
   application: applicationNameSchema,
   ...folderFields,
+  /** The mount points inside the host folders. The snapshot has none of the files on them. */
+  omittedMounts: z.optional(folderFields.hostFolders),
   node: nameSchema,
   createdAtMs: amount,
   /** `createdAtMs`, or just above the previous snapshot's `order` if the clock has gone back. */

@@ -55,10 +55,18 @@ export class LocalApplication {
   }
 
   get members(): readonly Assignment[] {
+    return this.#wanted.filter((one) => applicationOfUser(dataUserOf(one)) === this.name);
+  }
+
+  /** The instances of all other applications on this node. */
+  get neighbours(): readonly Assignment[] {
+    return this.#wanted.filter((one) => applicationOfUser(dataUserOf(one)) !== this.name);
+  }
+
+  get #wanted(): readonly Assignment[] {
     const { core } = this.components.agent;
-    return [...new Set(core.assignments.map(({ id }) => id))]
-      .flatMap((id) => core.assignmentsOf(id).slice(0, 1))
-      .filter((one) => applicationOfUser(dataUserOf(one)) === this.name);
+    const ids = new Set(core.assignments.map(({ id }) => id));
+    return [...ids].flatMap((id) => core.assignmentsOf(id).slice(0, 1));
   }
 
   get policy(): BackupPolicy {

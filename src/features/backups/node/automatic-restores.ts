@@ -99,6 +99,7 @@ export class AutomaticRestores {
     let job = await callNode(child, START_JOB, { action, automatic, id, layout, name }, { signal });
     while (job.state === 'running') job = await callNode(child, READ_JOB, { id, name }, { signal });
     if (job.error) throw new CodedError(job.error.code, job.error.what);
-    return `used snapshot ${snapshot.slice(0, 8)} of ${new Date(automatic.createdAtMs).toISOString()}`;
+    const takenAt = new Date(automatic.createdAtMs).toISOString();
+    return [`used snapshot ${snapshot.slice(0, 8)} of ${takenAt}`, ...job.warnings].join('; ');
   }
 }

@@ -5,21 +5,27 @@
  *    complete on the node's disk.
  *  - backups/keep-replaced-data: Data is replaced only after a snapshot of it is durable, unless
  *    the operator has chosen to discard it.
+ *  - backups/own-data-only: A restore does not replace the host folder of another application,
+ *    unless the operator has stopped that application.
  */
 
 import { link, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { listMountPoints } from '../../../adapters/native/host-folder-probe.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
+import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
-import { isOnInnerMount, isWithin } from '../../../core/model/spec/host-folders.ts';
+import { isWithin, writableFoldersOf } from '../../../core/model/spec/host-folders.ts';
 import { IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
 import { hasFiles } from '../../../io/has-files.ts';
 import { emptyFolder } from '../../../io/remove-folder.ts';
 import { draftPathOf, type VolumeReplacement } from '../../../ports/volume-folders.ts';
-import type { DataFolders } from '../../../services/volumes/core/application-data.ts';
+import {
+  applicationOfUser,
+  type DataFolders,
+  dataUserOf,
+} from '../../../services/volumes/core/application-data.ts';
 import { requireSpace, whileSpaceLasts } from '../../../services/volumes/node/disk-space.ts';
 import { findBrokenTerm } from '../core/automatic-restore.ts';
 import type { DataLayout, JobAction, JobOrder } from '../core/node-calls.ts';
@@ -37,6 +43,7 @@ const ASSIGNMENT_WAIT_MS = 30_000;
 const DOWNLOAD_RETRY_MS = 10_000;
 /** A restore must not strike long after the operator has given up on it. */
 const DOWNLOAD_STALL_MS = 600_000;
+const ACCEPT_LOSS = '; if it is missing, run tendril volume accept-loss';
 
 type RestoreAction = Extract<JobAction, { type: 'restore' }> & Pick<JobOrder, 'automatic'>;
 
@@ -59,11 +66,12 @@ export async function restoreSnapshot(
     // The orchestrator decides which folders are replaced, because a snapshot can be forged.
     const folders = {
       volumes: layout.volumes.filter(isAmong(saved)),
-      hostFolders: await findSavedFolders(layout.hostFolders, snapshot, draft),
+      ...(await findSavedFolders(layout.hostFolders, snapshot, draft)),
       hostVolumes: layout.hostVolumes,
     };
     if (folders.volumes.length + folders.hostFolders.length === 0)
       throw new CodedError('conflict', `the application uses none of ${saved.join(', ')}`);
+    checkOtherWriters(application, folders.hostFolders, progress);
     await warnOfOmissions(application, layout, snapshot, folders, progress);
     const confirm =
       action.automatic &&
@@ -88,7 +96,7 @@ async function warnOfOmissions(
   { components, policy }: LocalApplication,
   layout: DataLayout,
   snapshot: DataFolders,
-  restored: DataFolders,
+  restored: Omit<VolumeReplacement, 'application'>,
   progress: JobProgress,
 ): Promise<void> {
   const isRestored = isAmong([...restored.volumes, ...restored.hostFolders]);
@@ -106,42 +114,62 @@ async function warnOfOmissions(
       progress.warn(`${name} is not in the snapshot, and keeps its data`);
     // Most images have no VOLUME.
     else if (!name.endsWith(`/${IMAGE_VOLUMES}`))
-      progress.warn(
-        `${name} is not in the snapshot; if it is missing, run tendril volume accept-loss`,
-      );
+      progress.warn(`${name} is not in the snapshot${ACCEPT_LOSS}`);
   }
   // A replacement box has no instances yet, and therefore no policy.
   const hasHostFolders = policy.hostFolders || snapshot.hostFolders.length > 0;
-  for (const path of hasHostFolders ? layout.hostFolders : [])
-    if (!restored.hostFolders.some((outer) => isWithin(path, outer)))
-      progress.warn(`${path} is not in the snapshot, and keeps its data`);
+  for (const path of (hasHostFolders && restored.omittedFolders) || []) {
+    const isKept =
+      !restored.hostFolders.some((outer) => isWithin(path, outer)) && (await hasData(path));
+    progress.warn(`${path} is not in the snapshot${isKept ? ', and keeps its data' : ACCEPT_LOSS}`);
+  }
 }
 
 /**
- * The outermost of the host folders that the snapshot contains. A snapshot lists no nested folders,
- * and the member that mounted the outer one may have been removed since.
+ * Divides host folders into the outermost ones that the snapshot contains, and all that it lacks. A
+ * snapshot lists no nested folders, and the member that mounted the outer one may be gone.
  */
 async function findSavedFolders(
   paths: readonly string[],
-  { hostFolders }: VolumeSnapshot,
+  { hostFolders: listed, omittedMounts = [] }: VolumeSnapshot,
   draft: string,
-): Promise<string[]> {
-  const mountPoints = await listMountPoints();
-  const isSavedInside = async (path: string, outer: string) => {
-    // A snapshot has neither the files of another file system, nor those that a link points to.
-    if (isOnInnerMount(path, outer, mountPoints)) return false;
+): Promise<{ hostFolders: string[]; omittedFolders: string[] }> {
+  const isSaved = async (path: string) => {
+    if (listed.includes(path)) return true;
+    const contains = (outer: string) => isWithin(path, outer);
+    if (!listed.some(contains) || omittedMounts.some(contains)) return false;
+    // A snapshot has a link, but not the files that the link points to.
     const unpacked = join(draft, draftPathOf(path));
-    if ((await realpath(unpacked).catch(() => null)) !== unpacked) return false;
-    // An empty folder may have been a mount point at the time.
-    return (await stat(unpacked)).isFile() || (await hasFiles(unpacked));
+    return (await realpath(unpacked).catch(() => null)) === unpacked;
   };
-  const found: string[] = [];
-  for (const path of paths.toSorted()) {
-    if (found.some((outer) => isWithin(path, outer))) continue;
-    const outer = hostFolders.find((one) => isWithin(path, one));
-    if (outer === path || (outer && (await isSavedInside(path, outer)))) found.push(path);
+  const [hostFolders, omittedFolders]: [string[], string[]] = [[], []];
+  for (const path of paths.toSorted())
+    if (!(await isSaved(path))) omittedFolders.push(path);
+    else if (!hostFolders.some((outer) => isWithin(path, outer))) hostFolders.push(path);
+  return { hostFolders, omittedFolders };
+}
+
+/** Enforces backups/own-data-only. */
+function checkOtherWriters(
+  { name, neighbours }: LocalApplication,
+  hostFolders: readonly string[],
+  progress: JobProgress,
+): void {
+  for (const assignment of neighbours) {
+    const other = applicationOfUser(dataUserOf(assignment));
+    const path = writableFoldersOf(assignment.spec).find((one) =>
+      hostFolders.some((outer) => isWithin(one, outer)),
+    );
+    if (path === undefined) continue;
+    const [own, its] = [splitLevel(name).name, splitLevel(other).name];
+    const user = namespaceOf(its) === namespaceOf(own) ? shortName(its) : "another team's service";
+    if (!assignment.stop)
+      throw new CodedError(
+        'conflict',
+        `the restore would also replace ${path}, which ${user} writes to; if you want that, stop ${user} first`,
+      );
+    progress.warn(`${path}, which ${user} writes to, is replaced too`);
   }
-  return found;
 }
 
 /** Unpacks a snapshot into a scratch folder, and reads it back. Rejects with `snapshot_damaged`. */
@@ -350,9 +378,13 @@ async function requireNoData(application: LocalApplication, folders: DataFolders
   );
   for (const name of existing?.volumes ?? [])
     if (await hasFiles(await volumes.files.locate(name))) found.push(name);
-  for (const path of existing?.hostFolders ?? [])
-    if ((await stat(path)).isFile() || (await hasFiles(path))) found.push(path);
+  for (const path of existing?.hostFolders ?? []) if (await hasData(path)) found.push(path);
   if (found.length > 0) throw new CodedError('conflict', `the node has data in ${found[0]}`);
+}
+
+async function hasData(hostPath: string): Promise<boolean> {
+  const found = await stat(hostPath).catch(() => null);
+  return found !== null && (!found.isDirectory() || (await hasFiles(hostPath)));
 }
 
 function isLinkFailure(error: unknown): boolean {

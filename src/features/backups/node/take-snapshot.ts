@@ -4,6 +4,7 @@
  *  - backups/one-instant: A snapshot has all folders as they were at one instant, unless a service
  *    that writes to them has opted out of being frozen.
  */
+import { realpath } from 'node:fs/promises';
 import { listMountPoints } from '../../../adapters/native/host-folder-probe.ts';
 import { runInSandbox, type SandboxMount } from '../../../adapters/native/linux/data-sandbox.ts';
 import { whileFrozen } from '../../../adapters/native/linux/freeze.ts';
@@ -11,6 +12,7 @@ import { sleep } from '../../../async/sleep.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
+import { isWithin } from '../../../core/model/spec/host-folders.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import { OutputTail } from '../../../drivers/agent/output-tail.ts';
 import type { RunningWorkload } from '../../../drivers/agent/workload-driver.ts';
@@ -97,12 +99,15 @@ export async function withSnapshotWriter<T>(
     const source = name.startsWith('/') ? name : await agent.volumes.files.locate(name);
     mounts.push({ source, target: `/data/${draftPathOf(name)}` });
   }
-  for (const point of await listMountPoints())
-    if (mounts.some(({ source }) => point.startsWith(`${source}/`)))
-      order.progress.warn(`${point} is another file system, and is left out`);
+  const omittedMounts = await findOmissions(application, order, mounts);
   const id = await snapshots.ensureCurrent(signal);
   const repository = await snapshots.openRepository(id);
-  const writer = new SnapshotWriter(application, repository, { ...order, id, mounts });
+  const writer = new SnapshotWriter(application, repository, {
+    ...order,
+    id,
+    mounts,
+    omittedMounts,
+  });
   const before = await repository.listFiles().catch(() => null);
   try {
     const startMs = clock.elapsedMs();
@@ -117,10 +122,37 @@ export async function withSnapshotWriter<T>(
   }
 }
 
+/**
+ * Warns about the data that the sandbox cannot see, and returns the mount points inside the host
+ * folders. A restore could not tell those from empty folders, whereas it does recognise links.
+ */
+async function findOmissions(
+  application: LocalApplication,
+  { folders: { hostFolders }, progress }: SnapshotOrder,
+  mounts: readonly SandboxMount[],
+): Promise<string[]> {
+  const isInside = (path: string, outers: readonly string[]) =>
+    outers.some((outer) => path.startsWith(`${outer}/`));
+  const sources = mounts.map(({ source }) => source);
+  const points = [...new Set(await listMountPoints())].filter((one) => isInside(one, sources));
+  for (const point of points) progress.warn(`${point} is another file system, and is left out`);
+  const inUse = application.folders.hostFolders;
+  for (const path of inUse.filter((one) => isInside(one, hostFolders)))
+    if ((await realpath(path).catch(() => path)) !== path)
+      progress.warn(`${path} is behind a symbolic link, and is left out`);
+  const isInUse = (point: string) => Number(inUse.some((path) => isWithin(path, point)));
+  return points
+    .filter((point) => isInside(point, hostFolders) && !isInside(point, points))
+    .filter((point) => snapshotSchema.shape.omittedMounts.safeParse([point]).success)
+    .sort((a, b) => isInUse(b) - isInUse(a))
+    .slice(0, backupLimits.snapshotFolders);
+}
+
 interface WriterInit extends SnapshotOrder {
   /** The id of the repository. */
   readonly id: string;
   readonly mounts: readonly SandboxMount[];
+  readonly omittedMounts: readonly string[];
 }
 
 class SnapshotWriter {
@@ -159,7 +191,7 @@ class SnapshotWriter {
 
   async commit(): Promise<VolumeSnapshot> {
     const { components, name, node, policy, snapshots } = this.#application;
-    const { folders, id, progress, trigger } = this.#init;
+    const { folders, id, omittedMounts, progress, trigger } = this.#init;
     const createdAtMs = this.#application.referenceMs;
     const size = await this.#runOnData(`${MARK_RACY}; du -sk /data; true`, components.signal);
     const snapshot = snapshotSchema.parse({
@@ -167,6 +199,7 @@ class SnapshotWriter {
       repository: id,
       application: name,
       ...folders,
+      ...(omittedMounts.length > 0 && { omittedMounts }),
       node,
       createdAtMs,
       order: Math.max(createdAtMs, (snapshots.all[0]?.order ?? 0) + 1),
