@@ -24,6 +24,7 @@ const REGRESSIONS = [
   [70, 'an instance that was taken back and assigned again, while its child was away, was lost'],
   [879_751_094, 'an instance waited for room that another one had given back'],
   [1416, 'after a reboot, a node started an instance that it had refused before'],
+  [93, 'between two ticks, a silent node got an instance and lost it again, without end'],
   [64, 'a move never ended when the clock was set back'],
   [1235, 'a move to another node of the same cluster never started'],
   [1353, 'the last report of an earlier child was taken for one of the present child'],
@@ -62,7 +63,7 @@ describe('a deployment with any faults', { timeout: TEST_MS }, () => {
     expect(total.judged).toBeGreaterThan(2 * total.requests);
   });
 
-  it.each(REGRESSIONS.slice(0, series(9, REGRESSIONS.length)))(
+  it.each(REGRESSIONS.slice(0, series(10, REGRESSIONS.length)))(
     'recovers with seed %i, which once failed: %s',
     async (seed) => {
       await runOnce(seed);

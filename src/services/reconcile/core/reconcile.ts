@@ -196,8 +196,8 @@ function markLost(plan: ServicePlan): void {
     const link = observations.children.get(instance.child);
     if (!link) continue;
     // Between two heartbeats a child is not silent, even if the service has a very short
-    // `lostAfter`.
-    const heard = link.session !== null && !isSilent(link, nowMs);
+    // `lostAfter`. Until the next tick ends its session, the placer would choose the child again.
+    const heard = link.session !== null && (link.via === null || !isSilent(link, nowMs));
     if (heard && !instance.lost) continue;
     const kind = must(state.children.get(instance.child), 'child').record.kind;
     const spec = state.specOf(instance);
