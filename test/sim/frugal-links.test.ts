@@ -189,6 +189,15 @@ describe.each([
       expect(viewOf(s, child).heartbeatMs).toBe(5 * MINUTE);
     });
 
+    it('is noticed in time after a reconnect', async () => {
+      const { s } = await release();
+      s.cutOff(child);
+      await s.world.run(MINUTE);
+      s.reconnect(child);
+      const isRolledBack = () => s.versionsByNode().join() === '1';
+      await s.world.until(isRolledBack, 2 * MINUTE, 'it is rolled back');
+    });
+
     it('does not wait for the next idle heartbeat', async () => {
       const { s } = await release();
       await s.world.until(() => s.versionsByNode().join() === '1', MINUTE, 'it is rolled back');

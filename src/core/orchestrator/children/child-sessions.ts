@@ -19,7 +19,7 @@ import { scopeOfInstance } from '../../access/scopes.ts';
 import { must } from '../../base/assert.ts';
 import type { LabelChanges } from '../../model/labels.ts';
 import { type FeatureFields, observedFieldsOf } from '../../model/messages/feature-fields.ts';
-import { HEARTBEAT_MS } from '../../model/messages/heartbeat.ts';
+import { HEARTBEAT_MS, isFrugal } from '../../model/messages/heartbeat.ts';
 import type { DesiredMessage, Hello, Report, UpMessage } from '../../model/messages/messages.ts';
 import { isSameExceptLoad } from '../../model/messages/summary.ts';
 import { AccessSender } from '../access/access-sender.ts';
@@ -229,6 +229,15 @@ export class ChildSessions {
     return currentHeartbeatMs(this.#context, member, link, this.#heartbeatMs);
   }
 
+  /** A deadline can begin to run while the child has nothing to report. */
+  #watchIfDue(child: string, link: ObservedChild): void {
+    const { nowMs, state } = this.#context;
+    if (nowMs >= link.watchedUntilMs || !isFrugal(link.sentHeartbeatMs)) return;
+    const member = state.children.get(child);
+    if (member && link.session !== null && link.via === null)
+      this.#updateHeartbeat(member, link, link.session);
+  }
+
   /**
    * Sends the child a new interval if it needs one. The message contains nothing else, so that it
    * arrives in time on a slow link.
@@ -424,6 +433,7 @@ export class ChildSessions {
     for (const [child, link] of observations.children) {
       if (withChanges.has(child) && link.session !== null && link.via === null)
         this.#sendDesired(child, link.session, link.sentVersion);
+      this.#watchIfDue(child, link);
       followFault(this.#context, child, link);
       // Check a child's instances from its first missed heartbeat on, because a service's timeout
       // may expire before the child counts as silent.

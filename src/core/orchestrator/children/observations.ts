@@ -321,11 +321,6 @@ export class Observations {
     return sinceMs;
   }
 
-  /** When the instance's deadline began, as of the last call of `unprovenSinceMs`. */
-  deadlineStartMs(instance: string): number | undefined {
-    return this.#unproven.get(instance)?.sinceMs;
-  }
-
   /** Makes `unprovenSinceMs` count from its next call. */
   restartDeadline(instance: string): void {
     this.#unproven.delete(instance);

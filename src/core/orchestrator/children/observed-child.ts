@@ -71,7 +71,7 @@ export interface ObservedChild {
   sentHeartbeatMs: number;
   /** What the child was last told, or before its first session, what it should have been told. */
   isMetered: boolean;
-  /** Until when the child sends frequent heartbeats because it was sent work. */
+  /** Until when the child sends frequent heartbeats because of new work or a deadline. */
   watchedUntilMs: number;
   /**
    * Whether the child missed its heartbeat at the same time as most other nodes (outages.ts), and

@@ -16,7 +16,6 @@ import { replicaNamed } from '../../../core/orchestrator/state/apply-replicas.ts
 import { managedClusterOf } from '../../../core/orchestrator/state/queries.ts';
 import type { ChildState, InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { isBoundToData } from '../../volumes/core/shared-folders.ts';
 import { isMetered } from './declared-links.ts';
 
@@ -26,11 +25,6 @@ export const WATCH_MS = 5_000;
 const METERED_WATCH_MS = 5_000;
 /** Frugal heartbeats may shift a timeout that a service has set by at most this share of it. */
 const TIMEOUT_SHARE = 1 / 10;
-
-/** A paused deadline begins anew in each round of reconciliation, so it never gets this old. */
-const RUNNING_DEADLINE_MS = 2_000;
-
-type HeartbeatContext = Pick<ViewContext, 'nowMs' | 'observations' | 'state'>;
 
 /** The interval of the child's type of link, if nothing calls for a shorter one. */
 export function longestHeartbeatMs(state: OrchestratorState, child: string): number {
@@ -57,12 +51,11 @@ export function idleHeartbeatMs(state: OrchestratorState, child: string, shortes
 
 /** The child's interval now, which is short while its parent waits for it. */
 export function currentHeartbeatMs(
-  context: HeartbeatContext,
+  { nowMs, state }: { readonly nowMs: number; readonly state: OrchestratorState },
   { record: { kind, name }, reportIntervalMs }: ChildState,
   link: ObservedChild,
   shortestMs: number,
 ): number {
-  const { nowMs, state } = context;
   if (reportIntervalMs !== undefined) return idleHeartbeatMs(state, name, shortestMs);
   const [watchMs, longestMs] = isMetered(state, name)
     ? [Math.max(METERED_WATCH_MS, shortestMs), METERED_HEARTBEAT_MS]
@@ -70,7 +63,6 @@ export function currentHeartbeatMs(
   const isWatched = () =>
     nowMs < link.watchedUntilMs ||
     isProofDue(state, link, nowMs + longestMs) ||
-    isDeadlineDue(context, link, nowMs + longestMs) ||
     (kind === 'node' && isSwitching(state, name));
   // A cluster can have thousands of instances, and reports most often while it is being watched.
   if (watchMs === HEARTBEAT_MS && nowMs < link.watchedUntilMs) return HEARTBEAT_MS;
@@ -97,21 +89,6 @@ function isProofDue(state: OrchestratorState, link: ObservedChild, untilMs: numb
     const instance = state.instances.get(id);
     const dueMs = instance ? sinceMs + state.specOf(instance).update.provenAfter : 0;
     if (dueMs > link.confirmedMs && dueMs <= untilMs) return true;
-  }
-  return false;
-}
-
-/** Like `isProofDue`, for an instance that will have missed the deadline of its update. */
-function isDeadlineDue(
-  { nowMs, observations, state }: HeartbeatContext,
-  link: ObservedChild,
-  untilMs: number,
-): boolean {
-  for (const id of link.instances.keys()) {
-    const sinceMs = observations.deadlineStartMs(id) ?? nowMs;
-    const instance = nowMs - sinceMs > RUNNING_DEADLINE_MS && state.instances.get(id);
-    const dueMs = instance ? sinceMs + state.specOf(instance).update.deadline : -Infinity;
-    if (dueMs >= link.confirmedMs && dueMs <= untilMs) return true;
   }
   return false;
 }

@@ -9,11 +9,15 @@ import {
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { siblingInstancesOn } from '../../applications/core/members.ts';
 import { findExcuse, isSuspect } from '../../conditions/core/excuses.ts';
+import { WATCH_MS } from '../../links/core/heartbeats.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { isHeldAtSite, isJudgedByWaves } from '../../waves/core/held-sites.ts';
 import { hasReceivedUpdate } from './site-progress.ts';
 import { isJudgedAtSite } from './site-versions.ts';
 import { awaitsSuitableNode } from './unsuitable-nodes.ts';
+
+/** A paused deadline begins anew in each round, so it never gets this old. */
+const RUNNING_MS = 2_000;
 
 /** Why the instance does not work where it is. Null if it works or still has time to start. */
 export function failureOf(plan: ServicePlan, instance: InstanceRecord): string | null {
@@ -24,12 +28,15 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
   // instance waits for its victims to stop.
   const mayWait = !!(plan.spec.application ?? instance.displaces);
   const isWaiting = mayWait && observations.reportOf(instance)?.isStaged === true;
-  // The child may be offline without that having been noticed (reports/silence-is-no-proof).
-  const { confirmedMs = nowMs } = observations.children.get(instance.child ?? '') ?? {};
   const sinceMs = observations.unprovenSinceMs(instance, provenAfter, nowMs, isWaiting);
-  const waitsMs = Math.min(nowMs, confirmedMs) - sinceMs;
+  // The child may be offline without that having been noticed (reports/silence-is-no-proof).
+  const link = observations.children.get(instance.child ?? '');
+  const waitsMs = Math.min(nowMs, link?.confirmedMs ?? nowMs) - sinceMs;
   // A program that alternates between ready and dead never proves itself.
   const limitMs = plan.isReady(instance) ? deadline + provenAfter : deadline;
+  // The verdict needs a recent report. The proof of an instance that stays ready has its own rule.
+  const isVerdictDue = nowMs - sinceMs > RUNNING_MS && waitsMs <= limitMs;
+  if (link && isVerdictDue && !link.runs.has(instance.id)) link.watchedUntilMs = nowMs + WATCH_MS;
   const failures = countFailures(plan, instance);
   const hasCrashed = isCrashing(plan, instance);
   if (!hasCrashed && (waitsMs <= limitMs || plan.isProven(instance))) return null;
