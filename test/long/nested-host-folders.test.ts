@@ -223,5 +223,19 @@ test('backups/own-data-only: a restore does not roll back another application', 
   await tendril(RESTORE);
   expect(await readFile(sales, 'utf8')).toBe('saved');
   await tendril('stop shop');
-  expect(await warningsOf(restoreFiles)).toContain('which shop writes to, is replaced too');
+  expect(await warningsOf(restoreFiles)).toContain('which another service uses, is replaced too');
+});
+
+test("a restore does not make another application's bare mount point count as its data", async () => {
+  const shop = await openShop('disk');
+  await shop.apply('shop', { till: serviceOn(shop.inner) });
+  await shop.apply('files', { files: serviceOn(shop.outer) });
+  await shop.tendril('volume snapshot files');
+  await shop.tendril('stop shop');
+  await shop.untilRunning(1);
+  shop.unmount();
+  await shop.tendril('volume restore files --on ulm --yes');
+  await shop.attempt('start shop');
+  await shop.untilMissing('shop-till/host-folders');
+  expect(await shop.listRunning()).toEqual([expect.stringContaining('files')]);
 });

@@ -6,7 +6,7 @@
  *  - backups/keep-replaced-data: Data is replaced only after a snapshot of it is durable, unless
  *    the operator has chosen to discard it.
  *  - backups/own-data-only: A restore does not replace the host folder of another application,
- *    unless the operator has stopped that application.
+ *    while that application has an instance that the operator has not stopped.
  */
 
 import { link, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
@@ -71,13 +71,19 @@ export async function restoreSnapshot(
     };
     if (folders.volumes.length + folders.hostFolders.length === 0)
       throw new CodedError('conflict', `the application uses none of ${saved.join(', ')}`);
-    checkOtherWriters(application, folders.hostFolders, progress);
+    const confirm = async () => {
+      refuseRunningWriters(application, folders.hostFolders);
+      if (action.automatic)
+        await requireNoData(application, { ...folders, volumes: layout.volumes });
+    };
+    await confirm();
     await warnOfOmissions(application, layout, snapshot, folders, progress);
-    const confirm =
-      action.automatic &&
-      (() => requireNoData(application, { ...folders, volumes: layout.volumes }));
-    await confirm?.();
-    await replaceData(application, folders, action.discardsCurrent === true, progress, confirm);
+    const foreign = await findForeignFolders(application, layout, folders.hostFolders);
+    for (const path of foreign)
+      progress.warn(`${path}, which another service uses, is replaced too`);
+    const { omittedFolders } = await findSavedFolders(foreign, snapshot, draft);
+    const plan = { ...folders, omittedFolders: [...folders.omittedFolders, ...omittedFolders] };
+    await replaceData(application, plan, action.discardsCurrent === true, progress, confirm);
   });
   if (application.findUndoSnapshot())
     await application.snapshots.change((index) => {
@@ -119,8 +125,7 @@ async function warnOfOmissions(
   // A replacement box has no instances yet, and therefore no policy.
   const hasHostFolders = policy.hostFolders || snapshot.hostFolders.length > 0;
   for (const path of (hasHostFolders && restored.omittedFolders) || []) {
-    const isKept =
-      !restored.hostFolders.some((outer) => isWithin(path, outer)) && (await hasData(path));
+    const isKept = !isWithinAny(restored.hostFolders)(path) && (await hasData(path));
     progress.warn(`${path} is not in the snapshot${isKept ? ', and keeps its data' : ACCEPT_LOSS}`);
   }
 }
@@ -145,31 +150,43 @@ async function findSavedFolders(
   const [hostFolders, omittedFolders]: [string[], string[]] = [[], []];
   for (const path of paths.toSorted())
     if (!(await isSaved(path))) omittedFolders.push(path);
-    else if (!hostFolders.some((outer) => isWithin(path, outer))) hostFolders.push(path);
+    else if (!isWithinAny(hostFolders)(path)) hostFolders.push(path);
   return { hostFolders, omittedFolders };
 }
 
 /** Enforces backups/own-data-only. */
-function checkOtherWriters(
+function refuseRunningWriters(
   { name, neighbours }: LocalApplication,
   hostFolders: readonly string[],
-  progress: JobProgress,
 ): void {
-  for (const assignment of neighbours) {
-    const other = applicationOfUser(dataUserOf(assignment));
-    const path = writableFoldersOf(assignment.spec).find((one) =>
-      hostFolders.some((outer) => isWithin(one, outer)),
-    );
+  for (const assignment of neighbours.filter(({ stop }) => !stop)) {
+    const path = writableFoldersOf(assignment.spec).find(isWithinAny(hostFolders));
     if (path === undefined) continue;
-    const [own, its] = [splitLevel(name).name, splitLevel(other).name];
-    const user = namespaceOf(its) === namespaceOf(own) ? shortName(its) : "another team's service";
-    if (!assignment.stop)
-      throw new CodedError(
-        'conflict',
-        `the restore would also replace ${path}, which ${user} writes to; if you want that, stop ${user} first`,
-      );
-    progress.warn(`${path}, which ${user} writes to, is replaced too`);
+    const other = splitLevel(applicationOfUser(dataUserOf(assignment))).name;
+    const isOwnTeam = namespaceOf(other) === namespaceOf(splitLevel(name).name);
+    const user = isOwnTeam ? shortName(other) : "another team's service";
+    throw new CodedError(
+      'conflict',
+      `the restore would also replace ${path}, which ${user} writes to; if you want that, stop ${user} first`,
+    );
   }
+}
+
+/** The folders within `hostFolders` that other services use, even if they have no instance now. */
+async function findForeignFolders(
+  { components, neighbours }: LocalApplication,
+  { hostVolumes = [] }: DataLayout,
+  hostFolders: readonly string[],
+): Promise<string[]> {
+  const recorded = (await components.agent.volumes.list())
+    .filter(({ name }) => !hostVolumes.some((own) => own.name === name))
+    .flatMap(({ folders = [] }) => folders);
+  const assigned = neighbours.flatMap(({ spec }) => writableFoldersOf(spec));
+  return [...new Set([...recorded, ...assigned])].filter(isWithinAny(hostFolders));
+}
+
+function isWithinAny(outers: readonly string[]): (path: string) => boolean {
+  return (path) => outers.some((outer) => isWithin(path, outer));
 }
 
 /** Unpacks a snapshot into a scratch folder, and reads it back. Rejects with `snapshot_damaged`. */
