@@ -1,7 +1,6 @@
 /** Other streams give up after half a minute. */
 import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { startDeployment } from '../rig/deployment.ts';
 import { Network } from '../rig/network.ts';
@@ -51,7 +50,8 @@ test.concurrent("logs SERVICE -f continues after a site's uplink has dropped all
     const followed = startCommand(site, '--context', 'root', 'logs', 'quiet', '-f');
     await followed.says('| before\n');
     await network.setCut('garching', 'root', true);
-    await delay(OUTAGE_MS);
+    const endMs = Date.now() + OUTAGE_MS;
+    await site.until('the outage is over', () => Date.now() > endMs, 2 * OUTAGE_MS);
     await network.heal();
     await appendFile(file, 'after\n');
     const hasContinued = () => followed.said.stdout.includes('| after\n');

@@ -1,5 +1,5 @@
 /** Words for volumes, shared by the command line and the dashboard. */
-import { hasLostSchedule } from '../../core/model/lost-schedule.ts';
+import { hasLostSchedule } from '../../core/model/views/lost-schedule.ts';
 import type { VolumeView } from '../../core/model/views/views.ts';
 
 /** What is wrong with the volume's backups, in one word. Empty if nothing is. */

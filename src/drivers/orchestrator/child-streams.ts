@@ -15,11 +15,11 @@ const DIAL_BACK_TIMEOUT_MS = 15_000;
 const STOPPING = 'the orchestrator is shutting down';
 
 /** A `tunnel` stays open while it is idle, and checks its own connection before each use. */
-export type StreamPurpose = 'request' | 'tunnel';
+export type ChildStreamPurpose = 'request' | 'tunnel';
 
 interface PendingStream {
   readonly child: string;
-  readonly purpose: StreamPurpose;
+  readonly purpose: ChildStreamPurpose;
   readonly arrived: (stream: Duplex) => void;
   readonly failed: (why: string) => void;
 }
@@ -45,7 +45,7 @@ export class ChildStreams {
    * Asks the child to dial back, and resolves with the stream. Rejects with `unavailable` if the
    * child does not do so in time.
    */
-  dial(child: string, purpose: StreamPurpose = 'request'): Promise<Duplex> {
+  dial(child: string, purpose: ChildStreamPurpose = 'request'): Promise<Duplex> {
     const { clock, newId, request } = this.#components;
     if (this.#isStopped) return Promise.reject(new CodedError('unavailable', STOPPING));
     if (this.#pending.size >= limits.openStreams && !this.#makeRoomFor(child))
@@ -106,7 +106,7 @@ export class ChildStreams {
   }
 
   /** Returns null unless this child has been asked for this stream. Call it before the upgrade. */
-  findPurpose(id: string, child: string): StreamPurpose | null {
+  findPurpose(id: string, child: string): ChildStreamPurpose | null {
     const pending = this.#pending.get(id);
     return pending?.child === child ? pending.purpose : null;
   }

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import { dialReplicaOptions } from '../../adapters/tls/dial.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
-import type { ChildStreams, StreamPurpose } from '../../drivers/orchestrator/child-streams.ts';
+import type { ChildStreamPurpose, ChildStreams } from '../../drivers/orchestrator/child-streams.ts';
 import type { ReplicaIdentity } from '../replica/replica-identity.ts';
 import type { ReplicatedGroup } from '../replica/replicated-group.ts';
 
@@ -19,7 +19,7 @@ export interface ChildDialer {
 export async function dialChild(
   { core, group, identity, streams }: ChildDialer,
   child: string,
-  purpose?: StreamPurpose,
+  purpose?: ChildStreamPurpose,
 ): Promise<Duplex> {
   const via = core.viaOf(child);
   const replica = via === null ? null : group.replicaNamed(via);

@@ -7,7 +7,6 @@
  *    declares is overdue, for example after a pin or a rollback at its site.
  */
 import { splitLevel } from '../../../core/base/ids.ts';
-import { hasLostSchedule } from '../../../core/model/lost-schedule.ts';
 import { isAbsent } from '../../../core/model/spec/membership.ts';
 import {
   type BackupSettings,
@@ -16,6 +15,7 @@ import {
   listedVolumesOf,
   possibleVolumesOf,
 } from '../../../core/model/spec/volume.ts';
+import { hasLostSchedule } from '../../../core/model/views/lost-schedule.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { applicationOfUser } from '../../../services/volumes/core/application-data.ts';
 import { backupSettingsOf } from '../../../services/volumes/core/backup-settings.ts';
