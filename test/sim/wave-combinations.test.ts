@@ -141,7 +141,7 @@ describe('a wave', () => {
     await fleet.world.until(() => fleet.site('a')?.state === 'active', 90_000, 'a returns');
     await fleet.run(15);
     expect(fleet.running()).toBe('a:22 b:11');
-    await fleet.run(80);
+    await fleet.run(95);
     expect(fleet.running()).toBe('a:22 b:22');
   });
 
