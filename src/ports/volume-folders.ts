@@ -40,7 +40,7 @@ export interface VolumeReplacement {
   /** Full names, such as `db.1/data`. */
   readonly volumes: readonly string[];
   readonly hostFolders: readonly string[];
-  /** Host folders that the new data lacks. They stay missing, even inside one of `hostFolders`. */
+  /** Host folders whose data was left out. They stay missing, even inside one of `hostFolders`. */
   readonly omittedFolders?: readonly string[] | undefined;
   /** The host folders of each service, as `db.1/host-folders`, for a node that has never run it. */
   readonly hostVolumes?:

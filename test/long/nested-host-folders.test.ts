@@ -239,3 +239,31 @@ test("a restore does not make another application's bare mount point count as it
   await shop.untilMissing('shop-till/host-folders');
   expect(await shop.listRunning()).toEqual([expect.stringContaining('files')]);
 });
+
+test('a folder that is newer than the snapshot does not keep its service down', async () => {
+  const shop = await openShop('plain');
+  const logs = join(shop.outer, 'logs');
+  await shop.apply('shop', { till: serviceOn(shop.outer) });
+  await shop.tendril('volume snapshot shop');
+  await shop.apply('shop', { till: serviceOn(shop.outer, logs) });
+  await writeFile(join(logs, 'today'), 'newer');
+  const warnings = await shop.warningsOf(RESTORE);
+  expect(warnings).toContain(`${logs} is not in the snapshot, and is removed`);
+  expect(warnings).not.toContain('is not ready');
+  await shop.untilRunning(1);
+});
+
+test('a replacement box is restored although an empty folder is shared, and another is new', async () => {
+  const shop = await openShop('plain');
+  const [inbox, logs] = [join(shop.outer, 'inbox'), join(shop.side, 'logs')];
+  const backup = { schedule: '0 3 1 1 *', restoreIfMissing: { maxAge: '3d' } };
+  await shop.apply('shop', { till: serviceOn(shop.inner, inbox) }, backup);
+  await shop.tendril('volume snapshot shop');
+  await shop.apply('shop', { till: serviceOn(shop.inner, inbox, logs) }, backup);
+  await shop.apply('ftp', { ftp: serviceOn(inbox) }, { hostFolders: false });
+  await shop.tendril('stop ftp');
+  await shop.replaceBox();
+  await shop.attempt('start ftp');
+  await shop.untilRunning(2);
+  expect(await readFile(shop.sales, 'utf8')).toBe('saved');
+});

@@ -9,7 +9,7 @@
  *    while that application has an instance that the operator has not stopped.
  */
 
-import { link, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
+import { link, lstat, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
@@ -17,6 +17,7 @@ import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
 import { isWithin, writableFoldersOf } from '../../../core/model/spec/host-folders.ts';
+import { partsOf } from '../../../core/model/spec/paths.ts';
 import { IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
 import { hasFiles } from '../../../io/has-files.ts';
 import { emptyFolder } from '../../../io/remove-folder.ts';
@@ -53,6 +54,16 @@ interface UnpackOrder extends Pick<RestoreAction, 'allowsOtherSite' | 'automatic
   readonly progress: JobProgress;
 }
 
+/** Which of some host folders a snapshot contains. */
+interface HostFolderCoverage {
+  /** Without those that are inside another one. */
+  readonly saved: string[];
+  /** These were on another file system or behind a link, so their data was left out. */
+  readonly omitted: string[];
+  /** These did not exist, or were not backed up. */
+  readonly absent: string[];
+}
+
 export async function restoreSnapshot(
   application: LocalApplication,
   action: RestoreAction,
@@ -64,26 +75,28 @@ export async function restoreSnapshot(
     const snapshot = await unpack(application, { ...action, draft, progress });
     const saved = [...snapshot.volumes, ...snapshot.hostFolders];
     // The orchestrator decides which folders are replaced, because a snapshot can be forged.
-    const folders = {
-      volumes: layout.volumes.filter(isAmong(saved)),
-      ...(await findSavedFolders(layout.hostFolders, snapshot, draft)),
-      hostVolumes: layout.hostVolumes,
-    };
+    const host = await findSavedFolders(layout.hostFolders, snapshot, draft);
+    const folders = { volumes: layout.volumes.filter(isAmong(saved)), hostFolders: host.saved };
     if (folders.volumes.length + folders.hostFolders.length === 0)
       throw new CodedError('conflict', `the application uses none of ${saved.join(', ')}`);
-    const confirm = async () => {
-      refuseRunningWriters(application, folders.hostFolders);
+    const check = async () => {
       if (action.automatic)
         await requireNoData(application, { ...folders, volumes: layout.volumes });
+      await refuseRunningWriters(application, host.saved);
     };
-    await confirm();
-    await warnOfOmissions(application, layout, snapshot, folders, progress);
-    const foreign = await findForeignFolders(application, layout, folders.hostFolders);
-    for (const path of foreign)
-      progress.warn(`${path}, which another service uses, is replaced too`);
-    const { omittedFolders } = await findSavedFolders(foreign, snapshot, draft);
-    const plan = { ...folders, omittedFolders: [...folders.omittedFolders, ...omittedFolders] };
-    await replaceData(application, plan, action.discardsCurrent === true, progress, confirm);
+    const findForeign = () => findForeignFolders(application, layout, host.saved);
+    await check();
+    await warnOfOmissions(application, layout, snapshot, { ...folders, ...host }, progress);
+    const foreign = await findSavedFolders(await findForeign(), snapshot, draft);
+    const omittedFolders = [...host.omitted, ...foreign.omitted];
+    const plan = { ...folders, omittedFolders, hostVolumes: layout.hostVolumes };
+    await replaceData(application, plan, action.discardsCurrent === true, progress, async () => {
+      // Another application may have been started or restored in the meantime.
+      await check();
+      for (const path of await findForeign())
+        if (await hasData(path))
+          progress.warn(`${path}, which another service uses, is replaced too`);
+    });
   });
   if (application.findUndoSnapshot())
     await application.snapshots.change((index) => {
@@ -102,7 +115,7 @@ async function warnOfOmissions(
   { components, policy }: LocalApplication,
   layout: DataLayout,
   snapshot: DataFolders,
-  restored: Omit<VolumeReplacement, 'application'>,
+  restored: DataFolders & HostFolderCoverage,
   progress: JobProgress,
 ): Promise<void> {
   const isRestored = isAmong([...restored.volumes, ...restored.hostFolders]);
@@ -124,51 +137,61 @@ async function warnOfOmissions(
   }
   // A replacement box has no instances yet, and therefore no policy.
   const hasHostFolders = policy.hostFolders || snapshot.hostFolders.length > 0;
-  for (const path of (hasHostFolders && restored.omittedFolders) || []) {
-    const isKept = !isWithinAny(restored.hostFolders)(path) && (await hasData(path));
-    progress.warn(`${path} is not in the snapshot${isKept ? ', and keeps its data' : ACCEPT_LOSS}`);
+  for (const path of hasHostFolders ? [...restored.omitted, ...restored.absent] : []) {
+    let effect = ACCEPT_LOSS;
+    if (!isWithinAny(restored.hostFolders)(path)) {
+      if (await hasData(path)) effect = ', and keeps its data';
+    } else if (restored.absent.includes(path))
+      effect = ', and is removed from the folder around it';
+    progress.warn(`${path} is not in the snapshot${effect}`);
   }
 }
 
-/**
- * Divides host folders into the outermost ones that the snapshot contains, and all that it lacks. A
- * snapshot lists no nested folders, and the member that mounted the outer one may be gone.
- */
+/** A snapshot lists no nested folders, and the member that mounted the outer one may be gone. */
 async function findSavedFolders(
   paths: readonly string[],
   { hostFolders: listed, omittedMounts = [] }: VolumeSnapshot,
   draft: string,
-): Promise<{ hostFolders: string[]; omittedFolders: string[] }> {
-  const isSaved = async (path: string) => {
-    if (listed.includes(path)) return true;
-    const contains = (outer: string) => isWithin(path, outer);
-    if (!listed.some(contains) || omittedMounts.some(contains)) return false;
-    // A snapshot has a link, but not the files that the link points to.
-    const unpacked = join(draft, draftPathOf(path));
-    return (await realpath(unpacked).catch(() => null)) === unpacked;
-  };
-  const [hostFolders, omittedFolders]: [string[], string[]] = [[], []];
-  for (const path of paths.toSorted())
-    if (!(await isSaved(path))) omittedFolders.push(path);
-    else if (!isWithinAny(hostFolders)(path)) hostFolders.push(path);
-  return { hostFolders, omittedFolders };
+): Promise<HostFolderCoverage> {
+  const coverage: HostFolderCoverage = { saved: [], omitted: [], absent: [] };
+  for (const path of paths.toSorted()) {
+    const found = isWithinAny(listed)(path) ? await inspectDraft(draft, path) : 'absent';
+    if (found === 'link' || isWithinAny(omittedMounts)(path)) coverage.omitted.push(path);
+    else if (found === 'absent') coverage.absent.push(path);
+    else if (!isWithinAny(coverage.saved)(path)) coverage.saved.push(path);
+  }
+  return coverage;
+}
+
+/** Follows no link, because a service has chosen its target. */
+async function inspectDraft(draft: string, path: string): Promise<'plain' | 'link' | 'absent'> {
+  let current = draft;
+  for (const part of partsOf(draftPathOf(path))) {
+    current = join(current, part);
+    const found = await lstat(current).catch(() => null);
+    if (found === null) return 'absent';
+    if (found.isSymbolicLink()) return 'link';
+  }
+  return 'plain';
 }
 
 /** Enforces backups/own-data-only. */
-function refuseRunningWriters(
-  { name, neighbours }: LocalApplication,
+async function refuseRunningWriters(
+  { components, name, neighbours }: LocalApplication,
   hostFolders: readonly string[],
-): void {
-  for (const assignment of neighbours.filter(({ stop }) => !stop)) {
-    const path = writableFoldersOf(assignment.spec).find(isWithinAny(hostFolders));
-    if (path === undefined) continue;
+): Promise<void> {
+  for (const assignment of neighbours) {
+    const { id, spec, stop } = assignment;
+    if (stop || components.agent.core.reports.get(id)?.state === 'COMPLETED') continue;
     const other = splitLevel(applicationOfUser(dataUserOf(assignment))).name;
     const isOwnTeam = namespaceOf(other) === namespaceOf(splitLevel(name).name);
     const user = isOwnTeam ? shortName(other) : "another team's service";
-    throw new CodedError(
-      'conflict',
-      `the restore would also replace ${path}, which ${user} writes to; if you want that, stop ${user} first`,
-    );
+    for (const path of writableFoldersOf(spec).filter(isWithinAny(hostFolders)))
+      if (await hasData(path))
+        throw new CodedError(
+          'conflict',
+          `the restore would also replace ${path}, which ${user} writes to; if you want that, stop ${user} first`,
+        );
   }
 }
 
