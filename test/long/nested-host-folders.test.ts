@@ -83,7 +83,7 @@ async function openShop(tillFolder: 'plain' | 'disk' | 'link') {
       const settings = { perSite: true, backup: { hostFolders: true, ...backup } };
       const project = JSON.stringify({ name, 'x-tendril': settings, services });
       return succeeds(
-        fleet.cliWithInput(project, ...'--context root apply -f - --wait'.split(' ')),
+        fleet.cliWithInput(project, ...'--context root apply -f - --wait --yes'.split(' ')),
       );
     },
     untilMissing: (volume: string) =>
@@ -93,6 +93,11 @@ async function openShop(tillFolder: 'plain' | 'disk' | 'link') {
         BOUND_MS,
       ),
     async replaceBox() {
+      const isKnown = async () =>
+        (await fleet.api('root').volumes()).some(
+          ({ backup, name }) => backup && name === 'shop-till/host-folders',
+        );
+      await fleet.until('the root knows that the folders are backed up', isKnown, BOUND_MS);
       // The rig's power cut would leave the containers behind.
       await tendril('stop shop');
       await untilRunning(0);
@@ -264,6 +269,8 @@ test('a replacement box is restored although an empty folder is shared, and anot
   await shop.tendril('stop ftp');
   await shop.replaceBox();
   await shop.attempt('start ftp');
+  await shop.untilMissing('ftp-ftp/image-volumes');
+  await shop.tendril('volume accept-loss ftp-ftp/image-volumes');
   await shop.untilRunning(2);
   expect(await readFile(shop.sales, 'utf8')).toBe('saved');
 });
