@@ -5,8 +5,8 @@
  *    complete on the node's disk.
  *  - backups/keep-replaced-data: Data is replaced only after a snapshot of it is durable, unless
  *    the operator has chosen to discard it.
- *  - backups/own-data-only: A restore does not replace the host folder of another application,
- *    while that application has an instance that the operator has not stopped.
+ *  - backups/own-data-only: A restore does not replace the files in another application's host
+ *    folder while that application is running.
  */
 
 import { link, lstat, mkdir, readdir, rm, stat } from 'node:fs/promises';

@@ -29,12 +29,12 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
   const mayWait = !!(plan.spec.application ?? instance.displaces);
   const isWaiting = mayWait && observations.reportOf(instance)?.isStaged === true;
   const sinceMs = observations.unprovenSinceMs(instance, provenAfter, nowMs, isWaiting);
-  // The child may be offline without that having been noticed (reports/silence-is-no-proof).
+  // The child may have gone offline since its last report (reports/silence-is-no-proof).
   const link = observations.children.get(instance.child ?? '');
   const waitsMs = Math.min(nowMs, link?.confirmedMs ?? nowMs) - sinceMs;
   // A program that alternates between ready and dead never proves itself.
   const limitMs = plan.isReady(instance) ? deadline + provenAfter : deadline;
-  // The verdict needs a recent report. The proof of an instance that stays ready has its own rule.
+  // The verdict needs a recent report. `isProofDue` requests one for an instance that is ready.
   const isVerdictDue = nowMs - sinceMs > RUNNING_MS && waitsMs <= limitMs;
   if (link && isVerdictDue && !link.runs.has(instance.id)) link.watchedUntilMs = nowMs + WATCH_MS;
   const failures = countFailures(plan, instance);
