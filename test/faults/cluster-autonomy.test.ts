@@ -112,6 +112,9 @@ describe('a cluster that is cut off from the root', () => {
     deployment.wire('garching').refuse();
     await deployment.until('potsdam runs both', () => potsdam().length === 2, 10_000);
     expect(garching()).toEqual([own]);
+    expect((await deployment.cli('--context', 'root', 'status')).stdout).toMatch(
+      /^Sites: +2, 1 connected, offline: garching$/m,
+    );
     const both = potsdam();
     deployment.wire('garching').heal();
     await linked('garching');

@@ -1,11 +1,14 @@
 /** `tendril status` */
 
 import type { Command } from 'commander';
+import { listNames } from '../../core/base/list-names.ts';
 import { wordForUsers } from '../../core/base/site-word.ts';
+import { isConnected } from '../../core/model/child-state.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { GroupView } from '../../core/model/views/replicas.ts';
 import type { StatusView } from '../../core/model/views/views.ts';
 import { CLI_FEATURES } from '../../features/cli.ts';
+import type { ApiClient } from '../api/api-client.ts';
 import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { addExamples, addOutputOption } from '../options.ts';
@@ -58,6 +61,7 @@ export function register(program: Command, shell: Shell): void {
                 context.nowMs,
                 context.paint,
                 await readableNamespaces(client, 'services.read'),
+                await findOfflineSites(client, status),
               ) + parts.map(({ text }) => text).join(''),
         );
       }),
@@ -82,6 +86,12 @@ function leaderless(error: unknown): null {
   throw error;
 }
 
+/** Listing a large fleet is slow, so this asks only if the counts show that a site is missing. */
+async function findOfflineSites(client: ApiClient, { clusters }: StatusView): Promise<string[]> {
+  if (clusters.connected === clusters.known) return [];
+  return (await client.clusters()).flatMap((site) => (isConnected(site) ? [] : site.name));
+}
+
 /**
  * Formats the output of `tendril status`. `namespaces` lists the namespaces whose services were
  * counted, or is null for all.
@@ -92,6 +102,7 @@ export function formatStatus(
   nowMs: number,
   paint: Painter,
   namespaces: readonly string[] | null = null,
+  offlineSites: readonly string[] = [],
 ): string {
   const { parent, nodes, clusters, instances } = status;
   const connected = ({ known, connected: up }: { known: number; connected: number }) => {
@@ -100,6 +111,8 @@ export function formatStatus(
   };
   const waiting =
     instances.waiting > 0 ? `, ${paint.warn(`${instances.waiting} waiting for a node`)}` : '';
+  const offline =
+    offlineSites.length > 0 ? `, ${paint.warn(`offline: ${listNames(offlineSites)}`)}` : '';
   const counted = (text: string) => {
     if (namespaces === null) return text;
     return namespaces.length > 0 ? `${text} (in your namespaces)` : 'hidden by your roles';
@@ -110,7 +123,7 @@ export function formatStatus(
     ...(status.group ? [['Replicas', groupText(status.group, paint)] as const] : []),
     ['Parent', parent === null ? 'none' : `${parent.url}, ${parentState(parent, nowMs, paint)}`],
     ['Nodes', `${connected(nodes)}${clusters.known > 0 ? ' (excluding sites)' : ''}`],
-    ['Sites', connected(clusters)],
+    ['Sites', connected(clusters) + offline],
     ['Services', counted(String(status.services))],
     ['Instances', counted(`${instances.running}/${instances.wanted} running${waiting}`)],
     ['Log', `entry ${status.log.index}, snapshot at ${status.log.snapshotIndex}`],
