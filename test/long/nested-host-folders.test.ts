@@ -231,6 +231,17 @@ test('backups/own-data-only: a restore does not roll back another application', 
   expect(await warningsOf(restoreFiles)).toContain('which another service uses, is replaced too');
 });
 
+test('an offline shop restores its host folders from its own snapshot', async () => {
+  const { apply, fleet, inner, sales, side, tendril, untilRunning } = await openShop('plain');
+  await apply('shop', { till: serviceOn(inner, side) });
+  await tendril('volume snapshot shop');
+  await fleet.root.kill();
+  await writeFile(sales, 'damaged');
+  await succeeds(fleet.cli(...'--context ulm volume restore shop --yes'.split(' ')));
+  expect(await readFile(sales, 'utf8')).toBe('saved');
+  await untilRunning(1);
+});
+
 test("a restore does not make another application's bare mount point count as its data", async () => {
   const shop = await openShop('disk');
   await shop.apply('shop', { till: serviceOn(shop.inner) });
