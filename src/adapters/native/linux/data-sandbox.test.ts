@@ -1,11 +1,14 @@
 /** volumes/tools-see-only-data, for a tool that hostile files have misled or taken over. */
 import {
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   readlinkSync,
   realpathSync,
   rmSync,
+  symlinkSync,
+  writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -31,9 +34,25 @@ test('a tool can write to its data and to scratch files', async () => {
   expect(readFileSync(join(folder, 'out'), 'utf8')).toBe('a\nb\n');
 });
 
-test.each(['ln -s / /data/0/root; mkdir /data/0/root/etc', 'mv /lib /old', 'chmod 666 /dev/null'])(
+test.each(['ln -s / /tmp/root; mkdir /tmp/root/etc', 'mv /lib /old', 'chmod 666 /dev/null'])(
   'a tool cannot change its system: %s',
   (script) => expect(run(script)).rejects.toThrow('Read-only file system'),
+);
+
+test.each(['/data/host', '../host'])(
+  'volumes/folders-stay-apart: a link to %s can be copied, but not followed',
+  async (target) => {
+    const mounts = ['volume', 'host'].map((name) => ({
+      source: join(folder, name),
+      target: `/data/${name}`,
+    }));
+    for (const { source } of mounts) mkdirSync(source);
+    writeFileSync(join(folder, 'host/password'), 'secret');
+    symlinkSync(target, join(folder, 'volume/link'));
+    const attempt = (...command: string[]) => runInSandbox({ command, mounts });
+    expect(await attempt('readlink', '/data/volume/link')).toBe(`${target}\n`);
+    await expect(attempt('cat', '/data/volume/link/password')).rejects.toThrow('symbolic links');
+  },
 );
 
 test.each(['/tmp', '/data', '/data/0'])('nothing in %s is executable', (path) =>

@@ -6,6 +6,8 @@
  *    system's programs. It has no network, cannot open a device in those folders, and
  *    does not outlive tendril. It can execute nothing that it can write, and can reach neither
  *    tendril's open files nor its process group (ADR 0141).
+ *  - volumes/folders-stay-apart: A link in a folder below `/data` cannot be followed, so a running
+ *    service cannot lead the program from its own folder into another one (ADR 0158).
  */
 
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
@@ -118,7 +120,8 @@ export function startInSandbox(request: SandboxRequest): SandboxedProgram {
     ...mounts.flatMap(({ isWritable, source, target }) => [
       source,
       target,
-      isWritable ? 'rw' : 'ro',
+      // Linux before 5.10 and util-linux before 2.36.1 ignore nosymfollow.
+      `${isWritable ? 'rw' : 'ro'}${target.startsWith('/data/') ? ',nosymfollow' : ''}`,
     ]),
     ...['--', ...command],
   ];
