@@ -160,13 +160,14 @@ describe.each([
   'the deadline of an update at a metered %s',
   (_kind, clusters, child, node, replicas) => {
     /** Releases a version whose program hangs until `resume` is called. */
-    async function release() {
-      const s = await Scenario.boot({ clusters }, 1);
+    async function release(deadline = '40s') {
+      const knobs = { keepAliveMs: 60 * MINUTE, unacknowledgedMs: UNACKNOWLEDGED_MS };
+      const s = await Scenario.boot({ clusters, ...knobs }, 1);
       if (clusters > 0) await meter(s, child);
       else
         await s.world.submit(s.root, { type: 'setNodeLink', child, settings: { link: 'metered' } });
       const health = { readiness: { command: ['check'], interval: '2s', threshold: 1 } };
-      const spec = { ...VOLUME, health, replicas, update: { deadline: '40s' } };
+      const spec = { ...VOLUME, health, replicas, update: { deadline } };
       await s.apply('db', { ...spec, env: { VERSION: '1' } });
       await idle(s);
       expect(viewOf(s, child).heartbeatMs).toBe(5 * MINUTE);
@@ -196,6 +197,17 @@ describe.each([
       s.reconnect(child);
       const isRolledBack = () => s.versionsByNode().join() === '1';
       await s.world.until(isRolledBack, 2 * MINUTE, 'it is rolled back');
+    });
+
+    it('is not postponed by short stalls of the link', async () => {
+      const { s } = await release('5m');
+      for (let stall = 1; stall <= 2; stall++) {
+        await s.world.run(2 * MINUTE);
+        s.cutOff(child);
+        await s.world.run(10 * SECOND);
+        s.reconnect(child);
+      }
+      await s.world.until(() => s.versionsByNode().join() === '1', MINUTE, 'it is rolled back');
     });
 
     it('does not wait for the next idle heartbeat', async () => {

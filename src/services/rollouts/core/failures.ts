@@ -35,7 +35,9 @@ export function failureOf(plan: ServicePlan, instance: InstanceRecord): string |
   // A program that alternates between ready and dead never proves itself.
   const limitMs = plan.isReady(instance) ? deadline + provenAfter : deadline;
   // The verdict needs a recent report. `isProofDue` requests one for an instance that is ready.
-  const isVerdictDue = nowMs - sinceMs > RUNNING_MS && waitsMs <= limitMs;
+  // Asking earlier would let a short stall end the session, which begins the deadline anew.
+  const isVerdictDue =
+    nowMs - sinceMs > Math.max(RUNNING_MS, limitMs - WATCH_MS) && waitsMs <= limitMs;
   if (link && isVerdictDue && !link.runs.has(instance.id)) link.watchedUntilMs = nowMs + WATCH_MS;
   const failures = countFailures(plan, instance);
   const hasCrashed = isCrashing(plan, instance);
