@@ -231,6 +231,36 @@ test('backups/own-data-only: a restore does not roll back another application', 
   expect(await warningsOf(restoreFiles)).toContain('which another service uses, is replaced too');
 });
 
+test('another application still sees an inner folder that it only reads', async () => {
+  const shop = await openShop('plain');
+  await shop.apply('shop', { till: serviceOn(shop.outer) });
+  await shop.tendril('volume snapshot shop');
+  await shop.apply('shop', { renamed: serviceOn(shop.outer) });
+  const web = { ...serviceOn(), volumes: [`${shop.inner}:/srv:ro`] };
+  await shop.apply('web', { web }, { hostFolders: false });
+  await shop.untilRunning(2);
+  await writeFile(shop.sales, 'newer');
+  expect(await shop.warningsOf(RESTORE)).not.toContain('another service');
+  await shop.untilRunning(2);
+  expect(await shop.tendril('--site ulm exec web/web -- cat /srv/sales')).toBe('saved');
+});
+
+test('a restore does not empty a folder that has left its own disk since', async () => {
+  const shop = await openShop('disk');
+  await shop.apply('shop', { till: serviceOn(shop.inner), files: serviceOn(shop.outer) });
+  await shop.tendril('volume snapshot shop');
+  await shop.tendril('stop shop');
+  await shop.untilRunning(0);
+  shop.unmount();
+  await writeFile(shop.sales, 'moved');
+  await shop.untilMissing('shop-till/host-folders');
+  await shop.tendril('volume accept-loss shop-till/host-folders');
+  await shop.attempt('start shop');
+  await shop.untilRunning(2);
+  expect((await shop.attempt(RESTORE)).stderr).toContain(`would empty ${shop.inner}`);
+  expect(await readFile(shop.sales, 'utf8')).toBe('moved');
+});
+
 test('an offline shop restores its host folders from its own snapshot', async () => {
   const { apply, fleet, inner, sales, side, tendril, untilRunning } = await openShop('plain');
   await apply('shop', { till: serviceOn(inner, side) });

@@ -9,14 +9,20 @@
  *    folder while that application is running.
  */
 
-import { link, lstat, mkdir, readdir, rm, stat } from 'node:fs/promises';
+import { link, lstat, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { listMountPoints } from '../../../adapters/native/host-folder-probe.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError, withoutTitle } from '../../../core/model/errors.ts';
-import { isWithin, writableFoldersOf } from '../../../core/model/spec/host-folders.ts';
+import {
+  hostFoldersOf,
+  isOnInnerMount,
+  isWithin,
+  writableFoldersOf,
+} from '../../../core/model/spec/host-folders.ts';
 import { partsOf } from '../../../core/model/spec/paths.ts';
 import { IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
 import { hasFiles } from '../../../io/has-files.ts';
@@ -83,6 +89,7 @@ export async function restoreSnapshot(
       if (action.automatic)
         await requireNoData(application, { ...folders, volumes: layout.volumes });
       await refuseRunningWriters(application, host.saved);
+      await refuseToEmptyOmitted(host);
     };
     const findForeign = () => findForeignFolders(application, layout, host.saved);
     await check();
@@ -195,15 +202,31 @@ async function refuseRunningWriters(
   }
 }
 
+/** An omitted folder that has since moved into the folder around it would be emptied with it. */
+async function refuseToEmptyOmitted({ omitted, saved }: HostFolderCoverage): Promise<void> {
+  const mountPoints = await listMountPoints();
+  for (const path of omitted) {
+    const outer = saved.find((one) => isWithin(path, one));
+    if (!outer || isOnInnerMount(path, outer, mountPoints)) continue;
+    if ((await hasData(path)) && (await realpath(path)) === path)
+      throw new CodedError(
+        'conflict',
+        `the restore would empty ${path}, which is not in the snapshot; restore a newer snapshot, or move its files out of ${outer} first`,
+      );
+  }
+}
+
 /** The folders within `hostFolders` that other services use, even if they have no instance now. */
 async function findForeignFolders(
   { components, neighbours }: LocalApplication,
-  { hostVolumes = [] }: DataLayout,
+  { hostFolders: ownFolders, hostVolumes = [] }: DataLayout,
   hostFolders: readonly string[],
 ): Promise<string[]> {
   const recorded = (await components.agent.volumes.list())
     .filter(({ name }) => !hostVolumes.some((own) => own.name === name))
-    .flatMap(({ folders = [] }) => folders);
+    .flatMap(({ folders = [] }) => folders)
+    // A member that has been renamed leaves a record of the same folder behind.
+    .filter((path) => !ownFolders.includes(path));
   const assigned = neighbours.flatMap(({ spec }) => writableFoldersOf(spec));
   return [...new Set([...recorded, ...assigned])].filter(isWithinAny(hostFolders));
 }
@@ -241,7 +264,8 @@ export function replaceData(
     isSaving = false;
     progress.step('stopping the application');
     const reason = 'stopped while its data is being restored';
-    return agent.holds.run({ ...plan, mode: 'stop', reason }, async () => {
+    const owners = findInnerReaders(application, folders.hostFolders);
+    return agent.holds.run({ ...plan, mode: 'stop', owners, reason }, async () => {
       await confirm?.();
       isSaving = true;
       await save?.();
@@ -271,6 +295,14 @@ export function replaceData(
       throw new CodedError(code, `${withoutTitle(code, message)}; ${advice}`, [], error);
     }
   });
+}
+
+/** Inner folders are deleted and created again, and a running container would keep the old ones. */
+function findInnerReaders({ neighbours }: LocalApplication, outers: readonly string[]): string[] {
+  const isInner = (path: string) => outers.some((outer) => path.startsWith(`${outer}/`));
+  return neighbours
+    .filter(({ spec }) => hostFoldersOf(spec).some(({ path }) => isInner(path)))
+    .map((one) => dataUserOf(one).owner);
 }
 
 /** Warns if the application does not become ready with its new data. */
