@@ -31,6 +31,7 @@ export function openWebSocket<T>(
   adopt: AdoptSocket<T>,
 ): Promise<Outcome<T>> {
   const progress = { connected: false, timeout: '' };
+  let isSettled = false;
   const end = () => socket.terminate();
   const startTimer = (ms: number, missing: string) =>
     setTimeout(() => {
@@ -45,6 +46,8 @@ export function openWebSocket<T>(
     finishRequest: (request) =>
       request.end(() => {
         progress.connected = true;
+        // Node can report the end of the request after its response has arrived.
+        if (isSettled) return;
         clearTimeout(timer);
         timer = startTimer(answerMs, 'answer');
       }),
@@ -62,5 +65,8 @@ export function openWebSocket<T>(
       resolve({ refused });
     });
     socket.on('error', (error) => resolve({ error, progress }));
-  }).finally(() => clearTimeout(timer));
+  }).finally(() => {
+    isSettled = true;
+    clearTimeout(timer);
+  });
 }
