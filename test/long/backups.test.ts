@@ -89,6 +89,8 @@ test('a site restores its own snapshots while its uplink drops packets', async (
     expect(run.exitCode, run.stderr).toBe(0);
     expect(run.stderr).toMatch(/may be incomplete: backup store: .*no\s+response\s+in\s+time/s);
     expect(await query('table orders')).toBe('7');
+    const unlisted = await edge.cli(...'--context ulm volume restore shop 0badc0de'.split(' '));
+    expect(unlisted.stderr).toContain('a place that did not respond');
   };
   const untilConnected = (wanted: boolean) =>
     edge.until(

@@ -51,7 +51,7 @@ export function addSnapshotCommands(group: Command, shell: Shell): void {
     'tendril volume snapshots shop --on ulm',
   ).action((name: string, { output }: { readonly output?: string }, called: Command) =>
     withVolumes(shell, called, name, async (client) => {
-      const items = await client.listSnapshots();
+      const { items } = await client.listSnapshots();
       if (output) shell.stdout.write(`${JSON.stringify({ items }, null, 2)}\n`);
       else if (items.length === 0) shell.stderr.write(`${name} has no snapshots.\n`);
       else shell.stdout.write(formatSnapshots(items, shell.nowMs()));
@@ -153,14 +153,17 @@ async function chooseSnapshot(
   id: string | undefined,
 ): Promise<ListedSnapshot> {
   const { name, on } = client.target;
-  const all = await client.listSnapshots();
+  const { isComplete, items: all } = await client.listSnapshots();
   const matching = all.filter((one) => (id === undefined ? isBackup(one) : one.id.startsWith(id)));
   const ofNode = matching.filter((one) => currentPathOf(one) === on);
   const [latest, ...others] = ofNode.length > 0 ? ofNode : matching;
   const hint = `List the snapshots: tendril volume snapshots ${name}.`;
   if (!latest) {
     const what = `${id ? `snapshot ${id}` : 'a backup'} of ${name}${on ? ` from ${on}` : ''}`;
-    throw new HintedError('not_found', what, [], `${hint} To restore another site's, add --from.`);
+    const advice = isComplete
+      ? `${hint} To restore another site's, add --from.`
+      : 'It may be in a place that did not respond. Try again once that place is reachable.';
+    throw new HintedError('not_found', what, [], advice);
   }
   if (id !== undefined && others.length > 0)
     throw new HintedError('conflict', `several snapshots begin with ${id}`, [], hint);

@@ -69,12 +69,12 @@ export class VolumeClient {
   }
 
   /** Newest first. Warns of the places that could not be asked. */
-  async listSnapshots(): Promise<readonly ListedSnapshot[]> {
+  async listSnapshots(): Promise<{ items: readonly ListedSnapshot[]; isComplete: boolean }> {
     const path = targetOf(LIST_SNAPSHOTS, this.target);
     const response = await this.transport.json('GET', path, { waitMs: LIST_SNAPSHOTS.timeoutMs });
     const { items, problems } = accept(snapshotListSchema, response);
     for (const problem of problems) this.warn(`the list may be incomplete: ${problem}`);
-    return items;
+    return { items, isComplete: problems.length === 0 };
   }
 
   readFiles(query: Omit<FilesQuery, 'name'>): AsyncIterable<Buffer> {
