@@ -243,6 +243,13 @@ test('another application still sees an inner folder that it only reads', async 
   expect(await shop.warningsOf(RESTORE)).not.toContain('another service');
   await shop.untilRunning(2);
   expect(await shop.tendril('--site ulm exec web/web -- cat /srv/sales')).toBe('saved');
+
+  const newer = join(shop.outer, 'web.conf');
+  await writeFile(newer, 'newer');
+  const volumes = [...web.volumes, `${newer}:/etc/web.conf:ro`];
+  await shop.apply('web', { web: { ...web, volumes } }, { hostFolders: false });
+  expect((await shop.attempt(RESTORE)).stderr).toContain(`delete ${newer}, which web reads`);
+  expect(await readFile(newer, 'utf8')).toBe('newer');
 });
 
 test('a restore does not empty a folder that has left its own disk since', async () => {

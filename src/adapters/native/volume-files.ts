@@ -12,7 +12,7 @@ import type { Assignment } from '../../core/model/messages/messages.ts';
 import { removeFolder } from '../../io/remove-folder.ts';
 import { DRAFTS, type VolumeFiles, type VolumeReplacement } from '../../ports/volume-folders.ts';
 import { dataUserOf } from '../../services/volumes/core/application-data.ts';
-import { isHeldBy } from '../../services/volumes/core/holds.ts';
+import { createReplacementHold, isHeldBy } from '../../services/volumes/core/holds.ts';
 import { fileFailure } from '../shared/linux/io-errors.ts';
 
 const COMMITTED = '.committed';
@@ -70,7 +70,7 @@ export class DraftedVolumeFiles implements VolumeFiles {
       const plan = await (await loadSteps())
         .readPlan(join(this.#directory, COMMITTED, application))
         .catch(() => ({ application, volumes: [], hostFolders: [] }));
-      if (isHeldBy({ ...plan, mode: 'stop', reason: '' }, dataUserOf(assignment)))
+      if (isHeldBy(createReplacementHold(plan), dataUserOf(assignment)))
         await this.finishReplacement(application);
     }
   }

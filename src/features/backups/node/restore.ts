@@ -6,7 +6,7 @@
  *  - backups/keep-replaced-data: Data is replaced only after a snapshot of it is durable, unless
  *    the operator has chosen to discard it.
  *  - backups/own-data-only: A restore does not replace the files in another application's host
- *    folder while that application is running.
+ *    folder, or delete a path that it reads, while that application is running.
  */
 
 import { link, lstat, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
@@ -33,6 +33,7 @@ import {
   type DataFolders,
   dataUserOf,
 } from '../../../services/volumes/core/application-data.ts';
+import { createReplacementHold } from '../../../services/volumes/core/holds.ts';
 import { requireSpace, whileSpaceLasts } from '../../../services/volumes/node/disk-space.ts';
 import { findBrokenTerm } from '../core/automatic-restore.ts';
 import type { DataLayout, JobAction, JobOrder } from '../core/node-calls.ts';
@@ -88,7 +89,7 @@ export async function restoreSnapshot(
     const check = async () => {
       if (action.automatic)
         await requireNoData(application, { ...folders, volumes: layout.volumes });
-      await refuseRunningWriters(application, host.saved);
+      await refuseRunningUsers(application, host.saved, draft);
       await refuseToEmptyOmitted(host);
     };
     const findForeign = () => findForeignFolders(application, layout, host.saved);
@@ -183,9 +184,10 @@ async function inspectDraft(draft: string, path: string): Promise<'plain' | 'lin
 }
 
 /** Enforces backups/own-data-only. */
-async function refuseRunningWriters(
+async function refuseRunningUsers(
   { components, name, neighbours }: LocalApplication,
   hostFolders: readonly string[],
+  draft: string,
 ): Promise<void> {
   for (const assignment of neighbours) {
     const { id, spec, stop } = assignment;
@@ -193,12 +195,17 @@ async function refuseRunningWriters(
     const other = splitLevel(applicationOfUser(dataUserOf(assignment))).name;
     const isOwnTeam = namespaceOf(other) === namespaceOf(splitLevel(name).name);
     const user = isOwnTeam ? shortName(other) : "another team's service";
-    for (const path of writableFoldersOf(spec).filter(isWithinAny(hostFolders)))
-      if (await hasData(path))
-        throw new CodedError(
-          'conflict',
-          `the restore would also replace ${path}, which ${user} writes to; if you want that, stop ${user} first`,
-        );
+    for (const { isWritable, path } of hostFoldersOf(spec)) {
+      if (!isWithinAny(hostFolders)(path) || !(await hasData(path))) continue;
+      if (!isWritable && (await inspectDraft(draft, path)) !== 'absent') continue;
+      const effect = isWritable
+        ? `replace ${path}, which ${user} writes to`
+        : `delete ${path}, which ${user} reads`;
+      throw new CodedError(
+        'conflict',
+        `the restore would also ${effect}; if you want that, stop ${user} first`,
+      );
+    }
   }
 }
 
@@ -263,9 +270,7 @@ export function replaceData(
   const replace = (save?: () => Promise<unknown>) => {
     isSaving = false;
     progress.step('stopping the application');
-    const reason = 'stopped while its data is being restored';
-    const owners = findInnerReaders(application, folders.hostFolders);
-    return agent.holds.run({ ...plan, mode: 'stop', owners, reason }, async () => {
+    return agent.holds.run(createReplacementHold(plan), async () => {
       await confirm?.();
       isSaving = true;
       await save?.();
@@ -295,14 +300,6 @@ export function replaceData(
       throw new CodedError(code, `${withoutTitle(code, message)}; ${advice}`, [], error);
     }
   });
-}
-
-/** Inner folders are deleted and created again, and a running container would keep the old ones. */
-function findInnerReaders({ neighbours }: LocalApplication, outers: readonly string[]): string[] {
-  const isInner = (path: string) => outers.some((outer) => path.startsWith(`${outer}/`));
-  return neighbours
-    .filter(({ spec }) => hostFoldersOf(spec).some(({ path }) => isInner(path)))
-    .map((one) => dataUserOf(one).owner);
 }
 
 /** Warns if the application does not become ready with its new data. */

@@ -1,7 +1,7 @@
 /** volumes/hold-keeps-writers-out */
 import { expect, test } from 'vitest';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
-import { isHeldBy } from './holds.ts';
+import { createReplacementHold, isHeldBy } from './holds.ts';
 
 const hold = {
   application: 'shop',
@@ -25,4 +25,15 @@ test.each([
 ])('the holds that apply to %s', (_, owner, fields, expected) => {
   const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', ...fields });
   expect(BOTH.filter((mode) => isHeldBy({ ...hold, mode }, { owner, spec }))).toEqual(expected);
+});
+
+test.each([
+  ['/srv/db/wal', true],
+  ['/srv/db', false],
+  ['/srv', false],
+])('only a replacement stops a reader of %s: %s', (source, isHeld) => {
+  const mounts = [{ source, target: '/host', readOnly: true }];
+  const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'web', mounts });
+  expect(isHeldBy(createReplacementHold(hold), { owner: 'web', spec })).toBe(isHeld);
+  expect(isHeldBy({ ...hold, mode: 'stop' }, { owner: 'web', spec })).toBe(false);
 });

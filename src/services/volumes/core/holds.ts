@@ -5,6 +5,7 @@
  *  - volumes/hold-keeps-writers-out: No instance or task that writes to a held folder begins to
  *    start.
  */
+import { hostFoldersOf } from '../../../core/model/spec/host-folders.ts';
 import { fullVolumeName } from '../../../core/model/spec/volume.ts';
 import {
   applicationOfUser,
@@ -23,8 +24,21 @@ export interface VolumeHold extends DataFolders {
   readonly application: string;
   /** Further services that `stop` stops, named as `volumeOwner` returns them. */
   readonly owners?: readonly string[];
+  /**
+   * Also stops the services that only read a path inside one of `hostFolders`. Such a path is
+   * deleted and created again, and a running container would keep the old one.
+   */
+  readonly isReplacement?: boolean;
   /** What a stopped instance reports, such as `its volumes are being restored`. */
   readonly reason: string;
+}
+
+/** The hold while an application's folders are replaced, also after a crash. */
+export function createReplacementHold(
+  plan: DataFolders & Pick<VolumeHold, 'application'>,
+): VolumeHold {
+  const reason = 'stopped while its data is being restored';
+  return { ...plan, mode: 'stop', isReplacement: true, reason };
 }
 
 /** What a program can do with the folders of its node. */
@@ -47,5 +61,7 @@ export function isAccessHeldBy(hold: VolumeHold, { mounted, written }: DataAcces
 export function isHeldBy(hold: VolumeHold, user: DataUser): boolean {
   const isNamed = applicationOfUser(user) === hold.application || hold.owners?.includes(user.owner);
   if (hold.mode === 'stop' && isNamed) return true;
+  const isInner = (path: string) => hold.hostFolders.some((one) => path.startsWith(`${one}/`));
+  if (hold.isReplacement && hostFoldersOf(user.spec).some(({ path }) => isInner(path))) return true;
   return isAccessHeldBy(hold, accessOf(user));
 }
