@@ -2,9 +2,12 @@ import { once } from 'node:events';
 import { Agent } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { Duplex } from 'node:stream';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { WebSocketServer } from 'ws';
 import { openWebSocket } from './web-socket.ts';
+
+const countTimers = () =>
+  process.getActiveResourcesInfo().filter((one) => one === 'Timeout').length;
 
 test.each([
   ['opened', true],
@@ -17,7 +20,6 @@ test.each([
     const { port } = server.address() as AddressInfo;
     const tcp = connect(port, '127.0.0.1');
     onTestFinished(() => {
-      vi.useRealTimers();
       tcp.destroy();
       server.close();
     });
@@ -34,11 +36,11 @@ test.each([
     const { signal } = new AbortController();
     const request = { agent, signal, token: 'secret', connectMs: 5_000, answerMs: 30_000 };
 
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const outcome = await openWebSocket(new URL(`ws://127.0.0.1:${port}`), request, () => null);
     expect(outcome).toHaveProperty(key);
+    const before = countTimers();
     for (const confirm of unconfirmed) confirm();
-    await new Promise(setImmediate);
-    expect(vi.getTimerCount()).toBe(0);
+    await new Promise(process.nextTick);
+    expect(countTimers()).toBe(before);
   },
 );
