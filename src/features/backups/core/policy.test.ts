@@ -47,6 +47,16 @@ test('the settings of services and volumes are merged', () => {
   });
 });
 
+test('an application does not lower the defaults of a service with the same name', () => {
+  const service = assignment('db-1', { backup: { schedule: '0 3 * * *' } });
+  const { spec } = assignment('db-web-1', { backup: { copyTo: [], keep: 1 } });
+  const application = { name: 'db' };
+  const member = { spec: { ...spec, application } };
+  expect(policyOf([service, member])).toMatchObject({ copyTo: ['store'], keep: 7 });
+  const sibling = { spec: { ...service.spec, application } };
+  expect(policyOf([sibling, member])).toMatchObject({ copyTo: [], keep: 1 });
+});
+
 test('each trigger is counted by itself, in the order of creation and not by the clock', () => {
   const all = [snapshotAt(1, { trigger: 'manual' }), snapshotAt(9), snapshotAt(2, { order: 10 })];
   expect(findExpired(all, { isReady: true, keep: 1, folders: volumes })).toEqual([snapshotAt(9)]);

@@ -1,7 +1,7 @@
 /** The backup policy of an application, and what it means for its snapshots. */
 import { CLOCK_SKEW_MAX_MS, isClockSet } from '../../../core/base/clock-history.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import type { CopyDestination } from '../../../core/model/spec/volume.ts';
+import type { BackupSettings, CopyDestination } from '../../../core/model/spec/volume.ts';
 import { backupSettingsOf } from '../../../services/volumes/core/backup-settings.ts';
 import type { ListedSnapshot, VolumeSnapshot } from './snapshot.ts';
 
@@ -29,15 +29,27 @@ export function policyOf(members: readonly { readonly spec: ServiceSpec }[]): Ba
   const all = members.flatMap(({ spec }) => backupSettingsOf(spec));
   const schedulesIn = (field: 'schedule' | 'verify') =>
     all.flatMap(({ [field]: cron, timeZone = 'UTC' }) => (cron ? { cron, timeZone } : []));
-  const copyTo = all.flatMap((one) => (one.copyTo ? [one.copyTo] : []));
+  // An application can have the name of a standalone service, whose defaults it must not lower.
+  const standalone = members.flatMap(({ spec }) =>
+    spec.application ? [] : backupSettingsOf(spec),
+  );
+  const retentions = (standalone.length > 0 ? [all, standalone] : [all]).map(retentionOf);
   const maxAges = all.flatMap(({ restoreIfMissing }) => restoreIfMissing?.maxAge ?? []);
   return {
     schedules: { snapshot: schedulesIn('schedule'), verify: schedulesIn('verify') },
-    keep: Math.max(0, ...all.flatMap(({ keep }) => keep ?? [])) || DEFAULT_KEEP,
-    copyTo: copyTo.length > 0 ? [...new Set(copyTo.flat())] : ['store'],
+    keep: Math.max(...retentions.map(({ keep }) => keep)),
+    copyTo: [...new Set(retentions.flatMap(({ copyTo }) => copyTo))],
     beforeUpdate: all.some(({ beforeUpdate }) => beforeUpdate),
     hostFolders: all.some(({ hostFolders }) => hostFolders),
     restoreMaxAgeMs: maxAges.length > 0 ? Math.min(...maxAges) : undefined,
+  };
+}
+
+function retentionOf(settings: readonly BackupSettings[]): Pick<BackupPolicy, 'copyTo' | 'keep'> {
+  const copyTo = settings.flatMap((one) => (one.copyTo ? [one.copyTo] : []));
+  return {
+    keep: Math.max(0, ...settings.flatMap(({ keep }) => keep ?? [])) || DEFAULT_KEEP,
+    copyTo: copyTo.length > 0 ? copyTo.flat() : ['store'],
   };
 }
 
