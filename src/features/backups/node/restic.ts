@@ -14,6 +14,7 @@ import {
 } from '../../../adapters/native/linux/data-sandbox.ts';
 import { must } from '../../../core/base/assert.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { draftPathOf } from '../../../ports/volume-folders.ts';
 import { REPOSITORY_FILE, type SnapshotCopy } from '../core/snapshot.ts';
 
 /** restic has saved a snapshot, but could not read every file. */
@@ -54,6 +55,13 @@ interface ResticRun extends Partial<SandboxRequest> {
   readonly isUrgent?: boolean;
 }
 
+export interface UnpackOptions {
+  /** Compares the written files with the snapshot. */
+  readonly rereads?: boolean;
+  /** Host folders that are not unpacked. */
+  readonly skippedFolders?: readonly string[];
+}
+
 export class ResticRepository {
   readonly directory: string;
   readonly password: string;
@@ -82,14 +90,24 @@ export class ResticRepository {
 
   /**
    * Unpacks a snapshot into an empty folder, and resolves with the number of device files that were
-   * left out. With `rereads`, compares the written files with the snapshot. Rejects with
-   * `snapshot_damaged`.
+   * left out. Rejects with `snapshot_damaged`.
    */
-  async restore(id: string, draft: string, rereads: boolean, signal: AbortSignal): Promise<number> {
+  async restore(
+    id: string,
+    draft: string,
+    { rereads, skippedFolders = [] }: UnpackOptions,
+    signal: AbortSignal,
+  ): Promise<number> {
+    const patterns = skippedFolders.map((path) => draftPathOf(path).replace(/[\\*?[]/g, '\\$&'));
+    const words = [
+      ...patterns.map((one) => `--exclude=/data/${one}`),
+      ...(rereads ? ['--verify'] : []),
+      id,
+    ];
     const mounts = [{ source: draft, target: '/data', isWritable: true }];
     const request = { mayCreateDevices: true, mounts, signal };
     try {
-      return (await this.#run(RESTORE, rereads ? ['--verify', id] : [id], request, false)).length;
+      return (await this.#run(RESTORE, words, request, false)).length;
     } catch (error) {
       const isUnreadable =
         error instanceof ToolFailure && error.code !== 'disk_full' && error.exitCode === 1;

@@ -21,6 +21,7 @@ import {
   hostFoldersOf,
   isOnInnerMount,
   isWithin,
+  overlaps,
   writableFoldersOf,
 } from '../../../core/model/spec/host-folders.ts';
 import { partsOf } from '../../../core/model/spec/paths.ts';
@@ -58,6 +59,8 @@ type RestoreAction = Extract<JobAction, { type: 'restore' }> & Pick<JobOrder, 'a
 interface UnpackOrder extends Pick<RestoreAction, 'allowsOtherSite' | 'automatic' | 'snapshot'> {
   readonly type: 'restore' | 'verify';
   readonly draft: string;
+  /** The host folders that the restore may replace. Undefined to unpack all. */
+  readonly hostFolders?: readonly string[];
   readonly progress: JobProgress;
 }
 
@@ -79,10 +82,11 @@ export async function restoreSnapshot(
 ): Promise<void> {
   const { volumes } = application.components.agent;
   await volumes.files.withDraft(application.name, async (draft) => {
-    const snapshot = await unpack(application, { ...action, draft, progress });
+    const { hostFolders } = layout;
+    const snapshot = await unpack(application, { ...action, draft, hostFolders, progress });
     const saved = [...snapshot.volumes, ...snapshot.hostFolders];
     // The orchestrator decides which folders are replaced, because a snapshot can be forged.
-    const host = await findSavedFolders(layout.hostFolders, snapshot, draft);
+    const host = await findSavedFolders(hostFolders, snapshot, draft);
     const folders = { volumes: layout.volumes.filter(isAmong(saved)), hostFolders: host.saved };
     if (folders.volumes.length + folders.hostFolders.length === 0)
       throw new CodedError('conflict', `the application uses none of ${saved.join(', ')}`);
@@ -411,13 +415,15 @@ async function download(
 async function unpackFrom(
   { components }: LocalApplication,
   repository: ResticRepository,
-  { id, sizeBytes }: VolumeSnapshot,
-  { draft, progress, type }: UnpackOrder,
+  { hostFolders: saved, id, sizeBytes }: VolumeSnapshot,
+  { draft, hostFolders = saved, progress, type }: UnpackOrder,
 ): Promise<void> {
+  // restic links files that had the same inode, which a volume can inherit from a host folder.
+  const skippedFolders = saved.filter((path) => !hostFolders.some((one) => overlaps(one, path)));
   progress.step('unpacking the snapshot');
   await requireSpace(draft, sizeBytes);
   const devices = await whileSpaceLasts(components, draft, (signal) =>
-    repository.restore(id, draft, type === 'verify', signal),
+    repository.restore(id, draft, { rereads: type === 'verify', skippedFolders }, signal),
   );
   if (devices > 0) progress.warn(`device files are never restored; skipped: ${devices}`);
 }
