@@ -6,7 +6,7 @@
  *  - blob-store/verified-and-durable: A complete blob has the hash of its name, and survives a
  *    power cut.
  *  - blob-store/drafts-survive-restart: What was written of an incomplete blob survives a restart
- *    of this program.
+ *    of this program, except perhaps for zeros at its end.
  *  - blob-store/isolated-drafts: Drafts with different names share no bytes, and only a reader that
  *    names a draft sees it.
  */

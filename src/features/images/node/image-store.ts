@@ -12,6 +12,7 @@ import { formatProgress } from '../../../core/model/download-progress.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { blobOf, type FileBlob, writeFolder } from '../../../core/model/spec/artifact.ts';
 import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
+import { trimZeroTail } from '../../../io/trim-zero-tail.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { ArtifactService } from '../../artifacts/node/artifact-service.ts';
 import { type ImageContents, listImageFiles } from '../core/contents.ts';
@@ -166,6 +167,7 @@ export class ImageStore {
 
   /** Completes the compressed file. Resolves to whether an earlier attempt had begun it. */
   async #receive({ client, layer, onReceived }: LayerDownload, path: string): Promise<boolean> {
+    await trimZeroTail(path);
     const file = await open(path, 'a', 0o600);
     try {
       const { size: from } = await file.stat();

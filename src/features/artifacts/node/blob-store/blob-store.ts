@@ -36,6 +36,7 @@ import { copyFiles } from '../../../../io/copy-files.ts';
 import { linkOrCopy } from '../../../../io/link-or-copy.ts';
 import { syncFolder } from '../../../../io/replace-file.ts';
 import { syncEach, syncFileSystem } from '../../../../io/sync-files.ts';
+import { trimZeroTail } from '../../../../io/trim-zero-tail.ts';
 import type { StoredBlob } from '../../core/eviction.ts';
 import { artifactLimits } from '../../core/limits.ts';
 import type { BlobDraft, BlobStore } from '../../ports/blob-store.ts';
@@ -60,6 +61,7 @@ export class FileBlobStore implements BlobStore {
    */
   readonly #folders = new KeyedQueue();
   readonly #directory: string;
+  #draftsTrimmed: Promise<void> | null = null;
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -122,6 +124,7 @@ export class FileBlobStore implements BlobStore {
 
   async draft(hash: string, name: string): Promise<BlobDraft> {
     await this.#makeDirectory();
+    await this.#trimDraftsOnce();
     const path = this.#partOf(hash, name);
     try {
       const file = await open(path, 'a', 0o600);
@@ -132,6 +135,7 @@ export class FileBlobStore implements BlobStore {
   }
 
   async *read(hash: string, from: number, draft?: string): AsyncGenerator<Uint8Array> {
+    if (draft !== undefined) await this.#trimDraftsOnce();
     const file = await this.#open(hash, draft);
     this.#readers += 1;
     try {
@@ -242,6 +246,16 @@ export class FileBlobStore implements BlobStore {
 
   #partOf(hash: string, draft: string): string {
     return `${this.pathOf(hash)}.part.${draft}`;
+  }
+
+  /** Only drafts from before the start of this process can have been through a power cut. */
+  #trimDraftsOnce(): Promise<void> {
+    const trim = async () => {
+      for (const name of await readdir(this.#directory).catch(() => []))
+        if (name.includes('.part.')) await trimZeroTail(join(this.#directory, name));
+    };
+    this.#draftsTrimmed ??= trim();
+    return this.#draftsTrimmed;
   }
 
   async #makeDirectory(): Promise<void> {
