@@ -322,34 +322,38 @@ test("a site's values hide neither a broken schedule nor a renamed volume", OPTI
   expect(exitCode).not.toBe(0);
 });
 
-test('a new first site causes no question or restart in an unchanged project', OPTIONS, async () => {
-  const { fleet } = await openShopWithPostgresImage();
-  const apply = (manifest: object, ...flags: string[]) =>
-    succeeds(
-      fleet.cliWithInput(
-        JSON.stringify(manifest),
-        ...'--context root apply -f -'.split(' '),
-        ...flags,
-      ),
-    );
-  const declare = (site: string, TARGET: string) =>
-    apply(manifestOf('Site', site, { values: { TARGET } }));
-  const db = { image: 'postgres:16', command: ['sleep', '1d'], init: true };
-  const project = {
-    name: 'shop',
-    'x-tendril': { perSite: true },
-    services: { db: { ...db, volumes: [`${join(fleet.directory, 'dumps')}:$TARGET`] } },
-  };
-  await declare('ulm', '/dumps');
-  await apply(project, '--wait');
-  const listInstances = async () =>
-    (await fleet.api('ulm').instances()).map(({ id, restarts, state }) => [id, restarts, state]);
-  const before = await listInstances();
-  // A dry run shows the members of the first site in alphabetical order.
-  await declare('aachen', '/exports');
-  await apply(project, '--wait');
-  expect(await listInstances()).toEqual(before);
-});
+test(
+  'a new first site causes no question or restart in an unchanged project',
+  OPTIONS,
+  async () => {
+    const { fleet } = await openShopWithPostgresImage();
+    const apply = (manifest: object, ...flags: string[]) =>
+      succeeds(
+        fleet.cliWithInput(
+          JSON.stringify(manifest),
+          ...'--context root apply -f -'.split(' '),
+          ...flags,
+        ),
+      );
+    const declare = (site: string, TARGET: string) =>
+      apply(manifestOf('Site', site, { values: { TARGET } }));
+    const db = { image: 'postgres:16', command: ['sleep', '1d'], init: true };
+    const project = {
+      name: 'shop',
+      'x-tendril': { perSite: true },
+      services: { db: { ...db, volumes: [`${join(fleet.directory, 'dumps')}:$TARGET`] } },
+    };
+    await declare('ulm', '/dumps');
+    await apply(project, '--wait');
+    const listInstances = async () =>
+      (await fleet.api('ulm').instances()).map(({ id, restarts, state }) => [id, restarts, state]);
+    const before = await listInstances();
+    // A dry run shows the members of the first site in alphabetical order.
+    await declare('aachen', '/exports');
+    await apply(project, '--wait');
+    expect(await listInstances()).toEqual(before);
+  },
+);
 
 test('space that a cleanup could not free is freed without a new snapshot', OPTIONS, async () => {
   const { directory, fleet, list, reboot, tendril } = await openShop();
