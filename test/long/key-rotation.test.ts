@@ -139,7 +139,8 @@ test('rotation/no-restart: one-box sites follow two rotations, one of them after
     expect(await tendril('authority rotate')).toContain(`generation ${generation}`);
     await untilPending('graz offline');
   }
-  await tendril('--site ulm authority rotate');
+  // A member reconnects after it has confirmed its key, so the site may be briefly unavailable.
+  await untilShown('--site ulm authority rotate', /generation/);
   await untilPending('', 'ulm');
   await expect(renewAtParent(urlOf('root'), old)).rejects.toMatchObject({ code: 'not_a_member' });
   edge.wire('graz').heal();
