@@ -172,20 +172,19 @@ test(
   'maintenance/site-refuses-restart: a reboot waits for the window and for update locks',
   async () => {
     const before = boots;
-    await apply(
-      service('till', 'echo $TENDRIL_SOCKET; exec sleep 9999', { update: { maxLock: '10m' } }),
-      '--site ulm',
-    );
-    const [socketPath] = /\/\S+\.sock/.exec(await cli('logs till --site ulm')) ?? [];
-    const lock = (method: string) =>
-      onBox(
-        `/opt/node -e http.request({socketPath:'${socketPath}',method:'${method}',path:'/lock?ttl=10m'},r=>console.log(r.resume().statusCode)).end()`,
-      );
     const [from, to] = [2, 3].map((hours) =>
       new Date(Date.now() + hours * 3_600_000).toISOString().slice(11, 16),
     );
     const site = { apiVersion: 'tendril/v1', kind: 'Site', metadata: { name: 'ulm' } };
     await apply({ ...site, spec: { timeZone: 'UTC', maintenanceWindows: [{ from, to }] } });
+    // The site receives the root's changes in order, so it has its window once the till runs.
+    const spec = { replicas: 'per-site', update: { maxLock: '10m', provenAfter: '1s' } };
+    await apply(service('till', 'echo $TENDRIL_SOCKET; exec sleep 9999', spec));
+    const [socketPath] = /\/\S+\.sock/.exec(await cli('logs till')) ?? [];
+    const lock = (method: string) =>
+      onBox(
+        `/opt/node -e http.request({socketPath:'${socketPath}',method:'${method}',path:'/lock?ttl=10m'},r=>console.log(r.resume().statusCode)).end()`,
+      );
     await writeFile(`${folder}/home/waves.yaml`, 'waves: [{name: all}]');
     const words = `node reboot --all-sites --waves waves.yaml --since ${new Date().toISOString()}`;
     const waiting = begin(words);
@@ -202,7 +201,7 @@ test(
     expect([boots - before, await takeNotes()]).toEqual([1, RESTARTED]);
     expect(await cli('audit list --site ulm -o json')).toContain('"now"');
     await apply({ ...site, spec: {} });
-    await cli('delete service till --site ulm');
+    await cli('delete service till');
   },
   TEST_MS,
 );
