@@ -232,6 +232,14 @@ class OneBoxSite {
     });
   }
 
+  /** Waits for the verdict of the site, which can come a second after that of the root. */
+  untilRecordedAtSite(): Promise<unknown> {
+    return this.until('the site has recorded that its version works', async () => {
+      const { items } = JSON.parse(await this.cli('history', 'till', '--site=ulm', '-o', 'json'));
+      return items.some((one: VersionView) => one.isPresent && one.outcome === 'worked');
+    });
+  }
+
   /** Where the test finds a path on the box's disk. */
   pathOf(path: string): string {
     return join(`${this.box.root}${this.box.dataDirectory}`, '..', path);
@@ -371,6 +379,7 @@ test.concurrent.for(['process', 'container'] as const)(
         await site.connect();
         await site.untilVersion(isBroken ? 'failed' : 'worked');
         await site.expectSales(isBroken ? old : next);
+        await site.untilRecordedAtSite();
       } catch (cause) {
         throw new Error(`the power was cut when ${name}`, { cause });
       }
