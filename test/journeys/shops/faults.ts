@@ -137,10 +137,11 @@ export const FAULTS = {
         if (!journey.chain.hasDocker)
           await journey.chain.machine(name).run('sh', '-c', 'pidof dnsmasq | xargs -r kill -KILL');
         else if (isHang) thaw = journey.chain.machine(name).freezeDocker();
-        else await stopDocker(journey, name);
+        else await switchDocker(journey, name, 'stopDocker');
       },
-      async heal({ chain }) {
-        if (chain.hasDocker) await (isHang ? thaw() : chain.machine(name).startDocker());
+      async heal(journey) {
+        if (!journey.chain.hasDocker) return;
+        await (isHang ? thaw() : switchDocker(journey, name, 'startDocker'));
       },
     };
   },
@@ -295,14 +296,22 @@ export async function bootWith(
   await machine.startTendril();
 }
 
-async function stopDocker({ application, chain, monitor }: Journey, name: BoxName): Promise<void> {
-  let isStopping = true;
+/**
+ * Docker stops its containers when it exits. A container that the node restarts during that
+ * shutdown outlives the daemon, and the next daemon stops it while starting.
+ */
+async function switchDocker(
+  { application, chain, monitor }: Journey,
+  name: BoxName,
+  step: 'stopDocker' | 'startDocker',
+): Promise<void> {
+  let isSwitching = true;
   monitor.permit(
-    ({ box, service }) => isStopping && box === name && isContainer(service, application.format),
+    ({ box, service }) => isSwitching && box === name && isContainer(service, application.format),
   );
-  await chain.machine(name).stopDocker();
+  await chain.machine(name)[step]();
   monitor.scan();
-  isStopping = false;
+  isSwitching = false;
 }
 
 async function cutPower({ chain, monitor }: Journey, name: MachineName): Promise<void> {
