@@ -1,7 +1,8 @@
 import { defineConfig } from 'vitest/config';
 
 // With this variable, each start of Node takes 0.25 s instead of 0.08 s, and tests start thousands.
-// They connect to no server outside of this machine.
+// Only npm connects to a server outside of this machine: see test/rig/npm-env.ts.
+process.env.TENDRIL_TEST_CA_CERTS ??= process.env.NODE_EXTRA_CA_CERTS ?? '';
 delete process.env.NODE_EXTRA_CA_CERTS;
 
 // The servers of the tests are in network namespaces, which a developer's proxy cannot reach.

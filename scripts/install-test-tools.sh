@@ -36,8 +36,8 @@ dig:bind9-dnsutils
 chromium-headless-shell:chromium-headless-shell
 qemu-system-x86_64:qemu-system-x86
 '
-# Only `npm run test:long` needs these.
-[ "${TENDRIL_TEST_SERIES:-}" != long ] || tools="$tools
+# With the argument `long`, also what only the long tier needs.
+[ "${1:-}" != long ] || tools="$tools
 caddy:caddy
 pebble:pebble
 certutil:libnss3-tools

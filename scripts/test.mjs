@@ -1,94 +1,82 @@
-/**
- * Checks the repository, fastest step first. Without arguments, this is `npm test`.
- *
- *  - --fast, --faults, --long: the other tiers (ADR 0060).
- *  - --core: the types and tests of each `core` folder, and the tests of the code's style.
- *  - --only STEP: one step, which is types, lint, unused, build, tests, node24, or format. Format
- *    corrects what lint finds, and node24 runs the fast tier on Node 24.
- *  - FILTER ...: only the test files whose path contains a filter, from any tier.
- *
- * Tests run against real programs. Missing ones are installed before the tests start.
- */
-import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+/** Checks the repository, fastest step first. Without arguments, this is `npm test`. */
+import { dirname, join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { NODE_VERSION } from './packages/node.mjs';
 import { installDependencies } from './steps/install.mjs';
+import { installPackagedNode } from './steps/packaged-node.mjs';
 import { run, runNode } from './steps/run.mjs';
 import { countTests, describeOutcome, runTests } from './steps/tests.mjs';
+import { chooseTests, listShards } from './steps/tiers.mjs';
 
 const BIOME = 'node_modules/@biomejs/biome/bin/biome';
 const ALL_STEPS = ['types', 'lint', 'unused', 'build', 'tests'];
 
-/** `--faults` repeats nothing of `npm test`, because CI runs both. */
+/** `faults` repeats nothing of `npm test`, because CI runs both. */
 const MODES = {
-  '--core': { steps: ['types', 'tests'], tiers: [], needsTools: false },
-  '--fast': { steps: ALL_STEPS, tiers: ['fast'], needsTools: false },
-  '--main': { steps: ALL_STEPS, tiers: ['fast', 'main'], needsTools: true },
-  '--faults': { steps: ['build', 'tests'], tiers: ['faults'], needsTools: true },
-  '--long': { steps: ['build', 'tests', 'node24'], tiers: ['long'], needsTools: true },
+  core: { steps: ['types', 'tests'], tiers: ['fast'], isSystem: false },
+  fast: { steps: ALL_STEPS, tiers: ['fast'], isSystem: false },
+  main: { steps: ALL_STEPS, tiers: ['fast', 'main'], isSystem: true },
+  faults: { steps: ['build', 'tests'], tiers: ['faults'], isSystem: true },
+  long: { steps: ['build', 'tests'], tiers: ['long'], isSystem: true },
 };
 
-// Tests write to this folder only. It is deleted at the end, with the remains of failed tests.
-const folder = mkdtempSync(join(tmpdir(), 'tendril-'));
-// Some tests run programs as other users, which need the rights that /tmp gives.
-chmodSync(folder, 0o1777);
-process.env.TMPDIR = folder;
-process.once('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
+const HELP = `npm test -- [OPTION ...] [SHARD | FILTER ...]
+The same goes for npm run test:core, test:fast, test:faults and test:long.
 
-const words = process.argv.slice(2);
-const flag = Object.hasOwn(MODES, words[0]) ? words.shift() : '--main';
-const mode = MODES[flag];
-const only = words[0] === '--only' ? words.splice(0, 2)[1] : null;
-const filters = flag === '--core' ? ['/core/', 'test/tidy/'] : words;
+  SHARD        one area of the long tier: ${listShards().join(', ')}
+  FILTER       the test files whose path contains it; with npm test, those of any tier
+  --resume     skips the long files that have passed on this commit
+  --own-node   runs the system tests on this Node instead of ${NODE_VERSION}, which the packages contain
+  --only STEP  one step: ${ALL_STEPS.join(', ')}, or format, which corrects what lint finds
+`;
 
-/** The core is checked again without the types of Node. The dashboard has those of a browser. */
-const typeProjects = flag === '--core' ? ['src/core'] : ['.', 'src/core', 'web'];
-
-let outcome = { files: [], flaky: [], errors: [] };
 const steps = {
-  types: () =>
-    firstFailure(
-      typeProjects.map((path) => () => runNode('node_modules/typescript/bin/tsc', ['-p', path])),
-    ),
+  types: async () => {
+    // The core is checked again without the types of Node. The dashboard has those of a browser.
+    for (const path of modeName === 'core' ? ['src/core'] : ['.', 'src/core', 'web']) {
+      const code = await runNode('node_modules/typescript/bin/tsc', ['-p', path]);
+      if (code !== 0) return code;
+    }
+    return 0;
+  },
   lint: () => runNode(BIOME, ['check', '--error-on-warnings']),
   unused: () => runNode('node_modules/knip/bin/knip.js', []),
   build: () => runNode('scripts/build.mjs', ['--if-needed']),
   tests: async () => {
-    outcome = await runTests(mode.tiers, filters);
+    outcome = await runTests(tests, { isResumed: options.resume });
     return countTests(outcome).failed === 0 ? 0 : 1;
   },
-  node24: async () => (await import('./steps/packaged-node.mjs')).testOnPackagedNode(filters),
   format: () => runNode(BIOME, ['check', '--write']),
 };
 
-if (only !== null && !Object.hasOwn(steps, only)) {
-  process.stderr.write(`There is no step ${only}: ${Object.keys(steps).join(', ')}.\n`);
-  process.exit(2);
-}
+const startedMs = performance.now();
+const { modeName, options, tests, isFiltered } = readArguments();
+const mode = MODES[modeName];
+const chosenSteps = options.only ? [options.only] : mode.steps;
+const isSystem = mode.isSystem && chosenSteps.includes('tests');
+let outcome = { files: [], errors: [] };
 
-if (flag === '--long') process.env.TENDRIL_TEST_SERIES = 'long';
-// Debian has dockerd, mosquitto and ip there, and the PATH of a user does not.
-process.env.PATH += ':/usr/sbin:/sbin';
+if (isSystem && !options['own-node']) await continueOnPackagedNode();
+// Debian has dockerd, mosquitto and ip in these folders, and the PATH of a user does not.
+process.env.PATH = `${dirname(process.execPath)}:${process.env.PATH}:/usr/sbin:/sbin`;
 
 installDependencies();
 // Only the tests need these programs, so the other steps run during the installation.
+const longTools = tests.some(({ tier }) => tier === 'long') ? ['long'] : [];
 const toolsInstallation =
-  only === null && mode.needsTools ? run('sh', ['scripts/install-test-tools.sh']) : 0;
+  isSystem && !options.only ? run('sh', ['scripts/install-test-tools.sh', ...longTools]) : 0;
 
 let failedStep = null;
-for (const name of only === null ? mode.steps : [only]) {
-  if (name === 'node24' && only === null && filters.length > 0) continue;
-  // The chosen tests may not need the missing programs.
-  if (name === 'tests' && (await toolsInstallation) !== 0 && filters.length === 0) {
+for (const name of chosenSteps) {
+  // Tests that a filter has chosen may not need the missing programs.
+  if (name === 'tests' && (await toolsInstallation) !== 0 && !isFiltered) {
     process.stderr.write('The tests cannot run on this machine, for the reason shown above.\n');
     process.exit(1);
   }
   const startMs = performance.now();
-  process.stderr.write(`== ${name}\n`);
+  process.stderr.write(`== ${name}${name === 'tests' ? ` on ${describeNode()}` : ''}\n`);
   const code = await steps[name]();
-  process.stderr.write(
-    `== ${name} ${code === 0 ? 'passed' : 'FAILED'} after ${((performance.now() - startMs) / 1000).toFixed(1)} s\n`,
-  );
+  process.stderr.write(`== ${name} ${code === 0 ? 'passed' : 'FAILED'} after ${since(startMs)}\n`);
   if (code !== 0) {
     failedStep = name;
     process.exitCode = code;
@@ -96,7 +84,61 @@ for (const name of only === null ? mode.steps : [only]) {
   }
 }
 await toolsInstallation;
-if (only === null || only === 'tests') report();
+if (chosenSteps.includes('tests')) report();
+
+function readArguments() {
+  try {
+    const flags = [...Object.keys(MODES), 'resume', 'own-node', 'help'];
+    const { values, positionals } = parseArgs({
+      allowPositionals: true,
+      options: {
+        ...Object.fromEntries(flags.map((flag) => [flag, { type: 'boolean' }])),
+        only: { type: 'string' },
+      },
+    });
+    if (values.help) {
+      process.stdout.write(HELP);
+      process.exit(0);
+    }
+    if (values.only !== undefined && !Object.hasOwn(steps, values.only))
+      throw new Error(`There is no step ${values.only}.`);
+    const modeName = Object.keys(MODES).find((name) => values[name]) ?? 'main';
+    const words =
+      modeName === 'core' && positionals.length === 0 ? ['/core/', 'test/tidy/'] : positionals;
+    const tiers = modeName === 'main' && words.length > 0 ? null : MODES[modeName].tiers;
+    const tests = chooseTests(tiers, words);
+    if (values.resume && !tests.some(({ tier }) => tier === 'long'))
+      throw new Error('Only the long tier stores results, so only that tier can be resumed.');
+    return { modeName, options: values, tests, isFiltered: words.length > 0 };
+  } catch (error) {
+    process.stderr.write(`${error.message}\n\n${HELP}`);
+    process.exit(2);
+  }
+}
+
+/** Returns only if this process has to run the tests itself. */
+async function continueOnPackagedNode() {
+  if (process.versions.node === NODE_VERSION) return;
+  let node;
+  try {
+    node = join(installPackagedNode(), 'bin/node');
+  } catch (error) {
+    const [reason] = error.message.split('\n');
+    process.stderr.write(`Node ${NODE_VERSION} cannot be installed: ${reason}\n`);
+    return;
+  }
+  process.exit(await run(node, process.argv.slice(1)));
+}
+
+function describeNode() {
+  const isPackaged = process.versions.node === NODE_VERSION;
+  const remark = isPackaged ? 'as in the packages' : `the packages have ${NODE_VERSION}`;
+  return `Node ${process.versions.node} (${remark})`;
+}
+
+function since(startMs) {
+  return `${((performance.now() - startMs) / 1000).toFixed(1)} s`;
+}
 
 /** The counts are the last line. A failure of another step counts as one failure. */
 function report() {
@@ -104,15 +146,8 @@ function report() {
   const lines = [
     ...describeOutcome(outcome),
     ...(failedStep === null ? [] : [`The step "${failedStep}" failed.`]),
+    `Ran for ${since(startedMs)} on ${describeNode()}.`,
     `${passed} passed, ${Math.max(failed, failedStep === null ? 0 : 1)} failed`,
   ];
   process.stdout.write(`${lines.join('\n')}\n`);
-}
-
-async function firstFailure(tasks) {
-  for (const task of tasks) {
-    const code = await task();
-    if (code !== 0) return code;
-  }
-  return 0;
 }

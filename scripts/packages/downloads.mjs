@@ -11,10 +11,10 @@ const CACHE = process.env.TENDRIL_PACKAGE_CACHE ?? join(root, 'node_modules/.cac
  * Returns a folder with the contents of an archive. `download(folder)` returns
  * `{ file, algorithm, digest }`, where `digest` is a Buffer with the hash that the file must have.
  */
-export function unpackOnce(name, download) {
-  const folder = join(CACHE, name);
+export function unpackOnce(name, download, cache = CACHE) {
+  const folder = join(cache, name);
   if (existsSync(folder)) return folder;
-  mkdirSync(CACHE, { recursive: true });
+  mkdirSync(cache, { recursive: true });
   const work = mkdtempSync(`${folder}-`);
   try {
     const { algorithm, digest, file } = download(work);
@@ -34,10 +34,13 @@ export function unpackOnce(name, download) {
 export function locateModule(path, { integrity, version }) {
   if (existsSync(join(root, path))) return join(root, path);
   const spec = `${path.split('node_modules/').at(-1)}@${version}`;
-  return unpackOnce(spec.replace('/', '-'), (work) => {
-    const words = ['pack', spec, '--loglevel=error', '--pack-destination', work];
-    const name = execFileSync('npm', words, { encoding: 'utf8' }).trim();
-    const [algorithm, base64] = integrity.split('-');
-    return { file: join(work, name), algorithm, digest: Buffer.from(base64, 'base64') };
-  });
+  return unpackOnce(spec.replace('/', '-'), (work) => packFromRegistry(spec, integrity, work));
+}
+
+/** Downloads an npm package into `folder`, as `unpackOnce` expects. */
+export function packFromRegistry(spec, integrity, folder) {
+  const words = ['pack', spec, '--loglevel=error', '--pack-destination', folder];
+  const name = execFileSync('npm', words, { encoding: 'utf8' }).trim();
+  const [algorithm, base64] = integrity.split('-');
+  return { file: join(folder, name), algorithm, digest: Buffer.from(base64, 'base64') };
 }

@@ -4,12 +4,15 @@ import { constants } from 'node:os';
 import { join } from 'node:path';
 import { root } from './root.mjs';
 
-/** Resolves with the exit code; after a signal, with 128 plus the signal's number. */
-export function run(command, args) {
+/**
+ * Resolves with the exit code; after a signal, with 128 plus the signal's number. `options` are
+ * those of `spawn`.
+ */
+export function run(command, args, options = {}) {
   const pass = (signal) => child.kill(signal);
   // A terminal sends Ctrl-C to the child as well, so this process only waits for its end.
   const interrupted = process.stdin.isTTY ? () => {} : pass;
-  const child = spawn(command, args, { cwd: root, stdio: 'inherit' });
+  const child = spawn(command, args, { cwd: root, stdio: 'inherit', ...options });
   process.on('SIGINT', interrupted).on('SIGTERM', pass);
   return new Promise((resolve, reject) => {
     child.once('error', reject);
@@ -21,6 +24,6 @@ export function run(command, args) {
 }
 
 /** A Node program of this checkout or of one of its dependencies. */
-export function runNode(path, args) {
-  return run(process.execPath, [join(root, path), ...args]);
+export function runNode(path, args, options) {
+  return run(process.execPath, [join(root, path), ...args], options);
 }

@@ -1,4 +1,4 @@
-/** Assigns each test file to a tier, and says whether it may be retried (ADR 0060). */
+/** Assigns each test file to a tier and a shard, and says how it runs (ADR 0060). */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './root.mjs';
@@ -29,8 +29,8 @@ const TIERS = [
   { prefix: 'src/services/volume-moves/node/copy-programs.test.ts', tier: 'main' },
   { prefix: 'src/drivers/agent/node-devices.test.ts', tier: 'main' },
   { prefix: 'src/cli/api/transport.test.ts', tier: 'main' },
-  { prefix: 'src/features/', folder: '/e2e/main/', tier: 'main', isRetried: true },
-  { prefix: 'src/features/', folder: '/e2e/', tier: 'faults', isRetried: true },
+  { prefix: 'src/features/', part: '/e2e/main/', tier: 'main', isRetried: true },
+  { prefix: 'src/features/', part: '/e2e/', tier: 'faults', isRetried: true },
   { prefix: 'src/', tier: 'fast' },
   { prefix: 'web/', tier: 'fast' },
   { prefix: 'test/formats/', tier: 'fast' },
@@ -40,27 +40,33 @@ const TIERS = [
   { prefix: 'test/conformance/', tier: 'main' },
   { prefix: 'test/rig/', tier: 'main' },
   { prefix: 'test/e2e/', tier: 'main', isRetried: true },
-  // In the long tier, files with `runsAlone` would time out beside others on two cores.
-  { prefix: 'test/journeys/', tier: 'main', runsAlone: true },
+  { prefix: 'test/journeys/', tier: 'main' },
   { prefix: 'test/faults/', tier: 'faults', isRetried: true },
   { prefix: 'test/compatibility/', tier: 'faults', isRetried: true },
   { prefix: 'test/security/', tier: 'faults' },
   { prefix: 'test/fuzz/', tier: 'faults' },
   { prefix: 'test/broken/', tier: 'faults' },
-  { prefix: 'test/long/broken-journeys.test.ts', tier: 'long', runsAlone: true },
-  { prefix: 'test/long/busy-leader.test.ts', tier: 'long', isRetried: true, runsAlone: true },
-  { prefix: 'test/long/join-storm.test.ts', tier: 'long', isRetried: true, runsAlone: true },
-  { prefix: 'test/long/oci-guest.test.ts', tier: 'long', isRetried: true, runsAlone: true },
-  { prefix: 'test/long/shop-fleet.test.ts', tier: 'long', runsAlone: true },
-  { prefix: 'test/long/shop-images.test.ts', tier: 'long', runsAlone: true },
-  { prefix: 'test/long/shop-', tier: 'long' },
-  { prefix: 'test/long/formation-experiment', tier: 'long', isRetried: true, runsAlone: true },
+  { prefix: 'test/long/', part: 'journey', tier: 'long' },
+  { prefix: 'test/long/', part: '/shop-', tier: 'long' },
+  { prefix: 'test/long/', part: '/sim-', tier: 'long' },
+  { prefix: 'test/long/access/', part: '-series', tier: 'long' },
   { prefix: 'test/long/', tier: 'long', isRetried: true },
 ];
 
+/** The long files that run at the same time share these slots. Most files take one. */
+export const SLOTS = 4;
+
 /**
- * All test files, as `{ path, tier, isRetried, runsAlone }`, with paths relative to the checkout. Throws for a
- * file in a folder without a tier, because no command would run it.
+ * The long files that take more than one slot, or about `minutes`, so that they have to start first.
+ * A file takes all slots if it checks what a machine manages within a time.
+ */
+const HEAVY = {
+  'busy-leader': { minutes: 1, slots: SLOTS },
+};
+
+/**
+ * All test files, as `{ path, tier, isRetried }`, with paths relative to the checkout. A long file
+ * also has `shard`, `slots` and `minutes`. Throws for a file that no command would run.
  */
 export function listTests() {
   return ['src', 'test', 'web']
@@ -68,14 +74,45 @@ export function listTests() {
       readdirSync(join(root, top), { recursive: true }).map((path) => `${top}/${path}`),
     )
     .filter((path) => path.endsWith('.test.ts'))
-    .map((path) => {
-      // Files directly in test/ check the documentation and the benchmarks.
-      if (/^test\/[^/]+$/.test(path)) return { path, tier: 'fast', isRetried: false };
-      const row = TIERS.find(
-        ({ folder = '', prefix }) => path.startsWith(prefix) && path.includes(folder),
-      );
-      if (!row)
-        throw new Error(`${path} is in no tier. Add its folder to scripts/steps/tiers.mjs.`);
-      return { path, tier: row.tier, isRetried: row.isRetried ?? false, runsAlone: row.runsAlone };
-    });
+    .sort()
+    .map(describeTest);
+}
+
+function describeTest(path) {
+  // Files directly in test/ check the documentation and the benchmarks.
+  if (/^test\/[^/]+$/.test(path)) return { path, tier: 'fast', isRetried: false };
+  const row = TIERS.find(({ part = '', prefix }) => path.startsWith(prefix) && path.includes(part));
+  if (!row) throw new Error(`${path} is in no tier. Add its folder to scripts/steps/tiers.mjs.`);
+  const test = { path, tier: row.tier, isRetried: row.isRetried ?? false };
+  if (row.tier !== 'long') return test;
+  const [, shard, name] = /^test\/long\/([^/]+)\/(.+)\.test\.ts$/.exec(path) ?? [];
+  if (!shard) throw new Error(`${path} is in no shard. Move it to a folder in test/long/.`);
+  return { ...test, shard, slots: 1, minutes: 0, ...HEAVY[name] };
+}
+
+/** Each folder in test/long/ is a shard. */
+export function listShards() {
+  return readdirSync(join(root, 'test/long'), { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => name);
+}
+
+/**
+ * The tests of `tiers`, or of all tiers if that is null, which match one of `words`. A word is a
+ * part of a path or, if only the long tier is chosen, the name of a shard.
+ */
+export function chooseTests(tiers, words) {
+  const tests = listTests().filter(({ tier }) => tiers?.includes(tier) ?? true);
+  const shards = tiers?.includes('long') ? listShards() : [];
+  const isMatch = ({ path, shard }, word) =>
+    shards.includes(word) ? shard === word : path.includes(toRelative(word));
+  const unmatched = words.find((word) => !tests.some((test) => isMatch(test, word)));
+  if (unmatched !== undefined)
+    throw new Error(`No test file ${tiers ? 'of this tier ' : ''}matches "${unmatched}".`);
+  return tests.filter((test) => words.length === 0 || words.some((word) => isMatch(test, word)));
+}
+
+/** A shell or an editor may complete a path with `./` or with the folder of the checkout. */
+function toRelative(word) {
+  return word.replace(`${root}/`, '').replace(/^\.\//, '');
 }

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { TestBrowser } from '../rig/browser.ts';
+import { npmEnv } from '../rig/npm-env.ts';
 
 const SCRIPT = join(import.meta.dirname, '../../scripts/docs.mjs');
 
@@ -15,7 +16,9 @@ test('a reader finds a page by searching, and opens its example', {
 }, async () => {
   const site = await mkdtemp(join(tmpdir(), 'tendril-site-'));
   onTestFinished(() => rm(site, { recursive: true }));
-  await promisify(execFile)(process.execPath, [SCRIPT, 'build', '--outDir', site]);
+  await promisify(execFile)(process.execPath, [SCRIPT, 'build', '--outDir', site], {
+    env: npmEnv(),
+  });
 
   const browser = await TestBrowser.start();
   onTestFinished(() => browser.close());

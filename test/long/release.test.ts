@@ -6,6 +6,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { createSigningKey } from '../../src/features/upgrades/node/upgrade-keys.ts';
+import { npmEnv } from '../rig/npm-env.ts';
+import { installPackagedNode } from '../rig/packages.ts';
 import { root } from '../tidy/source-files.ts';
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 3_600_000 });
@@ -20,7 +22,7 @@ let folder: string;
 let node: string;
 
 async function shell(script: string): Promise<string> {
-  const options = { cwd: folder, env: { ...process.env, ROOT: root, TMPDIR: folder } };
+  const options = { cwd: folder, env: { ...npmEnv(), ROOT: root, TMPDIR: folder } };
   return (await promisify(execFile)('sh', ['-ec', script], options)).stdout.trim();
 }
 
@@ -30,9 +32,7 @@ const release = (checkout: string, flags: string) =>
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'tendril-released-'));
   await writeFile(join(folder, 'key'), JSON.stringify(createSigningKey()));
-  node = await shell(`cd "$ROOT"; node --input-type=module --eval "
-    import { findPackagedNode } from './scripts/steps/packaged-node.mjs';
-    console.log(findPackagedNode().files.get('bin/node'))"`);
+  node = await installPackagedNode();
   // A release is built from a commit, and the checkout may have uncommitted changes.
   await shell(`git init -q source; cd source
     git -C "$ROOT" ls-files -zco --exclude-standard |

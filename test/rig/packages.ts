@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { cp, mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { npmEnv } from './npm-env.ts';
 import { PROGRAM } from './tendril-process.ts';
 
 const run = promisify(execFile);
@@ -20,18 +21,26 @@ export interface PackageChanges {
 
 export const PACKAGE_SCRIPT = join(PROGRAM, '../../scripts/package.mjs');
 
-/**
- * Runs `npm run package`. Resolves with the path of the file. On a machine that cannot reach the
- * official builds of Node, `TENDRIL_TEST_NODES` names installations, separated by colons.
- */
+/** Runs `npm run package`. Resolves with the path of the file. */
 export async function buildPackage(
   kind: 'cli' | 'deb' | 'image' | 'npm' | 'tarball',
   folder: string,
   architecture: string = process.arch,
 ): Promise<string> {
-  const nodes = (kind !== 'npm' && process.env.TENDRIL_TEST_NODES?.split(':')) || [];
-  const flags = ['--out', folder, '--arch', architecture, ...nodes.map((one) => `--node=${one}`)];
-  return (await run(process.execPath, [PACKAGE_SCRIPT, ...flags, kind])).stdout.trim();
+  const hasNode = kind !== 'npm' && kind !== 'cli';
+  const node = hasNode ? ['--node', await installPackagedNode(architecture)] : [];
+  return runNode(PACKAGE_SCRIPT, '--out', folder, '--arch', architecture, ...node, kind);
+}
+
+/** Resolves with the folder of the release of Node that the packages contain. */
+export function installPackagedNode(cpu: string = process.arch): Promise<string> {
+  const script = `const [, path, cpu] = process.argv;
+    import(path).then((step) => console.log(step.installPackagedNode(cpu)))`;
+  return runNode('--eval', script, join(PACKAGE_SCRIPT, '../steps/packaged-node.mjs'), cpu);
+}
+
+async function runNode(...words: string[]): Promise<string> {
+  return (await run(process.execPath, words, { env: npmEnv() })).stdout.trim();
 }
 
 /** `tarball`: from `buildPackage`. Resolves with the path of a changed copy beside it. */

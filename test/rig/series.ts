@@ -1,7 +1,6 @@
-/**
- * How much a test repeats. `npm run test:long` runs every file that imports this module again, with
- * the long series, so import it only where there is one.
- */
+import { expect } from 'vitest';
+
+/** How much a test repeats: `long` if a file in test/long/ has imported it, and otherwise `short`. */
 export function series(short: number, long: number): number {
-  return process.env.TENDRIL_TEST_SERIES === 'long' ? long : short;
+  return expect.getState().testPath?.includes('/test/long/') ? long : short;
 }
