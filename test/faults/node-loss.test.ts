@@ -115,7 +115,7 @@ const LOSSES = [
 ];
 
 // test/sim/scenarios.test.ts simulates the same.
-describe.each(LOSSES.slice(0, series(1, LOSSES.length)))(
+describe.each(series(LOSSES.slice(0, 1), LOSSES.slice(1)))(
   'a node that $what',
   ({ lost, lose, regain }) => {
     const others = () => NODES.filter((node) => node !== lost).flatMap(pidsOn);
@@ -163,7 +163,7 @@ const BROKEN_LINKS = [
   { what: 'loses everything', lost: 'root-2', lose: () => deployment.wire('root-2').stall() },
 ];
 
-describe.each(BROKEN_LINKS.slice(0, series(1, BROKEN_LINKS.length)))(
+describe.each(series(BROKEN_LINKS.slice(0, 1), BROKEN_LINKS.slice(1)))(
   'stopOnNodeAfter, when the link $what',
   ({ lost, lose }) => {
     test('the node stops the instance by itself, and runs it again when it hears from the orchestrator', async () => {

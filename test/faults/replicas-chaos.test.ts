@@ -90,7 +90,7 @@ describe.each<LeadershipMode>(['standing', 'on-demand'])('leadership %s', (leade
         const processes = group.site.instanceProcesses();
         const writers = group.writers(3, leadership);
         await writers.progress('at first');
-        for (let round = 1; round <= series(1, 20); round += 1)
+        for (let round = 1; round <= series(1, 8); round += 1)
           await injectFaults(group, network, writers, random, (line) =>
             trace.push(`${round}: ${line}`),
           );

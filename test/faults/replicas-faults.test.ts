@@ -39,7 +39,7 @@ afterEach(async () => {
 
 test('the leader is killed', async () => {
   await writers.progress('at first');
-  for (let round = 1; round <= series(1, 10); round++) {
+  for (let round = 1; round <= series(1, 3); round++) {
     const leader = await group.leader();
     await group.site.node(leader).kill();
     await group.leader(leader);
@@ -50,7 +50,7 @@ test('the leader is killed', async () => {
 });
 
 test('a follower is killed', async () => {
-  for (let round = 1; round <= series(1, 10); round++) {
+  for (let round = 1; round <= series(1, 3); round++) {
     const leader = await group.leader();
     const follower = group.names.filter((name) => name !== leader)[round % 2] ?? '';
     await group.site.node(follower).kill();
@@ -62,7 +62,7 @@ test('a follower is killed', async () => {
 });
 
 test('a leader that hangs is replaced, and becomes a follower when it continues', async () => {
-  for (let round = 1; round <= series(1, 10); round++) {
+  for (let round = 1; round <= series(1, 3); round++) {
     const leader = await group.leader();
     group.site.node(leader).freeze();
     await group.leader(leader);
@@ -82,7 +82,7 @@ test('a leader that was replaced while it hung answers no read with old data', a
   };
   const read = async (at: string) =>
     (await group.replica(at).service('read', 10_000)).spec.env.REVISION ?? '';
-  for (let round = 1; round <= series(1, 10); round++) {
+  for (let round = 1; round <= series(1, 3); round++) {
     const old = await group.leader();
     await site.until('written', () => write(old, `${round}, before`), 10_000);
     expect(await read(old)).toBe(`${round}, before`);

@@ -113,7 +113,7 @@ const PARTITIONS = [
 ] as const;
 
 test('a follower behind a broken link does not disturb the others, nor when it returns', async () => {
-  for (const how of PARTITIONS.slice(0, series(1, PARTITIONS.length))) {
+  for (const how of series(PARTITIONS.slice(0, 1), PARTITIONS.slice(1))) {
     const leader = await group.leader();
     const [alone] = others(leader);
     if (how === 'reaches nobody') await network.cut([alone]);

@@ -5,11 +5,10 @@
 import { expect, test } from 'vitest';
 import { fuzz } from '../fuzz/fuzz.ts';
 import { type DockerRig, startDockerRig } from '../rig/docker.ts';
-import { series } from '../rig/series.ts';
 
-const SPECS = series(40, 1_000);
+const SPECS = 40;
 /** A third of them declare containers, and only these are applied. */
-const CONTAINER_SPECS = series(15, 300);
+const CONTAINER_SPECS = 15;
 /** A failure is narrowed down, on a fresh deployment each time. */
 const LIMIT_MS = 900_000;
 

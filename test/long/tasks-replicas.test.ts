@@ -2,11 +2,10 @@
 import { expect, test } from 'vitest';
 import { LEADERSHIP_MODES } from '../../src/core/model/views/replicas.ts';
 import { startGroup } from '../rig/group.ts';
-import { series } from '../rig/series.ts';
 
 const COUNT = 60;
 
-test.each(LEADERSHIP_MODES.slice(0, series(1, LEADERSHIP_MODES.length)))(
+test.each(LEADERSHIP_MODES)(
   'with %s leadership, every run ends once',
   async (mode) => {
     const flags = (name: string) => (name === 'root' ? ['--leadership', mode] : []);

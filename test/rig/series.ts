@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 
-/** How much a test repeats: `long` if a file in test/long/ has imported it, and otherwise `short`. */
-export function series(short: number, long: number): number {
+/** The rounds or variants of a test: `long` if a file in test/long/ has imported it. */
+export function series<T>(short: T, long: T): T {
   return expect.getState().testPath?.includes('/test/long/') ? long : short;
 }

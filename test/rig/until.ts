@@ -4,8 +4,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 const POLL_MS = 25;
 /** No wait fails sooner, as a busy machine can take ten times as long as an idle one. */
 const BOUND_MS_MIN = 45_000;
-/** A long wait polls less often, as each look costs time of a machine that is busy. */
-const POLL_MS_MAX = 100;
 /** A longer time between two polls counts as this much: the whole machine was suspended. */
 const LOOK_MS_MAX = 5_000;
 
@@ -23,6 +21,7 @@ export async function until<T>(
   let lookedMs = Date.now();
   let last: unknown;
   for (;;) {
+    const askedMs = Date.now();
     try {
       last = await ask();
       if (last !== false && last !== null && last !== undefined)
@@ -39,8 +38,17 @@ export async function until<T>(
           cause: last,
         },
       );
-    await delay(Math.min(POLL_MS_MAX, Math.max(POLL_MS, waitedMs / 20)));
+    await delay(choosePauseMs(waitedMs, lookedMs - askedMs));
   }
+}
+
+/**
+ * A look may start a process, and then takes the CPU from what the test waits for. So the pause
+ * grows with the time waited and with the duration of a look, up to a second.
+ */
+function choosePauseMs(waitedMs: number, lookMs: number): number {
+  const limitMs = Math.min(1_000, Math.max(100, 5 * lookMs));
+  return Math.max(POLL_MS, Math.min(limitMs, waitedMs / 5));
 }
 
 /**

@@ -100,7 +100,7 @@ const USERS_BELOW = [
   ['viewer', 'viewer'],
 ] as const;
 
-test.concurrent.each(USERS_BELOW.slice(0, series(2, USERS_BELOW.length)))(
+test.concurrent.each(series(USERS_BELOW.slice(0, 2), USERS_BELOW.slice(2)))(
   'so does %s two levels below',
   async (user, role) => {
     expect(await tryAllRoutes(role, as(user, TO_SITE), instances.site)).toEqual([]);

@@ -75,16 +75,12 @@ const fixture = (cgroups?: Cgroups, asked: { isolation?: 'none' } = {}): Runtime
   };
 };
 
-runtimeConformance('process', () => fixture());
-// isolation.test.ts always tests what differs without isolation.
-if (series(0, 1) === 1)
-  runtimeConformance(
-    'process',
-    () => fixture(undefined, { isolation: 'none' }),
-    ', without isolation',
-  );
-runtimeConformance(
-  'process',
-  () => fixture(Cgroups.none()),
-  ', on a system without control groups',
-);
+const VARIANTS = [
+  ['', () => fixture()],
+  [', on a system without control groups', () => fixture(Cgroups.none())],
+  // isolation.test.ts always tests what differs without isolation.
+  [', without isolation', () => fixture(undefined, { isolation: 'none' })],
+] as const;
+
+for (const [suffix, create] of series(VARIANTS.slice(0, 2), VARIANTS.slice(2)))
+  runtimeConformance('process', create, suffix);

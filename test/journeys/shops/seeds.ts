@@ -6,6 +6,9 @@
  */
 export const MAIN_SEED = 3068;
 
+/** The seed of the long tier. It is odd, so the shops run the Compose project. */
+export const COMPOSE_SEED = 1;
+
 /** Parses a list such as `3,7-9`. Returns undefined for an unset or empty variable. */
 export function parseNumbers(list: string | undefined): number[] | undefined {
   if (!list) return undefined;

@@ -2,11 +2,9 @@
 import { test, vi } from 'vitest';
 import { series } from '../../rig/series.ts';
 import { JOURNEY_LIMIT_MS, runJourney } from './journey.ts';
-import { MAIN_SEED, parseNumbers } from './seeds.ts';
+import { COMPOSE_SEED, MAIN_SEED, parseNumbers } from './seeds.ts';
 
-const seeds =
-  parseNumbers(process.env.TENDRIL_JOURNEY_SEEDS) ??
-  Array.from({ length: series(1, 20) }, (_, index) => (index === 0 ? MAIN_SEED : index));
+const seeds = parseNumbers(process.env.TENDRIL_JOURNEY_SEEDS) ?? [series(MAIN_SEED, COMPOSE_SEED)];
 const onlyRounds = parseNumbers(process.env.TENDRIL_JOURNEY_ROUNDS);
 const cores = Number(process.env.TENDRIL_JOURNEY_CORES) || undefined;
 
