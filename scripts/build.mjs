@@ -63,6 +63,7 @@ const external = [
   'playwright-core', // these two read files of their own
   '@axe-core/playwright',
   'esbuild', // benchmarks build a program of test/rig
+  'vitest', // simulations use its `expect`
 ];
 
 /**

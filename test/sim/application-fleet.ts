@@ -2,6 +2,7 @@
 import { expect } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { shortName } from '../../src/core/base/namespaces.ts';
+import type { Print } from '../../src/core/raft/testing/digest.ts';
 import { applicationKind } from '../../src/services/applications/core/kind.ts';
 import { applicationRequest } from '../../src/services/applications/core/testing/manifests.ts';
 import { Scenario } from './scenario.ts';
@@ -24,6 +25,7 @@ interface Layout {
   readonly lacksHardwareClock?: true;
   readonly isSpread?: boolean;
   readonly namespace?: string;
+  readonly print?: Print;
 }
 
 /** A root and its sites, with the application `shop`. The version `bad` crashes. */

@@ -1,31 +1,38 @@
 /** Clusters that are formed from free nodes, in virtual time (ADR 0025). */
 import { expect, it } from 'vitest';
-import { runFormationSeed } from '../../src/sim/formation/formation-run.ts';
-import { series } from '../rig/series.ts';
+import { runSeed } from './simulations.ts';
 
-const SEEDS = Array.from({ length: series(5, 300) }, (_, at) => at + 1);
+const SEEDS = [1, 2, 3, 4, 5];
 
 const ended: Record<string, number> = {};
 
 it.each(SEEDS)(
   'users get the clusters that they want under any faults, with seed %i',
   async (seed) => {
-    const run = await runFormationSeed(seed);
+    const run = await runSeed('formations', seed);
     for (const [outcome, count] of Object.entries(run.ended))
       ended[outcome] = (ended[outcome] ?? 0) + count;
   },
 );
 
 it('a request to join that arrives late changes nothing (seed 1802)', async () => {
-  await runFormationSeed(1802);
+  await runSeed('formations', 1802);
 });
 
 it('a moved cluster that is recreated keeps its nodes reserved (seed 310291509)', async () => {
-  await runFormationSeed(310291509);
+  await runSeed('formations', 310291509);
 });
 
 it('a topology with canaries gives no cluster to another one (seed 60029186)', async () => {
-  await runFormationSeed(60029186);
+  await runSeed('formations', 60029186);
+});
+
+it('a member that joined but never started is forgotten (seed 38)', async () => {
+  await runSeed('formations', 38);
+});
+
+it('the last copy of the authority outlasts a change of the voters (seed 83)', async () => {
+  await runSeed('formations', 83);
 });
 
 it('clusters were formed and changed', () => {

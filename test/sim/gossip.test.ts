@@ -1,14 +1,13 @@
 /** Simulated clusters that gossip, with any faults: the same seeds every time. */
 import { describe, expect, it } from 'vitest';
 import { GOSSIP_FAULTS } from '../../src/sim/gossip/gossip-faults.ts';
-import { runGossipSeed } from '../../src/sim/gossip/gossip-run.ts';
 import { timeFormation } from '../../src/sim/gossip/healthy-runs.ts';
-import { series } from '../rig/series.ts';
 import { once } from './once.ts';
+import { runSeed } from './simulations.ts';
 
-const SEEDS = Array.from({ length: series(4, 300) }, (_, at) => at + 1);
+const SEEDS = [1, 2, 3, 4];
 
-const runOnce = once(runGossipSeed);
+const runOnce = once((seed) => runSeed('gossip', seed));
 
 describe('a cluster that gossips', () => {
   const fired = new Set<string>();
@@ -24,7 +23,7 @@ describe('a cluster that gossips', () => {
 
   it.each([1, 2])('is the same each time with seed %i', async (seed) => {
     const first = await runOnce(seed);
-    expect(await runGossipSeed(seed)).toEqual(first);
+    expect(await runSeed('gossip', seed)).toEqual(first);
   });
 });
 

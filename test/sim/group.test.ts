@@ -3,13 +3,12 @@
  * seeds that once found a defect.
  */
 import { describe, expect, it } from 'vitest';
-import { LEADERSHIP_MODES } from '../../src/core/model/views/replicas.ts';
+import { LEADERSHIP_MODES, type LeadershipMode } from '../../src/core/model/views/replicas.ts';
 import { GROUP_FAULTS } from '../../src/sim/group/group-faults.ts';
-import { series } from '../rig/series.ts';
-import { runFramedGroup } from './framed-group.ts';
 import { once } from './once.ts';
+import { runSeed } from './simulations.ts';
 
-const SEEDS = Array.from({ length: series(5, 100) }, (_, at) => at + 1);
+const SEEDS = [1, 2, 3, 4, 5];
 
 /** The defect that each of these seeds once found, on demand. See simulation.test.ts. */
 const REGRESSIONS = [
@@ -28,7 +27,7 @@ const REGRESSIONS = [
   [423_801_886, 'a change between a vote and the news of the new leader was never reported'],
 ] as const;
 
-const runOnce = once(runFramedGroup);
+const runOnce = once((seed, mode: LeadershipMode) => runSeed('group', seed, mode));
 
 describe.each(LEADERSHIP_MODES)('a replicated orchestrator with leadership %s', (leadership) => {
   const fired = new Set<string>();
@@ -38,22 +37,23 @@ describe.each(LEADERSHIP_MODES)('a replicated orchestrator with leadership %s', 
     for (const fault of Object.keys(result.fired)) fired.add(fault);
   });
 
+  it('accepts a read while a follower is ahead of a leader that writes a snapshot', async () => {
+    await runOnce(51, leadership);
+  });
+
   it('has every kind of fault', () => {
     expect([...fired].sort()).toEqual([...GROUP_FAULTS].sort());
   });
 
   it.each([1, 2])('is the same each time with seed %i', async (seed) => {
     const first = await runOnce(seed, leadership);
-    expect(await runFramedGroup(seed, leadership)).toEqual(first);
+    expect(await runSeed('group', seed, leadership)).toEqual(first);
   });
 });
 
-it.each(REGRESSIONS.slice(0, series(6, REGRESSIONS.length)))(
-  'recovers with seed %i, which once failed: %s',
-  async (seed) => {
-    await runOnce(seed, 'on-demand');
-  },
-);
+it.each(REGRESSIONS)('recovers with seed %i, which once failed: %s', async (seed) => {
+  await runOnce(seed, 'on-demand');
+});
 
 it('accepts a snapshot of a restored replica, whose fields are in another order', async () => {
   await runOnce(11, 'standing');

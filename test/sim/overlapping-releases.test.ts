@@ -2,16 +2,14 @@
 
 import { describe, expect, test } from 'vitest';
 import { LockingPrograms } from '../../src/sim/locking-programs.ts';
-import { series } from '../rig/series.ts';
 import { ApplicationFleet, SECOND } from './application-fleet.ts';
 import {
   DEADLINE_SECONDS,
-  drawHistory,
-  findViolation,
   type ReleaseStep,
   ReleasingShop,
   type ShopLayout,
 } from './overlapping-releases.ts';
+import { runSeed } from './simulations.ts';
 import { closeWindows, WaveFleet } from './wave-fleet.ts';
 
 const LAYOUTS: ShopLayout[] = [
@@ -198,9 +196,8 @@ test('a download that hangs on the last node does not block the next release', a
 });
 
 const FORMER_FAILURES = [53, 166, 304];
-const SEEDS = Array.from({ length: series(5, 500) }, (_, at) => 1_000 + at);
+const SEEDS = Array.from({ length: 5 }, (_, at) => 1_000 + at);
 
 test.each([...FORMER_FAILURES, ...SEEDS])('seed %i ends on a release that works', async (seed) => {
-  const { layout, steps } = drawHistory(seed);
-  expect(await findViolation(layout, steps), JSON.stringify({ layout, steps })).toBeNull();
+  await runSeed('overlapping-releases', seed);
 });

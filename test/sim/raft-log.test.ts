@@ -4,11 +4,10 @@
  */
 import { describe, expect, it } from 'vitest';
 import { RAFT_FAULTS } from '../../src/sim/raft/raft-faults.ts';
-import { series } from '../rig/series.ts';
-import { runFramed } from './framed-raft.ts';
 import { once } from './once.ts';
+import { runSeed } from './simulations.ts';
 
-const SEEDS = series(150, 1_000);
+const SEEDS = 150;
 /** A run takes some 30 ms. A test for each would take as long again. */
 const SEEDS_PER_TEST = 50;
 
@@ -27,26 +26,14 @@ const REGRESSIONS = [
   [861, 'a replica that had been away refused a leader that had joined since'],
 ] as const;
 
-const runOnce = once(runFramed);
-
-/** Changes of the members could leave only the two that do not reach each other. */
-const FAULTS_BEHIND_RELAYS = RAFT_FAULTS.filter(
-  (fault) => !/member|learner|Removed|Rotten/.test(fault),
-);
+const runOnce = once((seed) => runSeed('raft', seed));
 
 it('a replicated log recovers though two of its replicas reach each other only through others', async () => {
-  for (let seed = 1; seed <= series(10, 200); seed += 1) {
-    const severed = [['r1', 'r2']] as const;
-    const knobs = { voters: 2 * (seed % 2) + 3, severed, faults: FAULTS_BEHIND_RELAYS };
-    await runFramed(seed, knobs);
-  }
+  for (let seed = 1; seed <= 10; seed += 1) await runSeed('raft-relays', seed);
 });
 
 it('a replicated log recovers though its replicas form a chain', async () => {
-  const ids = ['r1', 'r2', 'r3', 'r4', 'r5'];
-  const severed = ids.flatMap((a, at) => ids.slice(at + 2).map((b) => [a, b] as const));
-  for (let seed = 1; seed <= series(6, 200); seed += 1)
-    await runFramed(seed, { voters: ids.length, severed, faults: FAULTS_BEHIND_RELAYS });
+  for (let seed = 1; seed <= 6; seed += 1) await runSeed('raft-chain', seed);
 });
 
 describe('a replicated log with any faults', () => {
@@ -75,6 +62,6 @@ describe('a replicated log with any faults', () => {
 
   it.each([4, 11, 29])('is the same each time with seed %i', async (seed) => {
     const first = await runOnce(seed);
-    expect(await runFramed(seed)).toEqual(first);
+    expect(await runSeed('raft', seed)).toEqual(first);
   });
 });

@@ -1,52 +1,9 @@
 /** Links between replicas in networks of any shape, in virtual time (ADR 0076). */
 import { expect, test } from 'vitest';
-import { VirtualClock } from '../../src/adapters/memory/clock.ts';
-import { PeerNetwork } from '../../src/adapters/memory/peer-link.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';
-import { chance, Prng, pick } from '../../src/core/base/prng.ts';
-import { series } from '../rig/series.ts';
-
-const SETTLE_MS = 120_000;
-
-/** `hasWire` decides whether the replicas at two positions reach each other directly. */
-function startReplicas(count: number, random: Prng, hasWire: (a: number, b: number) => boolean) {
-  const clock = new VirtualClock();
-  const network = new PeerNetwork(
-    { clock, random },
-    { latencyMs: 2, jitterMs: 20, silenceMs: 3_000 },
-  );
-  const ids = Array.from({ length: count }, (_, at) => `r${at}`);
-  for (let a = 0; a < count; a += 1)
-    for (let b = a + 1; b < count; b += 1) if (!hasWire(a, b)) network.sever(`r${a}`, `r${b}`);
-  /** Each running replica's peers, including itself. */
-  const running = new Map<string, Set<string>>();
-  const toggle = (id: string): void => {
-    if (running.delete(id)) {
-      network.crash(id);
-      return;
-    }
-    const peers = new Set([id]);
-    running.set(id, peers);
-    const link = network.link(id);
-    link.setPeers(ids.map((each) => ({ id: each, name: each, url: '', role: 'voter' })));
-    link.open({
-      connected: (peer) => peers.add(peer),
-      disconnected: (peer) => peers.delete(peer),
-      received: () => undefined,
-    });
-  };
-  const expectAllPathsFound = (context: string): void => {
-    clock.advance(SETTLE_MS);
-    for (const [id, peers] of running) {
-      const reachable = new Set([id]);
-      for (const from of reachable)
-        for (const to of running.keys()) if (!network.wire(from, to).isSevered) reachable.add(to);
-      expect([...peers].sort(), `${context}: ${id}`).toEqual([...reachable].sort());
-    }
-  };
-  for (const id of ids) toggle(id);
-  return { clock, ids, toggle, expectAllPathsFound };
-}
+import { Prng } from '../../src/core/base/prng.ts';
+import { startReplicas } from './seeded/replica-routes.ts';
+import { runSeed } from './simulations.ts';
 
 test('routes/only-established: the longest possible chain connects every pair, and falls silent', () => {
   const chain = startReplicas(limits.orchestratorReplicas, new Prng(1), (a, b) => b === a + 1);
@@ -54,16 +11,6 @@ test('routes/only-established: the longest possible chain connects every pair, a
   expect(chain.clock.nextAtMs()).toBeNull();
 });
 
-test('replicas are connected whenever a path exists, while others crash and restart', () => {
-  for (let seed = 1; seed <= series(20, 500); seed += 1) {
-    const random = new Prng(seed);
-    const group = startReplicas(9, random, () => chance(random, 0.35));
-    for (let round = 1; round <= 4; round += 1) {
-      group.expectAllPathsFound(`seed ${seed}, round ${round}`);
-      for (let fault = 0; fault < 3; fault += 1) {
-        group.toggle(pick(random, group.ids.slice(0, 4)));
-        group.clock.advance(random.next() * 3_000);
-      }
-    }
-  }
+test('replicas are connected whenever a path exists, while others crash and restart', async () => {
+  for (let seed = 1; seed <= 20; seed += 1) await runSeed('replica-routes', seed);
 });

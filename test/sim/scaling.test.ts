@@ -13,52 +13,13 @@ import { FormationWorld } from '../../src/sim/formation/formation-world.ts';
 import { OWN_SERVICE } from '../../src/sim/formation/formed-group.ts';
 import { HOME } from '../../src/sim/formation/home.ts';
 import { policyRequest } from '../../src/sim/formation/scaling-client.ts';
-import { ServiceContinuity } from '../../src/sim/formation/service-continuity.ts';
-import { series } from '../rig/series.ts';
 import { specOf } from './scenario.ts';
+import { runSeed } from './simulations.ts';
 
 const MINUTE_MS = 60_000;
-const SEEDS = Array.from({ length: series(3, 100) }, (_, at) => at + 1);
 
-test.each(SEEDS)('services run on while a cluster grows and shrinks, seed %i', async (seed) => {
-  const world = new FormationWorld({
-    ...formationKnobsOf(seed),
-    nodes: 6,
-    faults: [],
-    lossRate: 0,
-  });
-  const settledWith = async (nodes: number) => {
-    await world.settle(() => whyNotFormed(world), {
-      withinMs: 10 * MINUTE_MS,
-      restMs: 5_000,
-      everyMs: 1_000,
-    });
-    const formations = must(world.home.process, 'a leader').core.state.part(Formations);
-    expect(formations.clusters.get('milan-north-m1')?.formation.members).toHaveLength(nodes);
-    expect(world.freeNodes()).toHaveLength(6 - nodes);
-  };
-  await world.play(async () => {
-    await world.boot();
-    const spec = topologySpecSchema.parse({
-      regions: { north: { m1: { select: 'memory>=1Gi', count: 3 } } },
-    });
-    const topology = { kind: 'Topology', name: 'milan', labels: {}, spec };
-    const ignore = () => undefined;
-    world.ask({ type: 'applyResource', ...topology }, ignore);
-    await world.run(5_000);
-    await settledWith(3);
-    const continuity = new ServiceContinuity(world);
-    world.load = 0.9;
-    const policy = { cluster: 'milan/north/m1', min: 2, max: 5, down: { for: '2m' } };
-    world.ask(policyRequest('m1', policy), ignore);
-    await world.run(10 * MINUTE_MS);
-    await settledWith(5);
-    world.load = 0.1;
-    await world.run(10 * MINUTE_MS);
-    await settledWith(2);
-    continuity.end();
-    return {};
-  });
+test.each([1, 2, 3])('services run on while a cluster grows and shrinks, seed %i', async (seed) => {
+  await runSeed('scaling', seed);
 });
 
 const [ORIGINAL, COPY] = ['milan-north-m1', 'milan-north-m1-2'];

@@ -5,6 +5,7 @@ import {
   serviceSpecSchema,
 } from '../../src/core/model/spec/service.ts';
 import { instanceView } from '../../src/core/orchestrator/views/views.ts';
+import type { Print } from '../../src/core/raft/testing/digest.ts';
 import {
   CALM_DEPLOYMENT,
   type DeploymentKnobs,
@@ -23,18 +24,21 @@ export class Scenario {
 
   /** Starts two clusters, each with `nodes` equal nodes of two cores. */
   static async boot(
-    knobs: Partial<DeploymentKnobs> = {},
+    { print = null, ...knobs }: Partial<DeploymentKnobs> & { readonly print?: Print } = {},
     nodes = 3,
     runtime: RuntimeName = 'process',
     lacksEngine: (site: string, node: number) => boolean = () => false,
   ): Promise<Scenario> {
-    const world = new DeploymentWorld({
-      ...CALM_DEPLOYMENT,
-      seed: 7,
-      nodesPerCluster: 0,
-      ...knobs,
-      clusters: knobs.clusters ?? 2,
-    });
+    const world = new DeploymentWorld(
+      {
+        ...CALM_DEPLOYMENT,
+        seed: 7,
+        nodesPerCluster: 0,
+        ...knobs,
+        clusters: knobs.clusters ?? 2,
+      },
+      print,
+    );
     const total = { cpuMilli: 2_000, memoryBytes: 2 ** 31, diskBytes: 2 ** 33 };
     const parents = world.clusters.length > 0 ? world.clusters : [world.root];
     for (const parent of parents)

@@ -1,13 +1,7 @@
 /** The shop journey in virtual time: the `shops/` invariants of src/sim/shops. */
 import { expect, it } from 'vitest';
 import { Prng } from '../../src/core/base/prng.ts';
-import {
-  BACKUP_KNOBS,
-  FLEET_KNOBS,
-  IMAGE_KNOBS,
-  MACHINE_KNOBS,
-  MOVE_KNOBS,
-} from '../../src/sim/shops/shop-knobs.ts';
+import { IMAGE_KNOBS } from '../../src/sim/shops/shop-knobs.ts';
 import { runShopSeed } from '../../src/sim/shops/shop-run.ts';
 import {
   planApplicationRound,
@@ -20,81 +14,24 @@ import {
   planRound,
   STEPS,
 } from '../../src/sim/shops/steps.ts';
-import { series } from '../rig/series.ts';
+import { checkDaysOffline } from './offline-shop.ts';
 import { knobsOfCase, SHOP_CASE_SEED, SHOP_CASES } from './shop-cases.ts';
+import { runSeed } from './simulations.ts';
 
-const SEEDS = Array.from({ length: series(2, 100) }, (_, at) => at + 1);
-const APPLICATION_SEEDS = Array.from({ length: series(0, 20) }, (_, at) => at + 1);
-const BACKUP_SEEDS = Array.from({ length: series(0, 20) }, (_, at) => at + 1);
-const CAPACITY_SEEDS = Array.from({ length: series(0, 3) }, (_, at) => at + 1);
-const MACHINE_SEEDS = Array.from({ length: series(1, 20) }, (_, at) => at + 1);
 /** A seed takes 20 s of CPU time, and shares two cores with the tests of real processes. */
 const SEED_TIMEOUT_MS = 300_000;
-/** Two days take minutes when no clock skips. */
-const DAYS_TIMEOUT_MS = series(120_000, 3_600_000);
 
-it.each(SEEDS)(
+it.each([1, 2])(
   'the shops keep their sales and their services with seed %i',
   { timeout: SEED_TIMEOUT_MS },
   async (seed) => {
-    const { sales } = await runShopSeed(seed);
-    expect(sales).toBeGreaterThan(1_000);
+    await runSeed('shops', seed);
   },
 );
 
-it.each(APPLICATION_SEEDS)(
-  'the shops run whole releases of their application with seed %i',
-  { timeout: SEED_TIMEOUT_MS },
-  async (seed) => {
-    const { sales } = await runShopSeed(seed, null, { rounds: 0, applicationRounds: 3 });
-    expect(sales).toBeGreaterThan(0);
-  },
-);
-
-it.each(MACHINE_SEEDS)(
-  'the shops outlast broken engines, disks and clocks with seed %i',
-  { timeout: SEED_TIMEOUT_MS },
-  async (seed) => {
-    const { sales } = await runShopSeed(seed, null, MACHINE_KNOBS);
-    expect(sales).toBeGreaterThan(0);
-  },
-);
-
-it.each(BACKUP_SEEDS)(
-  'the databases come back after snapshots and restores with seed %i',
-  { timeout: SEED_TIMEOUT_MS },
-  async (seed) => {
-    const { sales } = await runShopSeed(seed, null, BACKUP_KNOBS);
-    expect(sales).toBeGreaterThan(0);
-  },
-);
-
-it.each(BACKUP_SEEDS)(
-  'no sale is lost when databases move with seed %i',
-  { timeout: SEED_TIMEOUT_MS },
-  async (seed) => {
-    const { sales } = await runShopSeed(seed, null, MOVE_KNOBS);
-    expect(sales).toBeGreaterThan(0);
-  },
-);
-
-it.each(BACKUP_SEEDS)(
-  'the shops outlast reboots, revocations and new boxes with seed %i',
-  { timeout: SEED_TIMEOUT_MS },
-  async (seed) => {
-    const { sales } = await runShopSeed(seed, null, FLEET_KNOBS);
-    expect(sales).toBeGreaterThan(0);
-  },
-);
-
-it.each(BACKUP_SEEDS)(
-  'slow images are kept and stalled ones rolled back, despite faults, with seed %i',
-  { timeout: SEED_TIMEOUT_MS },
-  async (seed) => {
-    const { sales } = await runShopSeed(seed, null, IMAGE_KNOBS);
-    expect(sales).toBeGreaterThan(0);
-  },
-);
+it('the shops outlast broken engines, disks and clocks', { timeout: SEED_TIMEOUT_MS }, async () => {
+  await runSeed('shop-machines', 1);
+});
 
 it('a slow image outlasts the deadline, and a stalled one is rolled back', async () => {
   const rounds = [
@@ -110,32 +47,14 @@ it('an urgent service preempts only the autoscaled one that fills a shop', async
   expect(await runShopSeed(1, null, { rounds })).toMatchObject({ refusedSales: 0 });
 });
 
-it.each(CAPACITY_SEEDS)(
-  'the shops keep selling while services compete for capacity with seed %i',
-  { timeout: SEED_TIMEOUT_MS },
-  async (seed) => {
-    const random = new Prng(seed);
-    const rounds = [planCapacityRound(random), planCapacityRound(random)];
-    const { sales } = await runShopSeed(seed, null, { rounds });
-    expect(sales).toBeGreaterThan(0);
-  },
-);
-
 it.each(Object.entries(SHOP_CASES))('%s', async (_, shopCase) => {
   const { sales } = await runShopSeed(shopCase.seed ?? SHOP_CASE_SEED, null, knobsOfCase(shopCase));
   expect(sales).toBeGreaterThan(0);
 });
 
-it(
-  'a shop that is offline for days keeps selling, and then gets the update that it has missed',
-  async () => {
-    const rounds = [{ steps: ['offlineForDays', 'update'], site: 'jena' }] as const;
-    const ticksThroughDays = series(0, 1) === 1;
-    const { refusedSales, sales } = await runShopSeed(1, null, { rounds, ticksThroughDays });
-    expect(refusedSales).toBeLessThan(sales / 10);
-  },
-  DAYS_TIMEOUT_MS,
-);
+it('a shop that is offline for days keeps selling, and then gets the update that it has missed', async () => {
+  await checkDaysOffline({ ticksThroughDays: false });
+});
 
 it('a site updates and rolls back its application as a whole', {
   timeout: SEED_TIMEOUT_MS,

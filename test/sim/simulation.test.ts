@@ -3,16 +3,15 @@ import { describe, expect, it } from 'vitest';
 import { DEPLOYMENT_FAULTS } from '../../src/sim/deployment/deployment-faults.ts';
 import { deploymentKnobsOf } from '../../src/sim/deployment/deployment-knobs.ts';
 import { runDeployment } from '../../src/sim/deployment/deployment-run.ts';
-import { series } from '../rig/series.ts';
 import { once } from './once.ts';
 
-const SEEDS = Array.from({ length: series(5, 100) }, (_, at) => at + 1);
-/** A simulated hour takes several seconds. A scenario has one in the short series, too. */
-const IDLE_MS_MAX = series(120_000, Number.POSITIVE_INFINITY);
+const SEEDS = [1, 2, 3, 4, 5];
+/** A simulated hour takes several seconds. A scenario has one, and so has `npm run sim`. */
+const IDLE_MS_MAX = 120_000;
 
 /**
  * The defect that each of these seeds once found. After a change of the simulation they test
- * something else, so most defects also have a scenario or a unit test. The last ones take longest.
+ * something else, so most defects also have a scenario or a unit test.
  */
 const REGRESSIONS = [
   [3, 'a child sent its hello again and again while the orchestrator had not answered the first'],
@@ -34,6 +33,9 @@ const REGRESSIONS = [
   [7_000_137, 'a rollback with start-first waited forever for the capacity of the failed version'],
   [7_000_280, 'a watch showed a node as skipped after its fault had ended'],
   [86, 'a node held capacity for a rollback that had been placed on another node'],
+  [29, 'a watch missed why a moving instance waits'],
+  [26, 'the checker expected the version of the root at a site that had rolled it back'],
+  [54, 'a node held capacity forever for a rollback that cannot fit there'],
 ] as const;
 
 function run(seed: number) {
@@ -41,13 +43,9 @@ function run(seed: number) {
   return runDeployment({ ...knobs, idleMs: Math.min(knobs.idleMs, IDLE_MS_MAX) });
 }
 
-const NODES_PER_CLUSTER = series(20, 50);
-/** The limit of a hang. The slowest seed of the long series needs 30 s of a core. */
-const TEST_MS = series(120_000, 600_000);
-
 const runOnce = once(run);
 
-describe('a deployment with any faults', { timeout: TEST_MS }, () => {
+describe('a deployment with any faults', () => {
   const fired = new Set<string>();
   const total = { judged: 0, requests: 0 };
 
@@ -63,28 +61,9 @@ describe('a deployment with any faults', { timeout: TEST_MS }, () => {
     expect(total.judged).toBeGreaterThan(2 * total.requests);
   });
 
-  it.each(REGRESSIONS.slice(0, series(10, REGRESSIONS.length)))(
-    'recovers with seed %i, which once failed: %s',
-    async (seed) => {
-      await runOnce(seed);
-    },
-  );
-
-  it.each([17, 5].slice(0, series(0, 2)))(
-    `recovers with seed %i and five clusters of ${NODES_PER_CLUSTER} nodes`,
-    async (seed) => {
-      const size = {
-        clusters: 5,
-        nodesPerCluster: NODES_PER_CLUSTER,
-        faultsMs: 60_000,
-        idleMs: 60_000,
-      };
-      const knobs = { ...deploymentKnobsOf(seed), ...size, faults: DEPLOYMENT_FAULTS };
-      const result = await runDeployment(knobs);
-      expect(result.requests).toBeGreaterThan(0);
-      expect(Object.keys(result.fired).length).toBeGreaterThan(DEPLOYMENT_FAULTS.length / 2);
-    },
-  );
+  it.each(REGRESSIONS)('recovers with seed %i, which once failed: %s', async (seed) => {
+    await runOnce(seed);
+  });
 
   it.each([1, 2])('is the same each time with seed %i', async (seed) => {
     const [first, second] = [await runOnce(seed), await run(seed)];

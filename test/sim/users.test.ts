@@ -1,11 +1,10 @@
 /** Self-organising services with users, in virtual time. */
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
-import { runUsersSeed } from '../../src/sim/deployment/users-run.ts';
-import { series } from '../rig/series.ts';
 import { Scenario } from './scenario.ts';
+import { runSeed } from './simulations.ts';
 
-const SEEDS = Array.from({ length: series(2, 60) }, (_, at) => at + 1);
+const SEEDS = [1, 2];
 
 /** See simulation.test.ts. */
 const REGRESSIONS = [
@@ -14,6 +13,8 @@ const REGRESSIONS = [
   [25, 'users of a network moved from one instance to another, and back in the same round'],
   [38, 'a site got and lost a copy twice a second, without end'],
   [35, 'the checker counted the instance of a removed assignment against a new assignment'],
+  [3, 'two assignments moved the same users in a loop'],
+  [4, 'a site exceeded its maximum while its share shrank'],
 ] as const;
 
 const GAME = {
@@ -29,7 +30,7 @@ describe('self-organising services under any faults', () => {
   it.each(SEEDS)(
     'keep the `self-organising/` invariants and serve all users in the end, with seed %i',
     async (seed) => {
-      const { idle, moves } = await runUsersSeed(seed);
+      const { idle, moves } = await runSeed('users', seed);
       total.moves += moves;
       total.idle += idle;
     },
@@ -40,12 +41,9 @@ describe('self-organising services under any faults', () => {
     expect(total.idle).toBeGreaterThan(0);
   });
 
-  it.each(REGRESSIONS.slice(0, series(1, REGRESSIONS.length)))(
-    'pass with seed %i, which once failed: %s',
-    async (seed) => {
-      await runUsersSeed(seed);
-    },
-  );
+  it.each(REGRESSIONS)('pass with seed %i, which once failed: %s', async (seed) => {
+    await runSeed('users', seed);
+  });
 });
 
 /** A site in the west and one in the east, 22 km apart. */

@@ -3,7 +3,6 @@
  * recover in the end.
  */
 import { describe, expect, it } from 'vitest';
-import { series } from '../../../test/rig/series.ts';
 import { pick } from '../base/prng.ts';
 import { CALM, Cluster } from './testing/cluster.ts';
 import { ACTIONS, EVENTS, FAULTS } from './testing/faults.ts';
@@ -12,7 +11,7 @@ import { type RunName, runs } from './testing/runs.ts';
 import type { SimulatedReplica } from './testing/simulated-replica.ts';
 
 const SEEDS: Readonly<Record<RunName, number>> = {
-  anyFault: series(150, 1_000),
+  anyFault: 150,
   leaderChurn: 50,
   compaction: 50,
   rejoin: 20,

@@ -32,7 +32,6 @@ export class DeploymentWorld extends NodeWorld<DeploymentKnobs> {
     nodeAt: (address) => this.#nodesByName.get(address),
     fail: (error) => this.fail(error),
   });
-  protected readonly command: string = 'npm run sim --';
   readonly #nodesByName = new Map<string, NodeMachine>();
 
   constructor(knobs: DeploymentKnobs, print: Print = null) {

@@ -34,7 +34,6 @@ interface UsersResult {
 
 class UsersWorld extends DeploymentWorld {
   readonly organisation = new OrganisationChecker(this.orchestrators);
-  protected override readonly command = 'npm run sim -- users';
 
   protected override checkAfterEvent(): void {
     super.checkAfterEvent();

@@ -33,7 +33,6 @@ export class FormationWorld extends SimulatedWorld<FormationKnobs> {
   lossRate: number;
   /** The load of all CPUs. */
   load = 0;
-  protected readonly command = 'npm run sim -- formations';
   /** How many faults cut each pair of machines. */
   readonly #cuts = new Map<string, number>();
   #ids = 0;

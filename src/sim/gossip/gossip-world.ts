@@ -19,7 +19,6 @@ export class GossipWorld extends SimulatedWorld<GossipWorldKnobs> {
   readonly network: DatagramNetwork;
   readonly machines = new Map<string, GossipMachine>();
   readonly checkers = new GossipCheckers(this);
-  protected readonly command = 'npm run sim -- gossip';
   #members = new MemberList([]);
   #key = newKey(1);
   readonly #onVerdict: (machine: GossipMachine, verdict: Verdict) => void;

@@ -6,7 +6,6 @@
  */
 import { Prng, pick } from '../../core/base/prng.ts';
 import { FRUGAL_HEARTBEAT_MS } from '../../core/model/messages/heartbeat.ts';
-import type { LeadershipMode } from '../../core/model/views/replicas.ts';
 import { unseenLostAfterMs } from '../../core/orchestrator/children/failure-detection.ts';
 import type { Print } from '../../core/raft/testing/digest.ts';
 import type { RaftLogComponents } from '../../drivers/replica/raft-log-components.ts';
@@ -16,7 +15,7 @@ import type { RunSummary } from '../kernel/simulated-world.ts';
 import { GroupClient } from './group-client.ts';
 import { whyGroupNotSettled } from './group-convergence.ts';
 import { GroupFaults } from './group-faults.ts';
-import { type GroupKnobs, groupKnobsOf } from './group-knobs.ts';
+import type { GroupKnobs } from './group-knobs.ts';
 import { GroupWorld } from './group-world.ts';
 import type { GroupReplicaMachine } from './replica-machine.ts';
 
@@ -34,15 +33,6 @@ export interface GroupResult extends RunSummary<GroupKnobs> {
   readonly fired: Readonly<Record<string, number>>;
   /** The time from the end of all faults until the desired state was reached. */
   readonly settledMs: number;
-}
-
-export function runGroupSeed(
-  seed: number,
-  mode: LeadershipMode,
-  frames: RaftLogComponents['frames'],
-  print: Print = null,
-): Promise<GroupResult> {
-  return runGroup(groupKnobsOf(seed, mode), frames, print);
 }
 
 export async function runGroup(

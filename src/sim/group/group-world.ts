@@ -36,14 +36,12 @@ export class GroupWorld extends NodeWorld<GroupKnobs> {
   /** The ids of the replicas that have a voter's certificate (ADR 0144). */
   readonly voterCertificates = new Set<string>();
   readonly parent: GroupParent | null;
-  protected readonly command: string;
   #created = 0;
   #requests = 0;
 
   constructor(knobs: GroupKnobs, frames: RaftLogComponents['frames'], print: Print = null) {
     super(knobs, print);
     this.frames = frames;
-    this.command = `npm run sim -- group --mode ${knobs.leadership}`;
     const { clock, random, trace } = this;
     const { latencyMs, peerSilenceMs: silenceMs } = knobs;
     this.peers = new PeerNetwork({ clock, random }, { latencyMs, jitterMs: latencyMs, silenceMs });

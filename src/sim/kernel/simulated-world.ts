@@ -30,8 +30,6 @@ export abstract class SimulatedWorld<Knobs extends WorldKnobs = WorldKnobs> {
   readonly clock: VirtualClock;
   readonly random: Prng;
   readonly trace: Trace;
-  /** The command that repeats a run, without its seed. */
-  protected abstract readonly command: string;
   #events = 0;
   #eventsAtOnce = 0;
   #failure: unknown = null;
@@ -43,7 +41,7 @@ export abstract class SimulatedWorld<Knobs extends WorldKnobs = WorldKnobs> {
     this.trace = new Trace(this.clock, print);
   }
 
-  /** If the run fails, the error has the command that repeats it, and the last events. */
+  /** If the run fails, the error has the knobs and the last events. */
   async play<Result extends object>(
     run: () => Promise<Result>,
   ): Promise<Result & RunSummary<Knobs>> {
@@ -55,8 +53,11 @@ export abstract class SimulatedWorld<Knobs extends WorldKnobs = WorldKnobs> {
       return { ...result, knobs, digest: trace.digest(), events: this.#events, simulatedMs };
     } catch (error) {
       const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-      const repeat = `${this.command} --seed ${knobs.seed}`;
-      const lines = [`${repeat} fails with ${JSON.stringify(knobs)}`, ...trace.last(), text];
+      const lines = [
+        `seed ${knobs.seed} fails with ${JSON.stringify(knobs)}`,
+        ...trace.last(),
+        text,
+      ];
       throw new SimulationFailure(lines.join('\n'), { cause: error });
     }
   }

@@ -11,7 +11,7 @@ import type { RaftLogComponents } from '../../drivers/replica/raft-log-component
 import { ClientHistory } from '../client-history.ts';
 import type { RunSummary } from '../kernel/simulated-world.ts';
 import { RaftFaults } from './raft-faults.ts';
-import { type RaftKnobs, raftKnobsOf } from './raft-knobs.ts';
+import type { RaftKnobs } from './raft-knobs.ts';
 import { RaftWorld } from './raft-world.ts';
 import { RegisterClient } from './register-client.ts';
 import { registerModel } from './registers.ts';
@@ -29,14 +29,6 @@ export interface RaftRunResult extends RunSummary<RaftKnobs> {
   readonly fired: Readonly<Record<string, number>>;
   /** How often events happened that the replicas caused themselves. */
   readonly seen: Readonly<Record<string, number>>;
-}
-
-export function runRaftSeed(
-  seed: number,
-  frames: RaftLogComponents['frames'],
-  print: Print = null,
-): Promise<RaftRunResult> {
-  return runRaft(raftKnobsOf(seed), frames, print);
 }
 
 export async function runRaft(

@@ -25,7 +25,6 @@ export class RaftWorld extends SimulatedWorld<RaftKnobs> {
   readonly machines = new Map<string, LogReplicaMachine>();
   /** How often events happened that the replicas caused themselves. */
   readonly seen = new Map<string, number>();
-  protected readonly command = 'npm run sim -- raft';
   readonly #servers = new Map<LogReplicaMachine, RegisterServer>();
   readonly #frames: RaftLogComponents['frames'];
   readonly #founders: Membership;

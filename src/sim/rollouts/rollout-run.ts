@@ -40,7 +40,7 @@ export function measureRolloutSeed(seed: number, print: Print = null) {
     lacksHardwareClock: chance(random, 0.5) || undefined,
     isUnchecked: true,
   } as const;
-  const world = new RolloutWorld(knobs, print);
+  const world = new DeploymentWorld(knobs, print);
   return world.play(() => new RolloutRun(world).play());
 }
 
@@ -51,12 +51,8 @@ export async function runRolloutSeed(seed: number, print: Print = null) {
   throw new SimulationFailure(`shops/activate-when-allowed: ${JSON.stringify(result)}`);
 }
 
-class RolloutWorld extends DeploymentWorld {
-  protected override readonly command = 'npm run sim -- shop-rollouts';
-}
-
 class RolloutRun {
-  readonly #world: RolloutWorld;
+  readonly #world: DeploymentWorld;
   readonly #shops: readonly ActivationMonitor[];
   readonly #tills: readonly LockingPrograms[];
   readonly #fired: Record<string, number> = {};
@@ -65,7 +61,7 @@ class RolloutRun {
   #isPaused = false;
   #isPromoted = true;
 
-  constructor(world: RolloutWorld) {
+  constructor(world: DeploymentWorld) {
     this.#world = world;
     this.#shops = world.clusters.map((site) => new ActivationMonitor(world, site, 2));
     for (const shop of this.#shops) this.#addBox(shop);

@@ -35,12 +35,10 @@ export class ShopWorld extends NodeWorld<ShopKnobs> {
   readonly images = new RootImages();
   readonly root: Box;
   readonly sites: readonly Site[];
-  protected readonly command: string;
   #ids = 0;
 
   constructor(knobs: ShopKnobs, print: Print) {
     super(knobs, print);
-    this.command = `npm run sim -- ${simulationOf(knobs)}`;
     const init = { name: ROOT, site: null, labels: {}, orchestrates: ROOT, parent: null };
     this.root = new Box(this, init);
     this.sites = [
@@ -156,20 +154,4 @@ export class ShopWorld extends NodeWorld<ShopKnobs> {
     }
     return site;
   }
-}
-
-function simulationOf({
-  applicationRounds,
-  backupRounds,
-  fleetRounds,
-  imageRounds,
-  machineRounds,
-  moveRounds,
-}: ShopKnobs): string {
-  if (imageRounds > 0) return 'shop-images';
-  if (fleetRounds > 0) return 'shop-fleet';
-  if (moveRounds > 0) return 'shop-moves';
-  if (backupRounds > 0) return 'shop-backups';
-  if (machineRounds > 0) return 'shop-machines';
-  return applicationRounds > 0 ? 'shop-applications' : 'shops';
 }

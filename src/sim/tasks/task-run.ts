@@ -31,7 +31,6 @@ interface TasksResult {
 }
 
 class TasksWorld extends DeploymentWorld {
-  protected override readonly command = 'npm run sim -- tasks';
   /** The results that were recorded, by orchestrator and part. */
   readonly #results = new Map<string, string>();
   readonly #overdue = new Set<string>();

@@ -8,10 +8,9 @@ import { setLimits } from '../../../src/core/raft/testing/small-limits.ts';
 import { formatPlan, hasProblem } from '../../../src/features/plans/cli/format-plan.ts';
 import { planLimits } from '../../../src/features/plans/core/limits.ts';
 import { applicationRequest } from '../../../src/services/applications/core/testing/manifests.ts';
-import { series } from '../../rig/series.ts';
 import { specOf } from '../scenario.ts';
-import { comparePlan } from './agreement.ts';
-import { measurePlan } from './large-fleet.ts';
+import { runSeed } from '../simulations.ts';
+import { checkOneCallPerSite } from './one-call-per-site.ts';
 import { PlannedFleet, siteRequest, tallyOf } from './planned-fleet.ts';
 
 const NIGHTS = { timeZone: 'Europe/Berlin', maintenanceWindows: [{ from: '02:00', to: '04:00' }] };
@@ -52,14 +51,12 @@ function stopTime(fleet: PlannedFleet) {
   };
 }
 
-/** In this seed, a version does not fit at a site that waits for its window. */
-const REGRESSION = 173;
-
-test.each([...new Set([REGRESSION, ...Array.from({ length: series(6, 200) }, (_, at) => at + 1)])])(
+// In seed 173, a version does not fit at a site that waits for its window. Seed 63 is rolled back
+// only after a deadline that begins with a window.
+test.each([1, 2, 3, 4, 5, 6, 63, 173])(
   'the plan of seed %i comes true (plans/change-nothing)',
   async (seed) => {
-    const { actual, predicted } = await comparePlan(seed);
-    expect(predicted).toEqual(actual);
+    await runSeed('plans', seed);
   },
 );
 
@@ -320,8 +317,5 @@ test('a loss cannot be planned at a site that is offline or silent', async () =>
 });
 
 test('asks each site of a large fleet once, although they update one by one', async () => {
-  const count = series(30, 300);
-  const { calls, plan } = await measurePlan(count, false);
-  expect(Object.values(tallyOf(plan))).toEqual(Array(count).fill([1, 1]));
-  expect(calls).toBe(count);
+  await checkOneCallPerSite(30);
 });
