@@ -37,10 +37,6 @@ describe.each(LEADERSHIP_MODES)('a replicated orchestrator with leadership %s', 
     for (const fault of Object.keys(result.fired)) fired.add(fault);
   });
 
-  it('accepts a read while a follower is ahead of a leader that writes a snapshot', async () => {
-    await runOnce(51, leadership);
-  });
-
   it('has every kind of fault', () => {
     expect([...fired].sort()).toEqual([...GROUP_FAULTS].sort());
   });

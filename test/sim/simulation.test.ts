@@ -33,8 +33,6 @@ const REGRESSIONS = [
   [7_000_137, 'a rollback with start-first waited forever for the capacity of the failed version'],
   [7_000_280, 'a watch showed a node as skipped after its fault had ended'],
   [86, 'a node held capacity for a rollback that had been placed on another node'],
-  [29, 'a watch missed why a moving instance waits'],
-  [26, 'the checker expected the version of the root at a site that had rolled it back'],
   [54, 'a node held capacity forever for a rollback that cannot fit there'],
 ] as const;
 

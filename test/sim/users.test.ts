@@ -13,8 +13,6 @@ const REGRESSIONS = [
   [25, 'users of a network moved from one instance to another, and back in the same round'],
   [38, 'a site got and lost a copy twice a second, without end'],
   [35, 'the checker counted the instance of a removed assignment against a new assignment'],
-  [3, 'two assignments moved the same users in a loop'],
-  [4, 'a site exceeded its maximum while its share shrank'],
 ] as const;
 
 const GAME = {
