@@ -1,23 +1,27 @@
 /**
- * Neighbouring releases on the two ends of a link: the root and the nodes have one release, the
- * cluster between them the other.
+ * This checkout and another release on the two ends of each link: the root and the cluster's node
+ * have one release, the cluster and the root's node the other.
  */
 import { expect, test } from 'vitest';
 import { startDeployment } from '../rig/deployment.ts';
+import { useEarlierRelease } from '../rig/earlier-release.ts';
 import { useNextRelease } from '../rig/next-release.ts';
 
+const earlier = useEarlierRelease();
 const next = useNextRelease();
 
 const SPEC = { command: ['sh', '-c', 'echo hello; exec sleep 1000000'] };
 
 test.each([
-  { newer: 'cluster', names: ['garching', 'root-1'] },
-  { newer: 'root', names: ['root', 'garching-1'] },
-])('services start, scale and stop when the $newer has the next release', async ({ names }) => {
+  { when: 'the cluster has the earlier release', other: earlier, names: ['garching', 'root-1'] },
+  { when: 'the root has the earlier release', other: earlier, names: ['root', 'garching-1'] },
+  // This checkout gets unknown fields from a parent and from a child.
+  { when: 'the cluster has the next release', other: next, names: ['garching', 'root-1'] },
+])('services start, scale and stop when $when', async ({ names, other }) => {
   const deployment = await startDeployment({
     clusters: { garching: 1 },
     nodes: 1,
-    program: (name) => (names.includes(name) ? next.program : undefined),
+    program: (name) => (names.includes(name) ? other.program : undefined),
   });
   try {
     await deployment.apply('root', 'web', { ...SPEC, replicas: 2 });

@@ -1,17 +1,18 @@
-/** Tokens after an upgrade. */
+/** Tokens after an upgrade from the released program. */
 import { expect, test } from 'vitest';
 import { startDeployment } from '../rig/deployment.ts';
-import { useNextRelease } from '../rig/next-release.ts';
+import { useEarlierRelease } from '../rig/earlier-release.ts';
+import { PROGRAM } from '../rig/tendril-process.ts';
 import { asHolderOf } from '../rig/token-holder.ts';
 
-const next = useNextRelease();
+const earlier = useEarlierRelease();
 
 test('admin and viewer tokens keep their rights', async () => {
-  const deployment = await startDeployment({});
+  const deployment = await startDeployment({ program: () => earlier.program });
   try {
     const viewer = asHolderOf(deployment, 'root', await deployment.token('root', 'viewer'));
     await deployment.root.stop();
-    deployment.root.program = next.program;
+    deployment.root.program = PROGRAM;
     await deployment.root.start();
 
     await deployment.api('root').createToken({ role: 'voter' });

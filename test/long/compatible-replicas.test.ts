@@ -1,16 +1,16 @@
 /**
- * Orchestrators of neighbouring releases: their snapshots, replicas of both in one group, and a
- * deployment that changes from one release to the other and back while clients write.
+ * Orchestrators of the released program and of this checkout: their snapshots, replicas of both in
+ * one group, and a deployment that changes from one to the other and back while clients write.
  */
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { serviceSchema } from '../../src/core/model/spec/service.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { useEarlierRelease } from '../rig/earlier-release.ts';
 import { type Group, startGroup } from '../rig/group.ts';
-import { useNextRelease } from '../rig/next-release.ts';
 import { PROGRAM } from '../rig/tendril-process.ts';
 
-const next = useNextRelease();
+const earlier = useEarlierRelease();
 
 /**
  * Changes a large service, which has no instances, until the root writes a snapshot. Resolves with
@@ -34,12 +34,12 @@ async function writeSnapshot(site: Deployment): Promise<number> {
 }
 
 test('each release reads the snapshots of the other', async () => {
-  const site = await startDeployment({ nodes: 1 });
+  const site = await startDeployment({ nodes: 1, program: () => earlier.program });
   try {
     await site.apply('root', 'lasting', { disconnect: { lostAfter: '1h' } });
     const [instance] = await site.running('root', 'lasting', 1);
     const processes = site.instanceProcesses();
-    for (const program of [next.program, PROGRAM]) {
+    for (const program of [PROGRAM, earlier.program]) {
       const generation = await writeSnapshot(site);
       await site.root.stop();
       site.root.program = program;
@@ -57,7 +57,7 @@ test('each release reads the snapshots of the other', async () => {
 describe('three replicas and two workers', () => {
   let group: Group;
   beforeAll(async () => {
-    group = await startGroup({ voters: 3, nodes: 2 });
+    group = await startGroup({ voters: 3, nodes: 2, program: () => earlier.program });
     const replicas = 5;
     await group.site.apply('root', 'lasting', {
       replicas,
@@ -81,7 +81,7 @@ describe('three replicas and two workers', () => {
       for (const name of order) {
         const node = site.node(name);
         await node.stop();
-        node.program = change === 'upgrade' ? next.program : PROGRAM;
+        node.program = change === 'upgrade' ? PROGRAM : earlier.program;
         await node.start();
         await group.settled();
         await writers.progress(`after the ${change} of ${name}`);

@@ -1,15 +1,15 @@
-/** Leaders of neighbouring releases take over from each other; real processes. */
+/** Leaders of this checkout and of the released program take over from each other. */
 import { expect, test } from 'vitest';
+import { useEarlierRelease } from '../rig/earlier-release.ts';
 import { startGroup } from '../rig/group.ts';
-import { useNextRelease } from '../rig/next-release.ts';
 import { PROGRAM } from '../rig/tendril-process.ts';
 
-const next = useNextRelease();
+const earlier = useEarlierRelease();
 
 test('a newer leader and an older one take over from each other', async () => {
   const group = await startGroup({
     voters: 3,
-    program: (name) => (name === 'root' ? next.program : PROGRAM),
+    program: (name) => (name === 'root' ? PROGRAM : earlier.program),
   });
   try {
     const { site } = group;

@@ -6,15 +6,21 @@ import { splitPackage } from '../../src/adapters/versions/package-file.ts';
 import { UpgradeClient } from '../../src/features/upgrades/cli/upgrade-client.ts';
 import { describeFile } from '../../src/features/upgrades/node/upgrade-command.ts';
 import { startDeployment } from '../rig/deployment.ts';
+import { useEarlierRelease } from '../rig/earlier-release.ts';
 import { buildPackage, changePackage } from '../rig/packages.ts';
 import { startCommand } from '../rig/running-command.ts';
+
+const earlier = useEarlierRelease();
 
 const BOUND_MS = 300_000;
 
 test('sites stage an upgrade, and switch by wave and window', {
   timeout: 4 * BOUND_MS,
 }, async () => {
-  const site = await startDeployment();
+  // Ulm shows that this checkout keeps to its window. The others start from the released program.
+  const site = await startDeployment({
+    program: (name) => (name === 'ulm' ? undefined : earlier.program),
+  });
   onTestFinished(() => site.close());
   const cli = (...words: string[]) => site.cli('--context', 'root', ...words);
   const apply = async (kind: string, metadata: object, spec: object) => {

@@ -1,4 +1,7 @@
-/** `tendril upgrade` with bad packages, faults, replicas and free nodes (ADR 0035). */
+/**
+ * `tendril upgrade` with bad packages, faults, replicas and free nodes (ADR 0035). The version that
+ * runs carries out an upgrade, so the tests of its checks and faults start from this checkout.
+ */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
@@ -14,11 +17,11 @@ import { download } from '../../src/adapters/tls/download.ts';
 import { splitPackage } from '../../src/adapters/versions/package-file.ts';
 import { UpgradeClient } from '../../src/features/upgrades/cli/upgrade-client.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
+import { useEarlierRelease } from '../rig/earlier-release.ts';
 import { Group, startGroup } from '../rig/group.ts';
-import { NEXT_VERSION, useNextRelease } from '../rig/next-release.ts';
 import { buildPackage, changePackage, type PackageChanges } from '../rig/packages.ts';
 
-const next = useNextRelease();
+const earlier = useEarlierRelease();
 
 const run = promisify(execFile);
 const LONG_MS = 900_000;
@@ -30,7 +33,7 @@ let good: string;
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'tendril-packages-'));
   tarball = await buildPackage('npm', folder);
-  good = await changePackage(tarball, { version: NEXT_VERSION, dist: next.dist });
+  good = await changePackage(tarball, { version: '9.0.0' });
 });
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
@@ -226,11 +229,15 @@ describe('a site of two nodes', () => {
   );
 });
 
-test.each(['standing', 'on-demand'])(
-  'replicas are upgraded one at a time, and the package crosses the link once: %s',
-  async (leadership) => {
+test.each([
+  ['standing', 'the released program'],
+  ['on-demand', 'this checkout'],
+])(
+  'replicas are upgraded one at a time, and the package crosses the link once: %s, from %s',
+  async (leadership, from) => {
+    const program = () => (from === 'this checkout' ? undefined : earlier.program);
     const flags = (name: string) => (name === 'garching' ? ['--leadership', leadership] : []);
-    const site = await startDeployment({ wires: true, flags });
+    const site = await startDeployment({ wires: true, flags, program });
     onTestFinished(() => site.abandon());
     const first = await site.addOrchestrator('garching', 'root', true);
     await first.stop(); // with wires it announces no address, but the other replicas need one
@@ -250,7 +257,12 @@ test.each(['standing', 'on-demand'])(
 test(
   'the replicas of a root are upgraded, and a learner gives no orders',
   async () => {
-    const group = await startGroup({ voters: 3, learners: 1 });
+    const group = await startGroup({
+      voters: 3,
+      learners: 1,
+      // The first replica refuses the learner's order, which is a check of this checkout.
+      program: (name) => (name === 'root' ? undefined : earlier.program),
+    });
     const { site } = group;
     onTestFinished(() => site.abandon());
     const expectUntouched = await runInstances(site, 4);
@@ -284,7 +296,7 @@ test('on demand, a voter connects other voters with its children, but no learner
 test(
   'free nodes and formed clusters are upgraded',
   async () => {
-    const site = await startDeployment({});
+    const site = await startDeployment({ program: () => earlier.program });
     onTestFinished(() => site.abandon());
     for (const name of ['pi1', 'pi2']) await site.addNode(name, 'root', [], 'free');
     const topology = `apiVersion: tendril/v1

@@ -72,6 +72,8 @@ export interface DeploymentOptions {
   readonly flags?: (name: string) => readonly string[];
   /** What each node runs, by its name; undefined: the program that this repository builds. */
   readonly program?: (name: string) => string | undefined;
+  /** What `cli` runs. Default: the program that this repository builds. */
+  readonly cliProgram?: string;
   /** The port of each orchestrator or replica, by its name. Default: any free port. */
   readonly port?: (name: string) => number;
   /** The loopback address of each orchestrator or replica. Not for `wires` or a `network`. */
@@ -377,7 +379,7 @@ export class Deployment {
     return new Promise((resolve) => {
       const child = execFile(
         process.execPath,
-        [PROGRAM, ...words],
+        [this.#options.cliProgram ?? PROGRAM, ...words],
         { env: this.env, cwd: this.directory, maxBuffer: 64 * 2 ** 20 },
         (error, stdout, stderr) => {
           resolve({

@@ -1,6 +1,7 @@
 /**
- * A second version of tendril for mixed-version tests: this checkout with the next protocol version
- * (ADR 0062). It treats configs as new in that version, and sends a field that this one lacks.
+ * A future version of tendril: this checkout with the next protocol version (ADR 0062). It treats
+ * configs as new in that version, and sends a field that this one lacks. Tests of an upgrade to
+ * this checkout use earlier-release.ts instead.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

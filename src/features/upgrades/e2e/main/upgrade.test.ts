@@ -1,13 +1,19 @@
-/** `tendril upgrade` through root, cluster and node. test/long/upgrades.test.ts has the faults. */
+/**
+ * `tendril upgrade` from the released program to this checkout, through root, cluster and node.
+ * test/long/upgrades.test.ts has the faults.
+ */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { startDeployment } from '../../../../../test/rig/deployment.ts';
+import { useEarlierRelease } from '../../../../../test/rig/earlier-release.ts';
 import { buildPackage, changePackage } from '../../../../../test/rig/packages.ts';
+
+const earlier = useEarlierRelease();
 
 test('an upgrade reaches node, cluster and root, and touches no instance', {
   timeout: 300_000,
 }, async () => {
-  const site = await startDeployment({ clusters: { garching: 1 } });
+  const site = await startDeployment({ clusters: { garching: 1 }, program: () => earlier.program });
   onTestFinished(() => site.close());
   // Without the upgrade's notice, even the shortest restart would lose this instance.
   await site.apply('root', 'web', { disconnect: { lostAfter: '1s' } });
@@ -22,9 +28,9 @@ test('an upgrade reaches node, cluster and root, and touches no instance', {
 
   const { exitCode, stdout, stderr } = await upgrade();
   expect(stdout.split('\n').slice(2), stderr).toEqual([
-    expect.stringMatching(/^garching\/garching-1: upgraded from \S+ to 9.0.0$/),
-    expect.stringMatching(/^garching\/garching: upgraded from \S+ to 9.0.0$/),
-    expect.stringMatching(/^root: upgraded from \S+ to 9.0.0$/),
+    expect.stringMatching(/^garching\/garching-1: upgraded from 0.1.0 to 9.0.0$/),
+    expect.stringMatching(/^garching\/garching: upgraded from 0.1.0 to 9.0.0$/),
+    expect.stringMatching(/^root: upgraded from 0.1.0 to 9.0.0$/),
     '3 upgraded',
     '',
   ]);
