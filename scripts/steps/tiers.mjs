@@ -61,7 +61,21 @@ export const SLOTS = 4;
  * A file takes all slots if it checks what a machine manages within a time.
  */
 const HEAVY = {
+  'shop-images': { minutes: 15 },
+  'shop-rollouts': { minutes: 10 },
+  'shop-fleet': { minutes: 8, slots: 2 },
+  'shop-network': { minutes: 8 },
+  'backup-faults': { minutes: 6 },
+  'backup-history': { minutes: 6 },
+  'backup-many-files': { minutes: 6 },
+  'broken-journeys': { minutes: 6, slots: 2 },
+  'compose-journey': { minutes: 6, slots: 2 },
+  'oci-guest': { minutes: 4, slots: 2 },
+  'shop-disaster': { minutes: 4 },
+  'formation-experiment': { minutes: 3, slots: 3 },
+  'hostile-series': { minutes: 2, slots: 2 },
   'busy-leader': { minutes: 1, slots: SLOTS },
+  'join-storm': { minutes: 1, slots: SLOTS },
 };
 
 /**

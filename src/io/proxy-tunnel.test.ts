@@ -1,4 +1,4 @@
-/** Proxies that misbehave. test/long/proxies.test.ts uses real ones. */
+/** Proxies that misbehave. test/long/network/proxies.test.ts uses real ones. */
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, type Socket } from 'node:net';

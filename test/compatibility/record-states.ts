@@ -70,7 +70,10 @@ const RECIPES = {
     },
     enter: (shop) => run(shop, 'apply -f shop-2.yaml'),
     releases: { ulm: 'db=1 till=1' },
-    output: { 'rollout status shop': /ulm +staged .*window/, 'get instances --site ulm': /STAGED/i },
+    output: {
+      'rollout status shop': /ulm +staged .*window/,
+      'get instances --site ulm': /STAGED/i,
+    },
   },
   held: {
     nodes: [ROOT, ULM, GRAZ],

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll } from 'vitest';
+import { npmEnv } from './npm-env.ts';
 
 const run = promisify(execFile);
 
@@ -27,7 +28,7 @@ export async function buildCommit(commit: string, repository = REPOSITORY): Prom
   const hash = await resolveCommit(commit, repository);
   const folder = join(COMMIT_CACHE, hash);
   await run('sh', [join(import.meta.dirname, 'build-commit.sh'), repository, hash, folder], {
-    env: { ...process.env, NODE: process.execPath },
+    env: { ...npmEnv(), NODE: process.execPath },
   });
   return { program: join(folder, 'package/bin/tendril'), tarball: join(folder, 'package.tgz') };
 }

@@ -1,5 +1,5 @@
 /**
- * Takes the place of `tendril up` in the guest of test/long/oci-guest.test.ts. It runs three times:
+ * Takes the place of `tendril up` in the guest of test/long/containers/oci-guest.test.ts. It runs three times:
  * at boot, after a restart of its unit, and after a power cut. It prints what it observes.
  */
 import { execSync } from 'node:child_process';

@@ -206,7 +206,7 @@ describe.each([
 });
 
 /** Each fault begins on a node, and returns a function that ends it. */
-// test/long/sim-release-layouts.test.ts has more layouts.
+// test/long/fleet/sim-release-layouts.test.ts has more layouts.
 describe.each([
   { what: 'a per-site application', replicas: 'per-site', members: [DATA, UNRESERVED] },
   { what: 'a per-node service', replicas: 'per-node', members: [{}] },

@@ -21,7 +21,7 @@ test('only the node with an engine gets what needs one, and others take another 
   expect(s.places('pulled')).toEqual(['c2/n2', 'c2/n2', 'c2/n2']);
 });
 
-// test/long/sim-release-layouts.test.ts has more layouts.
+// test/long/fleet/sim-release-layouts.test.ts has more layouts.
 test('a release that needs an engine leaves the running version alone', () =>
   checkReleaseWithoutEngine(1, 'per-site'));
 

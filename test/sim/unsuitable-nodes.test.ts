@@ -10,7 +10,7 @@ import {
   versionsOf,
 } from './unsuitable-nodes.ts';
 
-// test/long/sim-release-layouts.test.ts has more layouts.
+// test/long/fleet/sim-release-layouts.test.ts has more layouts.
 describe.each([
   { clusters: 1, replicas: 'per-node', isApplication: false },
   { clusters: 3, replicas: 'per-site', isApplication: true },

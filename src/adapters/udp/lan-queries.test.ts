@@ -1,4 +1,4 @@
-/** test/long/renumbered-lan.test.ts covers the sockets, because they need a LAN. */
+/** test/long/network/renumbered-lan.test.ts covers the sockets, because they need a LAN. */
 import { expect, test } from 'vitest';
 import { limits } from '../../core/base/limits/limits.ts';
 import { VirtualClock } from '../memory/clock.ts';

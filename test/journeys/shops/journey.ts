@@ -209,7 +209,7 @@ async function explainFailure(
       lines.push(`${timeline.formatTime(atMs)}  ${subject}: ${message}`);
   }
   const failure = `Seed ${seed} failed: ${error instanceof Error ? error.message : error}`.trim();
-  const file = chain.hasDocker ? 'test/journeys/shops' : 'test/long/shop-images.test.ts';
+  const file = chain.hasDocker ? 'test/journeys/shops' : 'test/long/images/shop-images.test.ts';
   const replay = `TENDRIL_JOURNEY_SEEDS=${seed} npx vitest run ${file}`;
   return [failure, '', ...lines, '', failure, `Logs: ${logs}`, `Replay: ${replay}`].join('\n');
 }

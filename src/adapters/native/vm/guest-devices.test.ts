@@ -1,4 +1,4 @@
-/** test/long/devices.test.ts has a guest with a serial port. Tests have no USB device. */
+/** test/long/runtimes/devices.test.ts has a guest with a serial port. Tests have no USB device. */
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { deviceArguments } from './guest-devices.ts';

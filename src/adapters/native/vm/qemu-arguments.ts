@@ -84,7 +84,7 @@ const EMULATION = 'tcg,tb-size=32';
 /**
  * Extra guest memory under emulation. It works around a bug in QEMU 7.2, which loses guest writes
  * during a live migration if the memory size is a multiple of 256 KiB.
- * test/long/qemu-machine.test.ts fails without this.
+ * test/long/runtimes/qemu-machine.test.ts fails without this.
  */
 const EMULATION_EXTRA_KIB = 8;
 const SANDBOX = 'on,obsolete=deny,elevateprivileges=deny,spawn=deny,resourcecontrol=deny';

@@ -1,4 +1,4 @@
-/** Registries that misbehave. test/long/image-registries.test.ts uses real ones. */
+/** Registries that misbehave. test/long/third-party/image-registries.test.ts uses real ones. */
 import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -1,6 +1,6 @@
 /**
  * `tendril upgrade` from the released program to this checkout, through root, cluster and node.
- * test/long/upgrades.test.ts has the faults.
+ * test/long/releases/upgrades.test.ts has the faults.
  */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';

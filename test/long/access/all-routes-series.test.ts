@@ -1,0 +1,2 @@
+/** Every route, for the other kinds of user. */
+import '../../security/all-routes.test.ts';

@@ -1,0 +1,2 @@
+/** Hostile clients for longer, and more of them. */
+import '../../security/hostile.test.ts';

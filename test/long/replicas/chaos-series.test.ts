@@ -1,0 +1,2 @@
+/** More rounds of random faults among replicas. */
+import '../../faults/replicas-chaos.test.ts';

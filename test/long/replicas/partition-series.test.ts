@@ -1,0 +1,2 @@
+/** The other ways to partition replicas. */
+import '../../faults/replicas-partition.test.ts';

@@ -1,0 +1,2 @@
+/** More kills of a log with Raft. */
+import '../../conformance/raft-log.test.ts';

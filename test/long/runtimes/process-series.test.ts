@@ -1,0 +1,2 @@
+/** The other variants of the process runtime. */
+import '../../../src/adapters/native/process.test.ts';
