@@ -47,43 +47,50 @@ jobs:
           name: docs
           path: docs/.vitepress/dist
 
-  # These tiers install Debian packages, and create mounts, networks and containers as root. The long
-  # tier and the coverage report take hours, so they run only weekly and on request.
+  # Long tests and the coverage report run only weekly and on request. Each shard is a job.
+  choose:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    outputs:
+      scripts: ${{ steps.list.outputs.scripts }}
+    steps:
+      - uses: actions/checkout@v6
+      - id: list
+        run: |
+          case $GITHUB_EVENT_NAME in
+            push | pull_request) printf '%s\n' test test:faults ;;
+            *) echo coverage; find test/long -mindepth 1 -maxdepth 1 -printf 'test:long -- %f\n' ;;
+          esac | jq -Rnr '"scripts=" + ([inputs] | tojson)' >>"$GITHUB_OUTPUT"
+
+  # These tiers install Debian packages, and create mounts, networks and containers as root.
   system:
     name: ${{ matrix.script }}
+    needs: choose
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (matrix.script == 'test' || matrix.script == 'test:faults') && 90 || 360 }}
+    timeout-minutes: ${{ matrix.script == 'coverage' && 360 || 90 }}
     strategy:
       fail-fast: false
       matrix:
-        script: >-
-          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
-          && '["test", "test:faults"]' || '["test:long", "coverage"]') }}
+        script: ${{ fromJSON(needs.choose.outputs.scripts) }}
     container:
       image: node:20-bookworm
       # The tests start Docker in /tmp, and its storage cannot be on an overlay file system.
       options: --privileged --init --cgroupns=host --volume /tmp
     steps:
       - uses: actions/checkout@v6
-      - if: matrix.script == 'test:long'
-        uses: actions/setup-go@v6
         with:
-          go-version: stable
-          cache: false
-      - if: matrix.script == 'test:long'
-        name: Install actionlint, which Debian does not package
-        run: GOBIN=/usr/local/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
-      - if: matrix.script == 'test:long'
-        name: Install Docker Compose, whose Debian package is too old
+          fetch-depth: 0 # the tests build an earlier commit
+      # The checkout belongs to the runner's user, and the container runs as root.
+      - run: git config --global --add safe.directory '*'
+      - if: endsWith(matrix.script, 'third-party')
+        name: Install the programs that Debian lacks
+        working-directory: /usr/local/bin
         run: |
-          curl -fsSL -o /usr/local/bin/docker-compose https://github.com/docker/compose/releases/download/v5.5.1/docker-compose-linux-x86_64
-          chmod +x /usr/local/bin/docker-compose
-      - if: matrix.script == 'test:long'
-        name: Install cosign and SeaweedFS, which Debian does not package
-        run: |
-          curl -fsSL -o /usr/local/bin/cosign https://github.com/sigstore/cosign/releases/download/v3.0.4/cosign-linux-amd64
-          chmod +x /usr/local/bin/cosign
-          curl -fsSL https://github.com/seaweedfs/seaweedfs/releases/download/4.18/linux_amd64.tar.gz | tar -xzC /usr/local/bin weed
+          curl -fsSL https://github.com/rhysd/actionlint/releases/download/v1.7.12/actionlint_1.7.12_linux_amd64.tar.gz | tar -xz actionlint
+          curl -fsSL https://github.com/seaweedfs/seaweedfs/releases/download/4.18/linux_amd64.tar.gz | tar -xz weed
+          curl -fsSL -o docker-compose https://github.com/docker/compose/releases/download/v5.5.1/docker-compose-linux-x86_64
+          curl -fsSL -o cosign https://github.com/sigstore/cosign/releases/download/v3.0.4/cosign-linux-amd64
+          chmod +x docker-compose cosign
       - run: npm ci
       - run: npm run ${{ matrix.script }}
       - if: matrix.script == 'coverage' && !cancelled()
@@ -91,3 +98,14 @@ jobs:
         with:
           name: coverage
           path: coverage/
+
+  seeds:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - run: npm run sim -- all --minutes 60
