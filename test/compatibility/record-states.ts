@@ -130,6 +130,7 @@ const RECIPES = {
   },
   region: {
     nodes: [ROOT, { name: 'south', parent: 'root' }, { name: 'ulm', parent: 'south' }],
+    ulm: () => ({ region: 'south' }),
     enter: (shop) => run(shop, 'apply -f shop-2.yaml --wait'),
     releases: { ulm: 'db=2 till=2' },
     output: { 'get instances': /south\/ulm/, 'history shop': /1 +worked.*\n2 +current/s },

@@ -1,7 +1,7 @@
-/** Seeds that once failed, and take too long for the fast tier. */
+/** Seeds that once failed, in the simulations whose seeds take seconds each. */
 import { it } from 'vitest';
-import { LEADERSHIP_MODES } from '../../../src/core/model/views/replicas.ts';
-import { runSeed } from '../../sim/simulations.ts';
+import { LEADERSHIP_MODES } from '../../src/core/model/views/replicas.ts';
+import { runSeed } from './simulations.ts';
 
 it.each([
   ['deployments', 26, 'the checker expected a version that the site had rolled back'],
