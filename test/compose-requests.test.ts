@@ -1,6 +1,7 @@
 /**
  * For the projects in test/compose/cases, Tendril asks the engine for the containers that Docker
- * Compose created. test/long/containers/compose-behaviour.test.ts also runs them, and compares their output.
+ * Compose created. test/long/containers/compose-behaviour.test.ts also runs them, and compares
+ * their output.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** library/tendril-lock.mjs during outages. test/long/releases/update-locks.test.ts has a real agent. */
+/**
+ * library/tendril-lock.mjs during outages. test/long/releases/update-locks.test.ts has a real
+ * agent.
+ */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';

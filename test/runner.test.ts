@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { root } from './tidy/source-files.ts';
 
 const PASSES = "test('works', () => {});";
@@ -152,12 +152,15 @@ test('--resume runs only the long files that have not passed on this code', () =
   const last = resume();
   expect(last).toMatchObject({ status: 0, runs: [c], lastLine: '3 passed, 0 failed' });
   expect(last.stdout).toContain('fleet: 2 of 2 files passed, 1 of them earlier');
-  expect(last.stdout.split('Flaky')[1]).toContain(`${b}.test.ts: failed: works`);
+  for (const path of [b, c])
+    expect(last.stdout.split('Flaky')[1]).toContain(`${path}.test.ts: failed: works`);
 
+  onTestFinished(() => void vi.unstubAllEnvs());
   for (const change of [
     () => checkout.write('src/empty', 'edited'),
     () => checkout.write('src/new', 'untracked'),
     checkout.commit,
+    () => vi.stubEnv('TENDRIL_JOURNEY_ROUNDS', '4'),
   ]) {
     change();
     expect(resume('data').runs).toEqual([a]);

@@ -51,7 +51,7 @@ async function runShard(run, tests) {
   await runInSlots(slowestFirst, (test) => runFile(run, test));
   for (const test of tests) {
     const first = run.results.get(test);
-    if (test.isRetried && first && hasFailed(first)) await runFile(run, test, first);
+    if (test.isRetried && first && hasFailed(first)) await runFile(run, test);
   }
 }
 
@@ -76,10 +76,13 @@ async function runInSlots(tests, start) {
   await Promise.all(running);
 }
 
-/** `first` is the result of the attempt that this one repeats. */
-async function runFile(run, test, first = null) {
+async function runFile(run, test) {
   if (run.isInterrupted) return;
-  const log = run.store.locate(test, first ? 'retry.log' : 'log');
+  // A failure stays on record, with its log, even if a later run passes.
+  const earlier = run.store.read(test) ?? run.results.get(test);
+  const flaky = earlier && [...(earlier.flaky ?? []), ...earlier.failures];
+  const attempt = (earlier?.attempt ?? 0) + 1;
+  const log = run.store.locate(test, `${attempt}.log`);
   const output = openSync(join(root, log), 'w');
   const startMs = performance.now();
   const { files, errors, isInterrupted } = await runVitest([test.path], ['ignore', output, output]);
@@ -92,7 +95,8 @@ async function runFile(run, test, first = null) {
     durationMs: performance.now() - startMs,
     passed: files[0]?.passed ?? 0,
     failures: [...(files[0]?.failures ?? []), ...errors],
-    flaky: first?.failures,
+    flaky,
+    attempt,
   };
   run.results.set(test, result);
   const isStored = run.store.write(test, result);

@@ -7,6 +7,14 @@ import { root } from './root.mjs';
 
 const FOLDER = '.test-results';
 
+/** With these variables, a file runs other cases than usual, or only some of them. */
+const SETTINGS = [
+  'TENDRIL_JOURNEY_ROUNDS',
+  'TENDRIL_JOURNEY_SEEDS',
+  'TENDRIL_TEST_FILES',
+  'TENDRIL_TEST_SEED',
+];
+
 export class StoredResults {
   /** What is being tested. */
   revision = findRevision();
@@ -38,15 +46,16 @@ export class StoredResults {
   }
 }
 
-/** The commit, followed by a hash of the uncommitted changes if there are any. */
+/** The commit, followed by a hash of the uncommitted changes and the settings, if any. */
 function findRevision() {
   const git = (...words) =>
     execFileSync('git', words, { cwd: root, encoding: 'utf8', maxBuffer: 2 ** 30 });
   const commit = git('rev-parse', 'HEAD').slice(0, 12);
   const changes = git('diff', '--binary', '--no-ext-diff', 'HEAD');
   const untracked = git('ls-files', '-z', '--others', '--exclude-standard');
-  if (changes + untracked === '') return commit;
-  const hash = createHash('sha256').update(changes).update(untracked);
+  const settings = SETTINGS.flatMap((name) => (process.env[name] ? [name, process.env[name]] : []));
+  if (changes + untracked + settings.join() === '') return commit;
+  const hash = createHash('sha256').update(changes).update(untracked).update(settings.join());
   for (const path of untracked.split('\0').map((name) => join(root, name)))
     if (lstatSync(path, { throwIfNoEntry: false })?.isFile()) hash.update(readFileSync(path));
   return `${commit}+${hash.digest('hex').slice(0, 8)}`;

@@ -50,6 +50,8 @@ const TIERS = [
   { prefix: 'test/long/', part: '/shop-', tier: 'long' },
   { prefix: 'test/long/', part: '/sim-', tier: 'long' },
   { prefix: 'test/long/access/', part: '-series', tier: 'long' },
+  { prefix: 'test/long/', part: '/raft-log-series', tier: 'long' },
+  { prefix: 'test/long/', part: '/process-series', tier: 'long' },
   { prefix: 'test/long/', tier: 'long', isRetried: true },
 ];
 

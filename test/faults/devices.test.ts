@@ -1,4 +1,7 @@
-/** A device through root, cluster and node. test/long/runtimes/devices.test.ts has tasks and containers. */
+/**
+ * A device through root, cluster and node. test/long/runtimes/devices.test.ts has tasks and
+ * containers.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { DeviceFiles } from '../rig/device-files.ts';

@@ -1,6 +1,7 @@
 /**
- * Takes the place of `tendril up` in the guest of test/long/containers/oci-guest.test.ts. It runs three times:
- * at boot, after a restart of its unit, and after a power cut. It prints what it observes.
+ * Takes the place of `tendril up` in the guest of test/long/containers/oci-guest.test.ts. It runs
+ * three times: at boot, after a restart of its unit, and after a power cut. It prints what it
+ * observes.
  */
 import { execSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';

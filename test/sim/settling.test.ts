@@ -12,7 +12,7 @@ import {
   AT_ULM,
   play,
   SERVICE,
-  type Step,
+  type SettlingStep,
   VOLUME,
 } from './seeded/settling.ts';
 import { runSeed } from './simulations.ts';
@@ -27,7 +27,7 @@ test.each([
   const { kind, name } = target;
   const pinned = [apply(AT_ULM), 3_000, apply(PER_SITE), 5_000, pin];
   const service = kind === 'Service' ? name : 'shop-till';
-  const attempts: Step[][] = [
+  const attempts: SettlingStep[][] = [
     [apply(AT_ULM)],
     [{ type: `rollback${kind}`, name, to: 1 }],
     [apply({ replicas: 0 }), { type: 'scaleService', name: service, replicas: 1 }],
@@ -38,7 +38,7 @@ test.each([
     });
 });
 
-test.each<[string, Step[]]>([
+test.each<[string, SettlingStep[]]>([
   [
     'a pinned service returns to a fixed number of replicas',
     [

@@ -8,9 +8,11 @@ import { serviceSchema } from '../../../src/core/model/spec/service.ts';
 import { type Deployment, startDeployment } from '../../rig/deployment.ts';
 import { useEarlierRelease } from '../../rig/earlier-release.ts';
 import { type Group, startGroup } from '../../rig/group.ts';
+import { useNextRelease } from '../../rig/next-release.ts';
 import { PROGRAM } from '../../rig/tendril-process.ts';
 
 const earlier = useEarlierRelease();
+const next = useNextRelease();
 
 /**
  * Changes a large service, which has no instances, until the root writes a snapshot. Resolves with
@@ -39,7 +41,7 @@ test('each release reads the snapshots of the other', async () => {
     await site.apply('root', 'lasting', { disconnect: { lostAfter: '1h' } });
     const [instance] = await site.running('root', 'lasting', 1);
     const processes = site.instanceProcesses();
-    for (const program of [PROGRAM, earlier.program]) {
+    for (const program of [PROGRAM, next.program, PROGRAM, earlier.program]) {
       const generation = await writeSnapshot(site);
       await site.root.stop();
       site.root.program = program;

@@ -1,15 +1,21 @@
-/** Leaders of this checkout and of the released program take over from each other. */
+/** Leaders of neighbouring releases take over from each other. */
 import { expect, test } from 'vitest';
 import { useEarlierRelease } from '../../rig/earlier-release.ts';
 import { startGroup } from '../../rig/group.ts';
+import { useNextRelease } from '../../rig/next-release.ts';
 import { PROGRAM } from '../../rig/tendril-process.ts';
 
 const earlier = useEarlierRelease();
+const next = useNextRelease();
+const current = { program: PROGRAM };
 
-test('a newer leader and an older one take over from each other', async () => {
+test.each([
+  ['this checkout and the released program', current, earlier],
+  ['the next protocol and this checkout', next, current],
+])('leaders take over from each other: %s', async (_, newer, older) => {
   const group = await startGroup({
     voters: 3,
-    program: (name) => (name === 'root' ? PROGRAM : earlier.program),
+    program: (name) => (name === 'root' ? newer : older).program,
   });
   try {
     const { site } = group;

@@ -12,10 +12,10 @@ export const SERVICE = { kind: 'Service', name: 'web' } as const;
 export const APPLICATION = { kind: 'Application', name: 'shop' } as const;
 
 /** A request, or the milliseconds to wait. */
-export type Step = ClientRequest | number;
+export type SettlingStep = ClientRequest | number;
 
 /** Runs the steps at a root that has a node, a site and a region. Returns the outcome. */
-export function play(steps: readonly Step[]) {
+export function play(steps: readonly SettlingStep[]) {
   const tree = new TestTree();
   const { root } = tree;
   root.node('own');
@@ -31,7 +31,7 @@ export function play(steps: readonly Step[]) {
   return { ...root.answers.at(-1), instances: [...root.core.state.instances.values()] };
 }
 
-function drawSteps(seed: number): Step[] {
+function drawSteps(seed: number): SettlingStep[] {
   const random = new Prng(seed);
   const any = <const T>(...items: T[]) => pick(random, items);
   const target = pick(random, [SERVICE, APPLICATION]);
@@ -51,7 +51,7 @@ function drawSteps(seed: number): Step[] {
     return applicationRequest(name, Object.fromEntries(members), false, rollout);
   };
   const site = () => any('root', 'ulm', 'south', 'south/graz');
-  const draws: (() => Step)[] = [
+  const draws: (() => SettlingStep)[] = [
     apply,
     apply,
     () => any(500, 1_000, 4_000),

@@ -1,4 +1,6 @@
-/** Traces and their export with real processes. test/long/network/telemetry.test.ts has the outages. */
+/**
+ * Traces and their export with real processes. test/long/network/telemetry.test.ts has the outages.
+ */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,7 @@
-/** The commands for a Compose project. test/long/releases/applications.test.ts runs them with Docker. */
+/**
+ * The commands for a Compose project. test/long/releases/applications.test.ts runs them with
+ * Docker.
+ */
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
