@@ -72,19 +72,19 @@ const ONE_OF_EACH = {
     "test('starts fast', () => expect(process.env.NODE_EXTRA_CA_CERTS).toBeUndefined());",
   'src/adapters/docker/a': PASSES,
   'test/e2e/a': PASSES,
-  'test/journeys/a': `import { series } from '../rig/series.ts';
+  'test/conformance/a': `import { series } from '../rig/series.ts';
     test.each(Array(series(1, 20)).fill(0))('a round', () => {});`,
   'test/faults/a': PASSES,
   'test/security/a': PASSES,
-  'test/long/data/a': "import '../../journeys/a.test.ts';",
+  'test/long/data/a': "import '../../conformance/a.test.ts';",
 };
 
 test.each([
   [['--fast'], 1, ['src/core/a']],
-  [[], 4, ['src/adapters/docker/a', 'src/core/a', 'test/e2e/a', 'test/journeys/a']],
+  [[], 4, ['src/adapters/docker/a', 'src/core/a', 'test/conformance/a', 'test/e2e/a']],
   [['--faults'], 2, ['test/faults/a', 'test/security/a']],
-  [['--long'], 20, ['test/journeys/a', 'test/long/data/a']],
-  [['./test/long/', 'core/'], 21, ['src/core/a', 'test/journeys/a', 'test/long/data/a']],
+  [['--long'], 20, ['test/conformance/a', 'test/long/data/a']],
+  [['./test/long/', 'core/'], 21, ['src/core/a', 'test/conformance/a', 'test/long/data/a']],
 ])('the arguments %j run their files, and say on which Node', (words, passed, runs) => {
   const run = runInCheckout(words, ONE_OF_EACH);
   expect(run).toMatchObject({ status: 0, runs, lastLine: `${passed} passed, 0 failed` });
@@ -135,7 +135,7 @@ test('a successful retry hides no failure of a journey, a simulation or a unit t
       await new Promise(setImmediate);
     });`,
     'test/e2e/a': FAILS_ONCE,
-    'test/journeys/a': FAILS_ONCE,
+    'test/conformance/a': FAILS_ONCE,
     'test/sim/a': FAILS_ONCE,
   });
   expect(run).toMatchObject({ status: 1, lastLine: '2 passed, 4 failed' });

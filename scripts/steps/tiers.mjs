@@ -8,6 +8,7 @@ import { root } from './root.mjs';
  * retried: any other failure is either deterministic or too serious to dismiss.
  */
 const TIERS = [
+  { prefix: 'src/adapters/native/python.test.ts', tier: 'faults' }, // a rare runtime
   // These adapters are tested against the real thing: root, mounts, Docker, Mosquitto, dig.
   { prefix: 'src/adapters/dns/', tier: 'main' },
   { prefix: 'src/adapters/docker/', tier: 'main' },
@@ -40,9 +41,10 @@ const TIERS = [
   { prefix: 'test/conformance/', tier: 'main' },
   { prefix: 'test/rig/', tier: 'main' },
   { prefix: 'test/e2e/', tier: 'main', isRetried: true },
-  { prefix: 'test/journeys/', tier: 'main' },
   { prefix: 'test/faults/', tier: 'faults', isRetried: true },
   { prefix: 'test/compatibility/', tier: 'faults', isRetried: true },
+  { prefix: 'test/journeys/', tier: 'faults' },
+  { prefix: 'test/scenarios/', tier: 'faults' },
   { prefix: 'test/security/', tier: 'faults' },
   { prefix: 'test/fuzz/', tier: 'faults' },
   { prefix: 'test/broken/', tier: 'faults' },

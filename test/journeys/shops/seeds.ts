@@ -1,7 +1,7 @@
 /** Which seeds run. */
 
 /**
- * The seed of `npm test`. Every seed covers all operations and faults. This one needs few rounds,
+ * The seed of CI. Every seed covers all operations and faults. This one needs few rounds,
  * and aims most of them at services with data.
  */
 export const MAIN_SEED = 3068;

@@ -14,8 +14,8 @@ import {
   testReleaseToFaultyNodes,
   UNRESERVED,
   WEB,
-} from './faulty-nodes.ts';
-import { Scenario } from './scenario.ts';
+} from '../sim/faulty-nodes.ts';
+import { Scenario } from '../sim/scenario.ts';
 
 const NOT_TWICE = { disconnect: { replace: false } };
 

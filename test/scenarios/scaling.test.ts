@@ -13,8 +13,8 @@ import { FormationWorld } from '../../src/sim/formation/formation-world.ts';
 import { OWN_SERVICE } from '../../src/sim/formation/formed-group.ts';
 import { HOME } from '../../src/sim/formation/home.ts';
 import { policyRequest } from '../../src/sim/formation/scaling-client.ts';
-import { specOf } from './scenario.ts';
-import { runSeed } from './simulations.ts';
+import { specOf } from '../sim/scenario.ts';
+import { runSeed } from '../sim/simulations.ts';
 
 const MINUTE_MS = 60_000;
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';
 import type { ClientRequest } from '../../src/core/model/requests.ts';
-import { SHOP, WaveFleet } from './wave-fleet.ts';
+import { SHOP, WaveFleet } from '../sim/wave-fleet.ts';
 
 const DEADLINE_SECONDS = 20;
 const RESTART_SHOP = { type: 'restartApplication', name: 'shop' } as const;

@@ -4,7 +4,7 @@ import { must } from '../../src/core/base/assert.ts';
 import { parentKey } from '../../src/core/base/parent-key.ts';
 import { findCertainVersion } from '../../src/core/model/rollouts/view-schema.ts';
 import { web } from '../../src/core/orchestrator/testing/site.ts';
-import { closeWindows, SHOP, WaveFleet } from './wave-fleet.ts';
+import { closeWindows, SHOP, WaveFleet } from '../sim/wave-fleet.ts';
 
 const TEST = { name: 'test', sites: 'name=a' };
 const APPROVED = { name: 'shops', approval: 'manual' };

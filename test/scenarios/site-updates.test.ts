@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { CodedError } from '../../src/core/model/errors.ts';
 import { serviceView } from '../../src/services/reconcile/core/service-views.ts';
-import { Scenario } from './scenario.ts';
+import { Scenario } from '../sim/scenario.ts';
 
 const SECOND = 1_000;
 const VOLUME = { volumes: [{ name: 'data', path: 'data' }] };

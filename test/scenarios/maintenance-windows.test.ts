@@ -5,7 +5,7 @@ import { findHold } from '../../src/services/maintenance/core/holds.ts';
 import { serviceView } from '../../src/services/reconcile/core/service-views.ts';
 import { siteView } from '../../src/services/sites/core/site-views.ts';
 import type { OrchestratorMachine } from '../../src/sim/node-machine.ts';
-import { ApplicationFleet, FIRST, SECOND, type Versions } from './application-fleet.ts';
+import { ApplicationFleet, FIRST, SECOND, type Versions } from '../sim/application-fleet.ts';
 
 const MINUTE = 60 * SECOND;
 const NEXT = { db: '2', front: '2', till: '2' };

@@ -2,15 +2,15 @@
 
 import { describe, expect, test } from 'vitest';
 import { LockingPrograms } from '../../src/sim/locking-programs.ts';
-import { ApplicationFleet, SECOND } from './application-fleet.ts';
+import { ApplicationFleet, SECOND } from '../sim/application-fleet.ts';
 import {
   DEADLINE_SECONDS,
   type ReleaseStep,
   ReleasingShop,
   type ShopLayout,
-} from './overlapping-releases.ts';
-import { runSeed } from './simulations.ts';
-import { closeWindows, WaveFleet } from './wave-fleet.ts';
+} from '../sim/overlapping-releases.ts';
+import { runSeed } from '../sim/simulations.ts';
+import { closeWindows, WaveFleet } from '../sim/wave-fleet.ts';
 
 const LAYOUTS: ShopLayout[] = [
   { site: 'a', hasWindow: true },

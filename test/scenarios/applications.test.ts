@@ -3,9 +3,9 @@
 import { describe, expect, it } from 'vitest';
 import { must } from '../../src/core/base/assert.ts';
 import { siteKind } from '../../src/services/sites/core/kind.ts';
-import { ApplicationFleet, FIRST, SECOND, type Versions } from './application-fleet.ts';
-import { LAYOUTS, running } from './seeded/applications.ts';
-import { runSeed } from './simulations.ts';
+import { ApplicationFleet, FIRST, SECOND, type Versions } from '../sim/application-fleet.ts';
+import { LAYOUTS, running } from '../sim/seeded/applications.ts';
+import { runSeed } from '../sim/simulations.ts';
 
 const WITH_MIGRATION = {
   job: { restart: { policy: 'never' } },

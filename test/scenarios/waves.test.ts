@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { AlertTable } from '../../src/features/alerts/core/alerts.ts';
 import { siteView } from '../../src/services/sites/core/site-views.ts';
-import { closeWindows, releaseBadVersion, SHOP, WaveFleet } from './wave-fleet.ts';
+import { closeWindows, releaseBadVersion, SHOP, WaveFleet } from '../sim/wave-fleet.ts';
 
 const TEST = { name: 'test', sites: 'name=a' };
 const APPROVED = { name: 'shops', approval: 'manual' };

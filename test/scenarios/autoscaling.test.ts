@@ -1,9 +1,9 @@
 /** Autoscaled services in virtual time, with the real agents and orchestrators (ADR 0078). */
 import { describe, expect, it } from 'vitest';
 import { CodedError } from '../../src/core/model/errors.ts';
-import { Scenario, specOf } from './scenario.ts';
-import { PER_SITE, shareDemand, viewAt, WEB } from './seeded/autoscaling.ts';
-import { runSeed } from './simulations.ts';
+import { Scenario, specOf } from '../sim/scenario.ts';
+import { PER_SITE, shareDemand, viewAt, WEB } from '../sim/seeded/autoscaling.ts';
+import { runSeed } from '../sim/simulations.ts';
 
 const countAt = (s: Scenario, site: string) =>
   s.places('web').filter((node) => node.startsWith(`${site}/`)).length;

@@ -14,8 +14,8 @@ import {
   SERVICE,
   type SettlingStep,
   VOLUME,
-} from './seeded/settling.ts';
-import { runSeed } from './simulations.ts';
+} from '../sim/seeded/settling.ts';
+import { runSeed } from '../sim/simulations.ts';
 
 const PER_SITE = { replicas: 'per-site' };
 
