@@ -3,7 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { root } from './tidy/source-files.ts';
 
 const PASSES = "test('works', () => {});";
@@ -44,14 +44,14 @@ function createCheckout(tests: Tests) {
   };
   commit();
 
+  const env = {
+    NODE_EXTRA_CA_CERTS: '/dev/null',
+    PATH: join(folder, 'node_modules'),
+    TMPDIR: join(folder, 'node_modules'),
+  };
   /** `runs`: the files that this command has run, sorted. */
   const run = (...words: string[]) => {
     const before = readFileSync(join(folder, 'runs'), 'utf8').length;
-    const env = {
-      NODE_EXTRA_CA_CERTS: '/dev/null',
-      PATH: join(folder, 'node_modules'),
-      TMPDIR: join(folder, 'node_modules'),
-    };
     const { status, stdout, stderr } = spawnSync(
       process.execPath,
       ['scripts/test.mjs', ...words, '--own-node', '--only', 'tests'],
@@ -61,7 +61,7 @@ function createCheckout(tests: Tests) {
     const lastLine = stdout.trimEnd().split('\n').at(-1);
     return { status, stdout, stderr, runs: runs.sort(), lastLine };
   };
-  return { write, commit, run };
+  return { write, commit, run, env };
 }
 
 const runInCheckout = (words: readonly string[], tests: Tests) =>
@@ -155,12 +155,11 @@ test('--resume runs only the long files that have not passed on this code', () =
   for (const path of [b, c])
     expect(last.stdout.split('Flaky')[1]).toContain(`${path}.test.ts: failed: works`);
 
-  onTestFinished(() => void vi.unstubAllEnvs());
   for (const change of [
     () => checkout.write('src/empty', 'edited'),
     () => checkout.write('src/new', 'untracked'),
     checkout.commit,
-    () => vi.stubEnv('TENDRIL_JOURNEY_ROUNDS', '4'),
+    () => Object.assign(checkout.env, { TENDRIL_JOURNEY_ROUNDS: '4' }),
   ]) {
     change();
     expect(resume('data').runs).toEqual([a]);
@@ -176,7 +175,8 @@ test('a result is not stored if the code has changed during the run', () => {
 });
 
 test('an interrupted run starts nothing more, and keeps the results that it has', () => {
-  const [a, b, c] = ['test/long/a/a', 'test/long/b/b', 'test/long/c/c'];
+  // The second file takes all slots, so the three run one after another.
+  const [a, b, c] = ['test/long/a/a', 'test/long/b/busy-leader', 'test/long/c/c'];
   const kills = `if (isFirstRun) { process.kill(process.ppid, 'SIGKILL'); process.exit(); }`;
   const checkout = createCheckout({ [a]: PASSES, [b]: kills + PASSES, [c]: PASSES });
   expect(checkout.run('--long')).toMatchObject({ status: 1, runs: [a, b] });

@@ -1,5 +1,5 @@
 /**
- * Runs files of the long tier, one shard after another. Each file has a process of its own, so its
+ * Runs files of the long tier, in the order of their shards. Each file has its own process, so its
  * conditions do not depend on which files were chosen, and its result is stored when it ends.
  */
 import { closeSync, openSync, readFileSync } from 'node:fs';
@@ -28,50 +28,49 @@ export async function runShards(tests, { isResumed }) {
   if (missing) say(missing);
   const runnable = missing ? due.filter((test) => !isThirdParty(test)) : due;
 
-  const run = { store, results, isInterrupted: false };
-  const shards = [];
-  for (const shard of new Set(tests.map((test) => test.shard))) {
-    const isInShard = (test) => test.shard === shard;
-    const startMs = performance.now();
-    await runShard(run, runnable.filter(isInShard));
-    const minutes = ((performance.now() - startMs) / 60_000).toFixed(1).padStart(4);
-    const all = tests.filter(isInShard);
+  const run = { store, results, spans: new Map(), isInterrupted: false };
+  // A slow file that starts late would keep the machine to itself at the end.
+  const queue = runnable.toSorted(
+    (a, b) => a.shard.localeCompare(b.shard) || b.minutes - a.minutes,
+  );
+  await runInSlots(queue, (test) => runFile(run, test));
+  const shards = [...new Set(tests.map(({ shard }) => shard))];
+  const minutes = shards.map((shard) => measureMinutes(run, shard));
+  for (const test of queue)
+    if (test.isRetried && results.has(test) && hasFailed(results.get(test)))
+      await runFile(run, test);
+
+  const lines = shards.map((shard, at) => {
+    const all = tests.filter((test) => test.shard === shard);
     const passed = all.filter((test) => results.has(test) && !hasFailed(results.get(test)));
     const earlier = all.filter((test) => !due.includes(test)).length;
     const note = earlier > 0 ? `, ${earlier} of them earlier` : '';
-    shards.push(`${minutes} min  ${shard}: ${passed.length} of ${all.length} files passed${note}`);
-  }
+    const duration = minutes[at].toFixed(1).padStart(4);
+    return `${duration} min  ${shard}: ${passed.length} of ${all.length} files passed${note}`;
+  });
   const interruption = run.isInterrupted ? 'The run was interrupted. --resume continues it.' : null;
-  return { files: [...results.values()], errors: [missing, interruption].filter(Boolean), shards };
+  const errors = [missing, interruption].filter(Boolean);
+  return { files: [...results.values()], errors, shards: lines };
 }
 
-async function runShard(run, tests) {
-  // A slow file that starts late would keep the machine to itself at the end.
-  const slowestFirst = tests.toSorted((a, b) => b.minutes - a.minutes);
-  await runInSlots(slowestFirst, (test) => runFile(run, test));
-  for (const test of tests) {
-    const first = run.results.get(test);
-    if (test.isRetried && first && hasFailed(first)) await runFile(run, test);
-  }
+/** From the start of the shard's first file to the end of its last. Neighbouring shards overlap. */
+function measureMinutes({ spans }, shard) {
+  const times = [...spans].flatMap(([test, span]) => (test.shard === shard ? span : []));
+  return times.length === 0 ? 0 : (Math.max(...times) - Math.min(...times)) / 60_000;
 }
 
-/** Starts the first test that fits whenever slots are free. */
+/** Starts the tests in order, each as soon as enough slots are free. */
 async function runInSlots(tests, start) {
-  const waiting = new Set(tests);
   const running = new Set();
   let free = SLOTS;
-  while (waiting.size > 0) {
-    for (const test of waiting) {
-      if (test.slots > free) continue;
-      waiting.delete(test);
-      free -= test.slots;
-      const ended = start(test).then(() => {
-        free += test.slots;
-        running.delete(ended);
-      });
-      running.add(ended);
-    }
-    await Promise.race(running);
+  for (const test of tests) {
+    while (test.slots > free) await Promise.race(running);
+    free -= test.slots;
+    const ended = start(test).then(() => {
+      free += test.slots;
+      running.delete(ended);
+    });
+    running.add(ended);
   }
   await Promise.all(running);
 }
@@ -87,6 +86,7 @@ async function runFile(run, test) {
   const startMs = performance.now();
   const { files, errors, isInterrupted } = await runVitest([test.path], ['ignore', output, output]);
   closeSync(output);
+  run.spans.set(test, [startMs, performance.now()]);
   run.isInterrupted ||= isInterrupted;
   if (run.isInterrupted) return;
 
