@@ -48,7 +48,7 @@ test('tendril run takes a module with its arguments and files', async () => {
     stdout: 'show.wasm\ndata.txt\nsome data\n',
   });
   await write('answer.mjs', 'export default 42;');
-  await write('show.mjs', "import n from '../e2e/answer.mjs'; console.log(n, process.argv[2]);");
+  await write('show.mjs', "import n from './answer.mjs'; console.log(n, process.argv[2]);");
   expect(await tendril('run', '--with', 'answer.mjs', '--', 'show.mjs', 'a')).toMatchObject({
     exitCode: 0,
     stdout: '42 a\n',
