@@ -216,7 +216,12 @@ test('a developer moves a service of her namespace, unless its site has stopped 
   await tendril('stop till.team', 'jena');
   expect(await asAlice(migrate)).toContain('data moved');
   expect(await asAlice('get instances')).toContain('STOPPED');
-  await expect(asAlice(`${migrate} --to ulm`)).rejects.toThrow('was stopped at jena');
+  // Until jena reports that the old copy is gone, the root refuses because there are two.
+  const refusal = await waitFor('jena has one copy', async () => {
+    const text = await asAlice(`${migrate} --to ulm`).catch(String);
+    return !text.includes('several copies') && text;
+  });
+  expect(refusal).toMatch(/error: .*was stopped at jena/);
   await tendril('start till.team --wait', 'jena');
   await waitFor('it runs', async () => (await asAlice('get instances')).includes('RUNNING'));
   expect(await asAlice(`${migrate} --to ulm`)).toContain('to ulm/ulm');
