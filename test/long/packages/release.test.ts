@@ -67,7 +67,9 @@ describe('a release', () => {
 
   test('has a code cache for its own Node, and nothing private', async () => {
     const listing = await shell(`tar -tvf out/${NAME}.tgz`);
-    expect(listing).toContain(`.${await shell(`'${node}' --version`)}-${process.arch}.cache`);
+    expect(listing).toContain(
+      `.${await shell(`'${node}/bin/node' --version`)}-${process.arch}.cache`,
+    );
     expect(listing).not.toMatch(/untracked|^.{7}---/m);
   });
 
