@@ -26,17 +26,24 @@ export async function buildPackage(
   kind: 'cli' | 'deb' | 'image' | 'npm' | 'tarball',
   folder: string,
   architecture: string = process.arch,
+  nodeVersion?: string,
 ): Promise<string> {
   const hasNode = kind !== 'npm' && kind !== 'cli';
-  const node = hasNode ? ['--node', await installPackagedNode(architecture)] : [];
+  const node = hasNode ? ['--node', await installPackagedNode(architecture, nodeVersion)] : [];
   return runNode(PACKAGE_SCRIPT, '--out', folder, '--arch', architecture, ...node, kind);
 }
 
-/** Resolves with the folder of the release of Node that the packages contain. */
-export function installPackagedNode(cpu: string = process.arch): Promise<string> {
-  const script = `const [, path, cpu] = process.argv;
-    import(path).then((step) => console.log(step.installPackagedNode(cpu)))`;
-  return runNode('--eval', script, join(PACKAGE_SCRIPT, '../steps/packaged-node.mjs'), cpu);
+/** Resolves with the folder of a release of Node, by default the one in the packages. */
+export function installPackagedNode(cpu: string = process.arch, version?: string): Promise<string> {
+  const script = `const [, path, cpu, version] = process.argv;
+    import(path).then((step) => console.log(step.installPackagedNode(cpu, version || undefined)))`;
+  return runNode(
+    '--eval',
+    script,
+    join(PACKAGE_SCRIPT, '../steps/packaged-node.mjs'),
+    cpu,
+    version ?? '',
+  );
 }
 
 async function runNode(...words: string[]): Promise<string> {

@@ -7,6 +7,8 @@ import { buildPackage, changePackage } from '../../rig/packages.ts';
 
 vi.setConfig({ testTimeout: 600_000, hookTimeout: 600_000 });
 
+/** The nodes of the tests already run on the Node of the packages. */
+const OTHER_NODE = '24.12.0';
 const WAIT_MS = 120_000;
 let edge: Deployment;
 let withoutNode: string;
@@ -23,7 +25,7 @@ beforeAll(async () => {
     volumes: [{ name: 'data', path: 'data' }],
   });
   withoutNode = await buildPackage('npm', edge.directory);
-  full = await buildPackage('tarball', edge.directory);
+  full = await buildPackage('tarball', edge.directory, process.arch, OTHER_NODE);
   await edge.running('root', 'db', 1, WAIT_MS);
 });
 
@@ -79,7 +81,7 @@ test('an upgrade replaces Node, and later ones do not download it again', async 
   const processes = edge.instanceProcesses();
   const output = await upgrade(await changePackage(full, { version: '9.0.0' }));
   const version = /with Node (\S+)/.exec(output)?.[1];
-  expect(version, 'run the tests with another Node than that of the packages').not.toBe(
+  expect(version, 'run the tests with another Node than OTHER_NODE').not.toBe(
     process.versions.node,
   );
   const executable = join(edge.node('ulm').directory, `versions/node-${version}/bin/node`);
