@@ -118,8 +118,7 @@ function serve(node: NodeModules, module: object | string, path: string): void {
 
 /**
  * The memory of finished instances would count against the next one's limit. The returned function
- * frees that memory, and returns false if V8 still holds it, which sometimes happens. The process
- * must then exit.
+ * frees that memory, and returns false if V8 still holds it. The process must then exit.
  */
 function createMemoryFreer(): () => boolean {
   const [collectedFromBytes, keptMaxBytes] = [8 * 2 ** 20, 16 * 2 ** 20];
@@ -127,7 +126,7 @@ function createMemoryFreer(): () => boolean {
   return () => {
     const beforeBytes = cleanBytes;
     if (process.memoryUsage.rss() < (beforeBytes ?? 0) + collectedFromBytes) return true;
-    // V8 frees the memory in the background, and the second collection waits for that.
+    // Node 24 frees the memory only in the second collection.
     globalThis.gc?.();
     globalThis.gc?.();
     cleanBytes = process.memoryUsage.rss();

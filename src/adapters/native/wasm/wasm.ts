@@ -38,8 +38,15 @@ export async function launchHost(
   // Have V8 limit the module's memory, so that the limit applies even on a machine without control
   // groups.
   const pages = Math.min(PAGES_MAX, Math.ceil((resources.memory || Infinity) / PAGE_BYTES));
-  // Node warns that `node:wasi` is experimental.
-  const flags = ['--no-warnings', '--expose-gc', `--wasm-max-mem-pages=${pages}`];
+  const flags = [
+    `--wasm-max-mem-pages=${pages}`,
+    // Node warns that `node:wasi` is experimental.
+    '--no-warnings',
+    // A task's memory must be free before the next task starts, so V8 may not free it in the
+    // background.
+    '--expose-gc',
+    '--no-concurrent-array-buffer-sweeping',
+  ];
   return {
     executable: await node.pathFor(runAs),
     args: [...flags, writeScript('host.cjs', hostScript(), runAs), module, ...words],
