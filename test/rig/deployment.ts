@@ -316,7 +316,13 @@ export class Deployment {
   }
 
   async token(orchestrator: string, role: TokenRole, name?: string): Promise<string> {
-    return (await this.api(orchestrator).createToken({ role, name })).token;
+    const create = () => this.api(orchestrator).createToken({ role, name });
+    // If the leader changes meanwhile, the secret is lost, and the error asks for a new token.
+    const created = await create().catch((error: unknown) => {
+      if (!String(error).includes('already processed')) throw error;
+      return create();
+    });
+    return created.token;
   }
 
   get root(): TendrilProcess {

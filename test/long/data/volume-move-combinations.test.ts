@@ -221,7 +221,7 @@ test('a developer moves a service of her namespace, unless its site has stopped 
     const text = await asAlice(`${migrate} --to ulm`).catch(String);
     return !text.includes('several copies') && text;
   });
-  expect(refusal).toMatch(/error: .*was stopped at jena/);
+  expect(refusal).toMatch(/error: .*was stopped at jena/s);
   await tendril('start till.team --wait', 'jena');
   await waitFor('it runs', async () => (await asAlice('get instances')).includes('RUNNING'));
   expect(await asAlice(`${migrate} --to ulm`)).toContain('to ulm/ulm');
