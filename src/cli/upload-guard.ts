@@ -65,6 +65,10 @@ export class UploadGuard {
     return new UploadGuard(shell, [...new Set(secrets)], configFiles, flags.confinedTo);
   }
 
+  get isConfined(): boolean {
+    return this.#confinedTo !== undefined;
+  }
+
   /** Resolves a path, and throws if it is outside `confinedTo`, whether or not it exists. */
   confine(folder: string, written: string): string {
     const path = resolve(folder, written);

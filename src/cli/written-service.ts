@@ -114,6 +114,8 @@ export function writtenSpec(spec: ServiceSpec): Record<string, unknown> {
         ...(size !== undefined && { size: writtenBytes(size) }),
       })),
     }),
+    configs: spec.configs.map(withWrittenMode),
+    secrets: spec.secrets.map(withWrittenMode),
     files: spec.files.map(withWrittenMode),
     artifacts: spec.artifacts.map(withWrittenMode),
     resources: {

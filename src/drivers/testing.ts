@@ -28,7 +28,7 @@ export function testRuntime(more: Partial<Runtime>): Runtime {
     start: async () => [],
     closedPorts: async () => [],
     listeningProcess: async () => null,
-    changeFiles: async () => undefined,
+    changeFiles: async () => true,
     measure: async () => null,
     execute: () => Promise.reject(new Error('no command runs in this test')),
     stop: async () => undefined,

@@ -88,10 +88,10 @@ export interface Detection {
   readonly isUnisolated?: true;
 }
 
-/** The decrypted secrets of an instance. */
-export interface InstanceSecrets extends Pick<SecretContents, 'env' | 'imageLogin'> {
-  /** Writes the files to memory (see `SecretFiles`). */
+/** The decrypted secrets of an instance, and their place in memory (see `SecretFiles`). */
+export interface InstanceSecrets extends SecretContents {
   writeFiles(owner: FileOwner | null): WrittenSecrets;
+  createFolder(): string;
 }
 
 /** A file or folder on this machine that an instance finds at `path`. */
@@ -344,8 +344,11 @@ export interface Runtime {
    * running on this machine.
    */
   listeningProcess(id: string, ports: readonly PortSpec[]): Promise<ListeningProcess | null>;
-  /** Updates the files of a started instance to those in `assignment` and `secrets`. */
-  changeFiles(assignment: Assignment, secrets?: InstanceSecrets): Promise<void>;
+  /**
+   * Updates the files of a started instance to those in `assignment` and `secrets`. Resolves to
+   * false if that needs a restart.
+   */
+  changeFiles(assignment: Assignment, secrets?: InstanceSecrets): Promise<boolean>;
   /**
    * Runs a command in the running instance that `assignment` describes. Rejects if the command
    * cannot be started.

@@ -24,10 +24,11 @@ export interface WrittenSecrets {
 export interface SecretFiles {
   /**
    * Replaces all files of the instance. Only `owner` can read them, or if `owner` is null, only
-   * this program's user and a container that mounts the folder. Throws `node_unsuitable` if the
-   * machine has no in-memory file system.
+   * this program's user. Throws `node_unsuitable` if the machine has no in-memory file system.
    */
   write(instance: string, files: readonly InstanceFile[], owner: FileOwner | null): WrittenSecrets;
+  /** Instead of `write`: returns a private folder for the files that a container mounts. */
+  createFolder(instance: string): string;
   /** Removes the files of all other instances. */
   keepOnly(instances: ReadonlySet<string>): void;
   remove(instance: string): void;

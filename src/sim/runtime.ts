@@ -399,7 +399,9 @@ export class SimulatedRuntime implements Runtime {
     return { pid: 1, ports: instance.endpoints.map(({ port }) => port) };
   }
 
-  async changeFiles(): Promise<void> {}
+  async changeFiles(): Promise<boolean> {
+    return true;
+  }
 
   /** Every command asks whether the program answers. */
   async execute({ id }: Assignment, { signal }: CommandRequest): Promise<RunningCommand> {

@@ -101,7 +101,7 @@ export class TaskPrograms {
       },
       closedPorts: async () => [],
       listeningProcess: async () => null,
-      changeFiles: async () => undefined,
+      changeFiles: async () => true,
       measure: async () => null,
       execute: () => Promise.reject(new Error('a task has no health checks')),
       async *logs() {},

@@ -1,6 +1,6 @@
 /** Loads the Compose projects in `cases/`, and the results that Docker Compose gave for them. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod/mini';
 
@@ -16,6 +16,7 @@ const settingsSchema = z.strictObject({
   env: stringMap,
   siteValues: z.optional(z.record(z.string(), z.string())),
   modes: stringMap,
+  owners: stringMap,
   inspect: stringList,
   update: z.optional(z.strictObject({ env: stringMap, write: stringMap })),
   error: z.optional(z.string()),
@@ -40,9 +41,12 @@ export function loadCases(): ComposeCase[] {
       if (longer) throw new Error(`Rename the case ${name}, because it is a prefix of ${longer}.`);
       const folder = join(CASES, name);
       const path = join(folder, 'case.yaml');
-      const settings = existsSync(path) ? parse(readFileSync(path, 'utf8')) : {};
-      return { ...settingsSchema.parse(settings), name, folder };
+      return caseOf(folder, existsSync(path) ? parse(readFileSync(path, 'utf8')) : {});
     });
+}
+
+export function caseOf(folder: string, settings: unknown): ComposeCase {
+  return { ...settingsSchema.parse(settings), name: basename(folder), folder };
 }
 
 export function recordPathOf({ name }: ComposeCase): string {

@@ -1,6 +1,6 @@
 /** Runs all cases at once on one machine, with Docker Compose or with Tendril. */
 import { execFile } from 'node:child_process';
-import { chmod, cp, mkdir, writeFile } from 'node:fs/promises';
+import { chmod, chown, cp, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ComposeCase } from './cases.ts';
@@ -115,6 +115,10 @@ export class CaseRunner {
       await writeFile(join(cwd, path), text);
     for (const [path, mode] of Object.entries(project.modes))
       await chmod(join(cwd, path), Number.parseInt(mode, 8));
+    for (const [path, owner] of Object.entries(project.owners)) {
+      const [uid = 0, gid = 0] = owner.split(':').map(Number);
+      await chown(join(cwd, path), uid, gid);
+    }
     const HOST_FOLDER = join(this.#directory, 'host', project.name);
     try {
       await this.#tool.up(project, { cwd, env: { HOST_FOLDER, ...project.env, ...update?.env } });

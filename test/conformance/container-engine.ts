@@ -10,7 +10,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type * as z from 'zod/mini';
 import { ContainerRuntime } from '../../src/adapters/docker/container-runtime.ts';
 import { diagnoseEngine } from '../../src/adapters/docker/engine/diagnose-engine.ts';
-import { components } from '../../src/adapters/docker/testing.ts';
+import { components, filesDirectory } from '../../src/adapters/docker/testing.ts';
 import { VirtualClock } from '../../src/adapters/memory/clock.ts';
 import { must } from '../../src/core/base/assert.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';
@@ -23,7 +23,7 @@ import { freePort } from '../rig/free-port.ts';
 import { type RegistryRig, startRegistryRig } from '../rig/registry.ts';
 import { containerFixture } from './container-fixture.ts';
 import type { OciRig } from './oci-fixture.ts';
-import { answers, RuntimeNode, until } from './runtime-node.ts';
+import { answers, NO_SECRETS, RuntimeNode, until } from './runtime-node.ts';
 
 type Fields = Partial<Extract<z.input<typeof serviceSpecSchema>, { runtime: 'container' }>>;
 
@@ -104,8 +104,7 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
       const fields = { image: `${registry.repository}:1` };
       const withLogin = (password: string) => {
         const imageLogin = { username: 'ada', password, registry: undefined };
-        const writeFiles = () => ({ folders: [], changed: [] });
-        return requestOf('a-1', fields, { secrets: { env: {}, imageLogin, writeFiles } });
+        return requestOf('a-1', fields, { secrets: { ...NO_SECRETS, imageLogin } });
       };
       await expect(run(requestOf('a-1', fields))).rejects.toMatchObject(
         failure('image_refused', /or set imageLogin/),
@@ -141,7 +140,7 @@ export function engineConformance(name: string, rigOf: () => EngineRig, image: s
 
     it('gives up a pull that hangs, and starts other containers meanwhile', async () => {
       const clock = new VirtualClock();
-      const init = { node: node.uid, dockerHost: rig.dockerHost };
+      const init = { node: node.uid, directory: filesDirectory, dockerHost: rig.dockerHost };
       const hurried = new ContainerRuntime({ ...components, clock }, init);
       registry.holdLayers(true);
       let error: unknown;

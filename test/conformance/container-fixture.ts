@@ -1,5 +1,5 @@
 /** The programs of the runtime suite (runtime.ts) as containers, for any engine. */
-import { basename, dirname } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { NODE_LABEL } from '../../src/adapters/docker/container-config.ts';
 import { ContainerRuntime } from '../../src/adapters/docker/container-runtime.ts';
 import { components } from '../../src/adapters/docker/testing.ts';
@@ -72,8 +72,12 @@ export function containerFixture(rig: EngineRig | OciRig, image: string): Runtim
   if ('fixture' in rig) return rig.fixture;
   return {
     programs: containerPrograms(image),
-    create: (_directory, node) =>
-      new ContainerRuntime(components, { node, dockerHost: rig.dockerHost }),
+    create: (directory, node) =>
+      new ContainerRuntime(components, {
+        node,
+        directory: join(directory, 'files'),
+        dockerHost: rig.dockerHost,
+      }),
     leftovers: async (_directory, node, id) => {
       const names = await rig.docker(
         'ps',

@@ -1,11 +1,11 @@
 /** What docs/how-to/volumes.md promises of volumes and the images of containers, for any engine. */
 import { execFileSync } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
-import type { StartRequest } from '../../src/ports/runtime.ts';
+import type { InstanceSecrets, StartRequest } from '../../src/ports/runtime.ts';
 import { type EngineRig, writeBusyboxTar } from '../rig/docker.ts';
 import { containerFixture } from './container-fixture.ts';
 import type { OciRig } from './oci-fixture.ts';
@@ -37,7 +37,12 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig | OciRi
   let node: RuntimeNode;
 
   /** Starts an instance, and returns the output of a script in it. */
-  async function run(id: string, script: string, fields: object = {}): Promise<string> {
+  async function run(
+    id: string,
+    script: string,
+    fields: object = {},
+    secrets?: InstanceSecrets,
+  ): Promise<string> {
     const spec = serviceSpecSchema.parse({
       runtime: 'container',
       image: IMAGE,
@@ -46,6 +51,7 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig | OciRi
     });
     const request: StartRequest = {
       assignment: { id, service: 'db', spec },
+      secrets,
       hostPorts: {},
       address: '127.0.0.1',
       volumes: spec.volumes.map(({ name, path }) => ({ path, source: join(directory, name) })),
@@ -73,6 +79,44 @@ export function volumeConformance(engine: string, rigOf: () => EngineRig | OciRi
     });
 
     const volumes = [{ name: 'data', path: '/app' }];
+
+    it('containers/files-are-mounts: a file covers its own path, and nothing else', async () => {
+      await writeFile(join(directory, 'data/page'), 'below');
+      await writeFile(join(directory, 'data/other'), 'beside');
+      const files = [
+        { path: '/app/page', text: 'own', mode: '0600', uid: 7, gid: 8 },
+        { path: '/etc/hosts', text: 'printer', readOnly: true },
+        { path: '/scratch/deep/file', text: 'memory' },
+      ];
+      const secrets = node.secretsOf('db-1', [
+        { path: '/app/key', text: 'secret', onChange: 'restart', mode: 0o400, uid: 7 },
+      ]);
+      const script = `exec 2>/dev/null; cd /app; grep . page key other /etc/hosts /scratch/deep/file
+        stat -c %u:%g:%a page key; for f in page key new /etc/hosts; do (echo >>$f) && echo $f; done`;
+      const fields = { files, volumes, tmpfs: [{ path: '/scratch' }], readOnlyRoot: true };
+      expect((await run('db-1', script, fields, secrets)).split(' ')).toEqual([
+        ...['page:own', 'key:secret', 'other:beside', '/etc/hosts:printer'],
+        ...['/scratch/deep/file:memory', '7:8:600', '7:0:400', 'page', 'new'],
+      ]);
+      expect(await readFile(join(directory, 'data/page'), 'utf8')).toBe('below');
+      expect(await readFile(join(directory, 'data/key'), 'utf8')).toBe('');
+    });
+
+    it('a running container gets new contents, but needs a restart for other files', async () => {
+      const fileAt = (path: string, text = 'the first') => ({ path, text, onChange: 'none' });
+      const specOf = (files: object[]) =>
+        serviceSpecSchema.parse({ runtime: 'container', image: IMAGE, files });
+      const change = (...files: object[]) =>
+        node.runtime.changeFiles({ id: 'db-1', service: 'db', spec: specOf(files) });
+      expect(await run('db-1', 'cat /a', { files: [fileAt('/a')] })).toBe('the first');
+      expect(await change(fileAt('/a', 'next'))).toBe(true);
+      expect(await change(fileAt('/a'), fileAt('/b'))).toBe(false);
+      expect(await change()).toBe(false);
+      expect(await run('db-1', 'cat /a', { files: [fileAt('/a', 'next')] })).toBe('next');
+      await node.runtime.stop('db-1', 0);
+      expect(await run('db-1', 'cat /b', { files: [fileAt('/b')] })).toBe('the first');
+      expect(await change(fileAt('/b'))).toBe(true);
+    });
 
     it('staging finds a missing host path, device or VOLUME, and creates nothing', async () => {
       const stage = async (fields: object) => {

@@ -3,7 +3,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
 import type * as z from 'zod/mini';
-import { serviceSpecSchema } from '../../src/core/model/spec/service.ts';
+import { TmpfsSecretFiles } from '../../src/adapters/tmpfs/secret-files.ts';
+import { type InstanceFile, serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import type {
   InstanceSecrets,
   LogQuery,
@@ -78,6 +79,14 @@ export interface RuntimeFixture {
   leftovers(directory: string, nodeUid: string, id: string): Promise<readonly string[]>;
 }
 
+export const NO_SECRETS: InstanceSecrets = {
+  env: {},
+  files: [],
+  imageLogin: null,
+  writeFiles: () => ({ folders: [], changed: [] }),
+  createFolder: () => '',
+};
+
 /** Short, as a container whose program does not handle SIGTERM runs until its end. */
 export const GRACE_MS = 200;
 
@@ -142,6 +151,16 @@ export class RuntimeNode {
     };
     this.started.add(id);
     return { request, endpoints: await this.runtime.start(request) };
+  }
+
+  secretsOf(id: string, files: readonly InstanceFile[]): InstanceSecrets {
+    const memory = new TmpfsSecretFiles(this.uid);
+    return {
+      ...NO_SECRETS,
+      files,
+      writeFiles: (owner) => memory.write(id, files, owner),
+      createFolder: () => memory.createFolder(id),
+    };
   }
 
   /** Runs a shell command in the instance until it prints `ready`. */
@@ -210,6 +229,7 @@ export class RuntimeNode {
   async dispose(): Promise<void> {
     for (const id of this.started) await this.runtime.remove(id);
     await this.runtime.close();
+    new TmpfsSecretFiles(this.uid).keepOnly(new Set());
   }
 }
 

@@ -17,18 +17,17 @@ import { FileStore } from '../../src/adapters/file-store/store.ts';
 import { Listeners } from '../../src/adapters/native/linux/listeners.ts';
 import { FileVolumeFolders } from '../../src/adapters/native/volume-folders.ts';
 import { systemClock } from '../../src/adapters/system-clock/clock.ts';
-import { TmpfsSecretFiles } from '../../src/adapters/tmpfs/secret-files.ts';
 import { limits } from '../../src/core/base/limits/limits.ts';
 import { CodedError } from '../../src/core/model/errors.ts';
 import { type Ability, isAble } from '../../src/core/model/spec/runtime-abilities.ts';
 import { type RuntimeName, serviceSpecSchema } from '../../src/core/model/spec/service.ts';
 import type { Client } from '../../src/ports/network-rules.ts';
-import type { InstanceSecrets } from '../../src/ports/runtime.ts';
 import { debuggingCases } from './runtime-debugging.ts';
 import {
   answers,
   expectGapless,
   GRACE_MS,
+  NO_SECRETS,
   type RuntimeFixture,
   RuntimeNode,
   until,
@@ -369,11 +368,7 @@ export function runtimeConformance(
     );
 
     it('runtime/no-secrets-on-disk: gives a program secrets as variables', async () => {
-      const secrets: InstanceSecrets = {
-        env: { PASSWORD: 'x', OWN: 'x' },
-        imageLogin: null,
-        writeFiles: () => ({ folders: [], changed: [] }),
-      };
+      const secrets = { ...NO_SECRETS, env: { PASSWORD: 'x', OWN: 'x' } };
       await node.start('env-1', fixture.programs.environment({ OWN: '1' }), secrets);
       const lines = await node.linesUntil('env-1', (line) => line === 'end');
       expect(lines).toEqual(expect.arrayContaining(['PASSWORD=x', 'OWN=1']));
@@ -383,24 +378,17 @@ export function runtimeConformance(
       'runtime/no-secrets-on-disk: gives a program secrets as files, and changes the files',
       async () => {
         const { files = [], ...program } = fixture.programs.printFile();
-        const memory = new TmpfsSecretFiles(node.uid);
-        const secretsOf = (id: string, text: string): InstanceSecrets => ({
-          env: {},
-          imageLogin: null,
-          writeFiles: (owner) =>
-            memory.write(
-              id,
-              files.map(({ path }) => ({ path, onChange: 'signal', text })),
-              owner,
-            ),
-        });
+        const secretsOf = (id: string, text: string) =>
+          node.secretsOf(
+            id,
+            files.map(({ path }) => ({ path, onChange: 'signal', text })),
+          );
         const { request } = await node.start('web-1', program, secretsOf('web-1', 'one'));
         await node.linesUntil('web-1', (line) => line === 'one');
         if (can('receiveSignals')) {
           await node.runtime.changeFiles(request.assignment, secretsOf('web-1', 'two'));
           expect(await node.linesUntil('web-1', (line) => line === 'two')).toEqual(['one', 'two']);
         }
-        memory.keepOnly(new Set());
       },
     );
 

@@ -13,7 +13,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { containerConfig } from '../../src/adapters/docker/container-config.ts';
 import { ContainerRuntime } from '../../src/adapters/docker/container-runtime.ts';
 import { EngineApi } from '../../src/adapters/docker/engine/engine-api.ts';
-import { components } from '../../src/adapters/docker/testing.ts';
+import { components, filesDirectory } from '../../src/adapters/docker/testing.ts';
 import { containerName } from '../../src/adapters/shared/containers/container-settings.ts';
 import { assert } from '../../src/core/base/assert.ts';
 import { readPlainSpec } from '../../src/core/model/spec/stored-spec.ts';
@@ -71,7 +71,11 @@ describe.each([
     directory = await mkdtemp(join(tmpdir(), 'tendril-inspect-'));
     const socket = join(directory, 'proxy.sock');
     proxy = await startTamperingProxy(socket, rig.socketPath, () => changes);
-    runtime = new ContainerRuntime(components, { node: NODE, dockerHost: `unix://${socket}` });
+    runtime = new ContainerRuntime(components, {
+      node: NODE,
+      directory: filesDirectory,
+      dockerHost: `unix://${socket}`,
+    });
   });
   afterAll(async () => {
     await runtime?.close();

@@ -13,7 +13,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { containerConfig } from '../../src/adapters/docker/container-config.ts';
 import { ContainerRuntime } from '../../src/adapters/docker/container-runtime.ts';
 import { EngineApi } from '../../src/adapters/docker/engine/engine-api.ts';
-import { components } from '../../src/adapters/docker/testing.ts';
+import { components, filesDirectory } from '../../src/adapters/docker/testing.ts';
 import { wordsToBecome } from '../../src/adapters/native/linux/isolation.ts';
 import { probeUser } from '../../src/adapters/native/linux/service-user.ts';
 import { containerName } from '../../src/adapters/shared/containers/container-settings.ts';
@@ -71,7 +71,11 @@ describe.each([
   beforeAll(async () => {
     rig = await startRig();
     directory = await mkdtemp(join(tmpdir(), 'tendril-devices-'));
-    runtime = new ContainerRuntime(components, { node: NODE, dockerHost: rig.dockerHost });
+    runtime = new ContainerRuntime(components, {
+      node: NODE,
+      directory: filesDirectory,
+      dockerHost: rig.dockerHost,
+    });
   });
   afterEach(async () => {
     await runtime.stop('a-1', 0);
@@ -121,7 +125,11 @@ describe.each([
       await engine.createContainer(containerName(NODE, 'a-1'), body);
       engine.close();
       await runtime.close();
-      runtime = new ContainerRuntime(components, { node: NODE, dockerHost: rig.dockerHost });
+      runtime = new ContainerRuntime(components, {
+        node: NODE,
+        directory: filesDirectory,
+        dockerHost: rig.dockerHost,
+      });
       await runtime.open({ exited: () => undefined });
       await runtime.list();
       await expect(runtime.start(request)).rejects.toThrow('the device file "/disk"');

@@ -9,7 +9,7 @@ import { formatHeader, readTar, TAR_END } from '../../formats/tar.ts';
 import type { InstanceArchives } from '../../ports/runtime.ts';
 import { containerName } from '../shared/containers/container-settings.ts';
 import { ContainerRuntime } from './container-runtime.ts';
-import { components } from './testing.ts';
+import { components, filesDirectory } from './testing.ts';
 
 const IMAGE = 'tendril-archives:1';
 const NODE = `archives-${process.pid}`;
@@ -19,7 +19,11 @@ let runtime: ContainerRuntime;
 beforeAll(async () => {
   rig = await startDockerRig();
   await rig.makeBusyboxImage(IMAGE);
-  runtime = new ContainerRuntime(components, { node: NODE, dockerHost: rig.dockerHost });
+  runtime = new ContainerRuntime(components, {
+    node: NODE,
+    directory: filesDirectory,
+    dockerHost: rig.dockerHost,
+  });
   await runtime.open({ exited: () => undefined });
 });
 afterAll(async () => {

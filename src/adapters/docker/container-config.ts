@@ -15,7 +15,6 @@ import { requirePath } from '../../core/model/spec/paths.ts';
 import { type ImageLogin, isForProgram } from '../../core/model/spec/secrets.ts';
 import type { SharedSubnet } from '../../ports/network-rules.ts';
 import type { FoundInstance, StageRequest, StartRequest } from '../../ports/runtime.ts';
-import type { SecretFolder } from '../../ports/secret-files.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import {
   type BindMount,
@@ -97,7 +96,7 @@ export function containerConfig(
   request: StartRequest,
   spec: ContainerSpec,
   engine: EngineInfo,
-  secretFolders: readonly SecretFolder[] = [],
+  files: readonly BindMount[] = [],
   hasSourceFilter = false,
 ): ContainerConfig {
   requireValidOptions(spec);
@@ -126,7 +125,7 @@ export function containerConfig(
     HostConfig: {
       PortBindings: bindings(forwarded, engine),
       ...(hosts.length === 0 ? {} : { ExtraHosts: hosts.map((entry) => entry.join(':')) }),
-      Mounts: mountsOf(request, spec, secretFolders, containerName(node, assignment.id)),
+      Mounts: mountsOf(request, spec, files, containerName(node, assignment.id)),
       ...devicesOf(spec.devices, request.devices?.list, spec.groupAdd),
       ...hostAccessOf(spec),
       ...hostOptionsOf(withoutForwarding(spec), engine),

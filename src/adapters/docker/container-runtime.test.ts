@@ -11,7 +11,7 @@ import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { FileStore } from '../file-store/store.ts';
 import { FileVolumeFolders } from '../native/volume-folders.ts';
 import { ContainerRuntime } from './container-runtime.ts';
-import { components } from './testing.ts';
+import { components, filesDirectory } from './testing.ts';
 
 const IMAGE = 'tendril-conformance:1';
 let rig: DockerRig;
@@ -44,7 +44,11 @@ test('finds the address of its machine in a network that the engine has just mad
   const network = await Network.open();
   const engine = await startDockerRig({ place: await network.add('new') });
   try {
-    const runtime = new ContainerRuntime(components, { node: 'a', dockerHost: engine.dockerHost });
+    const runtime = new ContainerRuntime(components, {
+      node: 'a',
+      directory: filesDirectory,
+      dockerHost: engine.dockerHost,
+    });
     expect(await runtime.hostAddress()).toBe('172.17.0.1');
   } finally {
     await engine.stop();

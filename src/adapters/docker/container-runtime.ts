@@ -19,11 +19,14 @@
  * folder that enforce them.
  */
 
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { assert } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment, Endpoint } from '../../core/model/messages/messages.ts';
 import { requirePath } from '../../core/model/spec/paths.ts';
 import type { PortSpec } from '../../core/model/spec/service.ts';
+import { removeFolder } from '../../io/remove-folder.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type {
   CommandRequest,
@@ -51,6 +54,7 @@ import {
   type ListeningPorts,
   listeningProcessOf,
 } from '../shared/containers/listening-ports.ts';
+import { MountedFiles } from '../shared/containers/mounted-files.ts';
 import { ContainerCommands, type EndProcesses } from './container-commands.ts';
 import {
   containerConfig,
@@ -64,7 +68,6 @@ import {
 } from './container-config.ts';
 import { ContainerCreator } from './container-creator.ts';
 import { runs, startRefusal } from './container-exit.ts';
-import { ContainerFiles } from './container-files.ts';
 import { admitRunning, setSourceFilter, startBehindFirewall } from './container-firewall.ts';
 import { type ContainerInstance, ContainerInstances } from './container-instances.ts';
 import { mainNetworkOf } from './container-ports.ts';
@@ -95,6 +98,8 @@ export interface ContainerRuntimeInit {
    * across restarts.
    */
   readonly node: string;
+  /** Holds the sources of each container's single files. The engine must see it at this path. */
+  readonly directory: string;
   /** For the runtime of tasks: the `node` of the services, whose networks it joins. */
   readonly servicesNode?: string | undefined;
   /** The value of `DOCKER_HOST`. Default: /var/run/docker.sock. */
@@ -108,9 +113,9 @@ export class ContainerRuntime implements Runtime {
   /** Set once the process of any container has been found on this machine. */
   #isEngineLocal = false;
   readonly #node: string;
+  readonly #directory: string;
   readonly #engine: EngineApi;
   readonly #watch: EngineWatch;
-  readonly #files: ContainerFiles;
   readonly #commands: ContainerCommands;
   readonly #unsupported: string | null;
   readonly #instances: ContainerInstances;
@@ -127,10 +132,10 @@ export class ContainerRuntime implements Runtime {
     this.#listeningPorts = components.listeningPorts;
     this.#clock = components.clock;
     this.#node = init.node;
+    this.#directory = init.directory;
     const socket = engineSocketPath(init.dockerHost);
     this.#unsupported = socket.ok ? null : socket.error;
     this.#engine = new EngineApi(socket.ok ? socket.value : '');
-    this.#files = new ContainerFiles(this.#engine);
     const execs = new EngineExecs(this.#engine.calls);
     this.#commands = new ContainerCommands(this.#clock, execs, components.endProcesses);
     this.#instances = new ContainerInstances(
@@ -257,14 +262,14 @@ export class ContainerRuntime implements Runtime {
         await admitRunning(this, request);
         return known.endpoints;
       }
-      const folders = request.secrets?.writeFiles(null).folders;
+      const files = new MountedFiles(this.#folderOf(id), spec.files, request.secrets).provide();
       request.devices?.allow(DEVICE_GROUP);
       const info = await this.#engineInfo();
       if (info.isPodman && spec.macAddress) request.onWarning?.('Podman may ignore macAddress');
       try {
         const attachment = await this.#attach(request, spec);
         const isFiltered = await setSourceFilter(request, spec, attachment);
-        const plain = containerConfig(this.#node, request, spec, info, folders, isFiltered);
+        const plain = containerConfig(this.#node, request, spec, info, files, isFiltered);
         const config = withNetworks(plain, attachment);
         const name = containerName(this.#node, id);
         const create = async () => {
@@ -328,11 +333,13 @@ export class ContainerRuntime implements Runtime {
     return listeningProcessOf(instance, ports);
   }
 
-  async changeFiles({ id, spec }: Assignment, secrets?: InstanceSecrets): Promise<void> {
+  async changeFiles({ id, spec }: Assignment, secrets?: InstanceSecrets): Promise<boolean> {
     const instance = this.#instances.get(id);
-    if (instance?.phase !== 'running') return;
-    const changed = secrets?.writeFiles(null).changed ?? [];
-    await this.#files.change(instance.containerId, spec.files, changed);
+    if (instance?.phase !== 'running') return true;
+    const changed = new MountedFiles(this.#folderOf(id), spec.files, secrets).update();
+    if (changed?.some(({ onChange }) => onChange === 'signal'))
+      await this.#engine.signalContainer(instance.containerId, 'SIGHUP');
+    return changed !== null;
   }
 
   async execute({ id }: Assignment, request: CommandRequest): Promise<RunningCommand> {
@@ -348,7 +355,8 @@ export class ContainerRuntime implements Runtime {
   async writablePlaces(id: string) {
     const { writablePlacesOf } = await import('./container-use.ts');
     await this.#reachEngine();
-    return writablePlacesOf(this.#engine.calls, containerName(this.#node, id));
+    const places = await writablePlacesOf(this.#engine.calls, containerName(this.#node, id));
+    return existsSync(this.#folderOf(id)) ? [...places, { path: this.#folderOf(id) }] : places;
   }
 
   async archives(id: string, signal: AbortSignal) {
@@ -388,7 +396,7 @@ export class ContainerRuntime implements Runtime {
         await this.#networks.prune();
         await this.#imageVolumes.release(id);
         this.#creator.forget(containerName(this.#node, id));
-        if (instance) this.#files.forget(instance.containerId);
+        await removeFolder(this.#folderOf(id));
         this.#instances.delete(id);
         this.#queue.notifyChanged(id);
         void this.#shared.followOwners();
@@ -427,6 +435,10 @@ export class ContainerRuntime implements Runtime {
     this.#engine.close();
   }
 
+  #folderOf(id: string): string {
+    return join(this.#directory, containerName(this.#node, id));
+  }
+
   async #reachEngine(): Promise<void> {
     if (this.#unsupported !== null) throw new CodedError('runtime_missing', this.#unsupported);
     await this.#watch.ensure();
@@ -459,7 +471,7 @@ export class ContainerRuntime implements Runtime {
 
   async #run(
     first: ContainerInstance,
-    { files, mounts }: ContainerSpec,
+    { mounts }: ContainerSpec,
     attachment: NetworkAttachment,
     recreate: () => Promise<ContainerInstance>,
   ): Promise<readonly Endpoint[]> {
@@ -474,13 +486,12 @@ export class ContainerRuntime implements Runtime {
       instance.isInterrupted = false;
       instance.health = null;
       instance.pid = 0;
-      const outcome = await this.#files
-        .put(instance.containerId, files)
-        .then(() => checkAndStart(this.#engine, instance.containerId, mounts))
-        .catch((error: unknown) => {
+      const outcome = await checkAndStart(this.#engine, instance.containerId, mounts).catch(
+        (error: unknown) => {
           instance.phase = 'ended';
           throw error;
-        });
+        },
+      );
       if (outcome.kind === 'started') break;
       this.#instances.delete(instance.id);
       if (outcome.kind === 'refused') {

@@ -1,4 +1,6 @@
 /** What the container runtime gets from this machine, for its tests. */
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { MemoryDisk } from '../memory/disk.ts';
 import { MemoryStore } from '../memory/store.ts';
 import { Listeners } from '../native/linux/listeners.ts';
@@ -15,3 +17,6 @@ export const components: ContainerRuntimeComponents = {
   endProcesses: (pid) => endProcesses(systemClock, pid),
   images: new PulledImages(new MemoryStore(new MemoryDisk(systemClock))),
 };
+
+/** Is created only for a container with single files. */
+export const filesDirectory = join(tmpdir(), 'tendril-container-files');

@@ -3,6 +3,7 @@ import type { SecretFiles } from '../../ports/secret-files.ts';
 
 const files: SecretFiles = {
   write: () => ({ folders: [], changed: [] }),
+  createFolder: () => '',
   keepOnly: () => undefined,
   remove: () => undefined,
 };

@@ -132,14 +132,15 @@ export class NativeRuntime extends Supervisor implements Runtime {
     return instance ? this.#isolation.userOf(instance.folders) : null;
   }
 
-  changeFiles({ id, spec }: Assignment, secrets: StartRequest['secrets']): Promise<void> {
+  changeFiles({ id, spec }: Assignment, secrets: StartRequest['secrets']): Promise<boolean> {
     return this.queue.run(id, async () => {
       const instance = this.instances.get(id);
-      if (!instance?.run || instance.run.exit !== null) return;
+      if (!instance?.run || instance.run.exit !== null) return true;
       const runAs = await this.#isolation.runAs(id, spec, instance.folders);
       const changed = writeInstanceFiles(instance.folders.work, spec.files, runAs.user, secrets);
       if (changed.some(({ onChange }) => onChange === 'signal'))
         signalProcess(instance.run.pid, 'SIGHUP');
+      return true;
     });
   }
 

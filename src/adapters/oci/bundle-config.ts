@@ -91,7 +91,7 @@ export function bundleConfigOf(parts: BundleParts) {
     },
     linux: {
       cgroupsPath,
-      devices: devices.files,
+      devices: devices.files.filter(({ path }) => isInDev(path)),
       namespaces: namespacesOf(spec, network),
       resources: { ...resources, devices: devices.rules },
       rootfsPropagation: spec.mounts.some(({ propagation }) => propagation?.endsWith('shared'))
@@ -213,6 +213,10 @@ function allMountsOf({ hostnameFile, mounts, network, root, spec }: BundleParts)
     ...mounts.map((one) =>
       bind(one.Source, one.Target, one.ReadOnly, one.BindOptions?.Propagation),
     ),
+    // Elsewhere, a device file would lie below the mounts, and on a file system with `nodev`.
+    ...(spec.devices ?? []).flatMap(({ source, target = source }) =>
+      isInDev(target) ? [] : bind(source, target),
+    ),
     ...(spec.tmpfs ?? [])
       .map(tmpfsOf)
       .map(({ options, path }) =>
@@ -235,6 +239,10 @@ function allMountsOf({ hostnameFile, mounts, network, root, spec }: BundleParts)
     all,
     spec.mounts.map(({ target }) => toAbsolutePath(target)),
   );
+}
+
+function isInDev(path: string): boolean {
+  return `${toAbsolutePath(path)}/`.startsWith('/dev/');
 }
 
 function fileSystem(type: string, path: string, options: readonly string[]) {

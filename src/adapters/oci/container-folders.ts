@@ -2,7 +2,7 @@
  * Where a container is kept:
  *
  *   INSTANCE/container.json           what later operations need to know, without secrets
- *   INSTANCE/writable/                the container's changes to its image
+ *   INSTANCE/writable/                the container's changes to its image, and its single files
  *   /run/tendril-roots/NAME           the mounted root, where no recursive deletion reaches it
  *   /run/tendril/containers/NODE/     bundles and the OCI runtime's state, always on a tmpfs,
  *                                     because both contain the environment
@@ -65,6 +65,7 @@ export class ContainerFolders {
   readonly name: string;
   readonly root: string;
   readonly writable: string;
+  readonly files: string;
   readonly bundle: string;
   readonly #runtimeState: string;
   readonly #stateFile: string;
@@ -76,6 +77,7 @@ export class ContainerFolders {
     this.name = containerName(node, id);
     this.root = join(ROOTS, this.name);
     this.writable = join(folder, 'writable');
+    this.files = join(this.writable, 'files');
     this.bundle = join(memory, 'bundles', id);
     this.#runtimeState = join(memory, 'state', id);
     this.#stateFile = join(folder, 'container.json');

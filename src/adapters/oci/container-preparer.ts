@@ -28,6 +28,7 @@ import {
 } from '../shared/containers/container-settings.ts';
 import { mountSubpaths } from '../shared/containers/container-subpaths.ts';
 import { folderNameOf, type ImageVolumes } from '../shared/containers/image-volumes.ts';
+import { MountedFiles } from '../shared/containers/mounted-files.ts';
 import {
   checkPaths,
   prepareVolumes,
@@ -52,7 +53,7 @@ import type { LayerStore } from './layers/layer-store.ts';
 import { detectOci, findOciProgram } from './machine-support.ts';
 import { withMountHook } from './mount-hook.ts';
 import type { NetworkProvider } from './networks/network-provider.ts';
-import { copyFromRoot, writeFiles } from './root-files.ts';
+import { addDockerFiles, copyFromRoot } from './root-files.ts';
 
 export interface ContainerPreparerComponents {
   readonly cgroups: ContainerCgroups;
@@ -100,8 +101,7 @@ export class ContainerPreparer {
     const root = new ContainerRoot(folders.root);
     const program = programOf(request, spec, settings, root, network.hostname);
     closeSync(root.openFolder(program.cwd).fd);
-    if (spec.files.length > 0)
-      await writeFiles(new ContainerRoot(folders.root, mounts), spec.files);
+    addDockerFiles(root);
     const state: StoredContainer = {
       program: ociProgram,
       layers,
@@ -152,12 +152,8 @@ export class ContainerPreparer {
     folders: ContainerFolders,
     layers: readonly string[],
   ) {
-    const declared = mountsOf(
-      request,
-      spec,
-      request.secrets?.writeFiles(null).folders ?? [],
-      folders.name,
-    );
+    const files = new MountedFiles(folders.files, spec.files, request.secrets).provide();
+    const declared = mountsOf(request, spec, files, folders.name);
     const wanted = volumeRequestOf(request, spec, declared);
     const paths = uncoveredPaths(Object.keys(Volumes ?? {}), wanted);
     const backend: VolumeBackend = {

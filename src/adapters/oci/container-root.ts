@@ -53,6 +53,10 @@ export class ContainerRoot {
     this.#mounts.set(target, mount);
   }
 
+  isMountPoint(path: string): boolean {
+    return this.#mounts.has(path);
+  }
+
   /** Returns the path without links. Its end need not exist. */
   resolve(path: string): string {
     const { opened, missing } = this.#walk(path, 'follow');

@@ -30,6 +30,7 @@ import {
   listeningProcessOf,
   type MainProcess,
 } from '../shared/containers/listening-ports.ts';
+import { MountedFiles } from '../shared/containers/mounted-files.ts';
 import { DiskReserve } from '../shared/disk-reserve.ts';
 import { fileFailure } from '../shared/linux/io-errors.ts';
 import { memoryFolders, removeFolders } from '../shared/linux/memory-folders.ts';
@@ -40,7 +41,6 @@ import { type InstanceRun, isAlive, type ProcessScope } from '../shared/supervis
 import { ContainerCgroups } from './container-cgroups.ts';
 import { ContainerFolders } from './container-folders.ts';
 import { ContainerPreparer } from './container-preparer.ts';
-import type { ContainerRoot } from './container-root.ts';
 import { checkCreatedContainer } from './created-container.ts';
 import { HealthWatch } from './health-watch.ts';
 import { LayerStore } from './layers/layer-store.ts';
@@ -50,7 +50,6 @@ import type { NetworkProvider } from './networks/network-provider.ts';
 import { openNetworks } from './networks/shared-provider.ts';
 import { OciCommands } from './oci-commands.ts';
 import type { OciRuntimeComponents, OciRuntimeInit } from './oci-runtime.ts';
-import { writeFiles } from './root-files.ts';
 import { ShutdownUnit } from './shutdown-unit.ts';
 
 /** How long one start may delay the next. A pipe at /etc/passwd blocks runc until its timeout. */
@@ -208,13 +207,11 @@ export class OciContainers {
     return this.#health.get(id)?.health ?? { status: 'none', output: '' };
   }
 
-  async changeFiles({ id, spec }: Assignment, secrets?: InstanceSecrets): Promise<void> {
-    if (this.#pidOf(id) === 0) return;
-    const changed = [
-      ...(secrets?.writeFiles(null).changed ?? []),
-      ...(await this.#withRoot(id, (root) => writeFiles(root, spec.files))),
-    ];
-    if (changed.some(({ onChange }) => onChange === 'signal')) this.#signal(id, 'SIGHUP');
+  changeFiles({ id, spec }: Assignment, secrets?: InstanceSecrets): boolean {
+    if (this.#pidOf(id) === 0) return true;
+    const changed = new MountedFiles(this.#foldersOf(id).files, spec.files, secrets).update();
+    if (changed?.some(({ onChange }) => onChange === 'signal')) this.#signal(id, 'SIGHUP');
+    return changed !== null;
   }
 
   async execute(id: string, request: CommandRequest): Promise<RunningCommand> {
@@ -241,9 +238,15 @@ export class OciContainers {
   }
 
   async openFile(id: string, path: string): Promise<AsyncIterable<Uint8Array>> {
-    const fd = await this.#withRoot(id, (root) => root.openFile(requirePath(path, 'file'), 'link'));
-    if (fd === null) throw new CodedError('not_found', `file ${path} in the container`);
-    return createReadStream('', { fd });
+    this.#require(id);
+    const { close, root } = await this.#foldersOf(id).openRoot();
+    try {
+      const fd = root.openFile(requirePath(path, 'file'), 'link');
+      if (fd === null) throw new CodedError('not_found', `file ${path} in the container`);
+      return createReadStream('', { fd });
+    } finally {
+      await close();
+    }
   }
 
   async close(): Promise<void> {
@@ -303,16 +306,6 @@ export class OciContainers {
         join(folders.bundle, 'health'),
       ),
     );
-  }
-
-  async #withRoot<T>(id: string, use: (root: ContainerRoot) => T | Promise<T>): Promise<T> {
-    this.#require(id);
-    const { close, root } = await this.#foldersOf(id).openRoot();
-    try {
-      return await use(root);
-    } finally {
-      await close();
-    }
   }
 
   #foldersOf(id: string): ContainerFolders {

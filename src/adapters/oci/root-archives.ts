@@ -181,7 +181,9 @@ async function writeEntry(root: ContainerRoot, base: string, entry: TarEntry): P
     if (kind === 'folder') {
       chownSync(hostPathOf(folder), uid, gid);
       chmodSync(hostPathOf(folder), mode);
-    } else
+    } else if (root.isMountPoint(posix.join(folder.path, posix.basename(path))))
+      throw new CodedError('copy_failed', `${path} is mounted, and cannot be replaced`);
+    else
       await replaceWith(hostPathOf(folder, posix.basename(path)), create, { isSharedFolder: true });
   } finally {
     closeSync(folder.fd);

@@ -1,49 +1,38 @@
-/** Writes a spec's files into a container, and copies an image's files into a volume. */
-import { closeSync, fstatSync, lstatSync } from 'node:fs';
+/** Adds Docker's files to a container's root, and copies an image's files into a volume. */
+import { closeSync, fstatSync, lstatSync, readlinkSync, type Stats, symlinkSync } from 'node:fs';
 import { posix } from 'node:path';
-import { setImmediate as yieldToEvents } from 'node:timers/promises';
-import { requirePath, toAbsolutePath } from '../../core/model/spec/paths.ts';
-import type { InstanceFile } from '../../core/model/spec/service.ts';
-import { replaceFileSync } from '../../io/replace-file.ts';
+import { replaceFileSync, replaceWithSync } from '../../io/replace-file.ts';
 import type { PlacedVolume } from '../../ports/volume-folders.ts';
-import { fileFailure } from '../shared/linux/io-errors.ts';
 import { runTool } from './container-folders.ts';
 import { type ContainerRoot, hostPathOf } from './container-root.ts';
 
-/** Returns the files whose content has changed. */
-export async function writeFiles(
-  root: ContainerRoot,
-  files: readonly InstanceFile[],
-): Promise<InstanceFile[]> {
-  const changed: InstanceFile[] = [];
-  for (const file of files) {
-    if (writeFile(root, file)) changed.push(file);
-    await yieldToEvents(); // the container decides how many links each path has
-  }
-  return changed;
+const MOUNT_TABLE = '/proc/mounts';
+
+/**
+ * Adds what Docker adds to every container, because images rely on it: some programs use their
+ * volume only if they find /.dockerenv. A restart writes nothing, so it works on a full disk.
+ */
+export function addDockerFiles(root: ContainerRoot): void {
+  const options = { isSharedFolder: true };
+  withEntry(root, '/.dockerenv', (path, found) => {
+    if (!found) replaceFileSync(path, '', { ...options, mode: 0o755 });
+  });
+  withEntry(root, '/etc/mtab', (path, found) => {
+    if (found?.isDirectory() || (found?.isSymbolicLink() && readlinkSync(path) === MOUNT_TABLE))
+      return;
+    replaceWithSync(path, (draft) => symlinkSync(MOUNT_TABLE, draft), options);
+  });
 }
 
-function writeFile(
+function withEntry(
   root: ContainerRoot,
-  { gid = 0, mode = 0o644, path: given, text, uid = 0 }: InstanceFile,
-): boolean {
-  const path = toAbsolutePath(requirePath(given, 'file'));
+  path: string,
+  use: (hostPath: string, found: Stats | undefined) => void,
+): void {
   const folder = root.openFolder(posix.dirname(path));
   try {
-    const isChanged = root.readText(path, Buffer.byteLength(text) + 1) !== text;
-    const file = hostPathOf(folder, posix.basename(path));
-    const old = isChanged ? undefined : lstatSync(file, { throwIfNoEntry: false });
-    // A container must be able to restart on a full disk.
-    if (old?.isFile() && (old.mode & 0o7777) === mode && old.uid === uid && old.gid === gid)
-      return false;
-    replaceFileSync(file, text, {
-      mode,
-      owner: { uid, gid },
-      isSharedFolder: true,
-    });
-    return isChanged;
-  } catch (error) {
-    throw fileFailure(error, `cannot write the file ${path}`);
+    const hostPath = hostPathOf(folder, posix.basename(path));
+    use(hostPath, lstatSync(hostPath, { throwIfNoEntry: false }));
   } finally {
     closeSync(folder.fd);
   }

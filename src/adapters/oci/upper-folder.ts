@@ -24,8 +24,13 @@ export async function prepareUpper(writable: string): Promise<void> {
   const work = join(writable, 'work');
   const isRetired = existsSync(retired);
   if (isRetired) await removeFolder(work); // first, because that makes room on a full disk
-  mkdirSync(upper, { recursive: true, mode: 0o700 }); // the async version turns ENOSPC into ENOENT
-  await chmod(upper, 0o755);
+  if (!existsSync(upper)) {
+    // The folder's mode is that of the container's `/`, so it must be right from the beginning.
+    const draft = join(writable, 'new');
+    mkdirSync(draft, { recursive: true, mode: 0o700 }); // the async form turns ENOSPC into ENOENT
+    await chmod(draft, 0o755);
+    await rename(draft, upper);
+  }
   if (isRetired) {
     const { gid, mode, uid } = await stat(retired);
     await chown(upper, uid, gid);

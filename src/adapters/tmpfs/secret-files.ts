@@ -61,6 +61,12 @@ export class TmpfsSecretFiles implements SecretFiles {
     }
   }
 
+  createFolder(instance: string): string {
+    const folder = join(createHome(this.#candidates, this.#node), instance);
+    makeFolder(folder, null, 0o700);
+    return folder;
+  }
+
   keepOnly(instances: ReadonlySet<string>): void {
     removeFolders(this.#candidates, this.#node, (instance) => !instances.has(instance));
   }

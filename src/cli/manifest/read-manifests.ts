@@ -85,7 +85,7 @@ async function readSources(
 }
 
 function filesIn(directory: string, guard: UploadGuard): LocalFiles {
-  const tree = new DiskTree(directory);
+  const tree = new DiskTree(directory, guard.isConfined);
   return {
     folder: {
       path: toSlashes(directory),

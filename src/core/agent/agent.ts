@@ -333,7 +333,7 @@ export class Agent {
         lifecycle.healthChecked(input, nowMs);
         return;
       case 'filesChanged':
-        lifecycle.filesChanged(input.id);
+        lifecycle.filesChanged(input.id, input.needsRestart);
         return;
       case 'migrationProgressed':
       case 'migrationEnded':

@@ -123,7 +123,7 @@ export type AgentInput =
       readonly reason: string;
       readonly isInterrupted?: boolean | undefined;
     }
-  | { readonly type: 'filesChanged'; readonly id: string }
+  | { readonly type: 'filesChanged'; readonly id: string; readonly needsRestart?: boolean }
   | { readonly type: 'migrationProgressed'; readonly id: string; readonly report: MigrationReport }
   /** The result of `endMigration`. */
   | { readonly type: 'migrationEnded'; readonly id: string; readonly isRunning: boolean }

@@ -47,3 +47,15 @@ test.each(['runs', 'starts'])(
     });
   },
 );
+
+test('restarts an instance whose runtime cannot change its files in place', () => {
+  const node = nodeWithCamera();
+  node.want([filming('web-1')]);
+  node.started('web-1');
+  node.step({ type: 'filesChanged', id: 'web-1' });
+  expect(node.effectsOf('stopInstance')).toEqual([]);
+  node.step({ type: 'filesChanged', id: 'web-1', needsRestart: true });
+  node.step({ type: 'instanceStopped', id: 'web-1' });
+  node.started('web-1');
+  expect(node.core.reports.get('web-1')).toMatchObject({ state: 'RUNNING', restarts: 1 });
+});

@@ -440,9 +440,11 @@ export class InstanceLifecycle {
     if (instance) instance.lostDevice = reason;
   }
 
-  filesChanged(id: string): void {
+  filesChanged(id: string, needsRestart = false): void {
     const instance = this.#instances.get(id);
-    if (instance) instance.isChangingFiles = false;
+    if (!instance) return;
+    instance.isChangingFiles = false;
+    if (needsRestart) instance.lostDevice = 'a mounted file was added or removed';
   }
 
   stopped(id: string, nowMs: number): void {

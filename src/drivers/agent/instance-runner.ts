@@ -155,10 +155,12 @@ export class InstanceRunner {
       );
       return { type: 'filesChanged', id };
     }
-    await retries.untilDone(`changing the files of ${id}`, () =>
-      runtimes.get(spec.runtime).changeFiles(completed.assignment, completed.secrets),
-    );
-    return { type: 'filesChanged', id };
+    let needsRestart = false;
+    await retries.untilDone(`changing the files of ${id}`, async () => {
+      const { assignment, secrets } = completed;
+      needsRestart = !(await runtimes.get(spec.runtime).changeFiles(assignment, secrets));
+    });
+    return { type: 'filesChanged', id, needsRestart };
   }
 
   async stop(effect: Effect<'stopInstance'>): Promise<AgentInput> {

@@ -97,6 +97,7 @@ const sayHello = (keyPem: string) =>
 function openerOn(keyPem: string) {
   const files = {
     write: () => ({ folders: [], changed: [] }),
+    createFolder: () => '',
     keepOnly: () => undefined,
     remove: () => undefined,
   };

@@ -33,8 +33,12 @@ export class SecretOpener {
   open({ id, spec: { sealed, variant } }: Assignment): InstanceSecrets | undefined {
     if (sealed === undefined) return undefined;
     const { files: secretFiles } = this.#components;
-    const { env, files, imageLogin } = contentsOf(sealed.used, this.#open(sealed), variant);
-    return { env, imageLogin, writeFiles: (owner) => secretFiles.write(id, files, owner) };
+    const contents = contentsOf(sealed.used, this.#open(sealed), variant);
+    return {
+      ...contents,
+      writeFiles: (owner) => secretFiles.write(id, contents.files, owner),
+      createFolder: () => secretFiles.createFolder(id),
+    };
   }
 
   /** All secret values in these assignments, or null if some cannot be unsealed. */

@@ -46,6 +46,7 @@ export function createContainerRuntime(
   if (containers === 'engine')
     return new ContainerRuntime(components, {
       node: home.uid,
+      directory: join(home.directory, 'container-files'),
       dockerHost,
       servicesNode: services?.node,
     });

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import type * as z from 'zod/mini';
 import { ContainerRuntime } from '../../../src/adapters/docker/container-runtime.ts';
-import { components } from '../../../src/adapters/docker/testing.ts';
+import { components, filesDirectory } from '../../../src/adapters/docker/testing.ts';
 import { containerName } from '../../../src/adapters/shared/containers/container-settings.ts';
 import { serviceSpecSchema } from '../../../src/core/model/spec/service.ts';
 import type { RuntimeExit, StartRequest } from '../../../src/ports/runtime.ts';
@@ -38,7 +38,11 @@ afterAll(async () => {
 beforeEach(async () => {
   node = `limits-${performance.now()}`;
   exits = [];
-  runtime = new ContainerRuntime(components, { node, dockerHost: rig.dockerHost });
+  runtime = new ContainerRuntime(components, {
+    node,
+    directory: filesDirectory,
+    dockerHost: rig.dockerHost,
+  });
   await runtime.open({ exited: (id, exit) => exits.push({ id, exit }) });
 });
 afterEach(async () => {
@@ -352,6 +356,7 @@ test('where docker-proxy listens, and from where it connects to the container', 
 test('a missing engine is reported, and `open` does not fail', async () => {
   const none = new ContainerRuntime(components, {
     node,
+    directory: filesDirectory,
     dockerHost: 'unix:///nowhere/docker.sock',
   });
   await none.open({ exited: () => undefined });
@@ -361,7 +366,11 @@ test('a missing engine is reported, and `open` does not fail', async () => {
   });
   await expect(none.start(request('none-1', idle))).rejects.toMatchObject({ code: 'unavailable' });
   await none.close();
-  const remote = new ContainerRuntime(components, { node, dockerHost: 'tcp://10.0.0.1:2375' });
+  const remote = new ContainerRuntime(components, {
+    node,
+    directory: filesDirectory,
+    dockerHost: 'tcp://10.0.0.1:2375',
+  });
   await remote.open({ exited: () => undefined });
   expect(await remote.detect()).toMatchObject({
     available: false,

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ContainerFolders } from '../../../src/adapters/oci/container-folders.ts';
 import { containerFixture } from '../../conformance/container-fixture.ts';
 import { chooseOciProgram, useOciRig } from '../../conformance/oci-fixture.ts';
 import { RuntimeNode, until } from '../../conformance/runtime-node.ts';
@@ -21,6 +22,9 @@ const VIEWS = [
   'cut -d" " -f5,6 /proc/1/mountinfo | sort',
   'stat -c "%n %a %t:%T" / /dev/*; ls /proc/1/fd /proc/self/fd',
   'strings /proc/1/environ | grep -v HOSTNAME | sort',
+  'find / -xdev ! -path "/bin/*" | sort | xargs stat -c "%N %F %a %u:%g"',
+  'sed "s/$(hostname)/SELF/" /etc/hostname /etc/hosts | grep -v "^[0-9.]*.SELF" | sort',
+  'for name in localhost $(hostname); do ping -c1 -W1 $name 2>&1 | grep -c ^PING; done',
   'pwd; cat /proc/self/oom_score_adj /proc/sys/kernel/domainname',
   'cd /proc/sys/net/ipv4; cat ping_group_range ip_unprivileged_port_start',
   'cd /sys/fs/cgroup; sort devices/devices.list; cat cpu/cpu.cfs_quota_us memory/*limit_in_bytes',
@@ -75,7 +79,11 @@ inOwnNetwork('containers without an engine are like those of Docker', import.met
     { capabilities: { drop: ['ALL'] }, tmpfs: [{ path: '/tmp' }], init: true, ipc: 'none' },
     { capabilities: { add: ['SYS_ADMIN', 'SYS_TIME'] }, deviceCgroupRules: ['c 188:* rw'] },
     { securityOptions: ['seccomp=unconfined', 'systempaths=unconfined'], tty: true },
-  ])('capabilities, mounts and system calls with %j', async (fields) => {
+    {
+      files: [{ path: '/etc/shop/settings', text: '', uid: 7, readOnly: true }],
+      extraHosts: [{ name: 'printer', address: '192.0.2.9' }],
+    },
+  ])('files, mounts, names, capabilities and system calls with %j', async (fields) => {
     const [expected, found] = [await observe(docker, fields), await observe(own, fields)];
     // Docker leaves the rest of /proc to AppArmor.
     const isAdded = (line: string) =>
@@ -88,6 +96,27 @@ inOwnNetwork('containers without an engine are like those of Docker', import.met
       one.filter((call) => !other.includes(call) && !known.test(call));
     expect.soft(extra(found.calls, expected.calls, NEWER_THAN_DOCKER)).toEqual([]);
     expect.soft(extra(expected.calls, found.calls, ONLY_DOCKER)).toEqual([]);
+  });
+
+  test('a device works inside a mount, and `/` keeps its mode across a reboot', async () => {
+    const spec = {
+      runtime: 'container' as const,
+      image: IMAGE,
+      command: ['sleep', '1000'],
+      tmpfs: [{ path: '/ports' }],
+      devices: [{ source: '/dev/zero', target: '/ports/scale' }],
+    };
+    for (const node of [docker, own]) {
+      const { request } = await node.start('a-1', spec);
+      await node.execute(request, 'chmod 751 /');
+      await node.runtime.stop('a-1', 0);
+      if (node === own)
+        await new ContainerFolders(own.uid, join(directory, 'container/a-1')).unmount();
+      await node.runtime.start(request);
+      const { lines } = await node.execute(request, 'stat -c "%a %F" / /ports/scale');
+      await node.runtime.remove('a-1');
+      expect(lines).toEqual(['751 directory', '666 character special file']);
+    }
   });
 
   test.each([

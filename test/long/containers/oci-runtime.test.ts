@@ -26,7 +26,7 @@ import { LogFile } from '../../../src/adapters/shared/supervisor/logs/log-file.t
 import { systemClock } from '../../../src/adapters/system-clock/clock.ts';
 import { must } from '../../../src/core/base/assert.ts';
 import { chooseOciProgram, type OciRig, useOciRig } from '../../conformance/oci-fixture.ts';
-import { RuntimeNode, until } from '../../conformance/runtime-node.ts';
+import { NO_SECRETS, RuntimeNode, until } from '../../conformance/runtime-node.ts';
 import { archiveOf } from '../../rig/archives.ts';
 import { inOwnNetwork } from '../../rig/own-network.ts';
 import { throughout } from '../../rig/until.ts';
@@ -189,7 +189,7 @@ inOwnNetwork('containers without an engine withstand faults', import.meta.filena
 
   test('runtime/no-secrets-on-disk: the bundle is in memory, and goes with the program', async () => {
     const env = { PASSWORD: `tiger${Date.now()}` };
-    const secrets = { env, imageLogin: null, writeFiles: () => ({ folders: [], changed: [] }) };
+    const secrets = { ...NO_SECRETS, env };
     expect(await (await start('a-1', BASE, secrets))('echo $PASSWORD')).toBe(env.PASSWORD);
     const memory = join(new ContainerFolders(node.uid, folderOf('a-1')).bundle, '../..');
     const search = () =>

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ContainerRuntime } from '../../../src/adapters/docker/container-runtime.ts';
 import { deliveredNameOf } from '../../../src/adapters/docker/images/delivered-names.ts';
-import { components } from '../../../src/adapters/docker/testing.ts';
+import { components, filesDirectory } from '../../../src/adapters/docker/testing.ts';
 import { hashOf } from '../../../src/cli/file-hash.ts';
 import { serviceSpecSchema } from '../../../src/core/model/spec/service.ts';
 import type { LocalImage } from '../../../src/ports/local-image.ts';
@@ -34,7 +34,11 @@ describe.each<[string, 'pull' | 'load', () => Promise<EngineRig>]>([
     folder = await mkdtemp(join(tmpdir(), 'tendril-delivery-'));
     await writeBusyboxTar(folder, join(folder, 'base.tar'));
     base = await readFile(join(folder, 'base.tar'));
-    runtime = new ContainerRuntime(components, { node: 'n1', dockerHost: rig.dockerHost });
+    runtime = new ContainerRuntime(components, {
+      node: 'n1',
+      directory: filesDirectory,
+      dockerHost: rig.dockerHost,
+    });
     await runtime.open({ exited: () => undefined });
   });
 

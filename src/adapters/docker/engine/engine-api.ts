@@ -12,7 +12,6 @@ import { firstAddressOf } from '../../../core/base/networks.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ContainerBridge } from '../../../ports/network-rules.ts';
 import { startRefusal } from '../container-exit.ts';
-import { type TarFile, tarOf } from '../tar.ts';
 import {
   type EngineCall,
   type EngineCalls,
@@ -214,15 +213,6 @@ export class EngineApi {
     const path = `/containers/${inspected.Id}/rename`;
     const query = { name: `${DEAD_PREFIX}${inspected.Id.slice(0, 12)}` };
     return (await this.#call({ method: 'POST', path, query })).status < 400;
-  }
-
-  /** Copies files into a container, creating missing folders. The container need not be running. */
-  async putFiles(container: string, files: readonly TarFile[]): Promise<void> {
-    const path = `/containers/${container}/archive`;
-    // Podman gives the files to the container's user, unless it is asked to keep their owners.
-    const hasOwners = files.some(({ gid, uid }) => (uid ?? gid) !== undefined);
-    const query = hasOwners ? { path: '/', copyUIDGID: 'false' } : { path: '/' };
-    succeeded(await this.#call({ method: 'PUT', path, query, body: tarOf(files) }));
   }
 
   /**

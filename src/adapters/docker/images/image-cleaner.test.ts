@@ -18,7 +18,7 @@ import { MemoryDisk } from '../../memory/disk.ts';
 import { MemoryStore } from '../../memory/store.ts';
 import { systemClock } from '../../system-clock/clock.ts';
 import { ContainerRuntime } from '../container-runtime.ts';
-import { components } from '../testing.ts';
+import { components, filesDirectory } from '../testing.ts';
 import { deliveredNameOf } from './delivered-names.ts';
 import { ImageCleaner } from './image-cleaner.ts';
 import { PulledImages } from './pulled-images.ts';
@@ -56,7 +56,10 @@ afterEach(async () => {
 async function boot(): Promise<void> {
   const images = new PulledImages(new MemoryStore(disk));
   const { dockerHost } = rig;
-  runtime = new ContainerRuntime({ ...components, images }, { node: 'n1', dockerHost });
+  runtime = new ContainerRuntime(
+    { ...components, images },
+    { node: 'n1', directory: filesDirectory, dockerHost },
+  );
   cleaner = new ImageCleaner({ clock, images, logger: silentLogger }, dockerHost);
   await runtime.open({ exited: () => undefined });
 }

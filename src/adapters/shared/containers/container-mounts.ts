@@ -9,7 +9,6 @@ import { requirePath, toAbsolutePath } from '../../../core/model/spec/paths.ts';
 import type { DeclaredVolume } from '../../../core/model/spec/volume.ts';
 import type { Device } from '../../../ports/devices.ts';
 import type { StartRequest } from '../../../ports/runtime.ts';
-import type { SecretFolder } from '../../../ports/secret-files.ts';
 import type { PlacedVolume } from '../../../ports/volume-folders.ts';
 import type { ContainerSpec } from './container-settings.ts';
 import { subpathSourceOf } from './container-subpaths.ts';
@@ -59,7 +58,7 @@ function volumesOf({ volumes = [] }: StartRequest, spec: ContainerSpec): Contain
 export function mountsOf(
   request: StartRequest,
   spec: ContainerSpec,
-  secretFolders: readonly SecretFolder[],
+  files: readonly BindMount[],
   container: string,
 ): BindMount[] {
   const artifacts = request.artifacts ?? [];
@@ -69,9 +68,8 @@ export function mountsOf(
       ...(propagation && { BindOptions: { Propagation: propagation } }),
     })),
     ...volumesOf(request, spec).map((volume) => volumeMount(volume, container)),
-    ...[...secretFolders, ...artifacts].map(({ path, source }) =>
-      bindMount(source, path.replace(/^\/?/, '/'), true),
-    ),
+    ...artifacts.map(({ path, source }) => bindMount(source, path.replace(/^\/?/, '/'), true)),
+    ...files,
   ];
 }
 

@@ -113,12 +113,15 @@ export function checkContainer(
 }
 
 type PathList = readonly { readonly path: string }[];
+type FolderList = readonly { readonly folder?: string | undefined }[];
 
 interface MountedFields {
   readonly runtime: string;
   readonly volumes: PathList;
   readonly artifacts: PathList;
-  readonly secrets: readonly { readonly folder?: string | undefined }[];
+  readonly files: PathList;
+  readonly configs: FolderList;
+  readonly secrets: FolderList;
   /** The input files of a task. Services have none. */
   readonly inputs?: PathList;
 }
@@ -136,9 +139,11 @@ export function checkMountPoints(spec: MountedFields): z.core.$ZodRawIssue[] {
     return message === null ? [] : [{ code: 'custom' as const, input: spec, path, message }];
   };
   return [
-    ...(['volumes', 'artifacts', 'inputs'] as const).flatMap((field) =>
+    ...(['volumes', 'artifacts', 'files', 'inputs'] as const).flatMap((field) =>
       (spec[field] ?? []).flatMap(({ path }, at) => check(path, field, at, 'path')),
     ),
-    ...spec.secrets.flatMap(({ folder }, at) => check(folder, 'secrets', at, 'folder')),
+    ...(['configs', 'secrets'] as const).flatMap((field) =>
+      spec[field].flatMap(({ folder }, at) => check(folder && `${folder}/a`, field, at, 'folder')),
+    ),
   ];
 }

@@ -231,12 +231,6 @@ function* findConflicts(spec: SpecWithOptions): Generator<OptionProblem> {
     yield ['with uts: host the container has the name of its node; remove one of them', 'hostname'];
   if (spec.hostNetwork && spec.macAddress !== undefined)
     yield ['with hostNetwork the container has no interface of its own; remove it', 'macAddress'];
-  const hasFiles = spec.files.length > 0 || spec.configs.some(({ folder }) => folder !== undefined);
-  if (spec.readOnlyRoot && hasFiles)
-    yield [
-      'files and config folders cannot be copied into a read-only container; use an artifact or a secret for them',
-      'readOnlyRoot',
-    ];
 }
 
 function* findLimitProblems({ resources, ulimits }: SpecWithOptions): Generator<OptionProblem> {

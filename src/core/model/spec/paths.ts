@@ -45,7 +45,6 @@ const RULES = {
   /** The path of a mount, a tmpfs or a device inside a container. */
   mountPoint: (path) => {
     if (!path.startsWith('/')) return 'an absolute path in the container';
-    // Podman would write `spec.files` to the source of a mount at the root, even a read-only one.
     return partsOf(path).length === 0
       ? 'a path below /, such as /data'
       : findSyntax(path, MOUNT_POINT_SYNTAX);

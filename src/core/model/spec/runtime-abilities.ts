@@ -78,9 +78,9 @@ interface SpecWithNeeds {
   readonly objects: readonly unknown[];
   readonly volumes: readonly unknown[];
   readonly artifacts: readonly FileAccess[];
-  readonly configs: Changing;
-  readonly secrets: Changing;
-  readonly files: readonly (Changing[number] & FileAccess)[];
+  readonly configs: readonly (Changing[number] & FileAccess)[];
+  readonly secrets: readonly (Changing[number] & FileAccess)[];
+  readonly files: readonly (Changing[number] & FileAccess & { readOnly?: boolean | undefined })[];
   readonly health: { readonly [Kind in CheckKind]?: { readonly command?: unknown } | undefined };
   readonly stopGrace: number;
   readonly update?: { readonly maxLock?: number | undefined };
@@ -132,12 +132,13 @@ export function checkAbilities(spec: SpecWithNeeds): z.core.$ZodRawIssue[] {
 }
 
 /** Outside a container, an instance owns its files, and all instances share one artifact file. */
-function* findFileOwners({ artifacts, files, runtime }: SpecWithNeeds) {
-  if (runtime === 'container') return;
-  for (const [at, { gid, uid }] of files.entries())
-    if ((uid ?? gid) !== undefined)
-      yield { path: ['files', at], message: 'only containers can set uid and gid' };
-  for (const [at, artifact] of artifacts.entries())
-    if (hasFileAccess(artifact))
-      yield { path: ['artifacts', at], message: 'only containers can set mode, uid and gid' };
+function* findFileOwners(spec: SpecWithNeeds) {
+  if (spec.runtime === 'container') return;
+  for (const [at, { gid, readOnly, uid }] of spec.files.entries())
+    if ((uid ?? gid ?? readOnly) !== undefined)
+      yield { path: ['files', at], message: 'only containers can set uid, gid and readOnly' };
+  for (const field of ['artifacts', 'configs', 'secrets'] as const)
+    for (const [at, use] of spec[field].entries())
+      if (hasFileAccess(use))
+        yield { path: [field, at], message: 'only containers can set mode, uid and gid' };
 }

@@ -7,6 +7,7 @@
 import * as z from 'zod/mini';
 import { limits } from '../../base/limits/limits.ts';
 import { CodedError } from '../errors.ts';
+import { fileAccessFields, fileAccessOf } from './fields.ts';
 import { partsOf } from './paths.ts';
 import type { InstanceFile, ServiceSpec } from './service.ts';
 
@@ -17,6 +18,7 @@ export const secretUseSchema = z.strictObject({
    */
   folder: z.optional(z.string()),
   onChange: z._default(z.enum(['restart', 'signal', 'none']), 'restart'),
+  ...fileAccessFields,
   /** The values that the instance gets instead of the secret's own. See `fillTemplates`. */
   templates: z.optional(z.record(z.string(), z.string())),
   /** Whether the secret holds the credentials for the image's registry. */
@@ -156,7 +158,7 @@ export function contentsOf(
       for (const [key, text] of Object.entries(fillTemplates(use, values[index] ?? {}))) {
         if (folder !== undefined) {
           const path = `${folder.startsWith('/') ? '/' : ''}${[...partsOf(folder), key].join('/')}`;
-          files.set(path, { path, text, onChange });
+          files.set(path, { path, text, onChange, ...fileAccessOf(use) });
         } else if (VARIABLE_PATTERN.test(key)) env[key] = text;
       }
   }
@@ -165,13 +167,15 @@ export function contentsOf(
 
 /**
  * The index of a secret whose folder also contains something else, or null if there is none. A
- * container gets the folder as a mount, which would hide the other contents.
+ * process gets the folder as a link into memory, whereas a container mounts each file.
  */
 export function findSharedFolder({
   configs,
   files,
+  runtime,
   secrets,
-}: Pick<ServiceSpec, 'configs' | 'files' | 'secrets'>): number | null {
+}: Pick<ServiceSpec, 'configs' | 'files' | 'runtime' | 'secrets'>): number | null {
+  if (runtime === 'container') return null;
   const folders = secrets.map(({ folder }) => locationOf(folder));
   const others = [...configs.map(({ folder }) => folder), ...files.map(({ path }) => path)];
   const isShared = (own: string | null): boolean =>

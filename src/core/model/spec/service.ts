@@ -275,6 +275,7 @@ const contentsUseFields = {
   /** Each value becomes a file in this folder or, without a folder, an environment variable. */
   folder: z.optional(filePathSchema),
   onChange,
+  ...fileAccessFields,
 };
 const checkOnChange = z.refine<{ folder?: string | undefined; onChange: string }>(
   (use) => use.folder !== undefined || use.onChange === 'restart',
@@ -307,14 +308,13 @@ const declaredSecretUseSchema = z
   .check(checkOnChange);
 
 export const fileSchema = z.strictObject({
-  /**
-   * Where the instance sees the volume: relative to the working folder of a process, or absolute in
-   * a container.
-   */
+  /** Relative to the working folder of a process; absolute in a container. */
   path: pathSchema('file', 1280),
   text: boundedString(limits.configBytes),
   onChange,
   ...fileAccessFields,
+  /** Whether a container's mount of the file is read-only, even for root. */
+  readOnly: z.optional(z.boolean()),
 });
 export type InstanceFile = z.output<typeof fileSchema>;
 

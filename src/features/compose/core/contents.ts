@@ -1,6 +1,6 @@
 /**
- * The secrets and configs of a Compose file. In Compose each is one file, while a Tendril Secret or
- * Config is a folder, so a secret becomes a Secret with a single value named after the file.
+ * The secrets and configs of a Compose file. Each is one file, while a Tendril Secret has a file
+ * for each value, so a secret becomes a Secret with a single value named after the file.
  */
 import { toName } from '../../../core/base/ids.ts';
 import { escapeTemplates } from '../../../core/model/spec/templates.ts';
@@ -8,7 +8,7 @@ import { scopeName } from '../../../services/applications/core/scoped-names.ts';
 import { type ApplicationDraft, ManifestDraft } from './draft.ts';
 import type { ComposeField } from './field.ts';
 import { cleanPath, folderOf } from './project-files.ts';
-import { sendAlong } from './storage.ts';
+import { accessOf, sendAlong } from './storage.ts';
 import { formatMode } from './units.ts';
 import { describeSecretMisuse, toTemplate, type VariableValue } from './variables.ts';
 
@@ -38,8 +38,6 @@ export function convertContents(draft: ManifestDraft, application: ApplicationDr
         written.startsWith('/') ? written : `${FOLDERS[section]}/${written}`,
       );
       const grant = { draft, item, key, declared, target };
-      if (section === 'secrets' && folderOf(target) !== FOLDERS.secrets)
-        item.note(`hides the image's files in ${folderOf(target)}`);
       const external = declared.at('external');
       if (external.value instanceof Map || external.flag())
         useExternal(section, grant, application);
@@ -47,6 +45,9 @@ export function convertContents(draft: ManifestDraft, application: ApplicationDr
         declared.refuse(`expected exactly one of ${SOURCES[section].join(', ')}`);
       else {
         if (declared.at('name').isSet) declared.at('name').note('has no effect without external');
+        for (const name of declared.at('file').isSet ? ['mode', 'uid', 'gid'] : [])
+          if (item.at(name).isSet)
+            item.at(name).note('has no effect: a file keeps its own, as in Docker Compose');
         (section === 'secrets' ? convertSecret : convertConfig)(grant, application);
       }
     }
@@ -71,7 +72,24 @@ function useExternal(
   item.note(
     `uses the ${kind} ${name}, which must exist and have a value named ${fileNameOf(target)}`,
   );
-  draft.add(section, { name, folder: folderOf(target) || '/' }, item);
+  draft.add(section, { name, folder: folderOf(target) || '/', ...readAccess(item) }, item);
+}
+
+function readAccess(item: ComposeField, defaultMode?: number): object {
+  const mode = item.at('mode').mode() ?? defaultMode;
+  return {
+    mode: mode === undefined ? undefined : formatMode(mode),
+    uid: item.at('uid').number(),
+    gid: item.at('gid').number(),
+  };
+}
+
+/** A file with an unknown owner stays readable for every user of the container. */
+function secretAccessOf({ declared, draft, item }: ContentsGrant, { files }: ApplicationDraft) {
+  if (!declared.at('file').isSet) return readAccess(item);
+  const found = files.find(declared.at('file'));
+  const hasOwner = found?.facts?.type === 'file' && found.facts.uid !== undefined;
+  return hasOwner ? accessOf(found, draft) : {};
 }
 
 function readVariable(field: ComposeField): VariableValue | undefined {
@@ -84,11 +102,11 @@ function readVariable(field: ComposeField): VariableValue | undefined {
 function convertSecret(grant: ContentsGrant, application: ApplicationDraft): void {
   const { declared, draft, item, key, target } = grant;
   const file = fileNameOf(target);
-  const folder = folderOf(target) || '/';
+  const place = { folder: folderOf(target) || '/', ...secretAccessOf(grant, application) };
   const variable = declared.at('file').isSet ? undefined : readVariable(declared.at('environment'));
   if (variable?.isSecret) {
     const templates = { [file]: toTemplate(variable.text) };
-    draft.add('secrets', { name: application.variableSecret, folder, templates }, item);
+    draft.add('secrets', { name: application.variableSecret, ...place, templates }, item);
     return;
   }
   const identity = file === key ? key : `${key} as ${file}`;
@@ -98,7 +116,7 @@ function convertSecret(grant: ContentsGrant, application: ApplicationDraft): voi
     item,
     identity,
   );
-  draft.add('secrets', { name, folder }, item);
+  draft.add('secrets', { name, ...place }, item);
   if (application.secrets.has(name)) return;
   const source = declared.at('file').or(declared.at('environment'));
   const value = declared.at('file').isSet ? application.files.read(source) : variable;
@@ -111,12 +129,10 @@ function convertConfig(grant: ContentsGrant, application: ApplicationDraft): voi
   const { declared, draft, item, target } = grant;
   const [file, variable] = [declared.at('file'), declared.at('environment')];
   if (file.isSet) {
-    for (const field of ['mode', 'uid', 'gid'].map((name) => item.at(name)))
-      if (field.isSet) field.note('has no effect on a config from a file, as in Docker Compose');
     const found = application.files.find(file);
     if (found?.facts === null) file.refuse(`${file.value} does not exist`);
     else if (found?.facts.type === 'other') file.refuse(`${file.value} is not a file`);
-    else if (found) sendAlong(grant, found, application);
+    else if (found) sendAlong({ ...grant, readOnly: true }, found, application);
     return;
   }
   const value = variable.isSet ? readVariable(variable) : undefined;
@@ -127,9 +143,7 @@ function convertConfig(grant: ContentsGrant, application: ApplicationDraft): voi
   const entry = {
     path: target,
     text: escapeTemplates(value?.text ?? declared.at('content').text() ?? ''),
-    mode: formatMode(item.at('mode').mode() ?? CONFIG_MODE),
-    uid: item.at('uid').number(),
-    gid: item.at('gid').number(),
+    ...readAccess(item, CONFIG_MODE),
   };
   item.count(entry.text);
   draft.add('files', entry, item);

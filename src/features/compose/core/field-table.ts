@@ -280,11 +280,11 @@ export const COMPOSE_FIELDS: Readonly<Record<string, Readonly<Record<string, Fie
     target: harmless,
   },
   'services.*.secrets': {
-    gid: noted(': all users of the container can read the file'),
-    mode: noted(': all users of the container can read the file'),
+    gid: harmless,
+    mode: harmless,
     source: harmless,
     target: harmless,
-    uid: noted(': all users of the container can read the file'),
+    uid: harmless,
   },
   'services.*.ulimits.*': { hard: needs('host.kernel'), soft: harmless },
   'services.*.volumes': {

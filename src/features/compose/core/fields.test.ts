@@ -199,7 +199,7 @@ describe('fields', () => {
         { source: '/etc/ssl', target: '/ssl', readOnly: true },
       ],
       files: [
-        { path: '/etc/web.conf', text: 'port 80', mode: 0o644 },
+        { path: '/etc/web.conf', text: 'port 80', mode: 0o644, readOnly: true },
         { path: '/start.sh', mode: 0o755 },
       ],
       artifacts: [
@@ -215,9 +215,55 @@ describe('fields', () => {
     ]);
   });
 
-  it('sends files as artifacts if the root is read-only', () => {
-    const { spec } = web('read_only: true\nvolumes: ["./web.conf:/web.conf:ro"]');
-    expect(spec).toMatchObject({ files: [], artifacts: [{ path: '/web.conf' }] });
+  it('gives files, configs and secrets the owner and mode that Docker Compose shows', () => {
+    const project = `
+services:
+  web:
+    image: a
+    user: "7:8"
+    volumes: ["./own:/own", "./unknown:/unknown:ro"]
+    configs: [{ source: own, target: /config }]
+    secrets: [own, unknown, { source: token, target: /token, mode: 0400, uid: "9" }]
+configs: { own: { file: own } }
+secrets: { own: { file: own }, unknown: { file: unknown }, token: { environment: TOKEN } }`;
+    const entries = {
+      own: { text: 'a', mode: 0o600, uid: 1000 },
+      unknown: { text: 'b', mode: 0o600 },
+    };
+    const spec = convert(project, entries, { variables: { shell: { TOKEN: 'c' } } }).specs[
+      'shop-web'
+    ];
+    const own = { mode: 0o600, uid: 1000, gid: 1000 };
+    expect(spec).toMatchObject({
+      files: [
+        { path: '/config', ...own, readOnly: true },
+        { path: '/own', ...own },
+        { path: '/unknown', mode: 0o600, uid: 7, gid: 8, readOnly: true },
+      ],
+      secrets: [own, { name: 'shop-unknown' }, { folder: '/', mode: 0o400, uid: 9 }],
+    });
+    expect(spec).not.toHaveProperty('files.1.readOnly');
+    expect(spec).not.toHaveProperty('secrets.1.mode');
+  });
+
+  it('makes a data folder of a missing path outside the project', () => {
+    const mounts = [
+      '../files/data:/a',
+      './x/../../files/data/sub:/b',
+      './files/data:/c',
+      '.:/d:ro',
+    ];
+    const text = `services: { web: { image: a, volumes: ${JSON.stringify(mounts)} } }`;
+    expect(convert(text).specs['shop-web']).toMatchObject({
+      volumes: [
+        { name: 'folder-up-files-data', path: '/a' },
+        { name: 'folder-up-files-data', path: '/b', subpath: 'sub' },
+        { name: 'folder-files-data', path: '/c' },
+      ],
+    });
+    expect(convert(text, { '../files/data/rows': '1' }).problems).toEqual([
+      expect.stringContaining('../files/data is outside the project'),
+    ]);
   });
 
   it('keeps a volume read-only', () => {
@@ -251,7 +297,7 @@ configs:
   motd: { content: "hello \${TOKEN}" }`,
     );
     expect(problems).toEqual([]);
-    expect(notes).toEqual(["4 services.web.secrets[1]: hides the image's files in /etc/web"]);
+    expect(notes).toEqual([]);
     expect(specs).toMatchObject({
       'Secret/shop-api-token': { data: { api_token: 's3cret' } },
       'Secret/shop-key-key-pem': { data: { 'key.pem': 'a key' } },

@@ -7,12 +7,15 @@
 
 import { limits } from '../../../core/base/limits/limits.ts';
 import { formatBytes } from '../../../core/base/quantity.ts';
-import type { FileTree, PathFacts } from '../../../core/model/file-tree.ts';
+import { type FileTree, isOutside, type PathFacts } from '../../../core/model/file-tree.ts';
 import type { ComposeField } from './field.ts';
 import { composeLimits } from './limits.ts';
 
 export interface ProjectPath {
-  /** Relative to the project, without links. The project's own folder is the empty string. */
+  /**
+   * Relative to the project, without links. The project's own folder is the empty string. Only the
+   * result of `findMountSource` can begin with `..`.
+   */
   readonly path: string;
   /** Null if nothing exists at the path. */
   readonly facts: Exclude<PathFacts, { readonly type: 'link' }> | null;
@@ -81,6 +84,22 @@ export class ProjectFiles {
     const path = parts.join('/');
     const facts = this.#tree.factsOf(path);
     return { path, facts: facts?.type === 'link' ? null : facts };
+  }
+
+  /**
+   * Like `find`, but also accepts a relative path outside the project that has no contents. Nothing
+   * is read there, and the path only names a data folder.
+   */
+  findMountSource(field: ComposeField): ProjectPath | undefined {
+    const written = field.word() ?? '';
+    const parts: string[] = [];
+    for (const part of `${field.origin.document.folder}/${written}`.split('/'))
+      if (part === '..' && (parts.at(-1) ?? '..') !== '..') parts.pop();
+      else if (part !== '' && part !== '.') parts.push(part);
+    const path = parts.join('/');
+    const isVacant = (tree: FileTree) => tree.covers?.(path) !== false && !tree.factsOf(path);
+    const isData = isOutside(path) && !/^[/~]/.test(written) && this.#tree && isVacant(this.#tree);
+    return isData ? { path, facts: null } : this.find(field);
   }
 
   /** Reads the text file that `field` names. Returns undefined if it is refused or missing. */

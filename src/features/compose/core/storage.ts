@@ -2,9 +2,11 @@
  * What `volumes` and `tmpfs` mean on a node that has never seen the project's folder:
  *
  *  - a file of the project, or a folder that no service writes to, travels with the application;
- *  - a folder of the project that a service writes to is a volume of the application;
+ *  - a folder of the project that a service writes to is a volume of the application, and so is
+ *    a relative path that does not exist, even outside the project;
  *  - an absolute path is a path on the node.
  */
+import { isOutside } from '../../../core/model/file-tree.ts';
 import { escapeTemplates } from '../../../core/model/spec/templates.ts';
 import type { ApplicationDraft, ManifestDraft } from './draft.ts';
 import type { ComposeField } from './field.ts';
@@ -43,13 +45,8 @@ export function convertStorage(application: ApplicationDraft): void {
   const roots = [...written.values()].filter((one) => findOutermost(one) === one);
   for (const [request, found] of inProject) {
     const outermost = findOutermost(found);
-    if (found.facts?.type === 'file') {
-      if (!request.readOnly)
-        request.item.note(
-          'is sent with the application, so what the container writes to it is lost',
-        );
-      sendAlong(request, found, application);
-    } else if (outermost) mountFolderVolume(request, found, outermost, application);
+    if (found.facts?.type === 'file') sendAlong(request, found, application);
+    else if (outermost) mountFolderVolume(request, found, outermost, application);
     else {
       const inner = findInnerMounts(request, found, roots, known.get(request.draft) ?? []);
       mountUnwrittenFolder(request, found, inner, application);
@@ -66,7 +63,7 @@ function findInnerMounts(
 ): ProjectMount[] {
   const prefix = found.path === '' ? '' : `${found.path}/`;
   return roots.flatMap((root): ProjectMount[] => {
-    if (!root.path.startsWith(prefix)) return [];
+    if (!ancestorsOf(root.path).includes(found.path) || root.path === found.path) return [];
     request.item.count();
     const target = cleanPath(`${request.target}/${root.path.slice(prefix.length)}`);
     const covers = (other: MountRequest) =>
@@ -95,10 +92,15 @@ function mountUnwrittenFolder(
     else mountFolderVolume(mount, root, root, application);
 }
 
-/** The folders from the project's own one down to `path`, including both. */
+/** The folders that contain `path`, outermost first, and `path` itself. */
 function ancestorsOf(path: string): string[] {
   const parts = path.split('/');
-  return ['', ...parts.map((_, at) => parts.slice(0, at + 1).join('/'))];
+  const below = parts.map((_, at) => parts.slice(0, at + 1).join('/'));
+  return isOutside(path) ? below : ['', ...below];
+}
+
+function formatPath({ path }: ProjectPath): string {
+  return isOutside(path) ? path : `./${path}`;
 }
 
 function isEmptyFolder({ facts }: ProjectPath): boolean {
@@ -174,7 +176,7 @@ function mountPath(
     return undefined;
   }
   if (propagation.isSet) propagation.note('has no effect on a path in the project');
-  const found = application.files.find(field);
+  const found = application.files.findMountSource(field);
   if (found?.facts?.type === 'other')
     return field.refuse(`${source} is neither a file nor a folder`);
   if (found?.facts === null && create === false) return field.refuse(`${source} does not exist`);
@@ -239,10 +241,13 @@ function mountFolderVolume(
   root: ProjectPath,
   application: ApplicationDraft,
 ): void {
-  const name = application.claim('volume', `folder-${root.path}`, `./${root.path}`, item);
+  const wanted = `folder-${root.path.replaceAll(/(?<=^|\/)\.\.\//g, 'up-')}`;
+  const name = application.claim('volume', wanted, formatPath(root), item);
   const subpath = found.path.slice(root.path.length).replace(/^\//, '') || undefined;
   if (found.facts === null && /[^/]\.\w{2,5}$/.test(found.path))
-    item.note(`./${found.path} does not exist, so it is an empty folder, as in Docker Compose`);
+    item.note(
+      `${formatPath(found)} does not exist, so it is an empty folder, as in Docker Compose`,
+    );
   // A bind mount hides the files of the image, so the volume must not copy them.
   const volume = { name, owner: application.name, path: target, subpath, noCopy: true };
   draft.add('volumes', { ...volume, readOnly: readOnly || undefined }, item);
@@ -262,26 +267,36 @@ function mountFolderVolume(
 
 /** Delivers a file or a folder of the project, in the spec if it is a small text file. */
 export function sendAlong(
-  { draft, item, target }: Omit<MountRequest, 'readOnly'>,
+  { draft, item, readOnly, target }: MountRequest,
   found: ProjectPath,
   application: ApplicationDraft,
 ): void {
   const { facts, path } = found;
-  const mode = facts?.type === 'file' ? formatMode(facts.mode) : undefined;
-  // Files in the spec are copied into the container, which a read-only root does not allow.
-  const file = draft.get('readOnlyRoot')
-    ? undefined
-    : application.files.readText(found, composeLimits.composeInlineBytes);
+  const access = accessOf(found, draft);
+  const file = application.files.readText(found, composeLimits.composeInlineBytes);
+  if (facts?.type === 'file' && !readOnly)
+    item.note(
+      `is sent with the application, so ${file ? 'what the container writes to it is lost' : 'the container cannot write to it'}`,
+    );
   if (file) {
     item.count(file.text);
-    draft.add('files', { path: target, text: escapeTemplates(file.text), mode }, item);
+    const text = escapeTemplates(file.text);
+    draft.add('files', { path: target, text, ...access, readOnly: readOnly || undefined }, item);
     return;
   }
   const artifact = application.claimMember('artifact', `files-${path}`, item, `./${path}`);
   const isFolder = facts?.type === 'folder';
   if (!application.uploads.has(artifact))
     application.uploads.set(artifact, { artifact, path, isFolder, place: item.place });
-  draft.add('artifacts', { name: artifact, path: target, mode }, item);
+  draft.add('artifacts', { name: artifact, path: target, ...access }, item);
+}
+
+/** A file keeps its mode and its owner. Without a known owner, it gets a numeric `user`. */
+export function accessOf({ facts }: ProjectPath, draft: ManifestDraft): object {
+  if (facts?.type !== 'file') return {};
+  const [user, group] = (draft.field.at('user').text() ?? '').split(':').map(Number);
+  const { gid = group, mode, uid = user } = facts;
+  return { mode: formatMode(mode), uid: uid || undefined, gid: gid || undefined };
 }
 
 /** `PATH[:OPTIONS]` */

@@ -2,6 +2,7 @@
 import * as z from 'zod/mini';
 import { NAME_HINT, NAME_PATTERN } from '../../../core/base/ids.ts';
 import { labelsSchema } from '../../../core/model/labels.ts';
+import { ownerIdSchema } from '../../../core/model/spec/fields.ts';
 import { applicationLimits } from './limits.ts';
 import { projectAdditionsSchema } from './project-additions.ts';
 
@@ -10,6 +11,8 @@ const pathFactsSchema = z.discriminatedUnion('type', [
     type: z.literal('file'),
     mode: z.int().check(z.minimum(0)),
     bytes: z.int().check(z.minimum(0)),
+    uid: z.optional(ownerIdSchema),
+    gid: z.optional(ownerIdSchema),
   }),
   z.strictObject({ type: z.literal('folder'), isEmpty: z.boolean() }),
   z.strictObject({ type: z.literal('link'), target: z.string() }),

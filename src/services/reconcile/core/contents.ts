@@ -180,11 +180,11 @@ export function previewContents(
 function readConfigs(state: Contents, spec: Pick<ServiceSpec, 'configs' | 'files'>) {
   const env: Record<string, string> = {};
   const files = new Map<string, InstanceFile>();
-  for (const { name, folder, onChange } of spec.configs) {
+  for (const { name, folder, onChange, ...use } of spec.configs) {
     const { data } = (state.resource('Config', name)?.spec ?? { data: {} }) as ConfigSpec;
     for (const [key, text] of Object.entries(data)) {
-      if (folder !== undefined)
-        files.set(`${folder}/${key}`, { path: `${folder}/${key}`, text, onChange });
+      const path = `${folder}/${key}`;
+      if (folder !== undefined) files.set(path, { path, text, onChange, ...fileAccessOf(use) });
       else if (VARIABLE_PATTERN.test(key)) env[key] = text;
     }
   }

@@ -7,7 +7,9 @@ import type { ComposeFinding } from '../field.ts';
 export type ProjectEntries = Readonly<
   Record<
     string,
-    string | { readonly text: string; readonly mode: number } | { readonly link: string }
+    | string
+    | { readonly text: string; readonly mode: number; readonly uid?: number }
+    | { readonly link: string }
   >
 >;
 
@@ -29,7 +31,9 @@ export function createTree(entries: ProjectEntries): FileTree {
     const entry = entries[path];
     if (typeof entry === 'object' && 'link' in entry) return { type: 'link', target: entry.link };
     const mode = typeof entry === 'object' ? entry.mode : 0o644;
-    if (entry !== undefined) return { type: 'file', mode, bytes: readText(path)?.length ?? 0 };
+    const owner = typeof entry === 'object' && 'uid' in entry && { uid: entry.uid, gid: entry.uid };
+    if (entry !== undefined)
+      return { type: 'file', mode, bytes: readText(path)?.length ?? 0, ...owner };
     const isFolder = path === '' || Object.keys(entries).some((one) => one.startsWith(`${path}/`));
     return isFolder ? { type: 'folder', isEmpty: `${path}/` in entries } : null;
   };
