@@ -35,6 +35,7 @@ export function generateCase(seed: number, directory: string): ComposeCase {
   const declared = { configs: {}, secrets: {} } as Record<string, Record<string, object>>;
   const uses = { configs: [], secrets: [], volumes: [] } as Record<string, unknown[]>;
   const isReadOnly = chance(random, 0.25);
+  const user = pick(random, USERS);
   const script: string[] = [];
   for (const [at, [folder, mount]] of Object.entries(FOLDERS).entries()) {
     if (chance(random, 0.5)) continue;
@@ -46,12 +47,14 @@ export function generateCase(seed: number, directory: string): ComposeCase {
     const [mode, owner] = [pick(random, MODES), pick(random, OWNERS)];
     const [uid, gid] = owner.split(':');
     const section = kind.endsWith('config') ? 'configs' : kind.endsWith('secret') ? 'secrets' : '';
+    // Docker 20.10 gives a copy that has an owner to the container's user instead.
+    const access = { mode: `0${mode}`, ...(!user && { uid, gid }) };
     const isCopied = COPIED_KINDS.some((one) => one === kind);
     if (!isCopied) [texts[key], modes[key], owners[key]] = [`${kind}\n`, mode, owner];
     if (section) {
       const own = section === 'configs' ? { content: 'inline\n' } : { environment: 'TOKEN' };
       Object.assign(declared[section] ?? {}, { [key]: isCopied ? own : { file: key } });
-      uses[section]?.push({ source: key, target, ...(isCopied && { mode: `0${mode}`, uid, gid }) });
+      uses[section]?.push({ source: key, target, ...(isCopied && access) });
     } else uses.volumes?.push(`./${key}:${target}${kind === 'read-only' ? ':ro' : ''}`);
     script.push(`echo ${kind}`, `stat -c "%n %u:%g %a" ${target}`, `cat ${target}; ls ${folder}`);
     // A secret is always read-only here, whereas its copy under Docker Compose is not.
@@ -59,7 +62,7 @@ export function generateCase(seed: number, directory: string): ComposeCase {
   }
   const service = {
     image: 'probe:1',
-    user: pick(random, USERS),
+    user,
     read_only: isReadOnly,
     network_mode: 'none',
     command: ['probe', ['exec 2>/dev/null', ...script].join('; ')],

@@ -30,6 +30,8 @@ type FieldsWith = (path: string) => object;
 const MOUNTED: Readonly<Record<string, FieldsWith>> = {
   'volumes[0].path': (path) => ({ volumes: [{ name: 'v', path }] }),
   'artifacts[0].path': (path) => ({ artifacts: [{ name: 'a', path }] }),
+  'files[0].path': (path) => ({ files: [{ path, text: '' }] }),
+  'configs[0].folder': (folder) => ({ configs: [{ name: 'c', folder }] }),
   'secrets[0].folder': (folder) => ({ secrets: [{ name: 's', folder }] }),
   'mounts[0].source': (source) => ({ mounts: [{ source, target: '/a' }] }),
   'mounts[0].target': (target) => ({ mounts: [{ source: '/a', target }] }),
@@ -38,8 +40,6 @@ const MOUNTED: Readonly<Record<string, FieldsWith>> = {
   'devices[0].target': (target) => ({ devices: [{ source: '/dev/null', target }] }),
 };
 const WRITTEN: Readonly<Record<string, FieldsWith>> = {
-  'files[0].path': (path) => ({ files: [{ path, text: '' }] }),
-  'configs[0].folder': (folder) => ({ configs: [{ name: 'c', folder }] }),
   workingDir: (workingDir) => ({ workingDir }),
 };
 

@@ -499,7 +499,7 @@ describe('bad input gives one error', () => {
       ['./etc/passwd', 'leads through a link outside the project'],
       ['./loop', 'leads through a loop of links'],
     ])('%s', (path, expected) => {
-      expect(convert(write(path), files).problems).toEqual([
+      expect(convert(write(path), { ...files, '../a': 'outside' }).problems).toEqual([
         expect.stringContaining(`${path} ${expected}`),
       ]);
     });

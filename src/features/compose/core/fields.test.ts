@@ -236,13 +236,13 @@ secrets: { own: { file: own }, unknown: { file: unknown }, token: { environment:
     const own = { mode: 0o600, uid: 1000, gid: 1000 };
     expect(spec).toMatchObject({
       files: [
-        { path: '/config', ...own, readOnly: true },
         { path: '/own', ...own },
         { path: '/unknown', mode: 0o600, uid: 7, gid: 8, readOnly: true },
+        { path: '/config', ...own, readOnly: true },
       ],
       secrets: [own, { name: 'shop-unknown' }, { folder: '/', mode: 0o400, uid: 9 }],
     });
-    expect(spec).not.toHaveProperty('files.1.readOnly');
+    expect(spec).not.toHaveProperty('files.0.readOnly');
     expect(spec).not.toHaveProperty('secrets.1.mode');
   });
 
