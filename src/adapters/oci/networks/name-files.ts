@@ -4,7 +4,13 @@ import type { ContainerSpec } from '../../shared/containers/container-settings.t
 import { type AttachedMember, mainLinkOf, readOrEmpty } from './network-records.ts';
 import { EMBEDDED_RESOLVER, ROUTED_RESOLVER } from './network-ruleset.ts';
 
-const LOOPBACK_HOSTS = '127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\n';
+const LOOPBACK_HOSTS = `127.0.0.1\tlocalhost
+::1\tlocalhost ip6-localhost ip6-loopback
+fe00::0\tip6-localnet
+ff00::0\tip6-mcastprefix
+ff02::1\tip6-allnodes
+ff02::2\tip6-allrouters
+`;
 
 /** `others` are pairs of a name and an address. */
 export function hostsTextOf(
