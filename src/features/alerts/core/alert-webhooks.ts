@@ -13,7 +13,7 @@ import {
   isHealthAlert,
 } from './alerts.ts';
 import { alertLimits } from './limits.ts';
-import { webhookBody } from './messages.ts';
+import { type WebhookMessage, webhookMessage } from './messages.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
 const PAUSE_MS = 5_000;
@@ -26,14 +26,13 @@ const REPEAT_MS = 60_000;
  */
 const OTHERS_WAIT_MS = 60_000;
 
-export interface WebhookCall {
+export interface WebhookCall extends Omit<WebhookMessage, 'changes'> {
   readonly type: 'callWebhook';
   readonly alert: string;
   /** The number of the last change that the body contains. */
   readonly upTo: number;
   /** The sealed URL. */
   readonly to: string;
-  readonly body: string;
 }
 
 export interface WebhookResult extends Pick<WebhookCall, 'alert' | 'upTo'> {
@@ -103,17 +102,19 @@ export class AlertWebhooks {
     }
   }
 
-  #call(alert: string, record: AlertRecord, changes: readonly AlertChange[]): void {
+  #call(alert: string, record: AlertRecord, due: readonly AlertChange[]): void {
     const { nowMs, state } = this.#context;
     const spec = this.#specOf(alert);
     if (!spec?.webhook) return;
     const calls = this.#callsOf(record);
+    const facts = { alert, spec, record, changes: due, state, nowMs };
+    const { changes, ...message } = webhookMessage(facts);
     const upTo = changes.at(-1)?.number ?? calls.deliveredUpTo;
     calls.isUnderWay = true;
     calls.calledAtMs = nowMs;
     calls.sentUpTo = upTo;
-    const body = webhookBody({ alert, spec, record, changes, state, nowMs });
-    this.#context.emitForFeature({ type: 'callWebhook', alert, upTo, to: spec.webhook.text, body });
+    const to = spec.webhook.text;
+    this.#context.emitForFeature({ type: 'callWebhook', alert, upTo, to, ...message });
   }
 
   #specOf(alert: string): StoredAlertSpec | undefined {

@@ -17,6 +17,14 @@ export const alertLimits = {
    * Changes in one message to a webhook; the rest follow in later messages. Protects the receiver.
    */
   webhookChanges: 100,
+  /** Size of a message to a chat service. Protects against Teams' limit of 28 KB. */
+  chatMessageBytes: 28_000,
+  /** Size of the card in a message to Teams. Protects against the same limit, even in UTF-16. */
+  teamsCardBytes: 12_000,
+  /** Size of the text for Discord. Protects against its limit of 2,000 characters. */
+  discordMessageBytes: 2_000,
+  /** Size of the text for Google Chat. Protects readers, and is well within its 32,000 bytes. */
+  googleChatMessageBytes: 4_000,
   /**
    * Default alerts that fire at the same time. Protects the size of snapshots. Those that sites
    * report may take half, and one site or region only a part of that.

@@ -1,9 +1,11 @@
-/** The bodies that webhooks receive: Tendril's own JSON, or that of Alertmanager's API v2. */
+/** The bodies that webhooks receive: Tendril's own JSON, Alertmanager's, or a chat message. */
 
 import type { ActiveAlert } from '../../../core/model/views/active-alert.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { type AlertChange, type AlertRecord, AlertTable } from './alerts.ts';
+import { type ChatService, chatServiceOf } from './chat-services.ts';
 import { describeCondition, describeNodes, writtenAlert } from './condition.ts';
+import { alertLimits } from './limits.ts';
 import { activeAlertOf, describeAlert } from './problems.ts';
 import type { StoredAlertSpec } from './schema.ts';
 
@@ -22,10 +24,47 @@ export interface MessageFacts {
   readonly nowMs: number;
 }
 
-export function webhookBody(facts: MessageFacts): string {
-  const { format, metric } = facts.spec;
-  if (format === 'alertmanager') return JSON.stringify(alertmanagerMessage(facts));
-  return JSON.stringify(metric === 'health' ? healthMessage(facts) : nodeMessage(facts));
+export interface WebhookMessage {
+  readonly body: string;
+  /** The first of the changes, as many as the receiver accepts in one message. */
+  readonly changes: readonly AlertChange[];
+  readonly parameters?: ChatService['parameters'];
+}
+
+export function webhookMessage(facts: MessageFacts): WebhookMessage {
+  const { changes, spec } = facts;
+  const service = chatServiceOf(spec);
+  if (service) return chatMessage(facts, service);
+  const message = spec.format === 'alertmanager' ? alertmanagerMessage(facts) : ownMessage(facts);
+  return { body: JSON.stringify(message), changes };
+}
+
+function chatMessage(facts: MessageFacts, service: ChatService): WebhookMessage {
+  const { changes, spec } = facts;
+  const own = ownMessage(facts);
+  // The same hosts also serve receivers that read Tendril's JSON, such as Azure Logic Apps.
+  const hasOwnFields = (spec.format ?? 'json') === 'json' && !service.refusesUnknownFields;
+  const bodyOf = (lines: readonly string[]) =>
+    JSON.stringify({ ...(hasOwnFields && own), ...service.wrap(lines) });
+  const fits = (lines: readonly string[]) =>
+    utf8Bytes(JSON.stringify(service.wrap(lines))) <= service.maxBytes;
+  let lines = own.text.split('\n');
+  const isTooLarge = !fits(lines) || utf8Bytes(bodyOf(lines)) > alertLimits.chatMessageBytes;
+  if (isTooLarge && changes.length > 1)
+    return chatMessage({ ...facts, changes: changes.slice(0, changes.length >> 1) }, service);
+  const characters = [...own.text];
+  for (let length = characters.length; !fits(lines); length = Math.floor(length * 0.9))
+    lines = `${characters.slice(0, length).join('')}...`.split('\n');
+  return { body: bodyOf(lines), changes, parameters: service.parameters };
+}
+
+/** `JSON.stringify` escapes unpaired surrogates, which `encodeURIComponent` would refuse. */
+function utf8Bytes(json: string): number {
+  return encodeURIComponent(json).replace(/%../g, '.').length;
+}
+
+function ownMessage(facts: MessageFacts) {
+  return facts.spec.metric === 'health' ? healthMessage(facts) : nodeMessage(facts);
 }
 
 function nodeMessage({ alert, changes, spec, state }: MessageFacts) {

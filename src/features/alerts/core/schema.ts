@@ -13,7 +13,7 @@ import { alertLimits } from './limits.ts';
 import { HIDDEN_PATH, isWebhookAddress } from './webhook.ts';
 
 export const ALERT_METRICS = [...USED_RESOURCES, 'silent', 'health'] as const;
-const formatSchema = z.enum(['json', 'alertmanager']);
+const formatSchema = z.enum(['json', 'alertmanager', 'teams', 'discord', 'google-chat']);
 
 const windowSchema = quantity(
   parseDurationMs,
@@ -43,7 +43,7 @@ export const alertSpecSchema = z
     for: z.optional(windowSchema),
     /** The webhook that receives each change as JSON. */
     webhook: z.optional(webhookSchema),
-    /** The format that the webhook expects. Defaults to `json`. */
+    /** The format that the webhook expects. The default, `json`, adapts to known chat services. */
     format: z.optional(formatSchema),
   })
   .check((context) => {

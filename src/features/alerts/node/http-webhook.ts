@@ -8,10 +8,12 @@ import { describeHttpFailure } from '../../../io/http-failure.ts';
 import type { Webhook } from './webhook.ts';
 
 export const webhook: Webhook = {
-  async post(address, body, signal) {
+  async post(address, { body, parameters = {} }, signal) {
     try {
+      const to = new URL(address);
+      for (const [name, value] of Object.entries(parameters)) to.searchParams.set(name, value);
       const response = await sendRequest({
-        to: new URL(address),
+        to,
         isExternal: true,
         method: 'POST',
         headers: { 'content-type': 'application/json', 'user-agent': 'tendril' },

@@ -55,6 +55,15 @@ test('a webhook gets JSON, with the login of its address', async () => {
   expect(seen).toEqual([['POST', '/hook?x=1', 'application/json', login, '{}']]);
 });
 
+test('the parameters of a format join those of the address', async () => {
+  const urls: unknown[] = [];
+  const host = await listen((response, { url }) => response.end(String(urls.push(url))));
+  const call = { type: 'callWebhook', alert: 'busy', upTo: 1, body: '{}' } as const;
+  await caller.call({ ...call, to: `http://${host}/a?thread_id=7`, parameters: { wait: 'true' } });
+  await caller.call({ ...call, to: `http://${host}/a?sp=%2Frun&sig=a~b` });
+  expect(urls).toEqual(['/a?thread_id=7&wait=true', '/a?sp=%2Frun&sig=a~b']);
+});
+
 test.each([
   [404, {}, 'it responded with status 404'],
   [307, { location: 'http://127.0.0.1:1/' }, 'it responded with status 307'],

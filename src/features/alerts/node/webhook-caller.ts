@@ -28,8 +28,9 @@ export class WebhookCaller {
     this.#components = components;
   }
 
-  async call({ alert, body, to, upTo }: WebhookCall): Promise<WebhookResult> {
-    return { type: 'webhookAnswered', alert, upTo, problem: await this.#post(to, body) };
+  async call(call: WebhookCall): Promise<WebhookResult> {
+    const { alert, upTo } = call;
+    return { type: 'webhookAnswered', alert, upTo, problem: await this.#post(call) };
   }
 
   /** Cancels all calls. */
@@ -37,7 +38,7 @@ export class WebhookCaller {
     for (const abort of this.#running) abort.abort();
   }
 
-  async #post(sealed: string, body: string): Promise<string | null> {
+  async #post({ body, parameters, to: sealed }: WebhookCall): Promise<string | null> {
     const { cipher, clock, openWebhook } = this.#components;
     const abort = new AbortController();
     const cancelTimer = clock.startTimer(alertLimits.webhookTimeoutMs, () => abort.abort());
@@ -45,7 +46,7 @@ export class WebhookCaller {
     try {
       const address = cipher()?.open(sealed);
       if (address === undefined) return "this replica cannot decrypt the webhook's URL yet";
-      return await (await openWebhook()).post(address, body, abort.signal);
+      return await (await openWebhook()).post(address, { body, parameters }, abort.signal);
     } catch (error) {
       return error instanceof Error ? error.message : String(error); // of `open`
     } finally {

@@ -1,3 +1,5 @@
+import type { WebhookMessage } from '../core/messages.ts';
+
 /** Sends messages to addresses that users have given. */
 export interface Webhook {
   /**
@@ -5,5 +7,9 @@ export interface Webhook {
    * 200 to 299, and otherwise to the reason, which never contains the address. Redirects are not
    * followed, and the response body is not read. When `signal` aborts, the connection is closed.
    */
-  post(address: string, body: string, signal: AbortSignal): Promise<string | null>;
+  post(
+    address: string,
+    message: Omit<WebhookMessage, 'changes'>,
+    signal: AbortSignal,
+  ): Promise<string | null>;
 }
