@@ -100,7 +100,16 @@ const rules: Readonly<Record<string, Rule>> = {
   },
   cli: {
     modules: [...MODEL, 'api', 'formats', 'io'],
-    packages: ['zod/mini', 'commander', 'diff', 'openapi-fetch', 'picocolors', 'ws', 'yaml'],
+    packages: [
+      'zod/mini',
+      'commander',
+      'diff',
+      'oauth4webapi',
+      'openapi-fetch',
+      'picocolors',
+      'ws',
+      'yaml',
+    ],
     node: true,
   },
   node: {

@@ -12,7 +12,7 @@ import { createLocalJWKSet, errors, type JWSHeaderParameters } from 'jose';
 import * as z from 'zod/mini';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import { askProviderWithDate, discoverProvider } from '../../io/oidc-provider.ts';
+import { askProvider, discoverProvider } from '../../io/oidc-provider.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 
@@ -78,8 +78,9 @@ export class ProviderKeys {
   async #fetch(): Promise<void> {
     const { clock, logger } = this.#components;
     try {
-      const { jwks_uri: url } = await discoverProvider(this.#issuer);
-      const { dateMs, value } = await askProviderWithDate(keySetSchema, url);
+      const request = { timeoutMs: limits.oidcResponseMs };
+      const { jwks_uri: url } = await discoverProvider(this.#issuer, request);
+      const { dateMs, value } = await askProvider(keySetSchema, url, request);
       this.#keys = createLocalJWKSet(value);
       this.#fetchedMs = clock.elapsedMs();
       if (!Number.isNaN(dateMs)) this.#offsetMs = dateMs - this.#fetchedMs;

@@ -10,7 +10,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
 import type { CaHistory } from '../../core/model/messages/join.ts';
-import { defaultClientId, oidcClientSchema } from '../../core/model/oidc.ts';
+import { defaultClientId, type OidcClient, oidcClientSchema } from '../../core/model/oidc.ts';
 import { fingerprintOfCa, lineageOf } from '../../formats/pinned-ca.ts';
 import { accept } from '../api/accept.ts';
 import { fetchCaHistory } from '../api/ca-history.ts';
@@ -21,7 +21,6 @@ import {
   loadConfig,
   saveContext,
 } from '../context/config-file.ts';
-import { signIn } from '../context/login.ts';
 import { chooseTarget, type OrchestratorTarget } from '../context/target.ts';
 import { HintedError } from '../hinted-error.ts';
 import { addExamples } from '../options.ts';
@@ -31,6 +30,7 @@ interface LoginFlags {
   readonly fingerprint?: string;
   readonly issuer?: string;
   readonly clientId?: string;
+  readonly clientSecret?: string;
 }
 
 export function register(program: Command, shell: Shell): void {
@@ -43,7 +43,8 @@ export function register(program: Command, shell: Shell): void {
     .argument('[name]', 'name of the context (default: the current login, or the host)')
     .option('--fingerprint <HASH>', 'hash of the CA, as `tendril up` shows it', parseFingerprint)
     .option('--issuer <URL>', 'the --oidc-issuer of the orchestrator')
-    .option('--client-id <ID>', 'the --oidc-client-id of the orchestrator, if it has one');
+    .option('--client-id <ID>', 'the --oidc-client-id of the orchestrator, if it has one')
+    .option('--client-secret <SECRET>', 'secret of the client, if the provider requires one');
   addExamples(
     login,
     'tendril login --server hq.example --issuer https://id.example --ca ca.pem',
@@ -64,10 +65,20 @@ export function register(program: Command, shell: Shell): void {
       caPem: ca.pem,
       ...(cluster.length > 0 && { cluster: cluster.join('/') }),
     };
-    const context = { name, namespace, ...place, ...(await signIn(shell, client)) };
+    const clientSecret = flags.clientSecret ?? (await findSecret(shell, client));
+    const { signIn } = await import('../context/provider-client.ts');
+    const signedIn = await signIn(shell, { ...client, clientSecret });
+    const context = { name, namespace, ...place, ...signedIn };
     await saveContext(context, { makeCurrent: true }, shell);
     shell.stdout.write(`signed in; now using context ${name}\n`);
   });
+}
+
+/** The secret of the latest login with this client. */
+async function findSecret(shell: Shell, { clientId, issuer }: OidcClient) {
+  const { contexts } = await loadConfig(shell);
+  return contexts.findLast(({ login }) => login?.issuer === issuer && login.clientId === clientId)
+    ?.login?.clientSecret;
 }
 
 function parseFingerprint(text: string): string {

@@ -4,7 +4,7 @@
  * Several programs may change it at once (the demo starts three orchestrators), so a program holds
  * a lock file while it reads, changes and replaces the file.
  */
-import { mkdir, open, readFile, rm, stat } from 'node:fs/promises';
+import { mkdir, open, readFile, rm, stat, utimes } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import * as z from 'zod/mini';
@@ -41,7 +41,12 @@ const contextSchema = z.strictObject({
   namespace: z.optional(z.string().check(z.regex(NAMESPACE_PATTERN, `expected ${NAMESPACE_HINT}`))),
   token: boundedString(limits.oidcTokenLength),
   /** Set by `tendril login`. `token` is then an ID token, which is renewed with this provider. */
-  login: z.optional(z.extend(oidcClientSchema, { refreshToken: z.optional(z.string()) })),
+  login: z.optional(
+    z.extend(oidcClientSchema, {
+      clientSecret: z.optional(z.string()),
+      refreshToken: z.optional(z.string()),
+    }),
+  ),
   /** The CA that issued the certificate of the server. */
   caPem: boundedString(limits.pemBytes).check(z.startsWith('-----BEGIN CERTIFICATE-----')),
 });
@@ -59,7 +64,7 @@ export interface ConfigPlace {
 }
 
 const CONFIG_BYTES_MAX = 4 * 1024 * 1024;
-/** A lock older than this is stale. A change takes milliseconds, so its owner must have crashed. */
+/** A lock older than this is stale. Its owner keeps touching it, so it must have crashed. */
 const LOCK_STALE_MS = 10_000;
 const LOCK_RETRY_MS = 25;
 
@@ -184,7 +189,12 @@ export async function lock(path: string): Promise<() => Promise<void>> {
     try {
       const file = await open(path, 'wx', 0o600);
       await file.close();
-      return () => rm(path, { force: true });
+      const touch = () => utimes(path, new Date(), new Date()).catch(() => undefined);
+      const timer = setInterval(touch, LOCK_STALE_MS / 4).unref();
+      return () => {
+        clearInterval(timer);
+        return rm(path, { force: true });
+      };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST')
         throw broken(path, `it cannot be written`, error);

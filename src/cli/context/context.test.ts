@@ -1,4 +1,4 @@
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -7,6 +7,7 @@ import {
   changeConfig,
   configPath,
   loadConfig,
+  lock,
   saveContext,
   saveServers,
 } from './config-file.ts';
@@ -245,6 +246,14 @@ describe('the chosen orchestrator', () => {
     },
   );
 });
+
+it('keeps a lock fresh while its owner waits for a slow provider', async () => {
+  const path = join(place().home, 'login.lock');
+  const unlock = await lock(path);
+  await utimes(path, 0, 0);
+  await expect.poll(async () => (await stat(path)).mtimeMs, { timeout: 9_000 }).toBeGreaterThan(0);
+  await unlock();
+}, 10_000);
 
 it('sends the ID token of a login to no other CA', async () => {
   const login = { issuer: 'https://id.example.org', clientId: 'tendril' };

@@ -10,8 +10,13 @@ export const oidcLimits = {
   oidcTokens: 4_096,
   /** Size of a response from the identity provider. Protects memory. */
   oidcResponseBytes: 256 * 1024,
-  /** Time for the identity provider to respond. Protects the requests that wait for it. */
+  /** Time for the identity provider to send its keys. Protects the requests that wait for them. */
   oidcResponseMs: 3_000,
+  /**
+   * Time for the identity provider to respond to the command line. Protects commands from hanging.
+   * It is long, because a lost response can end the login.
+   */
+  oidcLoginResponseMs: 15_000,
   /** Age at which the keys of the provider are fetched again. Protects against stolen keys. */
   oidcKeysMs: 10 * 60_000,
   /**
