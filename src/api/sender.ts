@@ -18,7 +18,7 @@ type SenderContext = Pick<ApiComponents, 'addressOf' | 'name'>;
  * Returns undefined on routes that need no token.
  */
 export function senderOf(context: SenderContext, request: FastifyRequest): Sender | undefined {
-  const { name } = request.principal;
+  const { identity, name } = request.principal;
   if (name === '') return undefined;
   const trace = request.trace?.context;
   const text = bearerToken(request.headers.authorization);
@@ -26,7 +26,8 @@ export function senderOf(context: SenderContext, request: FastifyRequest): Sende
   if (text === undefined) return { ...senderAtParent(request), name, trace };
   const token = parseToken(text);
   const address = context.addressOf?.(request.raw);
-  return { name, token: token.ok ? token.value.id : undefined, address, trace };
+  const subject = identity?.subject && `sub:${identity.subject}`;
+  return { name, token: token.ok ? token.value.id : subject, address, trace };
 }
 
 /** Builds the header that tells a cluster who originally sent a forwarded request. */

@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { ownerKeyOf } from '../core/access/access-index.ts';
 import { parseJson } from '../core/base/parse-json.ts';
 import { tolerant } from '../core/model/compatibility.ts';
 import type { ErrorCode } from '../core/model/errors.ts';
@@ -52,7 +53,7 @@ export function beginTrace(
   const id = caller?.id ?? randomBytes(16).toString('hex');
   const span = randomBytes(8).toString('hex');
   const trace: TracedRequest = {
-    context: { id, span, user: caller?.user ?? principal.name },
+    context: { id, span, user: caller?.user ?? ownerKeyOf(principal) },
     parentSpan: caller?.span,
     method,
     route,

@@ -34,11 +34,43 @@ test('a token has a name and groups, until it expires', async () => {
   const email = 'boss@example.org';
   expect(await verify(await provider.sign({ email, email_verified: true }))).toBe(`oidc:${email}`);
   expect(await verify(await provider.sign({ sub: 'a\nb' }))).toBe('oidc:a?b');
-  const token = await provider.sign({ email, teams: ['shop', 7], groups: ['admins'] });
+  const token = await provider.sign({ teams: ['shop', 7], groups: ['admins'] });
   await tokens.verify(token);
   expect(tokens.userOf(token)).toMatchObject({ value: { name: ADA, groups: ['shop'] } });
   clock.advance(2 * 3_600_000);
   expect(tokens.userOf(token)).toMatchObject({ error: { what: 'it has expired' } });
+});
+
+test('oidc/unverified-is-label: only a verified address can match a binding', async () => {
+  const [email, name] = ['Bo@example.org', 'oidc:Bo@example.org'];
+  for (const [claims, expected] of [
+    [
+      { email, email_verified: true },
+      { name, email: 'bo@example.org' },
+    ],
+    [
+      { email, email_verified: 'true' },
+      { name, email: 'bo@example.org' },
+    ],
+    [{ email: '\u212aim@example.org', email_verified: true }, { name: 'oidc:?im@example.org' }],
+    [{ email, email_verified: false, preferred_username: email }, { name: ADA }],
+    [{ email, email_verified: 'false' }, { name: ADA }],
+    [{ email }, { name, subject: 'ada' }],
+    [{ preferred_username: email }, { name, subject: 'ada' }],
+  ] as const) {
+    const token = await provider.sign(claims);
+    await tokens.verify(token);
+    const value = { ...expected, groups: [], expiresAtMs: expect.any(Number) };
+    expect(tokens.userOf(token)).toEqual({ ok: true, value });
+  }
+});
+
+test("accepts Google's second spelling of its issuer, and names Entra's group overage", async () => {
+  expect(await verify(await provider.sign({ iss: new URL(provider.issuer).host }))).toBe(ADA);
+  const overage = await provider.sign({ _claim_names: { teams: 'src1' } });
+  expect(await verify(overage)).toMatch(/^login_refused: .*group overage/);
+  const ofOtherClaim = await provider.sign({ _claim_names: { groups: 'src1' }, hasgroups: true });
+  expect(await verify(ofOtherClaim)).toBe(ADA);
 });
 
 test('refuses wrong claims', async () => {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { call } from '../../src/adapters/tls/call.ts';
 import { certificateFingerprint } from '../../src/adapters/tls/fingerprint.ts';
-import { loadConfig } from '../../src/cli/context/config-file.ts';
+import { changeConfig, loadConfig } from '../../src/cli/context/config-file.ts';
 import { defaultClientId } from '../../src/core/model/oidc.ts';
 import { type Deployment, startDeployment } from '../rig/deployment.ts';
 import { IdentityProvider } from '../rig/identity-provider.ts';
@@ -141,6 +141,22 @@ test('site-token/client-chooses-audience: a client id that the provider has chos
   await signIn('--context', 'shop', 'login');
 });
 
+test('a later login sends the stored client secret, until the user removes it', async () => {
+  const { claims, words } = await hostileSite();
+  claims.clientId = 'tendril';
+  provider.groups.set('ada', []);
+  await signIn(...words, '--client-id', 'tendril');
+  await changeConfig({ env: site.env, home: site.directory }, (config) => ({
+    ...config,
+    contexts: config.contexts.map((one) =>
+      one.login ? { ...one, login: { ...one.login, clientSecret: 's' } } : one,
+    ),
+  }));
+  // The provider refuses a secret from a public client.
+  expect((await site.cli('--context', 'shop', 'login')).stderr).toContain('--client-secret');
+  await signIn('--context', 'shop', 'login', '--client-secret', '');
+});
+
 test('a user signs in, and has the roles of her groups, also in a cluster', async () => {
   provider.groups.set('ada', ['shop-team']);
   // So short that each command renews it.
@@ -158,6 +174,28 @@ test('a user signs in, and has the roles of her groups, also in a cluster', asyn
   expect(await tokenOf('ada')).not.toBe(first);
   expect((await asAda('get', 'users')).stderr).toContain('users.read');
   expect((await site.cli('--context', 'ulm', 'login', 'x')).stderr).toContain('--oidc-issuer');
+});
+
+test('a verified address has its role in a cluster, and an unverified one is only a name', async () => {
+  const email = 'bo@example.org';
+  await declare('RoleBinding', 'bo', { role: 'viewer', users: [email] });
+  const aud = await clientIdOf('root');
+  const as = async (claims: object, ...words: string[]) => {
+    const token = await provider.sign({ aud, email, exp: 2 ** 32, ...claims });
+    return site.cli('--context', 'root', '--token', token, ...words);
+  };
+  await site.until(
+    'the role at the site',
+    async () =>
+      /viewer/.test((await as({ email_verified: true }, 'whoami', '--site', 'ulm')).stdout),
+    WAIT_MS,
+  );
+  expect((await as({}, 'whoami')).stdout).toMatch(/oidc:bo@example.org.*Roles:\s+none/s);
+  await declare('Config', 'note.shop', { data: { a: 'b' } });
+  const deleted = await as({ sub: 'x7', groups: ['shop-team'] }, 'delete', 'config', 'note.shop');
+  expect(deleted).toMatchObject({ exitCode: 0 });
+  const { stdout } = await site.cli('--context', 'root', 'audit', 'list');
+  expect(stdout).toContain('by oidc:bo@example.org (unverified, sub:x7)');
 });
 
 test('she gets access to machines while her namespace allows it', async () => {

@@ -1,13 +1,16 @@
 /**
  * Verifies ID tokens (OpenID Connect Core 1.0, section 3.1.3.7). Verification may have to wait for
  * the provider, so it runs when a request arrives, and later steps look up the result.
+ *
+ *  - oidc/unverified-is-label: A name that the provider has not verified matches no binding, and
+ *    comes with the subject, which tells its bearers apart.
  */
 import { createHash } from 'node:crypto';
 import { errors, type JWTPayload, jwtVerify } from 'jose';
 import { limits } from '../../core/base/limits/limits.ts';
 import { ok, type Result, refused } from '../../core/base/result.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { OidcSettings, OidcUser } from '../../core/model/oidc.ts';
+import { type OidcSettings, type OidcUser, parseEmail } from '../../core/model/oidc.ts';
 import type { RequestRefusal } from '../../core/model/requests.ts';
 import { type OidcComponents, ProviderKeys } from './provider-keys.ts';
 
@@ -57,7 +60,8 @@ export class IdTokens {
     const { clientId, groupsClaim, issuer } = this.#settings;
     if (token.length > limits.oidcTokenLength) throw new Error('the ID token is too long');
     const { payload } = await jwtVerify(token, (header) => this.#keys.find(header), {
-      issuer,
+      // Google also spells its issuer without the scheme.
+      issuer: [issuer, issuer.replace(/^https?:\/\//, '')],
       audience: clientId,
       algorithms: ALGORITHMS,
       requiredClaims: ['exp', 'sub'],
@@ -65,25 +69,44 @@ export class IdTokens {
       currentDate: new Date(this.#keys.nowMs()),
     });
     if ((payload.azp ?? clientId) !== clientId) throw new Error(OTHER_CLIENT);
-    const groups = [payload[groupsClaim]].flat().filter((group) => typeof group === 'string');
-    if (groups.length > limits.oidcGroups)
-      throw new Error(`the ID token has more than ${limits.oidcGroups} groups`);
     const expiresAtMs = ((payload.exp ?? 0) + CLOCK_TOLERANCE_S) * 1000;
-    return { name: nameOf(payload), groups, expiresAtMs };
+    return { ...namesOf(payload), groups: groupsOf(payload, groupsClaim), expiresAtMs };
   }
 }
 
 const EXPIRED = 'it has expired';
 const OTHER_CLIENT = 'the ID token is for a different client';
 
+function groupsOf(payload: JWTPayload, claim: string): string[] {
+  // Entra refers to its own API instead of listing more than 200 groups (OpenID Connect Core 1.0,
+  // section 5.6.2).
+  const isElsewhere =
+    Object.hasOwn(payload._claim_names ?? {}, claim) || (claim === 'groups' && payload.hasgroups);
+  if (isElsewhere && payload[claim] === undefined)
+    throw new Error(
+      "the provider has left the user's groups out of the ID token (group overage); configure it to send only the groups that are assigned to the application",
+    );
+  const groups = [payload[claim]].flat().filter((group) => typeof group === 'string');
+  if (groups.length > limits.oidcGroups)
+    throw new Error(`the ID token has more than ${limits.oidcGroups} groups`);
+  return groups;
+}
+
 /**
- * Returns the user's name: the email address if it is verified, and otherwise the subject. Other
- * claims are not trusted, because users can often choose their own user name or an unverified
- * address.
+ * Names the user by a verified email address, and otherwise by the subject. If the provider does
+ * not say whether it verifies addresses, as Entra does not, the address or the user name is a label
+ * (oidc/unverified-is-label).
  */
-function nameOf({ email, email_verified: isVerified, sub }: JWTPayload): string {
-  const name = typeof email === 'string' && isVerified === true ? email : String(sub);
-  return `oidc:${name.replace(/[^!-~]/g, '?')}`.slice(0, NAME_LENGTH);
+function namesOf(payload: JWTPayload): Pick<OidcUser, 'email' | 'name' | 'subject'> {
+  const { email, email_verified: verdict, preferred_username: userName, sub } = payload;
+  const shown = (text: unknown) => String(text).replace(/[^!-~]/g, '?');
+  const nameOf = (text: unknown) => `oidc:${shown(text)}`.slice(0, NAME_LENGTH);
+  // Some providers send the boolean as a string.
+  if (typeof email === 'string' && String(verdict) === 'true')
+    return { name: nameOf(email), email: parseEmail(email) };
+  const label = [email, userName].find((text) => typeof text === 'string' && text !== '');
+  if (verdict !== undefined || label === undefined) return { name: nameOf(sub) };
+  return { name: nameOf(label), subject: shown(sub).slice(0, NAME_LENGTH) };
 }
 
 function refusalOf(error: unknown): RequestRefusal {

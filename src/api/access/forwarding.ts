@@ -26,6 +26,8 @@ const identitySchema = z.object({
   name: z.string(),
   level: z.int().check(z.minimum(0)),
   groups: z.optional(z.array(z.string())),
+  email: z.optional(z.string()),
+  subject: z.optional(z.string()),
 });
 
 /**

@@ -10,6 +10,7 @@
 
 import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { ownerKeyOf } from '../../core/access/access-index.ts';
 import type { Permission } from '../../core/access/permissions.ts';
 import {
   isAllowed,
@@ -369,7 +370,7 @@ export class UserBackend implements Omit<Backend, Internal> {
     // Scope the idempotency key to the user. Otherwise one user could read the response to
     // another's request, or suppress that request.
     const isShared = idempotencyKey === undefined || this.may('system.write');
-    const key = isShared ? idempotencyKey : `${this.principal.name} ${idempotencyKey}`;
+    const key = isShared ? idempotencyKey : `${ownerKeyOf(this.principal)} ${idempotencyKey}`;
     let completed = request;
     for (const feature of this.#features)
       completed = feature.completeRequest?.(this.principal, completed) ?? completed;

@@ -5,7 +5,8 @@ import { formatTime } from '../output/age.ts';
 
 export function describeSender({ address, name, parents, token }: Sender): string {
   const parts = [name];
-  if (token !== undefined && !name.includes(token)) parts.push(`with token ${token}`);
+  if (token?.startsWith('sub:')) parts.push(`(unverified, ${token})`);
+  else if (token !== undefined && !name.includes(token)) parts.push(`with token ${token}`);
   if (address !== undefined) parts.push(`from ${address}`);
   if (parents !== undefined) parts.push(`through ${parents.join(', ')}`);
   return parts.join(' ');

@@ -39,13 +39,14 @@ export class AccessIndex {
 
   /**
    * Returns the role bindings that apply to an identity. An identity from OpenID Connect is matched
-   * only by its groups, because its name does not refer to a `User`.
+   * only by its groups and its verified email address, because its name does not refer to a `User`.
    */
-  bindingsOf({ groups, level, name }: Identity): BindingEntry[] {
+  bindingsOf({ email, groups, level, name }: Identity): BindingEntry[] {
     const isSubject = (binding: BindingEntry) =>
       groups === undefined
         ? binding.users.includes(name)
-        : binding.groups.some((group) => groups.includes(group));
+        : binding.groups.some((group) => groups.includes(group)) ||
+          (email !== undefined && binding.users.some((user) => user.toLowerCase() === email));
     // Only bindings from the user's own level apply (access/binding-per-level).
     return this.#bindings.filter((binding) => binding.level === level && isSubject(binding));
   }
@@ -114,6 +115,12 @@ export class AccessIndex {
  */
 export function nameOfUser({ level, name }: Identity): string {
   return `${name}${' of the parent'.repeat(level)}`;
+}
+
+/** The key of what a principal owns, such as uploads. Unlike a name, no other user can have it. */
+export function ownerKeyOf({ identity, name }: Principal): string {
+  if (identity?.subject === undefined) return name;
+  return nameOfUser({ ...identity, name: `${identity.name} (${identity.subject})` });
 }
 
 export function grantOf({ level, namespaces, permissions }: BindingEntry): Grant {

@@ -58,6 +58,9 @@ export interface Identity {
   readonly level: number;
   /** Set if and only if the user comes from OpenID Connect. */
   readonly groups?: readonly string[] | undefined;
+  /** See `OidcUser`. */
+  readonly email?: string | undefined;
+  readonly subject?: string | undefined;
 }
 
 /** The name of the principal's `User`, if this orchestrator has declared it. */

@@ -49,7 +49,20 @@ export interface OidcUser {
    */
   readonly name: string;
   readonly groups: readonly string[];
+  /** The address from `parseEmail`, if the provider has verified it. */
+  readonly email?: string | undefined;
+  /** The `sub` claim, if the provider does not vouch for `name`, so that others could have it. */
+  readonly subject?: string | undefined;
   readonly expiresAtMs: number;
+}
+
+/**
+ * Returns an email address in the form in which it is compared, or undefined if it is none. Only
+ * ASCII counts, because other letters, such as the Kelvin sign, have an ASCII lower case.
+ */
+export function parseEmail(text: string): string | undefined {
+  const isEmail = text.length <= limits.bindingNameLength && /^[!-?A-~]+@[\w.-]+$/.test(text);
+  return isEmail ? text.toLowerCase() : undefined;
 }
 
 /**

@@ -52,7 +52,8 @@ export class Authenticator {
     if (oidcUserOf && isIdToken(tokenText)) {
       const user = oidcUserOf(tokenText);
       if (!user.ok) return user;
-      return ok(this.principalOf({ name: user.value.name, level: 0, groups: user.value.groups }));
+      const { email, groups, name, subject } = user.value;
+      return ok(this.principalOf({ name, level: 0, groups, email, subject }));
     }
     const parsed = parseToken(tokenText);
     if (!parsed.ok) return refuseRequest(parsed.error, '');

@@ -2,6 +2,7 @@
 
 import { firstOf } from '../../access/access-index.ts';
 import { DEFAULT_NAMESPACE } from '../../base/namespaces.ts';
+import { parseEmail } from '../../model/oidc.ts';
 import { bindingsIn, permissionsOfRole } from '../../orchestrator/access/access-state.ts';
 import { refuseLastAdministrator } from '../../orchestrator/access/administrators.ts';
 import { refuseRequest } from '../../orchestrator/requests/request-handler.ts';
@@ -46,9 +47,10 @@ function missingFor(state: OrchestratorState, spec: RoleBindingSpec): string[] {
     state.queries.some((feature) => feature.createsCluster?.(state, name));
   const isNamespace = (name: string) =>
     name === DEFAULT_NAMESPACE || state.resource('Namespace', name) !== undefined;
+  const isUser = (name: string) => parseEmail(name) ?? state.resource('User', name);
   return [
     ...(permissionsOfRole(state, spec.role) === null ? [`role ${spec.role}`] : []),
-    ...spec.users.flatMap((name) => (state.resource('User', name) ? [] : `user ${name}`)),
+    ...spec.users.flatMap((name) => (isUser(name) ? [] : `user ${name}`)),
     ...namespacesHere(spec).flatMap((name) => (isNamespace(name) ? [] : `namespace ${name}`)),
     ...spec.clusters.map(firstOf).flatMap((name) => (isCluster(name) ? [] : `site ${name}`)),
   ];

@@ -4,10 +4,17 @@ import { isName } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { labelsSchema } from '../../model/labels.ts';
+import { parseEmail } from '../../model/oidc.ts';
 import { API_VERSION, nameSchema } from '../../model/spec/service.ts';
 
 const text = boundedString(limits.bindingNameLength).check(z.minLength(1));
 const groupSchema = text.check(z.regex(/^\P{Cc}*$/u, 'must not contain control characters'));
+const userSchema = text.check(
+  z.refine(
+    (user) => isName(user) || parseEmail(user) !== undefined,
+    'expected the name of a user, or an email address',
+  ),
+);
 const clusterPathSchema = text.check(
   z.refine((path) => path.split('/').every(isName), 'expected a site, such as region/munich'),
 );
@@ -18,7 +25,8 @@ function listOf(item: z.ZodMiniString<string>) {
 
 const roleBindingSpecSchema = z.strictObject({
   role: nameSchema,
-  users: listOf(nameSchema),
+  /** The names of Users, and the verified email addresses of OpenID Connect users. */
+  users: listOf(userSchema),
   /** OpenID Connect groups. */
   groups: listOf(groupSchema),
   /** If empty, the role applies to all namespaces and to the system. */

@@ -1,5 +1,6 @@
 /** Users, roles and role bindings at one orchestrator. */
 import { beforeEach, describe, expect, test } from 'vitest';
+import { ownerKeyOf } from '../../access/access-index.ts';
 import { isAllowed, principalOfRole } from '../../access/principal.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { ClientRequest } from '../../model/requests.ts';
@@ -49,6 +50,17 @@ describe('a role binding', () => {
     accept(putBinding('a', 'admin', { users: ['alice'] }));
     accept(putBinding('g', 'viewer', { groups: ['staff'] }));
     expect(principalOf('alice', ['staff']).bindings).toMatchObject([{ role: 'viewer' }]);
+  });
+
+  test('matches an email address only if it is verified (oidc/unverified-is-label)', () => {
+    accept(putBinding('a', 'admin', { users: ['Ada@example.org'] }));
+    accept(putBinding('g', 'viewer', { groups: ['ada@example.org'] }));
+    const index = accessIndexOf(site.core.state);
+    const ada = { name: 'oidc:ada@example.org', level: 0, groups: [] };
+    const verified = index.principalOf({ ...ada, email: 'ada@example.org' });
+    const namesake = index.principalOf({ ...ada, subject: 'x' });
+    expect([verified.bindings, namesake.bindings]).toMatchObject([[{ role: 'admin' }], []]);
+    expect(ownerKeyOf(namesake)).not.toBe(ownerKeyOf(verified));
   });
 
   test('is refused if it names something that does not exist', () => {

@@ -6,7 +6,7 @@ import type { TraceContext } from '../trace.ts';
 export const senderSchema = z.strictObject({
   /** The user's name as it appears in events. */
   name: z.string(),
-  /** The public id of the token. */
+  /** The public id of the token, or `sub:` and the subject of a login with an unverified name. */
   token: z.optional(z.string()),
   /** The IP address of the client. */
   address: z.optional(z.string()),

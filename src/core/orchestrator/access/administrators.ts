@@ -1,7 +1,7 @@
 /**
  * Keeps the owners of a root from locking themselves out. An administrator has a valid token with
- * the role `admin`, or is a user with a valid token and that role everywhere. Groups do not count,
- * because their members are not known here. A cluster has the administrators of its parent.
+ * the role `admin`, or is a user with a valid token and that role everywhere. Logins do not count,
+ * because their users are not known here. A cluster has the administrators of its parent.
  *
  *  - access/keep-last-administrator: No request removes the last administrator of a root.
  */

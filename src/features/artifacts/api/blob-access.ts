@@ -8,6 +8,7 @@
  */
 
 import type { UserBackend } from '../../../api/access/user-backend.ts';
+import { ownerKeyOf } from '../../../core/access/access-index.ts';
 import { isAllowed, type Principal } from '../../../core/access/principal.ts';
 import { namespaceKind } from '../../../core/kinds/namespace/kind.ts';
 import type { NamespaceSpec } from '../../../core/kinds/namespace/schema.ts';
@@ -44,7 +45,10 @@ export class BlobAccess {
   allow(principal: Principal, sha256: string): void {
     if (this.#isKnown(principal, sha256)) return;
     if (this.#knownCount >= artifactLimits.knownBlobs) this.#forgetOne();
-    this.#known.set(principal.name, (this.#known.get(principal.name) ?? new Set()).add(sha256));
+    this.#known.set(
+      ownerKeyOf(principal),
+      (this.#known.get(ownerKeyOf(principal)) ?? new Set()).add(sha256),
+    );
     this.#knownCount += 1;
   }
 
@@ -56,9 +60,11 @@ export class BlobAccess {
     piece: Uint8Array,
   ): Promise<number> {
     const { principal } = reader;
-    this.#unnamed.add(principal.name, blob, this.#clock.elapsedMs(), () => diskQuotaOf(reader));
+    this.#unnamed.add(ownerKeyOf(principal), blob, this.#clock.elapsedMs(), () =>
+      diskQuotaOf(reader),
+    );
     const maySkip = this.#isKnown(principal, blob.sha256);
-    const sender = { name: `user ${principal.name}`, maySkip };
+    const sender = { name: `user ${ownerKeyOf(principal)}`, maySkip };
     const received = await this.#blobs.receive(blob, from, piece, sender);
     if (received === blob.bytes) this.allow(principal, blob.sha256);
     return received;
@@ -69,16 +75,16 @@ export class BlobAccess {
    * accepted the request.
    */
   async noteNamed(principal: Principal, request: ClientRequest): Promise<void> {
-    if (request.type === 'setObjects') this.#unnamed.remove(principal.name, request.objects);
+    if (request.type === 'setObjects') this.#unnamed.remove(ownerKeyOf(principal), request.objects);
     if (request.type !== 'applyResource' || request.kind !== artifactKind.kind) return;
     const blob = request.spec as BlobReference; // parsed with the schema of its kind
     const files = blob.folder ? await this.#blobs.filesOf(blob).catch(() => []) : [];
-    this.#unnamed.remove(principal.name, [blob, ...files]);
+    this.#unnamed.remove(ownerKeyOf(principal), [blob, ...files]);
   }
 
   /** Like `noteNamed`, for files that another feature now counts towards a quota. */
   releaseUploads(principal: Principal, files: readonly FileBlob[]): void {
-    this.#unnamed.remove(principal.name, files);
+    this.#unnamed.remove(ownerKeyOf(principal), files);
   }
 
   /**
@@ -122,7 +128,7 @@ export class BlobAccess {
   }
 
   #isKnown(principal: Principal, sha256: string): boolean {
-    return seesAll(principal) || this.#known.get(principal.name)?.has(sha256) === true;
+    return seesAll(principal) || this.#known.get(ownerKeyOf(principal))?.has(sha256) === true;
   }
 
   /** Evicts a hash of the user who has the most, so that one user cannot displace the others. */

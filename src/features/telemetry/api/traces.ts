@@ -5,6 +5,7 @@
  *  - traces/own-only: Without `audit.read`, a user sees only the spans that their own requests
  *    caused, about subjects that they may read. Clients choose trace ids, so an id grants nothing.
  */
+
 import type { FastifyReply } from 'fastify';
 import * as z from 'zod/mini';
 import { viewsOf } from '../../../api/access/listings.ts';
@@ -13,6 +14,7 @@ import { seesEvent } from '../../../api/access/visibility.ts';
 import { listsBelow } from '../../../api/child-clusters.ts';
 import { type Api, callSignal, type RouteContext } from '../../../api/context.ts';
 import { list, nodesQuerySchema } from '../../../api/schemas.ts';
+import { ownerKeyOf } from '../../../core/access/access-index.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { traceIdSchema } from '../../../core/model/trace.ts';
 import type { Span } from '../core/records.ts';
@@ -94,7 +96,7 @@ export function traceRoutes(api: Api, context: RouteContext, spans: () => readon
 
 function seesSpan(backend: UserBackend, { subject, user }: Span): boolean {
   const { principal } = backend;
-  if (user !== principal.name && !backend.may('audit.read')) return false;
+  if (user !== ownerKeyOf(principal) && !backend.may('audit.read')) return false;
   return subject === undefined || seesEvent(principal, { subject });
 }
 
