@@ -16,7 +16,7 @@ export class ServerAddresses {
   /** For each lookup in progress, resolves when the lookup has ended or timed out. */
   readonly #lookups = new Map<string, Promise<unknown>>();
 
-  /** `listHosts` returns names and addresses. */
+  /** `listHosts` returns names and addresses, and an empty string for a root's missing parent. */
   constructor(listHosts: () => readonly string[]) {
     this.#listHosts = listHosts;
   }
@@ -28,7 +28,7 @@ export class ServerAddresses {
   }
 
   async list(): Promise<string[]> {
-    const hosts = this.#listHosts();
+    const hosts = this.#listHosts().filter((host) => host !== '');
     // Calls share a lookup and its timeout, or an offline boot would wait once for each network.
     await Promise.all(hosts.map((host) => this.#lookups.get(host) ?? this.#startLookup(host)));
     return hosts.flatMap((host) => this.#known.get(host) ?? []);
