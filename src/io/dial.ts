@@ -9,6 +9,7 @@ import { withoutBrackets } from '../core/base/urls.ts';
 import { connectTls } from './connect-tls.ts';
 import { findProxy, type HostAndPort, ProxyError } from './proxy-settings.ts';
 import { dialThroughProxy } from './proxy-tunnel.ts';
+import { connectToFastest } from './race-addresses.ts';
 
 export interface ClientTlsOptions extends ConnectionOptions {
   /**
@@ -20,23 +21,27 @@ export interface ClientTlsOptions extends ConnectionOptions {
 
 /**
  * Starts connecting to `{ host, port }` or `{ path }`, and returns the socket immediately. The
- * socket emits `connect` or `error`, and with `tls` also `secureConnect`. TLS connections honour
- * `HTTPS_PROXY` and `NO_PROXY`; plain ones lead to instances and neighbours, and are always direct.
+ * socket emits `connect` or `error`, and with `tls` also `secureConnect`. The addresses of a name
+ * are raced. TLS connections honour `HTTPS_PROXY` and `NO_PROXY`; plain ones lead to instances and
+ * neighbours, and are always direct.
  */
 export function dial(to: NetConnectOpts): Socket;
 export function dial(to: TcpNetConnectOpts, tls: ClientTlsOptions): TLSSocket;
 export function dial(to: NetConnectOpts, tls?: ClientTlsOptions): Socket {
-  if (tls === undefined) return connect(to);
-  // The cast is safe, because the overload with `tls` takes only TCP options.
-  const { host = 'localhost', port } = to as TcpNetConnectOpts;
+  // The cast is safe, because a path needs no lookup, and the overload with `tls` takes no path.
+  const tcp = to as TcpNetConnectOpts;
+  if (tls === undefined) return connectToFastest(tcp, (race) => connect({ ...tcp, ...race }));
+  const { host = 'localhost', port } = tcp;
   const destination = { host, port: Number(port) };
   // Server name indication takes host names only (RFC 6066, section 3).
   const options = { servername: isIP(host) ? '' : host, ...to, ...tls };
   try {
     const proxy = findProxy('https', destination);
-    return withReview(options, (final) =>
-      proxy ? dialThroughProxy(proxy, destination, final) : connectTls(final),
-    );
+    return withReview(options, (final) => {
+      if (!proxy) return connectToFastest(tcp, (race) => connectTls({ ...final, ...race }));
+      const toProxy = dial({ host: proxy.host, port: proxy.port, noDelay: true });
+      return dialThroughProxy(toProxy, proxy, destination, final);
+    });
   } catch (error) {
     if (!(error instanceof ProxyError)) throw error;
     return createFailingSocket(error);

@@ -2,7 +2,7 @@
  * TLS through an HTTP proxy with CONNECT (RFC 9110, section 9.3.6). The proxy only relays bytes, so
  * both ends still check each other's certificate.
  */
-import { connect, isIPv6, type Socket } from 'node:net';
+import { isIPv6, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import { limits } from '../core/base/limits/limits.ts';
@@ -15,14 +15,14 @@ const HEAD_END = '\r\n\r\n';
 /**
  * Returns the socket immediately, like a direct dial, so that the caller's timeouts and `destroy`
  * also cover the exchange with the proxy. The socket emits `connect` once the proxy has reached the
- * destination, or fails with a `ProxyError`.
+ * destination, or fails with a `ProxyError`. `tcp` leads to the proxy, and may still be connecting.
  */
 export function dialThroughProxy(
+  tcp: Socket,
   proxy: HttpProxy,
   to: HostAndPort,
   tls: ConnectionOptions,
 ): TLSSocket {
-  const tcp = connect({ host: proxy.host, port: proxy.port, noDelay: true });
   const opened = requestTunnel(tcp, proxy, to);
   const socket = connectTls({ ...tls, socket: relayWhen(opened, tcp) });
   opened.then(

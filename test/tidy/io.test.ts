@@ -48,6 +48,15 @@ test('requests use sendRequest, and connections use dial', () => {
   expect(callsOf(withoutOwnFetch, /^fetch$/)).toEqual([]);
 });
 
+test('inside src/io, only dial and its parts connect', () => {
+  const sockets = { 'node:net': ['connect', 'createConnection'], 'node:tls': ['connect'] };
+  const connecting = shippedFiles().filter((file) => importsAny(file, sockets));
+  const names = connecting.flatMap(({ path }) =>
+    path.startsWith('src/io/') ? basename(path) : [],
+  );
+  expect(names.sort()).toEqual(['connect-tls.ts', 'dial.ts', 'race-addresses.ts']);
+});
+
 test('WebSockets and HTTP/2 sessions never open a connection of their own', () => {
   const lacksConnection = (call: string) => !/\b(agent|createConnection)[,:]/.test(call);
   expect(callsOf(files, /^WebSocket$/, lacksConnection)).toEqual([]);

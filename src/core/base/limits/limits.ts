@@ -127,6 +127,8 @@ export const limits = {
   healthHeaderBytes: 16 * 1024,
   /** Size of the headers with which an HTTP proxy responds to CONNECT. Protects memory. */
   proxyHeaderBytes: 16 * 1024,
+  /** Addresses of one name that are tried for a connection. Protects file descriptors. */
+  dialledAddresses: 16,
   /**
    * Output of a health check command. Protects the node's CPU: further output is read slowly, so
    * the command may time out.
