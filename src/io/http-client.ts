@@ -250,7 +250,10 @@ export type StreamedRequest = ClientRequest;
 export function streamRequest(connection: Duplex, options: RequestOptions): StreamedRequest {
   // The cast is safe, because Node accepts any duplex stream.
   const createConnection = () => connection as Socket;
-  return limitInformational(httpRequest({ ...options, createConnection }));
+  const outgoing = httpRequest({ ...options, createConnection });
+  // Without an agent, Node ignores the `Connection` in a list of headers.
+  outgoing.shouldKeepAlive = true;
+  return limitInformational(outgoing);
 }
 
 function limitInformational(outgoing: ClientRequest): ClientRequest {

@@ -89,14 +89,16 @@ export const connectionLimits = {
   /** Length of the path prefix of a route. Protects the size of messages to clusters. */
   routePathLength: 200,
   /**
-   * Sealed certificates of routes in one message to a cluster. Protects `uplinkMessageBytes`.
-   * Further routes are sent without a certificate.
+   * Sealed certificates and trusted proxies of routes in one message to a cluster. Protects
+   * `uplinkMessageBytes`. Further routes are sent without them.
    */
   routeCertificateBytes: 2 * 1024 * 1024,
   /** The headers of a request or a response at a route. Protects memory. */
   routeHeaderBytes: 32 * 1024,
   /** Pipelined requests on one connection to a route. Protects memory. */
   routeClientRequests: 100,
+  /** Address ranges that one route trusts. Protects the CPU, and the size of a spec. */
+  trustedProxies: 64,
   /** Segments of a path that a route has to decode. Protects the CPU. */
   routePathSegments: 128,
   /**

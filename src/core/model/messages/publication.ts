@@ -4,7 +4,13 @@ import { NAME_HINT } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { FULL_NAME_SOURCE } from '../../base/namespaces.ts';
-import { hostSchema, placeSchema, portNumber, routePathSchema } from '../spec/publish.ts';
+import {
+  hostSchema,
+  placeSchema,
+  portNumber,
+  routePathSchema,
+  trustedProxiesSchema,
+} from '../spec/publish.ts';
 
 /** A pending HTTP-01 challenge (RFC 8555, section 8.3). Neither part is secret. */
 const challengeSchema = z.strictObject({
@@ -47,13 +53,15 @@ const portIdentitySchema = z.strictObject({
 export const publishedPortSchema = z.extend(portIdentitySchema, {
   /** The sealed `certificate` and `key` of a route, like the values of a secret. */
   certificate: z.optional(z.strictObject({ digest: z.string(), texts: z.array(z.string()) })),
+  trustedProxies: z.optional(trustedProxiesSchema),
   /** Only on a port with `redirectTo`. */
   challenges: z.optional(z.array(challengeSchema).check(maxItems(limits.hostChallenges))),
 });
 export type PublishedPort = z.output<typeof publishedPortSchema>;
 
-/** The port without its certificate and challenges, which reports must not contain. */
-export function identityOf({ certificate, challenges, ...port }: PublishedPort): PublishedPort {
+/** The port without the fields that reports must not contain. */
+export function identityOf(published: PublishedPort): PublishedPort {
+  const { certificate, challenges, trustedProxies, ...port } = published;
   return port;
 }
 

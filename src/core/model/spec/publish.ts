@@ -3,6 +3,7 @@ import * as z from 'zod/mini';
 import { NAME_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
+import { isAddress, isSubnet } from '../../base/subnets.ts';
 import { forManifests } from '../compatibility.ts';
 import { connectionScopeSchema } from '../messages/connections.ts';
 import { fullNameSchema } from '../names.ts';
@@ -35,6 +36,17 @@ export const routePathSchema = boundedString(limits.routePathLength).check(
     'expected a path such as /api, without wildcards or a final slash',
   ),
 );
+
+export const trustedProxiesSchema = z
+  .array(
+    boundedString(43).check(
+      z.refine(
+        (range) => isAddress(range) || isSubnet(range),
+        'expected an address, or a range such as 192.0.2.0/24',
+      ),
+    ),
+  )
+  .check(maxItems(limits.trustedProxies));
 
 const entrySchema = z.strictObject({
   /**
@@ -72,6 +84,8 @@ const entrySchema = z.strictObject({
   certificate: z.optional(fullNameSchema),
   /** Whether the user's address is passed to the program in a PROXY protocol header. */
   proxyProtocol: z._default(z.boolean(), false),
+  /** The addresses and ranges of proxies whose X-Forwarded headers a route keeps. */
+  trustedProxies: z.optional(trustedProxiesSchema),
   scope: connectionScopeSchema,
 });
 export type PublishEntry = z.output<typeof entrySchema>;
@@ -99,6 +113,7 @@ function findProblem(entry: PublishEntry): [keyof PublishEntry, string] | null {
     const needsRoute = 'needs a route: add tls: auto, or a path and a certificate';
     if (hasSiteName(host)) return ['host', `${SITE_NAME} ${needsRoute}`];
     if (httpPort !== undefined) return ['httpPort', needsRoute];
+    if (entry.trustedProxies) return ['trustedProxies', needsRoute];
     return port === undefined ? ['port', 'is required, unless the entry has tls or path'] : null;
   }
   if (host === undefined) return ['host', 'is required with tls or path'];

@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { limits } from '../../../core/base/limits/limits.ts';
+import { publishSchema } from '../../../core/model/spec/publish.ts';
 import { convert } from '../../../features/compose/core/testing/convert.ts';
 import { Fleet } from '../../values/core/testing/fleet.ts';
 
@@ -23,6 +25,18 @@ test('https/key-only-where-opened: a site gets only the certificate of its own h
   expect(JSON.stringify(ports).match(/key of \w+/g)).toEqual(['key of ulm']);
   expect(JSON.stringify([...(fleet.root.told.get('ulm') ?? [])])).not.toContain('key of');
   expect(publishedBy(fleet).secretsOf('ulm')).toEqual(['tls-ulm']);
+});
+
+test('a site gets the trusted proxies of its route, which must be address ranges', () => {
+  const fleet = new Fleet('ulm');
+  const trustedProxies = ['192.0.2.0/24', '2001:db8::1'];
+  const route = { host: HOST, tls: 'auto', at: 'per-site' };
+  publish(fleet, 'pos', { ...route, trustedProxies });
+  const ports = publishedBy(fleet).portsOf('ulm');
+  expect(ports.map((port) => port.trustedProxies)).toEqual([trustedProxies, undefined]);
+  const tooMany = Array(limits.trustedProxies + 1).fill('::1');
+  for (const refused of [['cdn.example.org'], ['192.0.2.0/33'], tooMany])
+    expect(publishSchema.safeParse([{ ...route, trustedProxies: refused }]).success).toBe(false);
 });
 
 test('https/one-namespace-per-host: the first claim holds, also against a later site', () => {

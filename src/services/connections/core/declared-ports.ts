@@ -6,8 +6,10 @@
  *  - https/key-only-where-opened: A certificate is attached to the routes of its host and to
  *    nothing else, so only the orchestrators that open them, and those on the way, get its key.
  */
+
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import type { PublishedPort } from '../../../core/model/messages/publication.ts';
+import { identityOf } from '../../../core/model/messages/publication.ts';
 import { regionOfSite } from '../../../core/model/sites/site-path.ts';
 import {
   hasSiteName,
@@ -140,7 +142,7 @@ export function declarePorts(
     const httpPort = httpPortOf(entry);
     if (httpPort === null) continue;
     const challenges = [...(automatic?.challenges ?? [])];
-    const { certificate: _, path: __, ...common } = port;
+    const { path: _, ...common } = identityOf(port);
     const redirect = { ...common, port: httpPort, redirectTo: port.port };
     ports.push({ ...redirect, ...(challenges.length > 0 && { challenges }) });
   }
@@ -211,6 +213,7 @@ function portAt({ at, entry, host, service, site, staysInSite }: Opening): Publi
     service,
     ...(staysInSite && { staysInSite: true as const }),
     ...(isRoute(entry) && { path: entry.path ?? '/' }),
+    ...(entry.trustedProxies && { trustedProxies: entry.trustedProxies }),
     ...(site !== undefined && { site: at === '' ? site : site.slice(at.length + 1) }),
   };
 }

@@ -8,14 +8,14 @@ export function findExcessPorts(ports: readonly PublishedPort[]): ReadonlySet<Pu
   return new Set(findExcess(ports, () => 1, limits.publishedPorts));
 }
 
-/** The routes whose certificates do not fit into the message to their child. */
+/** The routes whose certificates and trusted proxies do not fit into the message to their child. */
 export function findExcessCertificates(
   ports: readonly PublishedPort[],
 ): ReadonlySet<PublishedPort> {
   const byChild = new Map<string, PublishedPort[]>();
   for (const port of ports) {
     const [child] = port.at.split('/');
-    if (child && port.certificate && !byChild.get(child)?.push(port)) byChild.set(child, [port]);
+    if (child && bytesOf(port) > 0 && !byChild.get(child)?.push(port)) byChild.set(child, [port]);
   }
   return new Set(
     [...byChild.values()].flatMap((own) => findExcess(own, bytesOf, limits.routeCertificateBytes)),
@@ -33,10 +33,13 @@ export function withKeptCertificates(
 ): PublishedPort[] {
   let totalBytes = received.reduce((sum, port) => sum + bytesOf(port), 0);
   return received.map((port) => {
-    if (!port.path || bytesOf(port) > 0) return port;
+    if (!port.path || port.certificate?.texts.length) return port;
     const earlier = stored.find(
       (one) =>
-        one.at === port.at && one.host === port.host && bytesOf(one) && haveOneOwner(one, port),
+        one.at === port.at &&
+        one.host === port.host &&
+        one.certificate?.texts.length &&
+        haveOneOwner(one, port),
     );
     if (!earlier?.certificate || totalBytes + bytesOf(earlier) > limits.routeCertificateBytes)
       return port;
@@ -45,8 +48,9 @@ export function withKeptCertificates(
   });
 }
 
-function bytesOf({ certificate }: PublishedPort): number {
-  return certificate?.texts.reduce((sum, text) => sum + text.length, 0) ?? 0;
+function bytesOf({ certificate, trustedProxies = [] }: PublishedPort): number {
+  const texts = [...(certificate?.texts ?? []), ...trustedProxies];
+  return texts.reduce((sum, text) => sum + text.length, 0);
 }
 
 /**

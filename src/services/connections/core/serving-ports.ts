@@ -58,6 +58,7 @@ export function findServingPorts(state: OrchestratorState, key: string): Publish
       service: ABOVE.repeat(level) + name,
       staysInSite: true,
       ...(isRoute(entry) && { path: entry.path ?? '/' }),
+      ...(entry.trustedProxies && { trustedProxies: entry.trustedProxies }),
       ...(hasSiteName(entry.host) && { site: '' }),
     }));
 }

@@ -3,9 +3,11 @@
  *
  *  - https/own-framing: Each request is parsed and written anew, with one header that gives its
  *    length. A message that breaks off is never passed on as complete.
+ *  - https/unchanged-bytes: The bytes of headers, trailers and the status text arrive as they were
+ *    sent. Node reads them as Latin-1, so they must be written in that encoding too.
  */
 import { EventEmitter } from 'node:events';
-import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { IncomingMessage, InformationEvent, OutgoingMessage, ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { join } from '../../../adapters/streams/join.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -13,10 +15,13 @@ import { type StreamedRequest, streamRequest } from '../../../io/http-client.ts'
 import { isUpgrade } from '../../../io/web-socket-proxy.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import {
+  endToEndFields,
   type ForwardedClient,
-  type HeaderFields,
+  type HeaderField,
+  isOffered,
+  offeredProtocols,
   requestHeaders,
-  responseHeaders,
+  requestTrailers,
 } from '../core/forwarded-headers.ts';
 import type { BackendPool } from './backend-pool.ts';
 
@@ -30,6 +35,8 @@ export interface ProxiedRequestComponents {
 
 /** A request with one of these methods and no body may be sent twice (RFC 9110, section 9.2.2). */
 const REPEATABLE = ['GET', 'HEAD', 'OPTIONS'];
+/** With any other method, Node would send a request that has no length as a chunked one. */
+const USUALLY_EMPTY = [...REPEATABLE, 'DELETE', 'TRACE'];
 
 export function respondWith(
   response: ServerResponse,
@@ -57,12 +64,12 @@ export class ProxiedRequest extends EventEmitter {
   readonly remoteAddress: string;
   readonly #components: ProxiedRequestComponents;
   readonly #client: ForwardedClient;
-  /** The header that frames the body. Null if there is no body. */
-  readonly #framing: HeaderFields | null;
-  readonly #isUpgrade: boolean;
+  readonly #hasBody: boolean;
+  /** The protocols to which the program may switch. */
+  readonly #offered: readonly string[];
   #outgoing: StreamedRequest | null = null;
   #isClosed = false;
-  #cancelUploadTimer = (): void => undefined;
+  #stopUpload = (): void => undefined;
   #cancelDownloadTimer = (): void => undefined;
 
   constructor(components: ProxiedRequestComponents, client: ForwardedClient) {
@@ -71,23 +78,24 @@ export class ProxiedRequest extends EventEmitter {
     this.remoteAddress = client.address;
     this.#components = components;
     this.#client = client;
-    this.#framing = framingOf(request);
-    this.#isUpgrade = isUpgrade(request);
+    const { 'content-length': length, 'transfer-encoding': coding, upgrade = '' } = request.headers;
+    this.#hasBody = coding !== undefined || Number(length) > 0;
+    this.#offered = isUpgrade(request) ? offeredProtocols(upgrade) : [];
     response.once('close', () => this.#close());
   }
 
   start(): void {
     const { pool, request } = this.#components;
-    const { 'transfer-encoding': coding = 'chunked', upgrade = '' } = request.headers;
+    const { 'transfer-encoding': coding } = request.headers;
     const method = request.method ?? '';
-    if (!/^[A-Z-]+$/.test(method) || coding.toLowerCase() !== 'chunked')
+    if (!/^[A-Z-]+$/.test(method) || (coding ?? 'chunked').toLowerCase() !== 'chunked')
       this.#fail(501, 'The method or the transfer coding is not supported.');
-    else if (this.#isUpgrade && (upgrade.toLowerCase() !== 'websocket' || this.#framing))
-      this.#fail(400, 'Only an upgrade to WebSocket without a body is supported.');
+    else if (coding && isUpgrade(request))
+      this.#fail(411, 'The body of a request with Upgrade needs a Content-Length.');
     else if (!pool.admit(this)) this.#fail(503, 'The service has too many requests.');
     else {
-      const idle = this.#isUpgrade ? undefined : pool.takeIdle();
-      if (idle) this.#send(idle, this.#framing === null && REPEATABLE.includes(method));
+      const idle = this.#offered.length > 0 ? undefined : pool.takeIdle();
+      if (idle) this.#send(idle, !this.#hasBody && REPEATABLE.includes(method));
       else this.#connectAndSend();
     }
   }
@@ -101,7 +109,7 @@ export class ProxiedRequest extends EventEmitter {
   #close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#cancelUploadTimer();
+    this.#stopUpload();
     this.#cancelDownloadTimer();
     // This has no effect once the connection has been freed for the next request.
     this.#outgoing?.destroy();
@@ -138,15 +146,17 @@ export class ProxiedRequest extends EventEmitter {
   /** `mayRepeat`: the program may have closed this idle connection just now. */
   #send(connection: Duplex, mayRepeat: boolean): void {
     const { pool, request } = this.#components;
-    const headers = Object.assign(requestHeaders(request.headers, this.#client), this.#framing);
-    headers.connection = this.#isUpgrade ? 'upgrade' : 'keep-alive';
-    if (this.#isUpgrade) headers.upgrade = 'websocket';
+    const mayUpgrade = this.#offered.length > 0;
+    const headers = requestHeaders(request.rawHeaders, this.#client);
+    headers.push(...framingOf(request), ['connection', mayUpgrade ? 'upgrade' : 'keep-alive']);
+    if (mayUpgrade) headers.push(['upgrade', this.#offered.join(', ')]);
+    if (/\btrailers\b/i.test(String(request.headers.te))) headers.push(['te', 'trailers']);
     let outgoing: StreamedRequest;
     try {
       outgoing = streamRequest(connection, {
         method: request.method,
         path: request.url,
-        headers,
+        headers: headers.flat(),
         maxHeaderSize: limits.routeHeaderBytes,
       });
     } catch {
@@ -159,7 +169,7 @@ export class ProxiedRequest extends EventEmitter {
     connection.once('free', () => {
       this.#outgoing = null;
       // A program that has refused an upgrade may no longer read the connection as HTTP.
-      if (this.#isUpgrade) connection.destroy();
+      if (mayUpgrade) connection.destroy();
       else pool.release(connection);
     });
     outgoing.on('error', () => undefined); // `close` follows
@@ -168,52 +178,86 @@ export class ProxiedRequest extends EventEmitter {
       if (mayRepeat) this.#connectAndSend();
       else this.#fail(502, 'The service sent no valid response.');
     });
+    outgoing.on('information', (interim) => this.#inform(interim));
     outgoing.once('response', (incoming) => {
       hasResponse = true;
       this.#respond(incoming, connection);
     });
-    if (this.#isUpgrade)
+    if (mayUpgrade)
       outgoing.once('upgrade', (incoming, _, head) => {
-        hasResponse = true;
-        this.#switchProtocols(incoming, connection, head);
+        hasResponse = isOffered(incoming.headers.upgrade ?? '', this.#offered);
+        if (hasResponse) this.#switchProtocols(incoming, connection, head);
+        else connection.destroy();
       });
-    if (this.#framing) this.#upload(outgoing);
+    if (this.#hasBody) this.#upload(outgoing);
     else outgoing.end();
   }
 
   #upload(outgoing: StreamedRequest): void {
     const { clock, request } = this.#components;
+    // Node leaves the body of an upgrade in the socket. What follows it must wait for status 101.
+    const body = isUpgrade(request) ? request.socket : request;
+    let bytesLeft = Number(request.headers['content-length'] ?? Number.POSITIVE_INFINITY);
+    let cancelTimer = (): void => undefined;
     const awaitClient = (): void => {
-      this.#cancelUploadTimer();
-      if (this.#isClosed || request.readableEnded) return;
-      this.#cancelUploadTimer = clock.startTimer(limits.routeStallMs, () => this.destroy());
-      request.resume();
+      cancelTimer();
+      cancelTimer = clock.startTimer(limits.routeStallMs, () => this.destroy());
+      body.resume();
     };
-    request.on('data', (bytes: Buffer) => {
-      if (this.#isClosed || outgoing.write(bytes)) awaitClient();
-      else {
-        this.#cancelUploadTimer();
-        request.pause();
-      }
-    });
-    outgoing.on('drain', awaitClient);
-    request.once('end', () => {
-      this.#cancelUploadTimer();
+    const finish = (): void => {
+      this.#stopUpload();
+      outgoing.addTrailers(requestTrailers(request.rawTrailers));
       outgoing.end();
-    });
-    outgoing.flushHeaders();
+    };
+    const pass = (bytes: Buffer): void => {
+      const own = bytes.subarray(0, bytesLeft);
+      bytesLeft -= own.length;
+      const hasCapacity = outgoing.write(own);
+      if (body !== request && bytesLeft === 0) {
+        finish();
+        body.pause().unshift(bytes.subarray(own.length));
+      } else if (hasCapacity) awaitClient();
+      else {
+        cancelTimer();
+        body.pause();
+      }
+    };
+    this.#stopUpload = () => {
+      cancelTimer();
+      body.off('data', pass);
+      request.off('end', finish);
+      outgoing.off('drain', awaitClient);
+    };
+    body.on('data', pass);
+    if (body === request) request.once('end', finish);
+    outgoing.on('drain', awaitClient);
+    flushHead(outgoing);
     awaitClient();
   }
 
+  /** Node has sent its own "100 Continue". The others are hints, which a slow client can miss. */
+  #inform(interim: InformationEvent): void {
+    const { httpVersion, socket } = this.#components.request;
+    if (interim.statusCode !== 100 && httpVersion === '1.1' && !socket.writableNeedDrain)
+      writeInterim(socket, interim, []);
+  }
+
   #respond(incoming: IncomingMessage, connection: Duplex): void {
-    const { response } = this.#components;
+    const { request, response } = this.#components;
+    const { headers, statusCode = 0 } = incoming;
+    const { 'content-length': length, 'transfer-encoding': coding, trailer } = headers;
     incoming.on('error', () => this.destroy());
+    const fields = endToEndFields(incoming.rawHeaders);
+    const hasBody = request.method !== 'HEAD' && statusCode !== 204 && statusCode !== 304;
+    // The length comes last, because Node recodes a Content-Disposition that follows it.
+    if (length) fields.push(['content-length', length]);
+    else if (trailer && hasBody && response.useChunkedEncodingByDefault)
+      fields.push(['trailer', trailer]);
     try {
-      const { headers, statusCode = 0 } = incoming;
       if (statusCode < 200) throw new Error('not a final status');
-      response.writeHead(statusCode, responseHeaders(headers));
+      response.writeHead(statusCode, statusTextOf(incoming), fields.flat());
       // The first bytes of an event stream may take a while.
-      if (!headers['content-length']) response.flushHeaders();
+      if (!length) flushHead(response);
     } catch {
       this.destroy();
       return;
@@ -228,29 +272,50 @@ export class ProxiedRequest extends EventEmitter {
       incoming.resume();
     });
     incoming.once('end', () => {
+      response.addTrailers(endToEndFields(incoming.rawTrailers));
       // Node takes a broken connection for the end of a response that has no length.
-      const { 'content-length': length, 'transfer-encoding': coding } = incoming.headers;
       if (!length && !coding && connection.errored) this.destroy();
       else response.end();
       this.#limitDownload();
     });
   }
 
-  #switchProtocols({ headers }: IncomingMessage, connection: Duplex, head: Buffer): void {
+  #switchProtocols(incoming: IncomingMessage, connection: Duplex, head: Buffer): void {
     const user: Duplex = this.#components.request.socket;
-    const fields = { ...responseHeaders(headers), connection: 'upgrade', upgrade: 'websocket' };
-    const lines = Object.entries(fields).flatMap(([name, values]) =>
-      [values].flat().map((value) => `${name}: ${value}\r\n`),
-    );
-    user.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`, 'latin1');
+    this.#stopUpload();
+    writeInterim(user, incoming, [
+      ['connection', 'upgrade'],
+      ['upgrade', incoming.headers.upgrade ?? ''],
+    ]);
     user.write(head);
     this.#outgoing = null;
     join(user, connection);
   }
 }
 
-function framingOf(request: IncomingMessage): HeaderFields | null {
-  const { 'content-length': length, 'transfer-encoding': coding } = request.headers;
-  if (length !== undefined) return Number(length) === 0 ? null : { 'content-length': length };
-  return coding === undefined ? null : { 'transfer-encoding': 'chunked' };
+function framingOf({ headers, method = '' }: IncomingMessage): HeaderField[] {
+  const { 'content-length': length, 'transfer-encoding': coding, trailer } = headers;
+  if (coding === undefined)
+    return length || !USUALLY_EMPTY.includes(method) ? [['content-length', length ?? '0']] : [];
+  const chunked: HeaderField = ['transfer-encoding', 'chunked'];
+  return trailer ? [chunked, ['trailer', trailer]] : [chunked];
+}
+
+/** Node's `flushHeaders` would write UTF-8. */
+function flushHead(message: OutgoingMessage): void {
+  message.write('', 'latin1');
+}
+
+type ResponseHead = Pick<IncomingMessage, 'rawHeaders' | 'statusCode' | 'statusMessage'>;
+
+/** Node's parser accepts control characters here, which HTTP does not allow. */
+function statusTextOf({ statusMessage = '' }: ResponseHead): string {
+  return statusMessage.replace(/[^\t -~\x80-\xff]/g, ' ');
+}
+
+/** Writes a response with a status below 200, for which Node 20 has no general method. */
+function writeInterim(user: Duplex, head: ResponseHead, own: readonly HeaderField[]): void {
+  const lines = [...endToEndFields(head.rawHeaders), ...own].map((field) => field.join(': '));
+  const status = `HTTP/1.1 ${head.statusCode} ${statusTextOf(head)}`;
+  user.write([status, ...lines, '', ''].join('\r\n'), 'latin1');
 }

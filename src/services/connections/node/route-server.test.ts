@@ -64,8 +64,8 @@ async function start(handler: Handler = echo) {
   const certificate = { digest: '1', texts: [JSON.stringify(values)] };
   const route = { at: '', port: 443, host: HOST, proxyProtocol: false, service: 'shop' };
   routes.update([
-    { ...route, certificate, path: '/' },
-    { ...route, certificate, path: '/api', service: 'api' },
+    { ...route, certificate, path: '/', trustedProxies: ['127.0.0.2', '::/0'] },
+    { ...route, certificate, path: '/api', service: 'api', trustedProxies: ['::1', '127.0.0.0/8'] },
     { ...route, certificate, path: '/', host: 'blog.example.org', service: 'blog' },
     { ...route, port: 80, redirectTo: 443, challenges: [{ token: 't', response: 't.key' }] },
   ]);
@@ -82,9 +82,9 @@ const get = (path: string) => head(`GET ${path}`, 'Connection: close');
 function exchange(socket: Duplex, request: string): Promise<string> {
   let received = '';
   socket.on('data', (bytes) => {
-    received += bytes;
+    received += bytes.toString('latin1');
   });
-  socket.write(request);
+  socket.write(request, 'latin1');
   return new Promise((resolve) => socket.once('close', () => resolve(received)));
 }
 
@@ -104,6 +104,123 @@ test('https/own-forwarded-headers: a client cannot set or remove them', async ()
   });
 });
 
+test('https/own-forwarded-headers: those of a trusted proxy are kept and extended', async () => {
+  const { open, seen } = await start();
+  const sent = [
+    'For: 192.0.2.1, 192.0.2.2',
+    'For: 192.0.2.3',
+    'Proto: http',
+    'Host: cdn',
+    'Ssl: a',
+  ];
+  const headers = [...sent.map((one) => `X-Forwarded-${one}`), 'X_Forwarded_For: a'];
+  const requests = head('GET /api', ...headers) + head('GET /', ...headers) + get('/api');
+  await exchange(open(), requests);
+  const forwarded = seen.requests.map(({ headers }) =>
+    Object.entries(headers).flatMap(([name, value]) => (name.startsWith('x') ? value : [])),
+  );
+  expect(forwarded).toEqual([
+    ['192.0.2.1, 192.0.2.2, 192.0.2.3, 127.0.0.1', 'cdn', '443', 'http'],
+    ['127.0.0.1', HOST, '443', 'https'],
+    ['127.0.0.1', HOST, '443', 'https'],
+  ]);
+});
+
+/** UTF-8, and bytes that are not valid in it. */
+const BYTES = `${Buffer.from('März 5€').toString('latin1')} \xe4\xff\x85\xa0`;
+const FIELDS = ['Content-Disposition', 'ETag', 'ETag', 'Set-Cookie', 'Cookie', '__proto__']
+  .map((name) => `${name}: ${BYTES}`)
+  .join('\r\n');
+const CHUNKS = `2\r\nok\r\n0\r\nSum: ${BYTES}\r\n\r\n`;
+const CHUNKED = 'Transfer-Encoding: chunked\r\nTrailer: Sum';
+
+test.each([
+  ['a length', 'GET', 200, 'Content-Length: 2', 'ok'],
+  ['chunks and trailers', 'GET', 200, CHUNKED, CHUNKS],
+  ['no framing', 'GET', 200, 'Expect: a', ''],
+  ['an empty body', 'GET', 200, 'Content-Length: 0', ''],
+  ['a length, to HEAD', 'HEAD', 200, 'Content-Length: 2', ''],
+  ['chunks, to HEAD', 'HEAD', 200, CHUNKED, ''],
+  ['no content', 'GET', 204, 'Trailer: Sum', ''],
+  ['no change', 'GET', 304, 'Content-Length: 2', ''],
+  ['early hints', 'GET', 103, 'Link: </a>', 'HTTP/1.1 204 Done\r\n'],
+])('https/unchanged-bytes: a response with %s', async (_, method, status, framing, body) => {
+  const line = `HTTP/1.1 ${status} ${BYTES}\r\n`;
+  const sent = `${line}${framing}\r\n${FIELDS}\r\n\r\n${body}${status < 200 ? '\r\n' : ''}`;
+  const { open } = await start(({ socket }) => socket.end(sent, 'latin1'));
+  const received = await exchange(open(), head(`${method} /`, 'Connection: close'));
+  for (const part of [line, FIELDS, `\r\n\r\n${body}`]) expect(received).toContain(part);
+  expect(await exchange(open(), head(`${method} /`).replace('1.1', '1.0'))).toMatch(/^\S+ [23]/);
+});
+
+test.each([
+  ['no body', 'GET', 'Accept: a', ''],
+  ['no body or length', 'POST', 'Accept: a', ''],
+  ['a length', 'POST', 'Content-Length: 2', 'ok'],
+  ['chunks and trailers', 'POST', CHUNKED, CHUNKS.replace('Sum', 'X-Forwarded-For: a\r\nSum')],
+])('https/unchanged-bytes: a request with %s', async (_, method, framing, body) => {
+  const { open, program, seen } = await start();
+  let received = '';
+  program.on('connection', (socket: Socket) =>
+    socket.on('data', (bytes) => {
+      received += bytes.toString('latin1');
+    }),
+  );
+  await exchange(open(), head(`${method} /`, framing, FIELDS, 'Connection: close') + body);
+  expect(received).toContain(FIELDS);
+  expect(received.includes('chunked')).toBe(framing === CHUNKED);
+  expect(seen.requests[0]?.rawTrailers).toEqual(framing === CHUNKED ? ['Sum', BYTES] : []);
+});
+
+/** The program switches to `protocol`, and then echoes. Returns the requests that it has got. */
+function acceptUpgrades({ program }: Awaited<ReturnType<typeof start>>, protocol: string) {
+  const requests: IncomingMessage[] = [];
+  program.on('upgrade', (request, socket, first) => {
+    requests.push(request);
+    const lines = ['HTTP/1.1 101 OK', FIELDS, 'Connection: upgrade', `Upgrade: ${protocol}`];
+    socket.on('error', () => {}).write(`${lines.join('\r\n')}\r\n\r\n`, 'latin1');
+    socket.write(first);
+    socket.pipe(socket);
+  });
+  return requests;
+}
+
+test.each(['', 'body', 'long'.repeat(50_000)])('any upgrade passes, with body %#', async (body) => {
+  const started = await start();
+  const requests = acceptUpgrades(started, 'Control/2');
+  const offer = ['Connection: upgrade', 'Upgrade: h2c, control/2, other', FIELDS];
+  const socket = started.open();
+  const request = head('POST /', `Content-Length: ${body.length}`, ...offer);
+  const received = exchange(socket, `${request}${body}early `);
+  socket.once('data', () => socket.end('late'));
+  const lines = ['HTTP/1.1 101 OK', FIELDS, 'connection: upgrade', 'upgrade: Control/2'];
+  expect(await received).toBe(`${lines.join('\r\n')}\r\n\r\n${body}early late`);
+  expect(requests[0]?.headers).toMatchObject({ upgrade: 'control/2, other', cookie: BYTES });
+});
+
+test.each(['h2c', 'H2C', 'HTTP/2.0', 'TLS/1.2, HTTP/1.1'])(
+  'https/no-requests-in-upgrades: a request that offers %s is served as HTTP/1.1',
+  async (protocol) => {
+    const started = await start();
+    const upgrades = acceptUpgrades(started, protocol);
+    const offer = head(
+      'POST /',
+      'Connection: upgrade',
+      `Upgrade: ${protocol}`,
+      'Content-Length: 2',
+    );
+    expect(await exchange(started.open(), `${offer}ok${get('/api')}`)).toContain('"body":"ok"');
+    expect([upgrades.length, started.seen.requests.length]).toEqual([0, 1]);
+  },
+);
+
+test('https/no-requests-in-upgrades: a program cannot switch to another protocol', async () => {
+  const started = await start();
+  acceptUpgrades(started, 'h2c');
+  const offer = head('GET /', 'Connection: upgrade', 'Upgrade: websocket, h2c');
+  expect(await exchange(started.open(), offer + get('/api'))).toMatch(/^HTTP\/1.1 502 /);
+});
+
 test('https/host-is-server-name: another host is misdirected', async () => {
   const { open, seen } = await start();
   expect(await exchange(open(), get('/').replace('shop', 'blog'))).toContain(' 421 ');
@@ -115,7 +232,7 @@ test.each([
   ['two lengths', 400, ['Content-Length: 4', 'Content-Length: 5']],
   ['a space before the colon', 400, ['Transfer-Encoding : chunked']],
   ['another coding', 501, ['Transfer-Encoding: gzip, chunked']],
-  ['an upgrade to h2c', 400, ['Connection: upgrade', 'Upgrade: h2c']],
+  ['a chunked upgrade', 411, ['Connection: upgrade', 'Upgrade: a', 'Transfer-Encoding: chunked']],
   ['huge headers', 431, [`Cookie: ${'a'.repeat(limits.routeHeaderBytes)}`]],
 ])('a request with %s is refused', async (_, status, headers) => {
   const { open, seen } = await start();
@@ -134,7 +251,9 @@ test('https/own-framing: a body is never read as a request', async () => {
   expect(await exchange(open(), chunked + chunks)).toContain('"body":"GET /smug');
   const upgrade = head('GET /', 'Connection: upgrade', 'Upgrade: websocket');
   expect(await exchange(open(), upgrade + body)).toContain(' 200 ');
-  expect(seen.requests.map(({ url }) => url)).toEqual(['/', '/', '/']);
+  const refused = head('POST /', 'Connection: upgrade', 'Upgrade: other', 'Content-Length: 2');
+  expect(await exchange(open(), `${refused}ok${body}`)).toContain('"body":"ok"');
+  expect(seen.requests.map(({ url }) => url)).toEqual(['/', '/', '/', '/']);
 });
 
 test('https/own-framing: an upload that breaks off does not look complete', async () => {

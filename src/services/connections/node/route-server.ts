@@ -15,6 +15,7 @@ import {
 import type { Duplex } from 'node:stream';
 import { createServer as createTlsServer, type Server, type TLSSocket } from 'node:tls';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { subnetContains } from '../../../core/base/subnets.ts';
 import {
   identityOf,
   type PortFailure,
@@ -51,6 +52,8 @@ interface RouteClient {
   /** The server name. Null on a plain HTTP port. */
   readonly host: string | null;
   readonly requests: Set<ProxiedRequest>;
+  /** Whether a route trusts this client as a proxy. Too slow to decide for each request. */
+  readonly trust: WeakMap<PublishedPort, boolean>;
   cancelIdleTimer: () => void;
 }
 
@@ -171,10 +174,11 @@ export class RouteServer implements HttpRoutes {
   #addClient(socket: UserConnection, port: number, host: string | null): void {
     const client: RouteClient = {
       socket,
-      address: socket.remoteAddress ?? '',
+      address: (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, ''),
       port,
       host,
       requests: new Set(),
+      trust: new WeakMap(),
       cancelIdleTimer: () => undefined,
     };
     this.#clients.set(socket, client);
@@ -222,15 +226,19 @@ export class RouteServer implements HttpRoutes {
     }
     const target = route ? targetOfPort(route) : '';
     const pool = this.#pools.get(target);
-    if (!pool) {
+    if (!route || !pool) {
       respondWith(response, 404, 'No route has this path.\n');
       return;
     }
     const { clock } = this.#components;
     const connect = () => this.#components.connect(target, client.socket);
+    const { address, port, trust } = client;
+    const isTrustedProxy =
+      trust.get(route) ?? (route.trustedProxies ?? []).some((one) => subnetContains(one, address));
+    trust.set(route, isTrustedProxy);
     const proxied = new ProxiedRequest(
       { clock, connect, pool, request, response },
-      { address: client.address, authority, port: client.port },
+      { address, authority, isTrustedProxy, port },
     );
     client.requests.add(proxied);
     proxied.once('close', () => {
