@@ -93,7 +93,7 @@ export async function describeService(
     ...instances
       .filter((instance) => instance.refusals.length > 0)
       .map((instance) => refusals(instance, context)),
-    section('Spec', printable(formatYaml(writtenSpec(service.spec)))),
+    section('Spec', formatYaml(writtenSpec(service.spec))),
     eventSection(events, new Set(subjects), context),
   ].join('');
 }
@@ -126,7 +126,7 @@ export async function describeResource(
   );
   return [
     formatFields(fields.filter(([, value]) => value !== '')),
-    section('Spec', printable(formatYaml(writtenSpecOf(kind.kind, resource.spec)))),
+    section('Spec', formatYaml(writtenSpecOf(kind.kind, resource.spec))),
     eventSection(events, new Set([`${kind.singular}/${name}`]), context),
   ].join('');
 }

@@ -2,7 +2,9 @@
  * The environment of the command line: streams, variables, clock, machine. Tests run the whole
  * program with their own.
  */
+
 import type { Readable, Writable } from 'node:stream';
+import { replaceUnprintable } from '../core/base/unprintable.ts';
 
 /** A stream that may be a terminal. */
 export type Output = Writable & {
@@ -66,12 +68,11 @@ export function wantsColour(
 }
 
 /**
- * Replaces control characters and invisible characters, except tabs and line endings. Names and
- * reasons can come from other machines and from services, which must not be able to control the
- * terminal, or to reverse or hide text in it.
+ * Marks the unprintable characters. Names and reasons can come from other machines and from
+ * services, which must not be able to control the terminal.
  */
 export function printable(text: string): string {
-  return text.replace(/(?![\t\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, '\u{fffd}');
+  return replaceUnprintable(text, () => '\u{fffd}');
 }
 
 /** The environment of this process. */

@@ -1,5 +1,7 @@
 /** Writes log lines to stderr: as JSON (pino) for programs, or as readable lines for a terminal. */
+
 import { pino } from 'pino';
+import { escapeUnprintable } from '../../core/base/unprintable.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { RecentLines } from './recent-lines.ts';
 
@@ -58,10 +60,7 @@ export function formatLine(level: string, fields: LogFields, message: string): s
  * terminal. JSON escapes only those below U+0020.
  */
 export function escapeControls(text: string): string {
-  return text.replace(
-    /\p{Cc}/gu,
-    (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
+  return escapeUnprintable(text).replaceAll('\t', '\\u0009').replaceAll('\n', '\\u000a');
 }
 
 function quoted(value: unknown): string {

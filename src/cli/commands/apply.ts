@@ -24,6 +24,7 @@ import {
   fileOption,
   type UpdateWaitFlags,
 } from '../options.ts';
+import { formatJson } from '../output/json.ts';
 import { painter } from '../output/painter.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
 import { consequenceOf } from '../texts/consequence.ts';
@@ -177,7 +178,7 @@ function report(
   { output, dryRun }: ApplyFlags,
 ): void {
   if (output === 'json') {
-    shell.stdout.write(`${JSON.stringify({ items: results }, null, 2)}\n`);
+    shell.stdout.write(formatJson({ items: results }));
     return;
   }
   const paint = painter(wantsColour(shell));

@@ -1,4 +1,5 @@
 /** `tendril audit list | verify` */
+
 import type { Command } from 'commander';
 import { list } from '../../api/schemas.ts';
 import { limits } from '../../core/base/limits/limits.ts';
@@ -8,6 +9,7 @@ import { withClient } from '../connect.ts';
 import { Exit } from '../exit-codes.ts';
 import { addExamples, addOutputOption, durationOption, wholeNumber } from '../options.ts';
 import { formatAuditRecords, formatAuditVerdict } from '../output/audit-records.ts';
+import { formatJson } from '../output/json.ts';
 import type { Shell } from '../shell.ts';
 import { cellContext } from './get.ts';
 
@@ -33,7 +35,7 @@ export function register(program: Command, shell: Shell): void {
     );
   const get = (command: Command, path: string) =>
     withClient(shell, command, ({ transport }) => transport.json('GET', path));
-  const writeJson = (value: unknown) => shell.stdout.write(`${JSON.stringify(value, null, 2)}\n`);
+  const writeJson = (value: unknown) => shell.stdout.write(formatJson(value));
 
   const listing = addOutputOption(group.command('list'), ['text', 'json'])
     .description(

@@ -1,4 +1,5 @@
 /** `tendril context list | use | add | delete` */
+
 import { type Command, InvalidArgumentError } from 'commander';
 import { CodedError } from '../../core/model/errors.ts';
 import { parseToken } from '../../core/model/token.ts';
@@ -14,6 +15,7 @@ import {
 import { type ConnectionFlags, checkNamespace, chooseTarget } from '../context/target.ts';
 import { HintedError } from '../hinted-error.ts';
 import { addExamples, addOutputOption } from '../options.ts';
+import { formatJson } from '../output/json.ts';
 import { formatTable } from '../output/table.ts';
 import type { Shell } from '../shell.ts';
 
@@ -38,7 +40,7 @@ export function register(program: Command, shell: Shell): void {
       servers,
       current: name === currentContext,
     }));
-    if (output === 'json') shell.stdout.write(`${JSON.stringify({ items: rows }, null, 2)}\n`);
+    if (output === 'json') shell.stdout.write(formatJson({ items: rows }));
     else if (output === 'name') shell.stdout.write(rows.map(({ name }) => `${name}\n`).join(''));
     else if (rows.length > 0)
       shell.stdout.write(

@@ -95,7 +95,7 @@ export function formatDiff(paint: Painter, name: string, before: string, after: 
     after,
   );
   const lines = patch.split('\n').filter((line) => !/^=+$/.test(line));
-  return lines.map((line) => paintLine(paint, printable(line).trimEnd())).join('\n');
+  return lines.map((line) => paintLine(paint, printable(line === ' ' ? '' : line))).join('\n');
 }
 
 function paintLine(paint: Painter, line: string): string {

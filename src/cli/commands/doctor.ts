@@ -1,4 +1,5 @@
 /** `tendril doctor` */
+
 import type { Command } from 'commander';
 import { checksOfNode } from '../../services/conditions/cli/node-checks.ts';
 import { withClient } from '../connect.ts';
@@ -9,6 +10,7 @@ import { checkConnection } from '../doctor/connection-checks.ts';
 import { checkMachine } from '../doctor/machine-checks.ts';
 import { Exit } from '../exit-codes.ts';
 import { addExamples, addOutputOption } from '../options.ts';
+import { formatJson } from '../output/json.ts';
 import { type Painter, painter } from '../output/painter.ts';
 import { LINE_WIDTH, wrapText } from '../output/wrap-text.ts';
 import { printable, type Shell, wantsColour } from '../shell.ts';
@@ -39,8 +41,7 @@ export function register(program: Command, shell: Shell): void {
         : await checkHere(shell, flags);
       const checks = groups.flatMap(([, group]) => group);
       const width = shell.stdout.isTTY ? LINE_WIDTH : undefined;
-      if (flags.output === 'json')
-        shell.stdout.write(`${JSON.stringify({ items: checks }, null, 2)}\n`);
+      if (flags.output === 'json') shell.stdout.write(formatJson({ items: checks }));
       else
         shell.stdout.write(
           groups

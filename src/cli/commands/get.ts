@@ -1,4 +1,5 @@
 /** `tendril get KIND [NAME...]` */
+
 import type { Command } from 'commander';
 import { DEFAULT_NAMESPACE } from '../../core/base/namespaces.ts';
 import { splitServiceKey } from '../../core/base/parent-key.ts';
@@ -30,6 +31,7 @@ import {
   selectorOption,
 } from '../options.ts';
 import { type CellContext, type Grid, SITE_HEAD } from '../output/columns.ts';
+import { formatJson } from '../output/json.ts';
 import { type NamespaceLayout, withNamespace } from '../output/namespace-rows.ts';
 import { painter } from '../output/painter.ts';
 import { COLUMN_GAP, formatTable, widthsOf, wrapLastColumn } from '../output/table.ts';
@@ -289,7 +291,7 @@ async function formatEntries(
   if (output === 'name')
     return entries.map((entry) => printable(`${kind}/${entry.name}\n`)).join('');
   if (output === 'json')
-    return `${JSON.stringify(single ? entries[0]?.view : { items: entries.map((entry) => entry.view) }, null, 2)}\n`;
+    return formatJson(single ? entries[0]?.view : { items: entries.map((entry) => entry.view) });
   if (output === 'yaml') {
     const { formatYamlDocuments } = await import('../output/document.ts');
     return formatYamlDocuments(entries.map((entry) => entry.document()));
@@ -407,7 +409,7 @@ async function formatChange(
   output: OutputFormat,
 ): Promise<string> {
   if (output === 'name') return printable(`${kind}/${entry.name}\n`);
-  if (output === 'json') return `${JSON.stringify(entry.view)}\n`;
+  if (output === 'json') return formatJson(entry.view, 0);
   const { formatYaml } = await import('../output/document.ts');
   return `---\n${formatYaml(entry.document())}`;
 }

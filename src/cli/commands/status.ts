@@ -14,6 +14,7 @@ import { Exit } from '../exit-codes.ts';
 import { addExamples, addOutputOption } from '../options.ts';
 import { formatAge } from '../output/age.ts';
 import { formatFields } from '../output/fields.ts';
+import { formatJson } from '../output/json.ts';
 import { type Painter, painter } from '../output/painter.ts';
 import { lineWidthOf } from '../output/wrap-text.ts';
 import { readableNamespaces } from '../readable-namespaces.ts';
@@ -38,7 +39,7 @@ export function register(program: Command, shell: Shell): void {
           const group = hasNoQuorum ? first : await client.group();
           shell.stdout.write(
             flags.output === 'json'
-              ? `${JSON.stringify({ group }, null, 2)}\n`
+              ? formatJson({ group })
               : formatLeaderless(group, client.transport.destination, painter(wantsColour(shell))),
           );
           throw new Exit('failed');
@@ -54,7 +55,7 @@ export function register(program: Command, shell: Shell): void {
         const all = Object.assign({}, status, ...parts.map(({ fields }) => fields));
         shell.stdout.write(
           flags.output === 'json'
-            ? `${JSON.stringify(all, null, 2)}\n`
+            ? formatJson(all)
             : formatStatus(
                 status,
                 client.transport.destination,

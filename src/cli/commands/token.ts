@@ -19,6 +19,7 @@ import { withClient, withTransport } from '../connect.ts';
 import { chooseTarget } from '../context/target.ts';
 import { nameOf } from '../kinds.ts';
 import { addExamples, addOutputOption, durationOption, wholeNumber } from '../options.ts';
+import { formatJson } from '../output/json.ts';
 import type { Shell } from '../shell.ts';
 import { type GetFlags, show } from './get.ts';
 
@@ -79,9 +80,7 @@ export function register(program: Command, shell: Shell): void {
         ttl: flags.ttl === undefined ? undefined : formatDuration(flags.ttl),
         uses: flags.uses,
       });
-      shell.stdout.write(
-        flags.output === 'json' ? `${JSON.stringify(created, null, 2)}\n` : `${created.token}\n`,
-      );
+      shell.stdout.write(flags.output === 'json' ? formatJson(created) : `${created.token}\n`);
       await explainToken(shell, client.transport, { ...flags, token: created.token });
     }),
   );

@@ -1,4 +1,5 @@
 /** `tendril user create | list | delete | grant | revoke` */
+
 import { type Command, Option } from 'commander';
 import { describeBinding } from '../../core/access/describe-binding.ts';
 import { formatDuration } from '../../core/base/duration.ts';
@@ -10,6 +11,7 @@ import { HintedError } from '../hinted-error.ts';
 import { nameOf } from '../kinds.ts';
 import { addExamples, addOutputOption, aliasOption, durationOption } from '../options.ts';
 import { formatTime } from '../output/age.ts';
+import { formatJson } from '../output/json.ts';
 import { grantRole, type RoleInScope, revokeRole } from '../role-bindings.ts';
 import type { Shell } from '../shell.ts';
 import { type GetFlags, show } from './get.ts';
@@ -76,7 +78,7 @@ function registerCreate(group: Command, shell: Shell): void {
       const role = roleOf(called);
       const created = await createUser(client, name, role, flags.ttl);
       if (flags.output === 'json') {
-        shell.stdout.write(`${JSON.stringify({ user: name, ...created }, null, 2)}\n`);
+        shell.stdout.write(formatJson({ user: name, ...created }));
         return;
       }
       const end = formatTime(created.expiresAtMs ?? 0);

@@ -1,4 +1,5 @@
 /** `tendril whoami` */
+
 import type { Command } from 'commander';
 import { describeBinding, describeScope } from '../../core/access/describe-binding.ts';
 import type { Whoami } from '../../core/model/views/whoami.ts';
@@ -7,6 +8,7 @@ import { withTransport } from '../connect.ts';
 import { addExamples, addOutputOption } from '../options.ts';
 import { formatAge } from '../output/age.ts';
 import { type Field, formatFields } from '../output/fields.ts';
+import { formatJson } from '../output/json.ts';
 import { wrapText } from '../output/wrap-text.ts';
 import type { Shell } from '../shell.ts';
 
@@ -23,9 +25,7 @@ export function register(program: Command, shell: Shell): void {
       const user = await withTransport(shell, called, (transport) =>
         new UserClient(transport).whoami(),
       );
-      shell.stdout.write(
-        output === 'json' ? `${JSON.stringify(user, null, 2)}\n` : formatFields(fieldsOf(user)),
-      );
+      shell.stdout.write(output === 'json' ? formatJson(user) : formatFields(fieldsOf(user)));
     },
   );
 }

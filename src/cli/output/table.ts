@@ -61,6 +61,7 @@ function padded(cell: string, width: number): string {
 }
 
 function visibleLength(cell: string): number {
-  // Most cells have no colour, and stripping is slow.
-  return (cell.includes('\x1b') ? stripVTControlCharacters(cell) : cell).length;
+  // Most cells are plain ASCII, and stripping is slow.
+  if (!/[^ -~]/.test(cell)) return cell.length;
+  return stripVTControlCharacters(cell).replace(/[\p{Mn}\p{Me}\p{Cf}]/gu, '').length;
 }

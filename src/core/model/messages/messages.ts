@@ -21,6 +21,7 @@ import { FEATURE_FIELDS, MESSAGE_FEATURES } from '../../../features/messages.ts'
 import { ID_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
+import { toPrintableLine } from '../../base/unprintable.ts';
 import { SERVER_ADDRESS_FORM } from '../../base/urls.ts';
 import { accessOrdersSchema } from '../access.ts';
 import { groupReportsSchema, instanceLoadSchema } from '../autoscale.ts';
@@ -218,11 +219,10 @@ export const NO_CAPACITY = 'no capacity';
 
 /**
  * Makes a reason valid for a report: one line of limited length. Otherwise the parent would refuse
- * the message and close the link. It also removes invisible characters, which could reverse or hide
- * text in a terminal.
+ * the message and close the link.
  */
 export function reportedReason(reason: string): string {
-  const line = reason.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, ' ');
+  const line = toPrintableLine(reason);
   return line.length <= limits.reasonLength
     ? line
     : `${line.slice(0, limits.reasonLength - 4)} ...`;

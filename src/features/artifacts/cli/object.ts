@@ -9,6 +9,7 @@ import { describeSharing, fullNameIn } from '../../../cli/namespaces.ts';
 import { addExamples, addOutputOption, wholeNumber } from '../../../cli/options.ts';
 import { formatAge } from '../../../cli/output/age.ts';
 import { readableBytes } from '../../../cli/output/amounts.ts';
+import { formatJson } from '../../../cli/output/json.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { UploadGuard } from '../../../cli/upload-guard.ts';
@@ -119,7 +120,7 @@ function registerList(group: Command, shell: Shell): void {
           formatAge(shell.nowMs() - updatedAtMs),
           ...(isAnyShared ? [sharedWith.join(',')] : []),
         ]);
-        if (output === 'json') shell.stdout.write(`${JSON.stringify({ items }, null, 2)}\n`);
+        if (output === 'json') shell.stdout.write(formatJson({ items }));
         else if (rows.length === 0) shell.stderr.write('There are no objects.\n');
         else shell.stdout.write(formatTable({ head, rows }));
       }),

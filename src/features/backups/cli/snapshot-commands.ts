@@ -5,6 +5,7 @@ import { HintedError } from '../../../cli/hinted-error.ts';
 import { confirmFacts } from '../../../cli/manifest/questions.ts';
 import { addExamples } from '../../../cli/options.ts';
 import { formatAge, formatTime } from '../../../cli/output/age.ts';
+import { formatJson } from '../../../cli/output/json.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
@@ -52,7 +53,7 @@ export function addSnapshotCommands(group: Command, shell: Shell): void {
   ).action((name: string, { output }: { readonly output?: string }, called: Command) =>
     withVolumes(shell, called, name, async (client) => {
       const { items } = await client.listSnapshots();
-      if (output) shell.stdout.write(`${JSON.stringify({ items }, null, 2)}\n`);
+      if (output) shell.stdout.write(formatJson({ items }));
       else if (items.length === 0) shell.stderr.write(`${name} has no snapshots.\n`);
       else shell.stdout.write(formatSnapshots(items, shell.nowMs()));
     }),

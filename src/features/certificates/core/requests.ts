@@ -6,8 +6,10 @@
  *  - certificates/failure-keeps-certificate: A failed order changes neither the host's certificate
  *    nor any other host.
  */
+
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok } from '../../../core/base/result.ts';
+import { toPrintableLine } from '../../../core/base/unprintable.ts';
 import {
   needsSystemWrite,
   notAudited,
@@ -185,5 +187,5 @@ function noteFailure(retry: RetryState, failure: FailedAttempt, atMs: number): b
 
 /** A reason quotes the CA, which in turn quotes whatever server the host points to. */
 function printable({ reason }: OrderProblem): string {
-  return reason.replace(/[\p{Cc}\p{Cf}]+/gu, ' ').slice(0, limits.reasonLength);
+  return toPrintableLine(reason).slice(0, limits.reasonLength);
 }

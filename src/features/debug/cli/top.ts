@@ -9,6 +9,7 @@ import { findKind, parseKind } from '../../../cli/kinds.ts';
 import { addExamples, addOutputOption, type OutputFormat } from '../../../cli/options.ts';
 import { readableBytes, readableCpu, readablePercent } from '../../../cli/output/amounts.ts';
 import { type Column, gridOf } from '../../../cli/output/columns.ts';
+import { formatJson } from '../../../cli/output/json.ts';
 import { formatReadings } from '../../../cli/output/readings.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
@@ -92,7 +93,7 @@ export function register(program: Command, shell: Shell): void {
         uses.sort((a, b) => b.cpuMilli - a.cpuMilli || b.memoryBytes - a.memoryBytes);
         if (uses.length === 0 && name !== undefined)
           throw new CodedError('not_found', `no running ${kind} matches ${name}`);
-        if (flags.output === 'json') shell.stdout.write(`${JSON.stringify(uses, null, 2)}\n`);
+        if (flags.output === 'json') shell.stdout.write(formatJson(uses));
         else if (uses.length === 0)
           shell.stderr.write(`There is no running ${kind} visible to you.\n`);
         else shell.stdout.write(formatTable(gridOf(columns, uses, cellContext(shell, 'table'))));
@@ -143,7 +144,7 @@ async function showHistory(shell: Shell, command: Command, path: string): Promis
   const view = await withTransport(shell, command, async (transport) =>
     accept(readingsViewSchema, await transport.json('GET', path)),
   );
-  if (command.opts<TopFlags>().output === 'json') shell.stdout.write(`${JSON.stringify(view)}\n`);
+  if (command.opts<TopFlags>().output === 'json') shell.stdout.write(formatJson(view, 0));
   else if (view.series.cpuMilli.every((value) => value === null))
     shell.stderr.write('There are no metrics yet.\n');
   else shell.stdout.write(formatReadings(view));

@@ -6,6 +6,7 @@
 
 import * as z from 'zod/mini';
 import { limits } from '../../../core/base/limits/limits.ts';
+import { replaceUnprintable } from '../../../core/base/unprintable.ts';
 import { traceContextSchema } from '../../../core/model/trace.ts';
 import type { RecordedAction } from '../../../core/model/views/audit.ts';
 
@@ -88,7 +89,10 @@ export type DebugControl = z.output<typeof debugControlSchema>;
  * secret and viewers can read events.
  */
 export function describeAction(action: DebugAction): string {
-  const shown = (given: string) => given.replace(/\p{C}/gu, '?').slice(0, limits.reasonLength);
+  const shown = (given: string) =>
+    replaceUnprintable(given, () => '?')
+      .replace(/[\t\n]/g, '?')
+      .slice(0, limits.reasonLength);
   switch (action.type) {
     case 'exec':
       return `exec ${shown(programOf(action.command))}`;

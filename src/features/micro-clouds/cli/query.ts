@@ -7,6 +7,7 @@ import { withClient } from '../../../cli/connect.ts';
 import { addExamples, addOutputOption, selectorOption, wholeNumber } from '../../../cli/options.ts';
 import { readableDistance } from '../../../cli/output/amounts.ts';
 import { type Column, gridOf } from '../../../cli/output/columns.ts';
+import { formatJson } from '../../../cli/output/json.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { parsePosition } from '../../../core/base/position.ts';
@@ -89,7 +90,7 @@ function position(text: string): string {
 
 function formatNodes(answer: PoolResponse, output: QueryFlags['output'], shell: Shell): string {
   const { items } = answer;
-  if (output === 'json') return `${JSON.stringify(answer, null, 2)}\n`;
+  if (output === 'json') return formatJson(answer);
   if (output === 'name') return items.map(({ name }) => `node/${name}\n`).join('');
   if (items.length === 0) return '';
   return formatTable(gridOf(freeNodeColumns, items, cellContext(shell, output)));

@@ -1,4 +1,5 @@
 /** `tendril plan` */
+
 import type { Command } from 'commander';
 import { accept } from '../../../cli/api/accept.ts';
 import { withClient } from '../../../cli/connect.ts';
@@ -16,6 +17,7 @@ import {
   fileOption,
   type NowFlag,
 } from '../../../cli/options.ts';
+import { formatJson } from '../../../cli/output/json.ts';
 import { painter } from '../../../cli/output/painter.ts';
 import { type Shell, wantsColour } from '../../../cli/shell.ts';
 import { UploadGuard } from '../../../cli/upload-guard.ts';
@@ -75,7 +77,7 @@ export function register(program: Command, shell: Shell): void {
       );
     });
     plan.failures.push(...refusals);
-    if (flags.output === 'json') shell.stdout.write(`${JSON.stringify(plan, null, 2)}\n`);
+    if (flags.output === 'json') shell.stdout.write(formatJson(plan));
     refuse(plan.resources, manifests);
     if (flags.output === 'text')
       shell.stdout.write(formatPlan(plan, painter(wantsColour(shell)), !flags.filename));

@@ -1,8 +1,10 @@
 /** `tendril restore diff`, `accept` and `admit` */
+
 import type { Command } from 'commander';
 import { accept } from '../../../cli/api/accept.ts';
 import { withTransport } from '../../../cli/connect.ts';
 import { addExamples, addOutputOption } from '../../../cli/options.ts';
+import { formatJson } from '../../../cli/output/json.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { keyIdOf } from '../../../core/model/messages/membership.ts';
 import {
@@ -33,7 +35,7 @@ export function addReviewCommands(restore: Command, shell: Shell): void {
         );
         print(
           output === 'json'
-            ? JSON.stringify(review, null, 2)
+            ? formatJson(review).trimEnd()
             : formatReview(review, transport.program, on),
         );
       }),

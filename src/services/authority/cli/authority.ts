@@ -7,6 +7,7 @@ import { withClient, withTransport } from '../../../cli/connect.ts';
 import { chooseTarget } from '../../../cli/context/target.ts';
 import { addExamples, addOutputOption } from '../../../cli/options.ts';
 import { formatFields, section } from '../../../cli/output/fields.ts';
+import { formatJson } from '../../../cli/output/json.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { wordForUsers } from '../../../core/base/site-word.ts';
@@ -41,9 +42,7 @@ export function addRotationCommands(group: Command, shell: Shell): void {
   addOutputOption(status, ['text', 'json']);
   addExamples(status, 'tendril authority status').action(async (flags: { output: string }) => {
     const view = await withTransport(shell, status, readAuthority);
-    shell.stdout.write(
-      flags.output === 'json' ? `${JSON.stringify(view, null, 2)}\n` : printable(formatView(view)),
-    );
+    shell.stdout.write(flags.output === 'json' ? formatJson(view) : printable(formatView(view)));
   });
 
   const approve = group

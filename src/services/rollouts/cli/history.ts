@@ -1,9 +1,11 @@
 /** `tendril history SERVICE | APPLICATION` */
+
 import type { Command } from 'commander';
 import { cellContext } from '../../../cli/commands/get.ts';
 import { withClient } from '../../../cli/connect.ts';
 import { addExamples, addOutputOption, type OutputFormat } from '../../../cli/options.ts';
 import { gridOf, versionColumns } from '../../../cli/output/columns.ts';
+import { formatJson } from '../../../cli/output/json.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { readApplication } from '../../applications/cli/application-client.ts';
@@ -22,7 +24,7 @@ export function register(program: Command, shell: Shell): void {
         const { kind, name } = await findTarget(client, words);
         const context = cellContext(shell, output);
         const print = <View>(items: readonly View[], format: (all: readonly View[]) => string) => {
-          if (output === 'json') shell.stdout.write(`${JSON.stringify({ items }, null, 2)}\n`);
+          if (output === 'json') shell.stdout.write(formatJson({ items }));
           else if (items.length === 0) shell.stderr.write('No versions are stored.\n');
           else shell.stdout.write(format(items));
         };

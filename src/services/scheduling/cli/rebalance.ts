@@ -1,4 +1,5 @@
 /** `tendril rebalance [SERVICE]` */
+
 import { type Command, InvalidArgumentError } from 'commander';
 import type { ApiClient } from '../../../cli/api/api-client.ts';
 import { cellContext } from '../../../cli/commands/get.ts';
@@ -13,6 +14,7 @@ import {
   wholeNumber,
 } from '../../../cli/options.ts';
 import { type Column, gridOf } from '../../../cli/output/columns.ts';
+import { formatJson } from '../../../cli/output/json.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import { printable, type Shell } from '../../../cli/shell.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
@@ -75,7 +77,7 @@ async function rebalance(
   const service = name === undefined ? undefined : fullNameIn(client, 'service', name);
   const plan = await client.rebalance({ service, maxMoves }, { dryRun });
   const { moves } = plan;
-  if (output === 'json') shell.stdout.write(`${JSON.stringify(plan, null, 2)}\n`);
+  if (output === 'json') shell.stdout.write(formatJson(plan));
   else {
     if (moves.length > 0)
       shell.stdout.write(`${formatTable(gridOf(COLUMNS, moves, cellContext(shell, output)))}\n`);

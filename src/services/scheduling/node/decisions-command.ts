@@ -1,4 +1,5 @@
 /** `tendril decisions list | show | verify` */
+
 import type { Command } from 'commander';
 import { cellContext } from '../../../cli/commands/get.ts';
 import { withClient } from '../../../cli/connect.ts';
@@ -10,6 +11,7 @@ import {
   type OutputFormat,
   wholeNumber,
 } from '../../../cli/options.ts';
+import { formatJson } from '../../../cli/output/json.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -90,7 +92,7 @@ function tableOf({ output }: Flags): OutputFormat {
 }
 
 function writeJson(shell: Shell, value: unknown): void {
-  shell.stdout.write(`${JSON.stringify(value, null, 2)}\n`);
+  shell.stdout.write(formatJson(value));
 }
 
 async function from<T>(

@@ -2,6 +2,7 @@
  * Runs the policy module from the operator's file. A short-lived process is started at the first
  * query. The file is read for each query, so a change needs no restart.
  */
+
 import { readFile, stat } from 'node:fs/promises';
 import * as z from 'zod/mini';
 import { ioErrorCode } from '../../../adapters/shared/linux/io-errors.ts';
@@ -9,6 +10,7 @@ import type { LimitedProcess } from '../../../adapters/shared/linux/limited-proc
 import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
+import { toPrintableLine } from '../../../core/base/unprintable.ts';
 import type { PolicyQuery, PolicyResponse } from '../../../core/model/policy-module.ts';
 import type { PolicyModule } from '../../../ports/policy-module.ts';
 import { type PolicyProcessComponents, startPolicyProcess } from './policy-process.ts';
@@ -152,5 +154,5 @@ function readScores(
 
 /** Quotes a string from the module, which becomes part of an event. */
 function quote(text: string): string {
-  return text.slice(0, QUOTED_CHARACTERS).replace(/\p{C}+/gu, ' ');
+  return toPrintableLine(text.slice(0, QUOTED_CHARACTERS));
 }

@@ -1,10 +1,12 @@
 /** `tendril resolve SERVICE --for ADDRESS` */
+
 import type { Command } from 'commander';
 import { cellContext } from '../../../cli/commands/get.ts';
 import { withClient } from '../../../cli/connect.ts';
 import { fullNameIn } from '../../../cli/namespaces.ts';
 import { addExamples, addOutputOption, type OutputFormat } from '../../../cli/options.ts';
 import { chosenInstanceColumns, gridOf } from '../../../cli/output/columns.ts';
+import { formatJson } from '../../../cli/output/json.ts';
 import { formatTable } from '../../../cli/output/table.ts';
 import type { Shell } from '../../../cli/shell.ts';
 
@@ -29,7 +31,7 @@ export function register(program: Command, shell: Shell): void {
       );
       shell.stdout.write(
         flags.output === 'json'
-          ? `${JSON.stringify(chosen, null, 2)}\n`
+          ? formatJson(chosen)
           : formatTable(gridOf(chosenInstanceColumns, [chosen], cellContext(shell, flags.output))),
       );
     },

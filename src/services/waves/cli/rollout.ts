@@ -1,4 +1,5 @@
 /** `tendril rollout status | pause | resume | promote | skip | abort | pin | unpin` */
+
 import { type Command, InvalidArgumentError } from 'commander';
 import { cellContext } from '../../../cli/commands/get.ts';
 import { withClient } from '../../../cli/connect.ts';
@@ -10,6 +11,7 @@ import {
   addUpdateWaitOptions,
   wholeNumber,
 } from '../../../cli/options.ts';
+import { formatJson } from '../../../cli/output/json.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { addTargetArgument, findTarget } from '../../applications/cli/find-target.ts';
 import { updateService } from '../../rollouts/cli/update-service.ts';
@@ -71,7 +73,7 @@ function registerStatus(rollout: Command, shell: Shell): void {
           words.length > 0
             ? await readRollout(client, await findTarget(client, words))
             : { items: await listRollouts(client) };
-        if (output === 'json') shell.stdout.write(`${JSON.stringify(view, null, 2)}\n`);
+        if (output === 'json') shell.stdout.write(formatJson(view));
         else if (!('items' in view)) shell.stdout.write(formatRollout(view, context));
         else if (view.items.length === 0) shell.stderr.write('There are no rollouts.\n');
         else shell.stdout.write(formatRollouts(view.items, context));
