@@ -4,7 +4,7 @@
  */
 
 import type { Readable, Writable } from 'node:stream';
-import { replaceUnprintable } from '../core/base/unprintable.ts';
+import { replaceUnprintable } from '../core/model/messages/unprintable.ts';
 
 /** A stream that may be a terminal. */
 export type Output = Writable & {

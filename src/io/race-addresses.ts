@@ -90,7 +90,7 @@ interface InternalSocket extends Socket {
   _undestroy(): void;
 }
 
-/** The method with which Node gives a socket, with or without TLS, a handle for its next address. */
+/** With this method, Node gives a TCP or TLS socket a handle for its next address. */
 const REPLACE_HANDLE = Object.getOwnPropertySymbols(Socket.prototype).find(({ description }) =>
   /reinitializeHandle$/i.test(description ?? ''),
 );

@@ -1,7 +1,7 @@
 /** Writes log lines to stderr: as JSON (pino) for programs, or as readable lines for a terminal. */
 
 import { pino } from 'pino';
-import { escapeUnprintable } from '../../core/base/unprintable.ts';
+import { escapeUnprintable } from '../../core/model/messages/unprintable.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { RecentLines } from './recent-lines.ts';
 

@@ -1,6 +1,6 @@
 /** YAML output. */
 import { Document, visit } from 'yaml';
-import { replaceUnprintable } from '../../core/base/unprintable.ts';
+import { replaceUnprintable } from '../../core/model/messages/unprintable.ts';
 
 /**
  * Writes multi-line strings as blocks, so that scripts stay readable. Unprintable characters become

@@ -1,5 +1,5 @@
 /** JSON output. */
-import { escapeUnprintable } from '../../core/base/unprintable.ts';
+import { escapeUnprintable } from '../../core/model/messages/unprintable.ts';
 
 /** Ends with a line feed. With an `indent` of 0, the value takes one line. */
 export function formatJson(value: unknown, indent = 2): string {

@@ -1,4 +1,3 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { ServerAddresses } from './server-addresses.ts';
 
@@ -8,6 +7,6 @@ test('the missing parent of a root is not looked up, which Node would warn about
   process.on('warning', note);
   onTestFinished(() => void process.off('warning', note));
   expect(await new ServerAddresses(() => ['', '192.0.2.1']).list()).toEqual(['192.0.2.1']);
-  await nextTurn();
+  await new Promise((resolve) => process.nextTick(resolve));
   expect(warnings).toEqual([]);
 });

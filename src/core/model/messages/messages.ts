@@ -21,7 +21,6 @@ import { FEATURE_FIELDS, MESSAGE_FEATURES } from '../../../features/messages.ts'
 import { ID_PATTERN } from '../../base/ids.ts';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
-import { toPrintableLine } from '../../base/unprintable.ts';
 import { SERVER_ADDRESS_FORM } from '../../base/urls.ts';
 import { accessOrdersSchema } from '../access.ts';
 import { groupReportsSchema, instanceLoadSchema } from '../autoscale.ts';
@@ -49,6 +48,7 @@ import { nodeUseSchema } from './node-use.ts';
 import { closedPortSchema, publishedPortSchema } from './publication.ts';
 import { childReadingsSchema } from './readings.ts';
 import { summarySchema } from './summary.ts';
+import { toPrintableLine } from './unprintable.ts';
 import { closeLockSchema, lockReportSchema } from './update-locks.ts';
 import { knownVolumesSchema, volumeReportsSchema } from './volume-ids.ts';
 

@@ -9,7 +9,7 @@
 
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok } from '../../../core/base/result.ts';
-import { toPrintableLine } from '../../../core/base/unprintable.ts';
+import { toPrintableLine } from '../../../core/model/messages/unprintable.ts';
 import {
   needsSystemWrite,
   notAudited,

@@ -6,7 +6,7 @@
 
 import * as z from 'zod/mini';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { replaceUnprintable } from '../../../core/base/unprintable.ts';
+import { replaceUnprintable } from '../../../core/model/messages/unprintable.ts';
 import { traceContextSchema } from '../../../core/model/trace.ts';
 import type { RecordedAction } from '../../../core/model/views/audit.ts';
 

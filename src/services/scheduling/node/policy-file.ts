@@ -10,7 +10,7 @@ import type { LimitedProcess } from '../../../adapters/shared/linux/limited-proc
 import { limits } from '../../../core/base/limits/limits.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
-import { toPrintableLine } from '../../../core/base/unprintable.ts';
+import { toPrintableLine } from '../../../core/model/messages/unprintable.ts';
 import type { PolicyQuery, PolicyResponse } from '../../../core/model/policy-module.ts';
 import type { PolicyModule } from '../../../ports/policy-module.ts';
 import { type PolicyProcessComponents, startPolicyProcess } from './policy-process.ts';
