@@ -48,6 +48,7 @@ import { nodeUseSchema } from './node-use.ts';
 import { closedPortSchema, publishedPortSchema } from './publication.ts';
 import { childReadingsSchema } from './readings.ts';
 import { summarySchema } from './summary.ts';
+import { toPrintableLine } from './unprintable.ts';
 import { closeLockSchema, lockReportSchema } from './update-locks.ts';
 import { knownVolumesSchema, volumeReportsSchema } from './volume-ids.ts';
 
@@ -218,11 +219,10 @@ export const NO_CAPACITY = 'no capacity';
 
 /**
  * Makes a reason valid for a report: one line of limited length. Otherwise the parent would refuse
- * the message and close the link. It also removes invisible characters, which could reverse or hide
- * text in a terminal.
+ * the message and close the link.
  */
 export function reportedReason(reason: string): string {
-  const line = reason.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, ' ');
+  const line = toPrintableLine(reason);
   return line.length <= limits.reasonLength
     ? line
     : `${line.slice(0, limits.reasonLength - 4)} ...`;
