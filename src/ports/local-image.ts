@@ -17,4 +17,12 @@ export interface LocalImage {
    * archives and frees disk space for their contents. Rejects with a `CodedError`.
    */
   prepareLayers?(missing?: readonly ImageFile[]): Promise<void>;
+  /** Call this if the runtime's own disk is full. It removes the images of superseded releases. */
+  removeSuperseded?(): Promise<void>;
+}
+
+/** The copies of delivered images that the runtimes of a node have unpacked or loaded. */
+export interface UnpackedImages {
+  /** Removes those that no container uses, unless their files are `kept`. */
+  removeExcept(kept: readonly ImageFile[]): Promise<void>;
 }

@@ -19,7 +19,7 @@ import { createPythonRuntime } from '../../adapters/native/python.ts';
 import { createVmRuntime } from '../../adapters/native/vm/vm-runtime.ts';
 import { FileVolumeFolders } from '../../adapters/native/volume-folders.ts';
 import { Nftables } from '../../adapters/nftables/nftables.ts';
-import { startLayerCleanup } from '../../adapters/oci/layers/layer-cleanup.ts';
+import { removeLayersExcept, startLayerCleanup } from '../../adapters/oci/layers/layer-cleanup.ts';
 import type { LoadFile } from '../../adapters/os-meter/load-file.ts';
 import { OsDevices } from '../../adapters/os-meter/os-devices.ts';
 import { OsMeter } from '../../adapters/os-meter/os-meter.ts';
@@ -162,7 +162,12 @@ export async function startAgent(
     runtimes,
     detections,
   );
-  features.agentCreated(driver);
+  features.agentCreated(driver, {
+    async removeExcept(kept) {
+      const layers = removeLayersExcept(layersOf(settings.machine), kept);
+      await Promise.all([layers, cleaner.removeExcept(kept)]);
+    },
+  });
   try {
     await connections.restore();
     await driver.start();

@@ -10,6 +10,7 @@ import { closeAll } from '../../drivers/close-all.ts';
 import type { OrchestratorDriver } from '../../drivers/orchestrator/orchestrator-driver.ts';
 import type { NodeCallHandler } from '../../io/node-server.ts';
 import type { Clock } from '../../ports/clock.ts';
+import type { UnpackedImages } from '../../ports/local-image.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Runtime } from '../../ports/runtime.ts';
 import type { Uplink } from '../../ports/uplink.ts';
@@ -48,7 +49,7 @@ export interface NodeFeatureComponents {
 
 export interface NodeHooks {
   /** Called before the agent starts. */
-  agentCreated?(agent: AgentDriver): void;
+  agentCreated?(agent: AgentDriver, images: UnpackedImages): void;
   /** Called once for the node's instances, and once for the workloads of a `WorkloadDriver`. */
   createInstanceHooks?(owner: InstanceOwner): readonly InstanceHook[];
   /** Runs work other than instances. At most one feature may have this hook. */
@@ -105,8 +106,8 @@ export class NodeFeatures implements Subsystem {
     return must(this.#hooks.get(feature), 'a feature that is earlier in the list') as Hooks;
   }
 
-  agentCreated(agent: AgentDriver): void {
-    for (const hooks of this.#all) hooks.agentCreated?.(agent);
+  agentCreated(agent: AgentDriver, images: UnpackedImages): void {
+    for (const hooks of this.#all) hooks.agentCreated?.(agent, images);
   }
 
   createInstanceHooks(owner: InstanceOwner): readonly InstanceHook[] {

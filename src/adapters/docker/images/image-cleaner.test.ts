@@ -165,6 +165,21 @@ test('without a policy, only delivered images are removed, unless they are stage
   expect(await has(image)).toBe(true);
 });
 
+test('a delivered image yields to a full disk at once, unless it is staged or kept', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'tendril-cleaner-'));
+  const delivered = await writeImage(folder, [{ path: 'b' }]);
+  const name = deliveredNameOf(delivered.config.sha256);
+  const spec = serviceSpecSchema.parse({ runtime: 'container', image, directPull: true });
+  await runtime.stage({ assignment: { id: 'a-1', service: 'a', spec }, image: delivered });
+  await rm(folder, { recursive: true });
+  await cleaner.removeExcept([]);
+  await runtime.remove('a-1');
+  await cleaner.removeExcept([delivered.config]);
+  expect(await has(name)).toBe(true);
+  await cleaner.removeExcept([]);
+  expect(await has(name)).toBe(false);
+});
+
 test('the start of a staged instance does not pull its image again (runtime/stage-downloads)', async () => {
   const program = { image, directPull: true, imagePullPolicy: 'always', command: ['true'] };
   const spec = serviceSpecSchema.parse({ runtime: 'container', ...program });

@@ -7,10 +7,11 @@
  */
 import { ClockHistory } from '../../../core/base/clock-history.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { ImageFile } from '../../../ports/local-image.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { EngineApi } from '../engine/engine-api.ts';
 import { engineSocketPath } from '../engine/engine-socket.ts';
-import { isDeliveredName } from './delivered-names.ts';
+import { deliveredNameOf, isDeliveredName } from './delivered-names.ts';
 import type { PulledImage, PulledImages } from './pulled-images.ts';
 
 const CHECK_MS = 3_600_000;
@@ -48,6 +49,19 @@ export class ImageCleaner {
     if (retentionMs === this.#retentionMs) return;
     this.#retentionMs = retentionMs;
     this.#schedule();
+  }
+
+  /** Removes the delivered images that no container uses at once, unless they are `kept`. */
+  async removeExcept(kept: readonly ImageFile[]): Promise<void> {
+    const { images } = this.#components;
+    const names = new Set(kept.map(({ sha256 }) => deliveredNameOf(sha256)));
+    for (const name of images.staged.values()) names.add(name);
+    const others = [...(await images.all())].filter(
+      ([name]) => isDeliveredName(name) && !names.has(name),
+    );
+    if (others.length === 0) return;
+    const used = new Set((await this.#engine.listContainers()).map(({ ImageID }) => ImageID));
+    for (const [name, image] of others) if (!used.has(image.id)) await this.#remove(name, image);
   }
 
   close(): void {

@@ -131,6 +131,7 @@ export class ImageTransfers {
     );
     if (sent.ok) return;
     const code = /no space left|quota exceeded/i.test(sent.error) ? 'disk_full' : 'runtime_failed';
+    if (code === 'disk_full') await image.removeSuperseded?.(); // for the next attempt
     const problem = sent.error.replace(/:?\n.*/s, ''); // Podman adds a line for each format
     throw new CodedError(code, `the engine cannot store the image (${problem})`);
   }

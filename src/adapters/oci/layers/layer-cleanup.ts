@@ -1,6 +1,7 @@
 /** Removes unused layers in the background, because volumes and downloads also fill the disk. */
 import { existsSync } from 'node:fs';
 import type { Clock } from '../../../ports/clock.ts';
+import type { ImageFile } from '../../../ports/local-image.ts';
 
 const CHECK_MS = 300_000;
 
@@ -15,4 +16,14 @@ export function startLayerCleanup(clock: Clock, directory: string): () => void {
   };
   let cancel = clock.startTimer(CHECK_MS, check);
   return () => cancel();
+}
+
+/** See `LayerStore.removeExcept`. */
+export async function removeLayersExcept(
+  directory: string,
+  kept: readonly ImageFile[],
+): Promise<void> {
+  if (!existsSync(directory)) return;
+  const { LayerStore } = await import('./layer-store.ts');
+  await new LayerStore(directory).removeExcept(kept);
 }

@@ -168,3 +168,19 @@ test('unused layers are removed when something else fills the disk', async () =>
   expect(clock.nextAtMs()).toBeNull();
   await new LayerStore(directory).removeUnused(); // waits for the deletion
 });
+
+test('superseded layers yield at once, even staged ones, unlike running and kept ones', async () => {
+  const store = new LayerStore(directory);
+  const kept = [];
+  const layers = [];
+  for (const name of ['running', 'last-good', 'wanted', 'superseded', 'never-started']) {
+    const image = await writeImage(folder, [{ path: name }]);
+    const holder = ['wanted', 'never-started'].includes(name) ? null : join(folder, `of-${name}`);
+    if (holder) mkdirSync(holder);
+    layers.push(...(await store.unpack(image, holder)));
+    if (holder && name !== 'running') rmSync(holder, { recursive: true });
+    if (['last-good', 'wanted'].includes(name)) kept.push(image.config, ...image.layers);
+  }
+  await store.removeExcept(kept);
+  expect(layers.map(existsSync)).toEqual([true, true, true, false, false]);
+});

@@ -5,6 +5,7 @@
  *  - layers/complete-or-absent: A layer gets its name only after its archive has matched its hash
  *    and its files are on disk, and loses its name before any file is removed.
  *  - layers/keep-leased: A layer is never removed while a container or a staged image has a lease.
+ *    A staged image that has been superseded loses its lease when the disk is full.
  *  - layers/keep-reserve: Unpacking fails instead of using the last free space or inodes.
  *  - layers/root-only: Only root can enter the store, because layers contain setuid programs.
  */
@@ -69,7 +70,7 @@ export class LayerStore {
   /**
    * Returns at least one lower directory, the lowest first. All are directly inside the store.
    *
-   * `holder` is an existing path, such as the folder of a container, and the layers are kept until
+   * `holder` is an existing folder, such as that of a container, and the layers are kept until
    * it is deleted. Null stages the image: its layers are kept until a container takes them over, or
    * the image leaves the blob store.
    */
@@ -117,6 +118,17 @@ export class LayerStore {
    */
   removeUnused(): Promise<void> {
     return changes.run(this.#directory, () => this.#collect(0)).catch(() => undefined);
+  }
+
+  /** Removes the layers that no container uses, even of staged images, unless they are `kept`. */
+  removeExcept(kept: readonly ImageFile[]): Promise<void> {
+    const names = new Set(kept.map(nameOf));
+    const isHeld = (holder: string) =>
+      kept.some(({ path }) => path === holder) || statOf(holder)?.isDirectory() === true;
+    return changes.run(this.#directory, async () => {
+      await this.#emptyScratch();
+      await this.#remove(this.#findUnused(isHeld).filter((name) => !names.has(name)));
+    });
   }
 
   async #addMissing(layers: ReadonlyMap<string, ImageFile>, holder: string): Promise<void> {
@@ -177,14 +189,14 @@ export class LayerStore {
   }
 
   /** Also drops the leases whose holders are gone, and records that time on their layers. */
-  #findUnused(): string[] {
+  #findUnused(exists = (holder: string) => statOf(holder) !== undefined): string[] {
     const unused = new Set(
       readdirSync(this.#directory).filter((name) => name.length === NAME_LENGTH),
     );
     const now = new Date();
     for (const file of readdirSync(this.#leases)) {
       const [holder = '', ...names] = readFileSync(join(this.#leases, file), 'utf8').split('\0');
-      const isHeld = statSync(holder, { throwIfNoEntry: false }) !== undefined;
+      const isHeld = exists(holder);
       for (const name of names) {
         if (isHeld) unused.delete(name);
         else if (unused.has(name)) utimesSync(this.#pathOf(name), now, now);
@@ -225,6 +237,10 @@ export class LayerStore {
   #pathOf(name: string): string {
     return join(this.#directory, name);
   }
+}
+
+function statOf(path: string) {
+  return statSync(path, { throwIfNoEntry: false });
 }
 
 function nameOf({ sha256 }: ImageFile): string {

@@ -186,7 +186,7 @@ function replicaRoutes(api: Api, context: RouteContext, blobs: BlobService): voi
       config,
     },
     async (request) => {
-      for (const blob of request.body.blobs) await blobs.obtain(blob);
+      for (const blob of request.body.blobs) await blobs.obtain(blob, { isUpload: true });
       return {};
     },
   );

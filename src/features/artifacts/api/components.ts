@@ -50,7 +50,7 @@ export interface BlobService {
    */
   parentObject(key: string): Promise<ObjectView | null>;
   /** Resolves when the blob is stored here, including all files if it is a folder. */
-  obtain(blob: BlobReference): Promise<void>;
+  obtain(blob: BlobReference, options?: { readonly isUpload?: boolean }): Promise<void>;
   /** Like `obtain`, but the child must have the contents or be allowed to read them. */
   obtainFrom(child: string, blob: BlobReference): Promise<void>;
   /**

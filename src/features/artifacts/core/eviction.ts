@@ -17,6 +17,8 @@ export const CACHED_PATCH = 'patch';
 export interface DiskSpace {
   readonly stored: readonly StoredBlob[];
   readonly isUsed: (blob: StoredBlob) => boolean;
+  /** Whether the blob was sent here, so that a request may be about to name it. */
+  readonly isUploaded: (blob: StoredBlob) => boolean;
   /** The hashes of unused blobs that are worth more than the others. */
   readonly lastToEvict?: readonly string[];
   readonly freeBytes: number;
@@ -28,7 +30,7 @@ export interface SpaceLimits {
   readonly blobCacheBytes: number;
   /** The disk space that has to stay free. */
   readonly diskReserveBytes: number;
-  /** How long a blob is kept after its last use, because its artifact may be named later. */
+  /** How long a blob is kept after its last use. Only an upload is kept on a full disk too. */
   readonly blobKeptMs: number;
 }
 
@@ -38,24 +40,27 @@ export interface SpaceLimits {
  */
 export function freeUpSpace(
   neededBytes: number,
-  { freeBytes, isUsed, lastToEvict = [], nowMs, stored }: DiskSpace,
+  { freeBytes, isUploaded, isUsed, lastToEvict = [], nowMs, stored }: DiskSpace,
   { blobCacheBytes, blobKeptMs, diskReserveBytes }: SpaceLimits,
 ): readonly StoredBlob[] | null {
   const rankOf = ({ draft, hash }: StoredBlob) =>
     draft === CACHED_PATCH ? -1 : Number(lastToEvict.includes(hash));
+  const isOld = ({ draft, usedMs }: StoredBlob) =>
+    draft === CACHED_PATCH || usedMs + blobKeptMs <= nowMs;
   const unused = stored
     .filter(
-      (blob) => blob.draft === CACHED_PATCH || (!isUsed(blob) && blob.usedMs + blobKeptMs <= nowMs),
+      (blob) =>
+        blob.draft === CACHED_PATCH || (!isUsed(blob) && (isOld(blob) || !isUploaded(blob))),
     )
     .sort((a, b) => rankOf(a) - rankOf(b) || a.usedMs - b.usedMs);
-  let unusedBytes = unused.reduce((sum, { bytes }) => sum + bytes, 0);
+  let oldBytes = unused.filter(isOld).reduce((sum, { bytes }) => sum + bytes, 0);
   let lackingBytes = neededBytes + diskReserveBytes - freeBytes;
   const removed: StoredBlob[] = [];
   for (const blob of unused) {
-    if (lackingBytes <= 0 && unusedBytes <= blobCacheBytes) break;
+    if (lackingBytes <= 0 && !(isOld(blob) && oldBytes > blobCacheBytes)) continue;
     removed.push(blob);
     lackingBytes -= blob.bytes;
-    unusedBytes -= blob.bytes;
+    if (isOld(blob)) oldBytes -= blob.bytes;
   }
   return lackingBytes > 0 ? null : removed;
 }

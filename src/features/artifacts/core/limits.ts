@@ -23,7 +23,7 @@ export const artifactLimits = {
    */
   blobCacheBytes: 4 * 1024 ** 3,
   /**
-   * Minimum time for which an unused file is kept. Protects long uploads, because an artifact is
+   * Minimum time for which an uploaded file is kept. Protects long uploads, because an artifact is
    * named only once all of its files have arrived.
    */
   blobKeptMs: 3_600_000,
@@ -36,7 +36,7 @@ export const artifactLimits = {
   artifactCopies: 16,
   /** Files that a machine fetches at the same time. Protects its memory and its link. */
   blobFetches: 4,
-  /** Files for which an orchestrator remembers the user who uploaded them. Protects its memory. */
+  /** Uploaded files that a machine remembers, and their users. Protects its memory. */
   knownBlobs: 50_000,
   /**
    * Total size of the pieces that all concurrent readers of stored files get at a time. Protects

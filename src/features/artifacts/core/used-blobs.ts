@@ -3,6 +3,7 @@
  */
 import { type BlobReference, contentsOf } from '../../../core/model/spec/artifact.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { keptSpecsOf } from '../../../services/rollouts/core/kept-specs.ts';
 import { ObjectTable } from './object-table.ts';
 
 /** The blobs of the orchestrator's own artifacts and objects. Every replica holds them. */
@@ -23,7 +24,8 @@ export function namedBlobs(state: OrchestratorState): readonly BlobReference[] {
  */
 export function* usedBlobs(state: OrchestratorState, only?: 'user'): Generator<BlobReference> {
   yield* namedBlobs(state);
-  for (const { owner, specs } of state.services.values())
-    if (owner === (only ?? owner)) for (const { blobs = [] } of specs.values()) yield* blobs;
+  for (const service of state.services.values())
+    if (service.owner === (only ?? service.owner))
+      for (const { blobs = [] } of keptSpecsOf(state, service)) yield* blobs;
   for (const feature of state.queries) yield* feature.blobsInUse?.(state) ?? [];
 }

@@ -14,13 +14,13 @@ interface ArtifactNodeHooks extends NodeHooks {
 
 export const artifactsOnNode: NodeFeature<ArtifactNodeHooks> = {
   create({ clock, logger, request, role }, { machine }) {
-    const loader = new ArtifactLoader(async (used) => {
+    const loader = new ArtifactLoader(async (users) => {
       if (role.type === 'replica') {
         const { artifactsOnReplica } = await import('./replica.ts');
-        return role.features.get(artifactsOnReplica).service.placerFor(used);
+        return role.features.get(artifactsOnReplica).service.placerFor(users);
       }
       const { openNodeArtifacts } = await import('./node-artifacts.ts');
-      return openNodeArtifacts({ clock, membership: role.membership, used }, machine.directory);
+      return openNodeArtifacts({ ...users, clock, membership: role.membership }, machine.directory);
     });
     const copies = new ObjectCopies(
       { clock, logger, has: (blob) => loader.has(blob) },
@@ -28,6 +28,10 @@ export const artifactsOnNode: NodeFeature<ArtifactNodeHooks> = {
     );
     return {
       loader,
+      agentCreated() {
+        // The replica shares the node's blobs, and may evict some before any instance starts.
+        if (role.type === 'replica') void loader.opened();
+      },
       createInstanceHooks({ assignments, home, socketRoutes: routes }) {
         const usesObjects = () => [...assignments()].some(({ spec }) => spec.objects?.length);
         loader.retain(() => (usesObjects() ? copies.blobs() : []));

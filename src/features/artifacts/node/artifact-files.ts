@@ -25,6 +25,7 @@ import {
 import { FileBlobStore } from './blob-store/blob-store.ts';
 import { deltaModules } from './deltas/delta-modules.ts';
 import { KnownPackages } from './known-packages.ts';
+import { RecentUploads } from './recent-uploads.ts';
 
 /** The parent as a source of blobs. */
 export function createParentSource(parent: {
@@ -60,6 +61,7 @@ export class ArtifactFiles implements ArtifactPlacer {
     this.cache = new BlobCache({
       ...components,
       packages,
+      uploads: new RecentUploads(components.clock, join(directory, 'recent-uploads')),
       deltas: deltaModules,
       store: this.#store,
     });
@@ -117,7 +119,7 @@ export class ArtifactFiles implements ArtifactPlacer {
   ): Promise<AsyncIterable<Uint8Array>> {
     this.packages.add(blob.sha256);
     await this.cache.verify(blob.sha256);
-    await this.cache.obtain(blob, options);
+    await this.cache.obtain(blob, { ...options, isUpload: true });
     return this.fetch(blob);
   }
 

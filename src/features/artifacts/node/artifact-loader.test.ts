@@ -41,7 +41,7 @@ test('the artifacts of all hooks and the retained blobs count as used', async ()
   let used = (): Iterable<BlobReference> => [];
   const unused = () => Promise.reject(new Error('not called in this test'));
   const loader = new ArtifactLoader(async (given) => {
-    used = given;
+    used = given.used;
     return {
       place: async () => [],
       keep: unused,

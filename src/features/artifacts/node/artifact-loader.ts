@@ -3,6 +3,7 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import type { PlacedArtifact } from '../../../ports/runtime.ts';
 import type { ObtainOptions } from './blob-cache.ts';
+import type { BlobUsers } from './blob-space.ts';
 
 export interface ArtifactPlacer {
   /**
@@ -22,10 +23,7 @@ export interface ArtifactPlacer {
   fetchPackage(blob: BlobReference, options: ObtainOptions): Promise<AsyncIterable<Uint8Array>>;
 }
 
-/** `used` returns the blobs that must not be removed. */
-export type OpenArtifacts<Placer = ArtifactPlacer> = (
-  used: () => Iterable<BlobReference>,
-) => Promise<Placer>;
+export type OpenArtifacts<Placer = ArtifactPlacer> = (users: BlobUsers) => Promise<Placer>;
 
 /** The part of an assignment that says which blobs it uses. */
 export interface ArtifactUser {
@@ -35,6 +33,7 @@ export interface ArtifactUser {
 export class ArtifactLoader<Placer extends ArtifactPlacer = ArtifactPlacer> {
   readonly #open: OpenArtifacts<Placer>;
   readonly #retained: (() => Iterable<BlobReference>)[] = [];
+  #removeUnpacked: BlobUsers['removeUnpacked'];
   #placer: Promise<Placer> | null = null;
 
   constructor(open: OpenArtifacts<Placer>) {
@@ -56,6 +55,11 @@ export class ArtifactLoader<Placer extends ArtifactPlacer = ArtifactPlacer> {
   /** Before each eviction, `blobs` is asked for blobs that must stay. */
   retain(blobs: () => Iterable<BlobReference>): void {
     this.#retained.push(blobs);
+  }
+
+  /** See `BlobUsers.removeUnpacked`. */
+  onDiskFull(removeUnpacked: () => Promise<void>): void {
+    this.#removeUnpacked = removeUnpacked;
   }
 
   /** Stores an output file of a task. */
@@ -84,7 +88,10 @@ export class ArtifactLoader<Placer extends ArtifactPlacer = ArtifactPlacer> {
   }
 
   opened(): Promise<Placer> {
-    this.#placer ??= this.#open(() => this.#used());
+    this.#placer ??= this.#open({
+      used: () => this.#used(),
+      removeUnpacked: async () => this.#removeUnpacked?.(),
+    });
     return this.#placer;
   }
 

@@ -36,8 +36,9 @@ import type { DeltaRequest } from '../core/delta-request.ts';
 import { objectUsesOf } from '../core/object-uses.ts';
 import { namedBlobs, usedBlobs } from '../core/used-blobs.ts';
 import { ArtifactFiles, createParentSource } from './artifact-files.ts';
-import type { BlobSource } from './blob-cache.ts';
+import type { BlobSource, ObtainOptions } from './blob-cache.ts';
 import { BlobOffer, BlobOffers } from './blob-offers.ts';
+import type { BlobUsers } from './blob-space.ts';
 import { ChildReads } from './child-reads.ts';
 import { COPIES_TIMEOUT_MS, copyBlobs } from './copy-blobs.ts';
 import { ObjectCopies, parentOfflineError } from './object-copies.ts';
@@ -67,8 +68,8 @@ export class ArtifactService implements Subsystem, BlobService {
   /** The id of this replica. */
   readonly #id: string;
   readonly #files: ArtifactFiles;
-  /** Returns the blobs that the node in this process uses. */
-  #usedHere: () => Iterable<BlobReference> = () => [];
+  /** The node in this process. */
+  #node: BlobUsers = { used: () => [] };
   /** The artifacts that this replica holds, by `keyOf`. */
   readonly #held = new Set<string>();
   readonly #retained: (() => readonly BlobReference[])[] = [];
@@ -86,7 +87,7 @@ export class ArtifactService implements Subsystem, BlobService {
     this.offers = new BlobOffers({
       clock,
       dial: (child) => dialChild(components, child),
-      obtain: (blob) => this.obtain(blob),
+      obtain: (blob) => this.obtain(blob, { isUpload: true }),
       // A node that is also a replica may read every blob, because it holds all of them anyway.
       mayRead: async (child, sha256) =>
         components.group.membership.some(({ name }) => name === child) ||
@@ -98,7 +99,7 @@ export class ArtifactService implements Subsystem, BlobService {
     );
     const used = () => [
       ...usedBlobs(core.state),
-      ...this.#usedHere(),
+      ...this.#node.used(),
       ...this.#retained.flatMap((blobs) => blobs()),
       ...this.#parentObjects.blobs(),
     ];
@@ -108,7 +109,13 @@ export class ArtifactService implements Subsystem, BlobService {
       this.#checkAfter(CHECK_DELAY_MS);
     };
     this.#files = new ArtifactFiles(
-      { clock, used, onDamaged, sources: (blob) => this.#sourcesOf(blob) },
+      {
+        clock,
+        used,
+        onDamaged,
+        removeUnpacked: async () => this.#node.removeUnpacked?.(),
+        sources: (blob) => this.#sourcesOf(blob),
+      },
       directory,
     );
     const { cache, packages } = this.#files;
@@ -143,8 +150,8 @@ export class ArtifactService implements Subsystem, BlobService {
   }
 
   /** The artifact placer for the node in this process. */
-  placerFor(used: () => Iterable<BlobReference>): ArtifactFiles {
-    this.#usedHere = used;
+  placerFor(node: BlobUsers): ArtifactFiles {
+    this.#node = node;
     return this.#files;
   }
 
@@ -208,8 +215,8 @@ export class ArtifactService implements Subsystem, BlobService {
     return this.#files.has(blob);
   }
 
-  obtain(blob: BlobReference): Promise<void> {
-    return this.#files.cache.obtain(blob);
+  obtain(blob: BlobReference, options?: ObtainOptions): Promise<void> {
+    return this.#files.cache.obtain(blob, options);
   }
 
   async obtainFrom(child: string, blob: BlobReference): Promise<void> {

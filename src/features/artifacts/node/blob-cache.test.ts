@@ -1,5 +1,8 @@
 import { createHash } from 'node:crypto';
-import { beforeEach, expect, test } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -7,6 +10,7 @@ import { type BlobReference, writeFolder } from '../../../core/model/spec/artifa
 import type { artifactLimits } from '../core/limits.ts';
 import { BlobCache, type BlobSource } from './blob-cache.ts';
 import { MemoryBlobStore } from './blob-store/memory-blob-store.ts';
+import { RecentUploads } from './recent-uploads.ts';
 
 const ADMIN = { name: 'admin', maySkip: true };
 const ANN = { name: 'ann', maySkip: false };
@@ -281,4 +285,43 @@ test('keeps no draft for a size that a child has invented', async () => {
   for (const bytes of [6, 8])
     await expect(site.cache.obtain({ ...blob, bytes })).rejects.toThrow('another size');
   expect(await site.store.list()).toEqual([]);
+});
+
+test('a superseded download yields at once, but an upload does not, even after a restart', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'tendril-uploads-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const store = new MemoryBlobStore(clock, 12);
+  const { source } = machineWith(['v1.', 'v2.', 'v3.', 'v4.', 'copy']);
+  const used = [blobOf('v2.')];
+  const boot = () => {
+    const uploads = new RecentUploads(clock, join(folder, 'uploads'));
+    const own = { blobCacheBytes: 12, blobKeptMs: 5_000, diskReserveBytes: 0, blockBytes: 1 };
+    return new BlobCache({ clock, store, uploads, sources: () => [source], used: () => used }, own);
+  };
+  const before = boot();
+  await before.receive(blobOf('up'), 0, Buffer.from('u'), ADMIN);
+  await before.obtain(blobOf('copy'), { isUpload: true });
+  for (const text of ['v1.', 'v2.']) await before.obtain(blobOf(text));
+  const cache = boot();
+  await cache.obtain(blobOf('v3.'));
+  expect(await cache.has(blobOf('v1.'))).toBe(false);
+  used.push(blobOf('v3.'));
+  await expect(cache.obtain(blobOf('v4.'))).rejects.toMatchObject({ code: 'disk_full' });
+  expect(await cache.receive(blobOf('up'), 1, Buffer.from('p'), ADMIN)).toBe(2);
+});
+
+test('unpacked images make way before any blob, and only on a full disk', async () => {
+  const store = new MemoryBlobStore(clock, 10);
+  const { source } = machineWith(['v1.', 'v2.']);
+  const unpacked = await store.draft('layer', 'unpacked');
+  await unpacked.write(Buffer.alloc(5));
+  const removeUnpacked = () => store.remove('layer', 'unpacked');
+  const cache = new BlobCache(
+    { clock, store, removeUnpacked, sources: () => [source], used: () => [] },
+    { blobCacheBytes: 10, blobKeptMs: 5_000, diskReserveBytes: 0, blockBytes: 1 },
+  );
+  await cache.obtain(blobOf('v1.'));
+  expect(await store.freeBytes()).toBe(2);
+  await cache.obtain(blobOf('v2.'));
+  expect([await cache.has(blobOf('v1.')), await store.freeBytes()]).toEqual([true, 4]);
 });

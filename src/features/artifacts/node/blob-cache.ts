@@ -1,42 +1,36 @@
 /**
  * The blobs of a machine (ADR 0030): receives them from clients, fetches missing ones from other
- * machines, passes them on while they arrive, and removes unused ones.
+ * machines, and passes them on while they arrive.
  *
- *  - artifacts/keep-used-blobs: A blob that the log names or an assigned instance uses is never
- *    removed.
  *  - artifacts/draft-per-sender: Each sender and each claimed size has its own draft, so wrong
  *    bytes or a wrong size cannot corrupt another transfer, and a sender cannot tell whether the
  *    blob is stored (ADR 0051).
  */
 
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
-import { SerialQueue } from '../../../async/serial-queue.ts';
 import { must } from '../../../core/base/assert.ts';
-import { ClockHistory } from '../../../core/base/clock-history.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
-import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import {
   type BlobReference,
   type BlobSender,
   blobOf,
-  diskBytesOf,
   type FolderFile,
   readFolder,
 } from '../../../core/model/spec/artifact.ts';
-import { sha256 as hashOf } from '../../../drivers/sha256.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import { otherVersionsOf } from '../core/artifact-versions.ts';
 import type { DeltaRequest } from '../core/delta-request.ts';
-import { freeUpSpace, type SpaceLimits, type StoredBlob } from '../core/eviction.ts';
 import { artifactLimits } from '../core/limits.ts';
 import { remember } from '../core/remember.ts';
-import type { BlobDraft, BlobStore } from '../ports/blob-store.ts';
+import type { BlobDraft } from '../ports/blob-store.ts';
 import { BlobFetch } from './blob-fetch.ts';
+import { BlobSpace, type BlobSpaceComponents, type CacheLimits } from './blob-space.ts';
 import { DELTA_BYTES_MIN, DeltaBases } from './delta-bases.ts';
 import type { deltaModules } from './deltas/delta-modules.ts';
 import type { DeltaReceiver } from './deltas/delta-receiver.ts';
 import type { DeltaSender } from './deltas/delta-sender.ts';
+import { draftName, MACHINE, patchDraftName } from './draft-names.ts';
+import { RecentUploads } from './recent-uploads.ts';
 
 /** Another machine that may have a blob. */
 export interface BlobSource {
@@ -52,72 +46,53 @@ export interface BlobSource {
 export interface ObtainOptions {
   /** Earlier versions of the file or folder, the best first. They need not be stored here. */
   readonly earlier?: readonly BlobReference[];
+  /** Keeps the blob like an upload, because nothing on this machine names it yet. */
+  readonly isUpload?: boolean;
   /** Counts bytes on the wire. The total is an estimate until the end. */
   onProgress?(receivedBytes: number, totalBytes: number): void;
 }
 
-export interface BlobCacheComponents {
-  readonly clock: Clock;
-  readonly store: BlobStore;
+export interface BlobCacheComponents extends BlobSpaceComponents {
   /** Required for `readDelta`, and for sources that have deltas. */
   readonly deltas?: typeof deltaModules;
   /** Where a missing blob may be, the nearest first. */
   readonly sources: (blob: BlobReference) => readonly BlobSource[];
-  /** Returns the blobs that must not be removed (artifacts/keep-used-blobs). */
-  readonly used: () => Iterable<BlobReference>;
-  /** Returns the hashes of upgrade packages. They are bases for each other, and evicted last. */
-  readonly packages?: () => readonly string[];
+  /** Default: a list in memory. */
+  readonly uploads?: RecentUploads;
   /** Called after a damaged blob was removed. */
   readonly onDamaged?: (hash: string) => void;
 }
 
-/**
- * The store is searched for unused blobs whenever this fraction of the cache size has been written.
- */
-const CHECKED_SHARE = 1 / 8;
-
-/**
- * The sender used for blobs that this machine fetches or stores itself. No user can have its empty
- * name.
- */
-const MACHINE: BlobSender = { name: '', maySkip: true };
-
 /** Lists blobs that may resemble a missing one. Without it, the plain bytes are fetched. */
 type ListBases = () => readonly string[];
 
-type CacheLimits = SpaceLimits & { readonly blockBytes: number };
-
 export class BlobCache {
   readonly #components: BlobCacheComponents;
-  readonly #history = new ClockHistory();
-  readonly #limits: CacheLimits;
   /** The running fetches, by the name of their draft. */
   readonly #fetches = new Map<string, BlobFetch>();
   /** Ensures that each draft is open only once at a time. */
   readonly #drafts = new KeyedQueue();
-  /** How many bytes each open draft still needs, by its name. */
-  readonly #openDrafts = new Map<string, () => number>();
-  /** Serialises the checks, so that two drafts cannot claim the same free space. */
-  readonly #spaceChecks = new SerialQueue();
+  readonly #space: BlobSpace;
+  readonly #uploads: RecentUploads;
   readonly #bases: DeltaBases;
-  /** The blobs that running transfers need. */
-  readonly #pinned = new Set<readonly BlobReference[]>();
   /** The blobs whose last download had the wrong hash. */
   readonly #suspects = new Map<string, true>();
   #sender: Promise<DeltaSender> | null = null;
-  #uncheckedBytes = Number.POSITIVE_INFINITY;
 
   constructor(
     components: BlobCacheComponents,
     spaceLimits: CacheLimits = { ...artifactLimits, blockBytes: limits.blockBytes },
   ) {
     this.#components = components;
-    this.#limits = spaceLimits;
+    this.#uploads = components.uploads ?? new RecentUploads(components.clock);
+    this.#space = new BlobSpace(
+      { ...components, uploads: this.#uploads, filesOf: (folder) => this.filesOf(folder) },
+      spaceLimits,
+    );
     this.#bases = new DeltaBases({
       has: (hash) => components.store.has(hash),
       filesOf: (folder) => this.filesOf(folder),
     });
-    this.#history.read(components.clock.nowMs(), components.clock.elapsedMs());
   }
 
   /** Whether the blob is complete here. For a folder, all of its files have to be. */
@@ -146,6 +121,7 @@ export class BlobCache {
     piece: Uint8Array,
     sender: BlobSender,
   ): Promise<number> {
+    this.#uploads.add(blob.sha256);
     const received = await this.#withDraft(blob, sender, async (draft) => {
       if (from === draft.bytes && piece.length > 0) await write(draft, piece, blob);
       if (draft.bytes === blob.bytes) await draft.complete();
@@ -156,6 +132,7 @@ export class BlobCache {
 
   /** Stores a file of this machine. */
   async keep(blob: BlobReference, read: () => AsyncIterable<Uint8Array>): Promise<void> {
+    this.#uploads.add(blob.sha256);
     await this.#withDraft(blob, MACHINE, async (draft) => {
       let position = 0;
       for await (const chunk of read()) {
@@ -170,21 +147,26 @@ export class BlobCache {
   }
 
   /** Resolves once the blob is stored here, including all files of a folder. */
-  async obtain(blob: BlobReference, { earlier, onProgress }: ObtainOptions = {}): Promise<void> {
-    const pinned = [blob];
-    this.#pinned.add(pinned);
+  async obtain(
+    blob: BlobReference,
+    { earlier, isUpload, onProgress }: ObtainOptions = {},
+  ): Promise<void> {
+    const unpin = this.#space.pin([blob]);
     try {
+      if (isUpload) this.#uploads.add(blob.sha256);
       const listBases = () => this.#listBases(blob, earlier);
       if (!blob.folder) return await this.#obtainAll([blob], listBases, onProgress);
       const missing = new Map<string, BlobReference>();
-      for (const file of await this.#obtainList(blob, listBases))
+      for (const file of await this.#obtainList(blob, listBases)) {
+        if (isUpload) this.#uploads.add(file.sha256);
         if (!(await this.#components.store.has(file.sha256)))
           missing.set(file.sha256, blobOf(file));
+      }
       if (missing.size === 0) return;
       const find = await this.#bases.compare(blob, earlier ?? this.#otherVersionsOf(blob));
       await this.#obtainAll([...missing.values()], (hash) => find(hash) ?? [], onProgress);
     } finally {
-      this.#pinned.delete(pinned);
+      unpin();
     }
   }
 
@@ -236,7 +218,7 @@ export class BlobCache {
     if (!fetch && (await this.#components.store.sizeOf(blob.sha256)) !== blob.bytes)
       throw new CodedError('artifact_damaged', `blob ${blob.sha256} has another size`);
     if (from < blob.bytes) await fetch?.untilBeyond(from);
-    return this.#follow(blob, from, fetch);
+    return this.#whilePinned([blob.sha256], this.#follow(blob, from, fetch));
   }
 
   /** Lists the files of a folder. The folder's file list must be stored here. */
@@ -256,7 +238,7 @@ export class BlobCache {
 
   /** Frees space for data that is written beside the blobs. Rejects with `disk_full`. */
   freeUpSpace(bytes: number): Promise<void> {
-    return this.#spaceChecks.run(() => this.#freeUpSpace(bytes, 0));
+    return this.#space.freeUp(bytes);
   }
 
   get #deltas(): typeof deltaModules {
@@ -279,12 +261,11 @@ export class BlobCache {
     hashes: readonly string[],
     chunks: AsyncIterable<Uint8Array>,
   ): AsyncGenerator<Uint8Array> {
-    const pinned = hashes.map((sha256) => blobOf({ sha256, bytes: 0 }));
-    this.#pinned.add(pinned);
+    const unpin = this.#space.pin(hashes.map(referTo));
     try {
       yield* chunks;
     } finally {
-      this.#pinned.delete(pinned);
+      unpin();
     }
   }
 
@@ -371,21 +352,26 @@ export class BlobCache {
     const hasDeltas = sources(blob).some((source) => source.hasDeltas);
     const verify = this.#suspects.has(blob.sha256);
     const patchDraft = patchDraftName(blob);
-    let receiver: DeltaReceiver | null = null;
-    if (hasDeltas && (verify || (listBases && blob.bytes >= DELTA_BYTES_MIN))) {
-      const bases = await this.#bases.selectStored(blob, listBases?.() ?? []);
-      const DeltaReceiver = await this.#deltas.loadReceiver();
-      receiver = new DeltaReceiver(
-        {
-          store,
-          verify: (hash) => this.verify(hash),
-          onReceived: (bytes) => fetch.received(bytes),
-        },
-        { bases, blob, patchDraft, verify },
-      );
+    const isDelta = hasDeltas && (verify || (listBases && blob.bytes >= DELTA_BYTES_MIN));
+    const bases = isDelta ? await this.#bases.selectStored(blob, listBases?.() ?? []) : [];
+    const unpin = this.#space.pin(bases.map(referTo));
+    try {
+      const DeltaReceiver = isDelta ? await this.#deltas.loadReceiver() : null;
+      const receiver =
+        DeltaReceiver &&
+        new DeltaReceiver(
+          {
+            store,
+            verify: (hash) => this.verify(hash),
+            onReceived: (bytes) => fetch.received(bytes),
+          },
+          { bases, blob, patchDraft, verify },
+        );
+      await this.#download(blob, draft, fetch, receiver);
+    } finally {
+      unpin();
     }
-    await this.#download(blob, draft, fetch, receiver);
-    if (receiver) await store.remove(blob.sha256, patchDraft);
+    if (isDelta) await store.remove(blob.sha256, patchDraft);
     await draft.complete().catch((error: unknown) => {
       if (hasDeltas && isDamage(error))
         remember(this.#suspects, blob.sha256, true, artifactLimits.rememberedDeltas);
@@ -410,10 +396,7 @@ export class BlobCache {
       failure = missing;
       for (const source of this.#components.sources(blob)) {
         const open = (from: number, delta?: DeltaRequest) => source.read(blob, from, delta);
-        const rebuilt =
-          source.hasDeltas &&
-          receiver &&
-          this.#whilePinned(receiver.bases, receiver.read(open, draft.bytes));
+        const rebuilt = source.hasDeltas && receiver?.read(open, draft.bytes);
         try {
           for await (const chunk of rebuilt || (await open(draft.bytes))) {
             await write(draft, chunk, blob);
@@ -464,105 +447,24 @@ export class BlobCache {
     return this.#drafts.run(name, async () => {
       if (sender.maySkip && (await store.has(sha256))) return null;
       const draft = await store.draft(sha256, name);
-      this.#openDrafts.set(name, () => 0);
       try {
-        await this.#spaceChecks.run(async () => {
-          await this.#freeUpSpace(diskBytesOf(bytes, this.#limits.blockBytes), draft.bytes);
-          this.#openDrafts.set(name, () => bytes - draft.bytes);
-        });
+        await this.#space.claim(name, bytes, draft);
         return await action(draft);
       } finally {
-        this.#openDrafts.delete(name);
+        this.#space.release(name);
         await draft.close();
         if (draft.bytes === 0) await store.remove(sha256, name); // anyone can name any hash
       }
     });
   }
-
-  /** Frees disk space for a blob of `blobBytes`, of which `storedBytes` are already stored. */
-  async #freeUpSpace(blobBytes: number, storedBytes: number): Promise<void> {
-    const { clock, store } = this.#components;
-    const { blobCacheBytes, diskReserveBytes } = this.#limits;
-    const freeBytes = await store.freeBytes();
-    const restBytes = blobBytes - storedBytes;
-    let neededBytes = restBytes;
-    for (const restOf of this.#openDrafts.values()) neededBytes += restOf();
-    if (storedBytes === 0) this.#uncheckedBytes += blobBytes;
-    const isRoomy = freeBytes >= neededBytes + diskReserveBytes;
-    if (isRoomy && this.#uncheckedBytes < blobCacheBytes * CHECKED_SHARE) return;
-    this.#uncheckedBytes = restBytes;
-    const used = await this.#usedSizes();
-    const isUsed = ({ draft, hash }: StoredBlob) => {
-      if (draft === undefined) return used.has(hash);
-      // An interrupted download resumes, however long the link was down.
-      const blob = blobOf({ sha256: hash, bytes: used.get(hash) ?? -1 });
-      return (
-        this.#openDrafts.has(draft) ||
-        [draftName(blob, MACHINE), patchDraftName(blob)].includes(draft)
-      );
-    };
-    const listed = await store.list();
-    this.#history.read(clock.nowMs(), clock.elapsedMs());
-    const stored = listed.map((blob) => ({
-      ...blob,
-      usedMs: this.#history.correct(blob.usedMs),
-      bytes: diskBytesOf(blob.bytes, this.#limits.blockBytes),
-    }));
-    const space = {
-      freeBytes,
-      isUsed,
-      nowMs: clock.nowMs(),
-      stored,
-      lastToEvict: this.#components.packages?.() ?? [],
-    };
-    const removed = freeUpSpace(neededBytes, space, this.#limits);
-    if (removed === null)
-      throw new CodedError(
-        'disk_full',
-        `an artifact needs ${roundBytes(restBytes)} and must leave ${roundBytes(diskReserveBytes)} free, but the disk has ${roundBytes(freeBytes)}`,
-      );
-    for (const { draft, hash } of removed) await store.remove(hash, draft);
-  }
-
-  async #usedSizes(): Promise<ReadonlyMap<string, number>> {
-    const sizes = new Map<string, number>();
-    // Track folders separately from hashes, because one team may use a blob as a file while another
-    // uses it as a folder.
-    const folders = new Map<string, BlobReference>();
-    for (const blob of [...this.#components.used(), ...[...this.#pinned].flat()]) {
-      sizes.set(blob.sha256, sizes.get(blob.sha256) || blob.bytes);
-      if (blob.folder) folders.set(`${blob.sha256} ${blob.bytes}`, blob);
-    }
-    for (const folder of folders.values()) {
-      if (!(await this.#components.store.has(folder.sha256))) continue;
-      for (const { bytes, sha256 } of await this.filesOf(folder).catch(noFilesIfInvalid))
-        sizes.set(sha256, bytes);
-    }
-    return sizes;
-  }
 }
 
-/** A separate name for each sender and each claimed size (artifacts/draft-per-sender). */
-function draftName({ bytes, sha256 }: BlobReference, sender: BlobSender): string {
-  return hashOf(`${sha256} ${bytes} ${sender.name}`).slice(0, 32);
-}
-
-function patchDraftName(blob: BlobReference): string {
-  return `${draftName(blob, MACHINE)}patch`;
+function referTo(sha256: string): BlobReference {
+  return blobOf({ sha256, bytes: 0 });
 }
 
 function isDamage(error: unknown): boolean {
   return error instanceof CodedError && error.code === 'artifact_damaged';
-}
-
-/**
- * Treats an invalid file list as empty, so that it fails only the instances that use it and not
- * other transfers.
- */
-function noFilesIfInvalid(error: unknown): readonly FolderFile[] {
-  if (error instanceof CodedError && ['artifact_damaged', 'too_large'].includes(error.code))
-    return [];
-  throw error;
 }
 
 async function write(draft: BlobDraft, piece: Uint8Array, blob: BlobReference): Promise<void> {

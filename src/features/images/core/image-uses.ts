@@ -11,7 +11,6 @@ import type { PlainSpec, ServiceSpec } from '../../../core/model/spec/service.ts
 import { patchedSpecsOf } from '../../../core/model/spec/site-table-schema.ts';
 import { plainSpecsOf } from '../../../core/model/spec/variants.ts';
 import { declaredPrograms, featureProgramsOn } from '../../../core/orchestrator/state/queries.ts';
-import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { isResourceMember } from '../../../services/applications/core/member-requests.ts';
 import {
@@ -19,6 +18,7 @@ import {
   historyOf,
   readMembers,
 } from '../../../services/applications/core/records.ts';
+import { keptSpecsOf, neededSpecsOf } from '../../../services/rollouts/core/kept-specs.ts';
 import { pathOfChild, specForChild } from '../../../services/values/core/child-specs.ts';
 import { type DeclaredTask, workOf } from '../../tasks/core/task.ts';
 import { TaskQueue } from '../../tasks/core/task-queue.ts';
@@ -73,20 +73,17 @@ export function findImageUsers(state: OrchestratorState): Map<string, Set<string
   return users;
 }
 
+/** The images of the versions that run, are wanted, or are the target of an automatic rollback. */
+export function findNeededImages(state: OrchestratorState): ImageId[] {
+  return [...state.services.values()]
+    .flatMap((service) => neededSpecsOf(state, service))
+    .flatMap((spec) => imagesOf(spec));
+}
+
 export function findUsedDownloads(state: OrchestratorState): DownloadedImage[] {
   const { entries } = state.part(DownloadedImages);
   const users = entries.length > 0 ? findImageUsers(state) : undefined;
   return entries.filter((one) => users?.has(formatImageId(one)));
-}
-
-function keptSpecsOf(state: OrchestratorState, service: ServiceRecord): ServiceSpec[] {
-  if (service.owner === 'user') return [...service.specs.values()];
-  const worked = (service.versions ?? []).filter(({ outcome }) => outcome === 'worked').slice(-2);
-  // A version that is set aside is staged again, perhaps offline.
-  const postponed = service.rejected?.isPostponed ? [service.rejected] : [];
-  return [service, ...worked, ...postponed, ...state.instancesOf(service.key)].flatMap(
-    ({ generation }) => service.specs.get(generation) ?? [],
-  );
 }
 
 /**

@@ -6,11 +6,12 @@ import { formatProgress } from '../../../core/model/download-progress.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { BlobReference, FileBlob } from '../../../core/model/spec/artifact.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { LocalImage } from '../../../ports/local-image.ts';
+import type { ImageFile, LocalImage } from '../../../ports/local-image.ts';
 import type { RequestParent } from '../../../server/membership.ts';
 import type { ArtifactFiles } from '../../artifacts/node/artifact-files.ts';
 import { readImageFiles } from '../core/contents.ts';
 import { type DownloadedImage, findDownloaded, isSameImage } from '../core/downloaded-images.ts';
+import type { ImageId } from '../core/image-table.ts';
 import { repositoryOf } from '../core/names.ts';
 import { type DownloadStatus, downloadStatusSchema, type ImageKey } from '../core/schema.ts';
 import { type ReportProgress, SharedDownloads } from './shared-downloads.ts';
@@ -30,6 +31,7 @@ export interface ParentImagesComponents {
   readonly index: ImageIndex;
   readonly files: Pick<ArtifactFiles, 'cache' | 'pathOf'>;
   readonly request: RequestParent;
+  readonly removeSuperseded?: () => Promise<void>;
 }
 
 /** How many earlier images are offered as the bases of a delta. */
@@ -64,6 +66,7 @@ export class ParentImages {
     return {
       config: locate(config),
       layers: layers.map(locate),
+      removeSuperseded: async () => this.#components.removeSuperseded?.(),
       prepareLayers: async (missing) => {
         const needed = missing ?? (await this.#withoutShared(key, layers));
         for (const { sha256 } of missing ?? layers) await files.cache.verify(sha256);
@@ -71,6 +74,16 @@ export class ParentImages {
         await files.cache.freeUpSpace(needed.reduce((sum, { bytes }) => sum + bytes, 0));
       },
     };
+  }
+
+  /** The files of these images, as far as this machine knows them. */
+  async filesOf(ids: readonly ImageId[]): Promise<ImageFile[]> {
+    const { files, index } = this.#components;
+    const entries = index.entries.filter((one) => ids.some((id) => isSameImage(id, one)));
+    const lists = entries.map(({ contents }) => files.cache.filesOf(contents).catch(() => []));
+    return (await Promise.all(lists))
+      .flat()
+      .map(({ bytes, sha256 }) => ({ sha256, bytes, path: files.pathOf(sha256) }));
   }
 
   async #readIntact(entry: DownloadedImage | undefined) {

@@ -29,6 +29,7 @@ const FILES_OF_NAME = [
   'events.jsonl',
   'known-packages',
   'parent-objects',
+  'recent-uploads',
   'telemetry',
 ];
 
