@@ -5,6 +5,7 @@ import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TcpProxy } from '../../test/rig/tcp-proxy.ts';
 import { until } from '../../test/rig/until.ts';
+import { MISSING_OUTPUT } from '../formats/timed-lines.ts';
 import { LogFile } from '../adapters/shared/supervisor/logs/log-file.ts';
 import { must } from '../core/base/assert.ts';
 import { loadConfig, saveServers } from './context/config-file.ts';
@@ -354,6 +355,19 @@ describe('logs -f', () => {
     expect(stderr).toBe(
       `${WEB_WARNING}warning: web-1: some output is missing here because the node deleted it\n`,
     );
+  });
+
+  it('warns of a gap that the node reports (logs/no-silent-gap)', async () => {
+    const log = await logs(10_000);
+    await write(lines(1, 5));
+    await learn();
+    const followed = start('logs web-1 -f');
+    await followed.shows('line 5\n');
+    await write(`${MISSING_OUTPUT}${lines(8, 9)}`);
+    await followed.shows('line 9\n');
+    const { stderr } = await followed.end();
+    log.close();
+    expect(stderr).toBe('warning: web-1: some output is missing here because the node deleted it\n');
   });
 
   it('follows each instance of a service separately', async () => {

@@ -6,6 +6,9 @@
 const NEWLINE = 0x0a;
 const TIMESTAMP_BYTES = formatTimestamp(0).length;
 
+/** The line that a reader gets in place of output that its node has discarded. */
+export const MISSING_OUTPUT = '[tendril: some output may be missing here]\n';
+
 export function formatTimestamp(atMs: number): Buffer {
   return Buffer.from(`${new Date(atMs).toISOString()} `);
 }

@@ -7,6 +7,7 @@
  *    may be missing.
  */
 import type { LogOptions } from '../../core/model/views/log-options.ts';
+import { MISSING_OUTPUT } from '../../formats/timed-lines.ts';
 import type { ApiClient } from './api-client.ts';
 import { Reopening, type ReopeningOptions } from './reopening.ts';
 
@@ -46,7 +47,7 @@ export async function* followLogs(
           : client.logs(id, { ...options, follow: true, again });
       for await (const bytes of source) {
         reopening.alive();
-        shown.add(bytes);
+        if (shown.add(bytes).hasGap) options.missing();
         yield bytes;
       }
       return;
@@ -119,11 +120,17 @@ class LastShownBytes {
     return this.#bytes.length === 0;
   }
 
-  add(bytes: Uint8Array): void {
+  /** Forgets everything up to the notice of a gap, because the node does not store the notice. */
+  add(bytes: Uint8Array): { readonly hasGap: boolean } {
     const joined = Buffer.concat([this.#bytes, bytes]);
+    const from = Math.max(0, this.#bytes.length - MISSING_OUTPUT.length);
+    const hasGap = joined.includes(MISSING_OUTPUT, from);
+    const rest = hasGap
+      ? joined.subarray(joined.lastIndexOf(MISSING_OUTPUT) + MISSING_OUTPUT.length)
+      : joined;
     // Copy the bytes, because a view would keep the whole chunk in memory.
-    this.#bytes =
-      joined.length <= REMEMBERED_BYTES ? joined : Buffer.from(joined.subarray(-REMEMBERED_BYTES));
+    this.#bytes = Buffer.from(rest.subarray(-REMEMBERED_BYTES));
+    return { hasGap };
   }
 
   /** The position in `text` where these bytes end, or null if `text` does not contain them. */

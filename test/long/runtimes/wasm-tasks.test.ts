@@ -244,8 +244,12 @@ test('a module that spins or prints without end is stopped alone, with bounded o
   );
   const spinning = await start(module, { files: [{ path: 'spin', text: '' }] });
   const printing = await start(module);
-  const older = join(directory, 'tasks', printing.id, 'output.log.1');
-  await until('its output is cut', () => statSync(older, { throwIfNoEntry: false }) !== undefined);
+  const file = join(directory, 'tasks', printing.id, 'output.log');
+  await until('its output is cut', () => {
+    const { blocks, size } = statSync(file);
+    const isTruncated = statSync(`${file}.1`, { throwIfNoEntry: false }) !== undefined;
+    return isTruncated || size - blocks * 512 > limits.instanceLogBytes / 2;
+  });
   await tasks.stop(printing.id);
   expect((await outputOf(printing.id)).length).toBeLessThan(3 * limits.instanceLogBytes);
   expect(await tasks.list()).toMatchObject([

@@ -16,7 +16,7 @@ export const logLimits = {
    * snapshots.
    */
   tracedSubjects: 1_000,
-  /** Size of each of the two log files of an instance. Protects the node's disk. */
+  /** Newest output of an instance that is kept, of at most twice as much. Protects the disk. */
   instanceLogBytes: 5 * 1024 * 1024,
   /**
    * Timestamps in the index of one instance's output; above this, old timestamps become coarser.

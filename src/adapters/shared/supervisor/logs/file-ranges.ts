@@ -1,18 +1,10 @@
-/** Reads and copies parts of a file that another process appends to. */
-import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
+/** Reads parts of a file that another process appends to. */
+import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 
 export const CHUNK_BYTES = 64 * 1024;
 const PAGE_BYTES = 4 * 1024;
 const TO_READ = constants.O_RDONLY | constants.O_NONBLOCK;
-/** The maximum number of chunks that are copied synchronously. */
-const LAST_ROUNDS = 8;
-
-/** Positions in the source. */
-export interface CopyProgress {
-  from: number;
-  end: number;
-}
 
 export async function readRange(
   path: string,
@@ -52,41 +44,4 @@ function readPage(path: string, position: number, length: number): Uint8Array {
   } finally {
     closeSync(file);
   }
-}
-
-/**
- * Copies what was appended since the last copy, and returns the new end position. It is
- * synchronous, so that the instance writes as little as possible before the file is truncated.
- */
-export function copyRest(source: number, target: number, { from, end }: CopyProgress): number {
-  const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
-  let copiedTo = end;
-  for (let round = 0; round < LAST_ROUNDS; round += 1) {
-    const count = readSync(source, buffer, 0, buffer.length, copiedTo);
-    if (count === 0) break;
-    copiedTo += writeSync(target, buffer, 0, count, copiedTo - from);
-  }
-  return copiedTo;
-}
-
-/**
- * Copies about `maxBytes` at most to the start of `target`, because the writer can give `source`
- * any size at any time. Returns the position in `source` up to which it has copied.
- */
-export async function copyRange(
-  source: FileHandle,
-  target: FileHandle,
-  from: number,
-  maxBytes: number,
-): Promise<number> {
-  const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
-  const { size } = await source.stat();
-  let end = from;
-  while (end < Math.min(size, from + maxBytes)) {
-    const { bytesRead } = await source.read(buffer, 0, buffer.length, end);
-    if (bytesRead === 0) break;
-    await target.write(buffer, 0, bytesRead, end - from);
-    end += bytesRead;
-  }
-  return end;
 }

@@ -1,9 +1,18 @@
-import { execFileSync } from 'node:child_process';
-import { closeSync, existsSync, mkdtempSync, rmSync, statSync, writeSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import {
+  closeSync,
+  existsSync,
+  mkdtempSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { MISSING_OUTPUT } from '../../../../formats/timed-lines.ts';
 import type { LogQuery } from '../../../../ports/runtime.ts';
 import { LogFile, nextCheckMs } from './log-file.ts';
 
@@ -36,30 +45,80 @@ async function read(query: Partial<LogQuery> = {}): Promise<string> {
   return text;
 }
 
+/** Returns a function that reads the next piece of the output. */
+function follow(): () => Promise<string> {
+  const pieces = log.read({ follow: true, signal: new AbortController().signal });
+  onTestFinished(async () => void (await pieces.return(undefined)));
+  return async () => Buffer.from((await pieces.next()).value ?? []).toString();
+}
+
 describe('log file', () => {
   beforeEach(() => open(100));
   afterEach(close);
 
-  it('keeps the newest output in two files of limited size, over rotations and restarts', async () => {
+  it('keeps the newest output in limited space, also after a restart', async () => {
+    close();
+    open(2 ** 16);
     let written = '';
-    for (let n = 0; n < 100; n += 1) {
-      const line = `line ${n}\n`;
+    for (let n = 0; n < 20; n += 1) {
+      const line = `line ${n} ${'x'.repeat(30_000)}\n`;
       write(line);
       written += line;
       await log.check();
-      expect(statSync(join(directory, 'output.log')).size).toBeLessThanOrEqual(100);
+      expect(statSync(join(directory, 'output.log')).blocks * 512).toBeLessThan(2 ** 17 + 2 ** 14);
     }
     const kept = await read();
     expect(written.endsWith(kept)).toBe(true);
-    expect(kept.length).toBeGreaterThan(100);
-    expect(kept.length).toBeLessThanOrEqual(2 * 100 + 10);
-    expect(
-      await new LogFile(directory, 100)
-        .read({ follow: false, signal: new AbortController().signal })
-        .next(),
-    ).toMatchObject({
-      value: expect.anything(),
-    });
+    expect([kept.length > 2 ** 16 - 30_010, kept.length < 2 ** 17]).toEqual([true, true]);
+    expect(kept).toMatch(/^line /);
+    log = new LogFile(directory, 2 ** 16);
+    expect(await read()).toBe(kept);
+  });
+
+  it('loses nothing that a program writes while old output is discarded', async () => {
+    close();
+    open(2 ** 18);
+    const script = 'BEGIN { for (n = 1; n <= 200000; n++) { print n; fflush() } }';
+    const program = spawn('awk', [script], { stdio: ['ignore', descriptor, 'ignore'] });
+    while (program.exitCode === null) await log.check().then(() => new Promise(setImmediate));
+    await log.check();
+    const written = Array.from({ length: 200_000 }, (_, n) => `${n + 1}\n`).join('');
+    expect(statSync(join(directory, 'output.log')).size).toBe(written.length);
+    expect((await read()) === written.slice(written.indexOf('\n', 3 * 2 ** 18) + 1)).toBe(true);
+  });
+
+  it('tells a follower that has fallen behind (logs/no-silent-gap)', async () => {
+    const next = follow();
+    write('half a li');
+    expect(await next()).toBe('half a li');
+    write('x'.repeat(291));
+    await log.check();
+    expect([await next(), await next()]).toEqual([`\n${MISSING_OUTPUT}`, 'x'.repeat(100)]);
+  });
+
+  it('truncates the file on a machine without holes, and tells its followers', async () => {
+    vi.stubEnv('PATH', directory);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const next = follow();
+    write('old\n'.repeat(60));
+    await next();
+    await log.check();
+    write('new\n');
+    expect([await next(), await next()]).toEqual([MISSING_OUTPUT, 'new\n']);
+    log = new LogFile(directory, 100);
+    expect(await read()).toBe(`${'old\n'.repeat(25)}new\n`);
+    write('new\n'.repeat(24));
+    await log.check();
+    expect(await read()).toBe('new\n'.repeat(25));
+    expect(existsSync(join(directory, 'output.log.1'))).toBe(false);
+  });
+
+  it('is followed after the program has emptied it', async () => {
+    const next = follow();
+    write('a long line\n');
+    await next();
+    writeFileSync(join(directory, 'output.log'), 'short\n');
+    expect(await next()).toBe('short\n');
   });
 
   it('is checked more often the faster it grows, and keeps only the end of a flood', async () => {
@@ -123,12 +182,6 @@ describe('log file', () => {
     expect(['', 'here\n']).toContain(await closed);
     expect(await read({ signal: AbortSignal.abort() })).toBe('');
   });
-
-  it('leaves no incomplete file', async () => {
-    write('x'.repeat(200));
-    await log.check();
-    expect(existsSync(join(directory, 'output.log.1.new'))).toBe(false);
-  });
 });
 
 describe('tail', () => {
@@ -142,10 +195,10 @@ describe('tail', () => {
         text,
         fc.integer({ min: 0, max: 8 }),
         async (older, newer, tailLines) => {
-          open(older.length === 0 ? 1 : older.length - 1);
+          open(2 ** 21);
           try {
-            write(older);
-            await log.check();
+            writeFileSync(join(directory, 'output.log.1'), older);
+            log = new LogFile(directory, 2 ** 21);
             write(newer);
             const kept = await read();
             const lines = kept.split(/(?<=\n)/).filter((line) => line !== '');

@@ -1,37 +1,38 @@
 /**
- * The output of one instance. The instance itself appends to `output.log`, and `output.log.1` has
- * the output before that. The output does not pass through this program, so it continues while this
- * program is down.
+ * The output of one instance. The instance itself appends to `output.log`, so its output does not
+ * pass through this program, and continues while this program is down.
  *
- * Rotation copies the file and truncates it. The instance keeps its file open and appends
- * (O_APPEND), so it continues at the new end. Output between the last read and the truncation is
- * lost. That takes microseconds, once in limits.instanceLogBytes, unless the instance writes faster
- * than a file can be copied. The file may exceed its limit between two checks, or while this
- * program is down. The next check keeps only the newest output. Checks are more frequent the faster
- * the file grows.
+ * Old output is discarded by punching a hole at the start of the file (fallocate(2)). That frees
+ * the blocks without touching the end, at which the instance writes, so no output is lost. The size
+ * of the hole follows from the size of the file. The file may exceed its limit between two checks,
+ * or while this program is down. Checks are more frequent the faster the file grows.
  *
- * Readers use positions that never decrease: bytes since this object was created, including the
- * older file. The older file has the range [#olderStart, #start), the current one [#start, ...). So
- * a follower reads through any number of rotations without loss or repetition, unless it is slower
- * than the log by two whole files. log-index.ts has the times of these positions.
+ * In a flood, or if no hole can be punched, the file is truncated instead, and its newest output is
+ * moved to `output.log.1`. That loses what the instance writes during the move.
+ *
+ * Readers use positions that never decrease: bytes since this object was created. The older file
+ * has the range [#olderStart, #start), the current one [#start, ...), and the stored output begins
+ * at #first. log-index.ts has the times of these positions.
+ *
+ *  - logs/no-silent-gap: A follower gets all output once, or `MISSING_OUTPUT` in place of a gap.
  */
+import { execFile } from 'node:child_process';
 import {
   closeSync,
   constants,
   existsSync,
   type FSWatcher,
-  fstatSync,
-  ftruncateSync,
   openSync,
-  renameSync,
   statSync,
   watch,
 } from 'node:fs';
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../../../async/serial-queue.ts';
+import { MISSING_OUTPUT } from '../../../../formats/timed-lines.ts';
+import { replaceFile } from '../../../../io/replace-file.ts';
 import type { LogQuery } from '../../../../ports/runtime.ts';
-import { CHUNK_BYTES, type CopyProgress, copyRange, copyRest, readRange } from './file-ranges.ts';
+import { CHUNK_BYTES, readRange } from './file-ranges.ts';
 import type { LogIndex, Timestamper } from './log-index.ts';
 
 export const LOG_FILE = 'output.log';
@@ -48,10 +49,11 @@ const FLOOD_FACTOR = 8;
  */
 const CONTINUOUS_MS = 40;
 /**
- * A larger file counts as this size. An instance can enlarge its output to exabytes without writing
- * anything, and positions of that magnitude would no longer change when a chunk is added.
+ * A file of this size is truncated, because file systems limit the size even if most of it is a
+ * hole. An instance can also enlarge its output to exabytes without writing anything.
  */
-const COUNTED_BYTES_MAX = 256 * 1024 * 1024;
+const FILE_BYTES_MAX = 2 ** 40;
+const PUNCH_TIMEOUT_MS = 30_000;
 const NEWLINE = 0x0a;
 
 /** The delay between checks of new or fast-growing output. */
@@ -82,6 +84,13 @@ export class LogFile {
   readonly #maxBytes: number;
   #olderStart = 0;
   #start: number;
+  #first: number;
+  /** The size of the current file when it was last measured. */
+  #size: number;
+  /** The size of the hole that this object has punched into the current file. */
+  #punchedBytes = 0;
+  /** The position of the last truncation, at which output may have been lost. */
+  #truncatedAt = -1;
   /** The end of the output at the last check. */
   #checkedTo: number;
   /**
@@ -91,21 +100,24 @@ export class LogFile {
   #index: LogIndex | null = null;
   #indexedTo = 0;
   readonly #queue = new SerialQueue();
+  readonly #checks = new SerialQueue();
   #closed = false;
   readonly #wakeUps = new Set<() => void>();
 
-  /** `maxBytes` is the limit of each of the two files. */
+  /** The newest `maxBytes` are kept, and less than twice as much. */
   constructor(directory: string, maxBytes: number) {
     this.#directory = directory;
     this.#current = join(directory, LOG_FILE);
     this.#older = join(directory, `${LOG_FILE}.1`);
     this.#maxBytes = maxBytes;
-    this.#start = sizeOf(this.#older);
-    this.#checkedTo = this.#end();
+    this.#start = statOf(this.#older).size;
+    this.#size = statOf(this.#current).size;
+    this.#first = this.#size < maxBytes ? 0 : this.#start + this.#holeBytes;
+    this.#checkedTo = this.#start + this.#size;
   }
 
   get isOverLimit(): boolean {
-    return sizeOf(this.#current) > this.#maxBytes;
+    return statOf(this.#current).size >= 2 * this.#maxBytes;
   }
 
   /** A descriptor for the instance to write to; the caller closes it. */
@@ -114,22 +126,27 @@ export class LogFile {
   }
 
   /**
-   * Trims both files to their limit, and wakes followers because some file systems do not report
-   * changes. Returns how much the output has grown since the last check, `sinceMs` ago.
+   * Discards the oldest output above the limit, and wakes followers because some file systems do
+   * not report changes. Returns how much the output has grown since the last check, `sinceMs` ago.
    */
-  async check(sinceMs = LOG_CHECK_MAX_MS): Promise<number> {
-    const size = sizeOf(this.#current);
-    const grownBytes = this.#start + size - this.#checkedTo;
-    this.#checkedTo = this.#start + size;
-    const isContinuous = sinceMs <= CONTINUOUS_MS && grownBytes > FLOOD_KEPT_BYTES;
-    const isFlood = isContinuous && size > FLOOD_FACTOR * this.#maxBytes;
-    // Postpone rotation during a burst, unless it is a flood, because rotating could lose the
-    // burst's last lines, which matter most.
-    const isRotated = size > this.#maxBytes && (isFlood || !isContinuous);
-    if (isRotated) await this.#queue.run(() => this.#rotate(isFlood));
-    if (isRotated || this.#checkedTo !== this.#indexedTo) await this.#withIndex(() => undefined);
-    this.#wake();
-    return grownBytes;
+  check(sinceMs = LOG_CHECK_MAX_MS): Promise<number> {
+    return this.#checks.run(async () => {
+      const end = await this.#end();
+      const grownBytes = end - this.#checkedTo;
+      this.#checkedTo = end;
+      const isContinuous = sinceMs <= CONTINUOUS_MS && grownBytes > FLOOD_KEPT_BYTES;
+      const isFlood =
+        isContinuous && this.#size - this.#punchedBytes > FLOOD_FACTOR * this.#maxBytes;
+      const origin = this.#olderStart;
+      // A hole is written to disk, which would be too slow for a flood. During a burst, wait to
+      // see whether it becomes one.
+      if (isFlood) await this.#truncate(FLOOD_KEPT_BYTES);
+      else if (!isContinuous && this.#size >= this.#maxBytes) await this.#discardOldest();
+      if (origin !== this.#olderStart || end !== this.#indexedTo)
+        await this.#withIndex(() => undefined);
+      this.#wake();
+      return grownBytes;
+    });
   }
 
   /** Call this before each start. From the second start on, earlier output counts as previous. */
@@ -157,16 +174,32 @@ export class LogFile {
     try {
       const selected = await this.#select(query);
       const timestamper = query.timestamps ? await this.#createTimestamper() : null;
+      const stamp = (at: number, bytes: Uint8Array) => timestamper?.stamp(at, bytes) ?? bytes;
       let position = selected.start;
+      let truncatedAt = this.#truncatedAt;
+      let lastByte: number | undefined;
       for (;;) {
         dirty = false;
         const isLast = !query.follow || query.ended?.aborted === true;
-        const end = query.follow ? this.#end() : selected.end;
+        const end = query.follow ? await this.#end() : selected.end;
         while (position < end && !over()) {
           const read = await this.#readAt(position, Math.min(CHUNK_BYTES, end - position));
-          if (read.bytes.length === 0) break;
+          // Adding to a huge position may not change it.
+          if (read.bytes.length === 0 || read.position + read.bytes.length <= position) break;
+          const isAfterTruncation =
+            truncatedAt !== this.#truncatedAt && read.position >= this.#truncatedAt;
+          if (isAfterTruncation) truncatedAt = this.#truncatedAt;
+          const hasBegun = query.follow || lastByte !== undefined;
+          if (hasBegun && (isAfterTruncation || read.position > position)) {
+            const lineEnd = (lastByte ?? NEWLINE) === NEWLINE ? '' : '\n';
+            yield await stamp(read.position, Buffer.from(lineEnd + MISSING_OUTPUT));
+          }
+          // The hole ends in the middle of a line.
+          const isAfterHole = read.isAtHole && (lastByte === undefined || read.position > position);
+          const skipped = isAfterHole ? read.bytes.subarray(0, -1).indexOf(NEWLINE) + 1 : 0;
           position = read.position + read.bytes.length;
-          yield timestamper ? await timestamper.stamp(read.position, read.bytes) : read.bytes;
+          lastByte = read.bytes.at(-1);
+          yield await stamp(read.position + skipped, read.bytes.subarray(skipped));
         }
         if (isLast || over()) return;
         if (!dirty)
@@ -190,7 +223,7 @@ export class LogFile {
   }
 
   async #select({ previous, sinceMs, tailLines }: LogQuery) {
-    const end = previous ? await this.#withIndex(({ restart }) => restart ?? 0) : this.#end();
+    const end = previous ? await this.#withIndex(({ restart }) => restart ?? 0) : await this.#end();
     const start = await this.#positionOfTail(tailLines, end);
     const since = sinceMs ? await this.#withIndex((index) => index.positionAt(sinceMs)) : 0;
     if (since <= start) return { start, end };
@@ -208,29 +241,82 @@ export class LogFile {
   #withIndex<T>(use: (index: LogIndex) => T | Promise<T>): Promise<T> {
     return this.#queue.run(async () => {
       this.#index ??= await (await import('./log-index.ts')).LogIndex.open(this.#directory);
-      const { mtimeMs: modifiedMs, size } = statOf(this.#current);
-      this.#indexedTo = this.#start + size;
-      const range = { start: this.#olderStart, currentStart: this.#start, end: this.#indexedTo };
+      const modifiedMs = await this.#measure();
+      this.#indexedTo = this.#start + this.#size;
+      const range = {
+        start: this.#olderStart,
+        first: this.#first,
+        currentStart: this.#start,
+        end: this.#indexedTo,
+      };
       if (!this.#closed) await this.#index.update({ ...range, modifiedMs });
       return use(this.#index);
     });
   }
 
-  async #rotate(isFlood: boolean): Promise<void> {
-    if (this.#closed) return;
-    const source = await open(this.#current, constants.O_RDWR | constants.O_NONBLOCK);
-    try {
-      const keptBytes = isFlood ? FLOOD_KEPT_BYTES : this.#maxBytes;
-      const moved = await this.#moveToOlder(
-        source,
-        Math.max(0, (await source.stat()).size - keptBytes),
-        isFlood,
-      );
-      this.#olderStart = this.#start + Math.min(moved.from, COUNTED_BYTES_MAX);
-      this.#start = this.#olderStart + (moved.end - moved.from);
-    } finally {
-      await source.close();
-    }
+  /** How much of the current file is above the limit, in steps of `maxBytes`. */
+  get #holeBytes(): number {
+    return Math.max(0, Math.floor(this.#size / this.#maxBytes) - 1) * this.#maxBytes;
+  }
+
+  async #discardOldest(): Promise<void> {
+    if (this.#size >= FILE_BYTES_MAX) return await this.#truncate(this.#maxBytes);
+    const holeBytes = await this.#queue.run(async () => {
+      if (this.#size >= this.#maxBytes) await this.#dropOlder();
+      this.#first = Math.max(this.#first, this.#olderStart + this.#holeBytes);
+      return this.#holeBytes;
+    });
+    if (holeBytes <= this.#punchedBytes || this.#closed) return;
+    this.#punchedBytes = holeBytes;
+    // Readers continue meanwhile, because they no longer read that range.
+    if (!(await punchHole(this.#current, holeBytes))) await this.#truncate(this.#maxBytes);
+  }
+
+  /** Empties the current file, and keeps its last `keptBytes` in the older one. */
+  #truncate(keptBytes: number): Promise<void> {
+    return this.#queue.run(async () => {
+      if (this.#closed) return;
+      const file = await open(this.#current, constants.O_WRONLY | constants.O_NONBLOCK);
+      try {
+        await this.#measure();
+        const from = Math.max(0, this.#size - keptBytes);
+        const kept = await readRange(this.#current, from, this.#size - from);
+        await file.truncate(0);
+        await this.#continueAt(this.#start + this.#size);
+        this.#truncatedAt = this.#start;
+        // If the disk is full, only the new output is kept.
+        await replaceFile(this.#older, kept, { mode: 0o640, isDurable: false });
+        this.#olderStart = this.#start - kept.length;
+        this.#first = this.#olderStart;
+      } finally {
+        await file.close();
+      }
+    });
+  }
+
+  /** Forgets all output, because the current file has been emptied. */
+  async #continueAt(position: number): Promise<void> {
+    await this.#dropOlder();
+    this.#olderStart = position;
+    this.#start = position;
+    this.#first = position;
+    this.#size = 0;
+    this.#punchedBytes = 0;
+  }
+
+  async #dropOlder(): Promise<void> {
+    if (this.#olderStart === this.#start) return;
+    this.#olderStart = this.#start;
+    await rm(this.#older, { force: true }).catch(() => undefined);
+  }
+
+  /** Updates `#size`, and returns the time of the last write. Call it only from the queue. */
+  async #measure(): Promise<number> {
+    const { mtimeMs, size } = statOf(this.#current);
+    // A program empties the file when it opens /dev/stdout with O_TRUNC.
+    if (size < this.#size) await this.#continueAt(this.#start + this.#size);
+    this.#size = size;
+    return mtimeMs;
   }
 
   /**
@@ -252,63 +338,24 @@ export class LogFile {
     for (const wakeUp of this.#wakeUps) wakeUp();
   }
 
-  #end(): number {
-    return this.#start + sizeOf(this.#current);
-  }
-
-  /**
-   * Moves the output from position `first` onwards to the older file, and truncates the current
-   * file. During a flood, only the newest output is moved.
-   */
-  async #moveToOlder(source: FileHandle, first: number, isFlood: boolean): Promise<CopyProgress> {
-    const temporary = `${this.#older}.new`;
-    const maxBytes = this.#maxBytes + FLOOD_KEPT_BYTES;
-    try {
-      const target = await open(temporary, 'w', 0o640);
-      try {
-        const moved = { from: first, end: await copyRange(source, target, first, maxBytes) };
-        const { size } = await source.stat();
-        const isBehind = size - moved.end > FLOOD_KEPT_BYTES;
-        if (isBehind) {
-          await target.truncate(0);
-          moved.from = size - FLOOD_KEPT_BYTES;
-          moved.end = await copyRange(source, target, moved.from, maxBytes);
-        }
-        if (isFlood || isBehind) {
-          // Use asynchronous calls here, because the disk is busy and synchronous ones would block
-          // tendril.
-          await rename(temporary, this.#older);
-          await source.truncate(0);
-          return moved;
-        }
-        moved.end = copyRest(source.fd, target.fd, moved);
-        renameSync(temporary, this.#older);
-        ftruncateSync(source.fd, 0);
-        return moved;
-      } finally {
-        await target.close();
-      }
-    } catch {
-      // The disk is most likely full, so discard the stored output to free space.
-      const end = fstatSync(source.fd).size;
-      await source.truncate(0);
-      await rm(temporary, { force: true });
-      await rm(this.#older, { force: true });
-      return { from: end, end };
-    }
+  #end(): Promise<number> {
+    return this.#queue.run(async () => {
+      await this.#measure();
+      return this.#start + this.#size;
+    });
   }
 
   async #positionOfTail(lines: number | undefined, end: number): Promise<number> {
     // Each line has at least one byte, so if there are no more bytes than requested lines, the tail
     // is the whole output.
-    if (lines === undefined || end - this.#olderStart <= lines) return this.#olderStart;
+    if (lines === undefined || end - this.#first <= lines) return this.#first;
     let position = end;
     if (lines === 0) return position;
     // A newline at the very end closes the last line; it does not begin another.
     let wanted = lines + 1;
     let first = true;
-    while (position > this.#olderStart) {
-      const from = Math.max(this.#olderStart, position - CHUNK_BYTES);
+    while (position > this.#first) {
+      const from = Math.max(this.#first, position - CHUNK_BYTES);
       const { bytes } = await this.#readAt(from, position - from, true);
       if (first && bytes.at(-1) !== NEWLINE) wanted -= 1;
       first = false;
@@ -316,7 +363,7 @@ export class LogFile {
         if (bytes[index] === NEWLINE && --wanted === 0) return from + index + 1;
       position = from;
     }
-    return this.#olderStart;
+    return this.#first;
   }
 
   /**
@@ -327,15 +374,16 @@ export class LogFile {
     position: number,
     length: number,
     whole = false,
-  ): Promise<{ readonly position: number; readonly bytes: Uint8Array }> {
+  ): Promise<{ readonly position: number; readonly bytes: Uint8Array; readonly isAtHole?: boolean }> {
     return this.#queue.run(async () => {
-      const from = Math.max(position, this.#olderStart);
+      const from = Math.max(position, this.#first);
       const inOlder = from < this.#start;
       const available = inOlder ? Math.min(length, this.#start - from) : length;
       const bytes = inOlder
         ? await readRange(this.#older, from - this.#olderStart, available)
         : await readRange(this.#current, from - this.#start, available);
-      if (!whole || !inOlder || bytes.length === length) return { position: from, bytes };
+      const isAtHole = from === this.#first && from > this.#start;
+      if (!whole || !inOlder || bytes.length === length) return { position: from, bytes, isAtHole };
       const rest = await readRange(this.#current, 0, length - bytes.length);
       return { position: from, bytes: Buffer.concat([bytes, rest]) };
     });
@@ -350,12 +398,16 @@ function statOf(path: string): { readonly size: number; readonly mtimeMs: number
   const none = { size: 0, mtimeMs: 0 };
   try {
     const { mtimeMs, size } = statSync(path, { throwIfNoEntry: false }) ?? none;
-    return { mtimeMs, size: Math.min(size, COUNTED_BYTES_MAX) };
+    return { mtimeMs, size: Math.min(size, FILE_BYTES_MAX) };
   } catch {
     return none;
   }
 }
 
-function sizeOf(path: string): number {
-  return statOf(path).size;
+/** Resolves to false if the machine or its file system cannot punch holes. */
+function punchHole(path: string, bytes: number): Promise<boolean> {
+  const words = ['--punch-hole', '--offset', '0', '--length', String(bytes), '--', path];
+  return new Promise<boolean>((resolve) => {
+    execFile('fallocate', words, { timeout: PUNCH_TIMEOUT_MS }, (error) => resolve(!error));
+  }).catch(() => false);
 }

@@ -75,13 +75,13 @@ it('gives output that was written while tendril was down the time of the last wr
 });
 
 it('keeps times and the restart through rotations, and a restart of tendril', async () => {
-  await writeAndCheck('dropped\n', 1);
+  await writeAndCheck('a line that is dropped\n', 1);
   await writeAndCheck('first run\n', 2);
   await log.beginRun();
   await writeAndCheck('second run\n', 3);
   log = open();
-  expect(await read()).toMatch(/^2 irst run\n\S+ second run\n$/);
-  expect(await read({ previous: true })).toBe('2 irst run\n');
+  expect(await read()).toMatch(/^2 first run\n\S+ second run\n$/);
+  expect(await read({ previous: true })).toBe('2 first run\n');
 });
 
 it('forgets the times of output that the program has emptied', async () => {

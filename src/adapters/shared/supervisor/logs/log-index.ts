@@ -7,7 +7,7 @@
  *   4096 restart         the current run began at byte 4096
  *
  * The time is the output file's modification time. The index file counts bytes from the beginning
- * of the stored output, but the methods accept `LogFile` positions. Calls must not overlap. Failed
+ * of the files, but the methods accept `LogFile` positions. Calls must not overlap. Failed
  * writes are ignored, and the affected output gets the next stored time.
  */
 import { constants } from 'node:fs';
@@ -35,6 +35,8 @@ export interface TimeMark {
 /** The positions of the stored output. */
 export interface StoredRange {
   readonly start: number;
+  /** The output between `start` and this position is a hole. */
+  readonly first?: number;
   /** The beginning of the file that the instance writes to. */
   readonly currentStart: number;
   readonly end: number;
@@ -69,11 +71,11 @@ export class LogIndex {
   }
 
   /** Updates the index to match the stored output. Writes to disk only if the range has changed. */
-  async update({ start, currentStart, end, modifiedMs }: StoredRange): Promise<void> {
-    // The output has shrunk, which happens when a program opens /dev/stdout with O_TRUNC.
+  async update({ start, first, currentStart, end, modifiedMs }: StoredRange): Promise<void> {
+    // The program has emptied its output while tendril was down.
     if (end < this.#end) await this.#rewrite(start, currentStart);
     else if (start !== this.#origin || this.#count >= limits.logIndexEntries)
-      await this.#rewrite(start, end);
+      await this.#rewrite(start, end, first);
     if (end <= this.#end) return;
     // Times never decrease, even if the clock was set back.
     const atMs = Math.max(Math.floor(modifiedMs), this.#latest.at(-1)?.atMs ?? 0);
@@ -123,10 +125,10 @@ export class LogIndex {
     return { marks, restart };
   }
 
-  /** Rewrites the index with only the time marks between `start` and `end`. */
-  async #rewrite(start: number, end: number): Promise<void> {
+  /** Rewrites the index with only the time marks between `first` and `end`. */
+  async #rewrite(start: number, end: number, first = start): Promise<void> {
     const all = await this.#marks();
-    const marks = thin(all.filter((mark) => mark.end > start && mark.end <= end));
+    const marks = thin(all.filter((mark) => mark.end > first && mark.end <= end));
     this.#origin = start;
     this.#count = marks.length;
     this.#latest = marks.slice(-2);
