@@ -5,9 +5,9 @@ import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { TcpProxy } from '../../test/rig/tcp-proxy.ts';
 import { until } from '../../test/rig/until.ts';
-import { MISSING_OUTPUT } from '../formats/timed-lines.ts';
 import { LogFile } from '../adapters/shared/supervisor/logs/log-file.ts';
 import { must } from '../core/base/assert.ts';
+import { MISSING_OUTPUT } from '../formats/timed-lines.ts';
 import { loadConfig, saveServers } from './context/config-file.ts';
 import type { ApiReplica } from './testing/api-replica.ts';
 import { CliRig, type CommandRun, type CommandRunOptions } from './testing/cli-rig.ts';
@@ -367,7 +367,9 @@ describe('logs -f', () => {
     await followed.shows('line 9\n');
     const { stderr } = await followed.end();
     log.close();
-    expect(stderr).toBe('warning: web-1: some output is missing here because the node deleted it\n');
+    expect(stderr).toBe(
+      'warning: web-1: some output is missing here because the node deleted it\n',
+    );
   });
 
   it('follows each instance of a service separately', async () => {

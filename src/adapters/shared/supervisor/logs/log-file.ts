@@ -374,7 +374,11 @@ export class LogFile {
     position: number,
     length: number,
     whole = false,
-  ): Promise<{ readonly position: number; readonly bytes: Uint8Array; readonly isAtHole?: boolean }> {
+  ): Promise<{
+    readonly position: number;
+    readonly bytes: Uint8Array;
+    readonly isAtHole?: boolean;
+  }> {
     return this.#queue.run(async () => {
       const from = Math.max(position, this.#first);
       const inOlder = from < this.#start;
