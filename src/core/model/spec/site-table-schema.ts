@@ -95,14 +95,19 @@ function mergeEntries<Entries extends object>(base: Entries, changes: object | u
   return Object.fromEntries(entries.filter(([, value]) => value !== null)) as Entries;
 }
 
-/** The spec itself, and every other spec that its patches give to some site. */
+/**
+ * The spec itself, and every other spec that its patches give to some site. None of them has
+ * patches or a table, because expanding each of them again would take quadratic time.
+ */
 export function patchedSpecsOf(spec: ServiceSpec): ServiceSpec[] {
-  const texts = new Set(spec.sitePatches?.map(({ patch }) => patch));
-  const { cells = [], inputs = [], items = [] } = spec.siteTable ?? {};
+  if (!spec.sitePatches && !spec.siteTable) return [spec];
+  const { sitePatches, siteTable, ...base } = spec;
+  const texts = new Set(sitePatches?.map(({ patch }) => patch));
+  const { cells = [], inputs = [], items = [] } = siteTable ?? {};
   const column = inputs.indexOf(PATCH_INPUT);
   for (let at = column; column >= 0 && at < cells.length; at += inputs.length) {
     const item = items[cells[at] ?? -1];
     if (typeof item === 'string') texts.add(item);
   }
-  return [spec, ...[...texts].map((text) => withPatch(spec, readPatch(text)))];
+  return [base, ...[...texts].map((text) => withPatch(base, readPatch(text)))];
 }
