@@ -155,6 +155,7 @@ export class AgentDriver {
     const complete = assignmentCompleter(this.#labels, this.#secrets, (assignment) => ({
       ...this.networks.variablesOf(assignment.id),
       ...this.#devices.variablesOf(assignment),
+      ...this.#hooks.variablesOf(assignment),
     }));
     this.complete = complete;
     this.#hooks = this.#createHooks();

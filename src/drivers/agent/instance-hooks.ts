@@ -52,6 +52,8 @@ export interface InstanceHook {
     request: StartRequest,
     afterStart: (step: () => Promise<void>) => void,
   ): Promise<StartRequest> | StartRequest;
+  /** The variables that `prepare` gave a program, and that its commands have to be given again. */
+  variablesOf?(assignment: Assignment): Readonly<Record<string, string>>;
   /**
    * Frees what `prepare` reserved. Called only once the instance has no processes, and even if it
    * was never prepared.
@@ -173,6 +175,10 @@ export class InstanceHooks {
       const releasing = hook.release?.(id);
       if (releasing) await releasing;
     }
+  }
+
+  variablesOf(assignment: Assignment): Readonly<Record<string, string>> {
+    return Object.assign({}, ...this.#inStartOrder.map((hook) => hook.variablesOf?.(assignment)));
   }
 
   async restore(instances: ExistingInstances): Promise<void> {

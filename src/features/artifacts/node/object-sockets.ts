@@ -55,6 +55,8 @@ export interface ObjectSocketSupport {
 export class ObjectSockets implements InstanceHook {
   readonly #support: ObjectSocketSupport;
   readonly #contents: ObjectContents;
+  /** The path of each open socket, by instance. */
+  readonly #paths = new Map<string, string>();
   #server: ReturnType<ObjectSocketSupport['openServer']> | null = null;
 
   constructor(support: ObjectSocketSupport, contents: ObjectContents) {
@@ -95,7 +97,14 @@ export class ObjectSockets implements InstanceHook {
     };
   }
 
+  /** A command in a container inherits the variable from the container. */
+  variablesOf({ id, spec }: Assignment): Readonly<Record<string, string>> {
+    const path = this.#paths.get(id);
+    return path === undefined || spec.runtime === 'container' ? {} : { TENDRIL_SOCKET: path };
+  }
+
   release(id: string): void {
+    this.#paths.delete(id);
     this.#support.sockets.remove(id);
   }
 
@@ -115,7 +124,9 @@ export class ObjectSockets implements InstanceHook {
   async #openIfPossible(id: string, spec: Partial<ServiceSpec>): Promise<InstanceSocket | null> {
     const { objects: uses = [] } = spec;
     try {
-      return await this.#open(id, uses);
+      const socket = await this.#open(id, uses);
+      this.#paths.set(id, `${socket.folder}/${socket.name}`);
+      return socket;
     } catch (error) {
       const isUnable = error instanceof CodedError && error.code === 'node_unsuitable';
       const isEssential = uses.length > 0 || this.#routesFor(spec).some((one) => one.isEssential);
