@@ -83,13 +83,13 @@ test('backups/survive-clock-steps: a box that is off at night catches up', OPTIO
 });
 
 test("a restore does not take a former box's fast clock for the latest", OPTIONS, async () => {
-  const { attempt, directory, fleet, list, sales, tendril } = await openShopWithFastClock();
+  const { directory, fleet, list, sales, tendril } = await openShopWithFastClock();
   await setClock(fleet, 'ulm', 0);
   await fleet.root.start();
   const areCopied = async () =>
     (await list('till')).filter(({ storedAtMs }) => storedAtMs !== undefined).length === 2;
   await fleet.until('all snapshots are copied', areCopied, BOUND_MS);
-  const [stale, manual] = await list('till');
+  const [, manual] = await list('till');
 
   await fleet.node('ulm').powerCut();
   await rm(directory, { recursive: true });
@@ -102,10 +102,8 @@ test("a restore does not take a former box's fast clock for the latest", OPTIONS
   await writeFile(sales, 'months of sales');
   await tendril('volume snapshot till');
 
-  const restore = 'volume restore till --on ulm --yes';
-  expect((await attempt(restore)).stderr).toContain('a clock was wrong');
-  await tendril(`volume forget till ${stale?.id}`);
-  await tendril(restore);
+  await writeFile(sales, 'a mistake');
+  await tendril('volume restore till --on ulm --yes');
   expect(await readFile(sales, 'utf8')).toBe('months of sales');
 });
 

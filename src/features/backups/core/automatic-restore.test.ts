@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { chooseBackup, findBrokenTerm, listMissingData } from './automatic-restore.ts';
+import { continueOrder } from './policy.ts';
 import { snapshotAt } from './testing.ts';
 
 const [NOW_MS, HOUR_MS] = [Date.UTC(2026, 5), 3_600_000];
@@ -30,11 +31,6 @@ test.each([
     'older',
   ],
   ['a backup from the future', [snapshotAt(ago(-1)), snapshotAt(ago(2))], 'clock'],
-  [
-    "a former box's backup from a fast clock",
-    [snapshotAt(ago(-9_000), { storedAtMs: ago(9) }), snapshotAt(ago(2), { storedAtMs: ago(2) })],
-    'clock',
-  ],
   ['a false order', [snapshotAt(ago(9), { order: NOW_MS }), snapshotAt(ago(2))], 'clock'],
   [
     'a backup of a former node',
@@ -45,6 +41,21 @@ test.each([
   expect(chooseBackup(missing, { items, problems: [] }, NOW_MS)).toMatchObject({
     error: expect.stringContaining(reason),
   });
+});
+
+test("a new box's backups follow those of a former box with a fast clock", () => {
+  const stale = snapshotAt(ago(-9_000), { storedAtMs: ago(9) });
+  const [restored, first, second] = [snapshotAt(ago(20)), snapshotAt(ago(3)), snapshotAt(ago(2))];
+  const own = continueOrder([restored, first, second], (one) => one === restored, [
+    stale,
+    restored,
+  ]);
+  expect(own.map(({ order }) => order - stale.order)).toEqual([-9_020 * HOUR_MS, 1, HOUR_MS + 1]);
+  const items = [stale, ...own.map(({ createdAtMs, order }) => snapshotAt(createdAtMs, { order }))];
+  expect(chooseBackup(missing, { items, problems: [] }, NOW_MS)).toMatchObject({
+    value: { id: second.id },
+  });
+  expect(continueOrder([first, second], () => false, [restored])).toEqual([first, second]);
 });
 
 test('a replaced site gets the latest backup after a move, but not that of one of two replicas', () => {

@@ -1,11 +1,12 @@
 /** The backup policy of an application, and what it means for its snapshots. */
-import { CLOCK_SKEW_MAX_MS, isClockSet } from '../../../core/base/clock-history.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { BackupSettings, CopyDestination } from '../../../core/model/spec/volume.ts';
 import { backupSettingsOf } from '../../../services/volumes/core/backup-settings.ts';
-import type { ListedSnapshot, VolumeSnapshot } from './snapshot.ts';
+import type { VolumeSnapshot } from './snapshot.ts';
 
 const DEFAULT_KEEP = 7;
+/** No clock reaches this. A forged `order` above it would leave no room for later snapshots. */
+const ORDER_MAX = 2 ** 52;
 
 export interface BackupSchedule {
   readonly cron: string;
@@ -65,21 +66,22 @@ export function sortNewestFirst<T extends VolumeSnapshot>(snapshots: readonly T[
 }
 
 /**
- * Finds a snapshot that was taken after `latest` had been copied, although it is sorted below.
- * A clock that was ahead raises the `order` of one box, which its successor does not inherit.
+ * Continues the order of the copies that earlier boxes have made. A clock that was ahead raises the
+ * `order` of one box, and would otherwise keep its snapshots above those of its successor.
  */
-export function findNewerThanLatest(
-  latest: ListedSnapshot,
-  others: readonly ListedSnapshot[],
-  nowMs: number,
-): ListedSnapshot | undefined {
-  const { storedAtMs = 0 } = latest;
-  if (!isClockSet(storedAtMs)) return undefined;
-  return others.find(
-    (one) =>
-      one.id !== latest.id &&
-      one.createdAtMs > storedAtMs &&
-      one.createdAtMs <= (one.storedAtMs ?? nowMs) + CLOCK_SKEW_MAX_MS,
+export function continueOrder(
+  own: readonly VolumeSnapshot[],
+  isCopied: (snapshot: VolumeSnapshot) => boolean,
+  copies: readonly VolumeSnapshot[],
+): VolumeSnapshot[] {
+  const highestOf = (all: readonly VolumeSnapshot[]) =>
+    Math.max(0, ...all.map(({ order }) => order).filter((order) => order < ORDER_MAX));
+  const copiedOrder = highestOf(own.filter(isCopied));
+  const fresh = own.filter(({ order }) => order > copiedOrder);
+  const others = copies.filter((one) => !own.some(({ id }) => id === one.id));
+  const lacking = highestOf(others) + 1 - Math.min(...fresh.map(({ order }) => order));
+  return own.map((one) =>
+    lacking > 0 && fresh.includes(one) ? { ...one, order: one.order + lacking } : one,
   );
 }
 

@@ -40,7 +40,7 @@ export const snapshotSchema = z.strictObject({
   omittedMounts: z.optional(folderFields.hostFolders),
   node: nameSchema,
   createdAtMs: amount,
-  /** `createdAtMs`, or just above the previous snapshot's `order` if the clock has gone back. */
+  /** `createdAtMs`, or more if needed to follow earlier snapshots, even of a former box. */
   order: amount,
   trigger: z.enum(['schedule', 'manual', 'before-update', 'before-restore']),
   /** How many snapshots with this trigger the application wanted to keep at the time. */

@@ -25,6 +25,33 @@ test.each([
   },
 );
 
+const DAY = 1_440;
+const TODAY = Date.UTC(2027, 0) / MINUTE_MS;
+
+test.each([
+  ['1970', [0, 10, TODAY + 20], []],
+  ['1970, with a run meanwhile', [DAY - 5, DAY, TODAY + 20], [DAY]],
+  ['last month', [TODAY - 30 * DAY, TODAY + 20], []],
+  ['last month, after a missed run', [TODAY - 30 * DAY, TODAY + DAY + 20], [TODAY + DAY + 20]],
+])(
+  'backups/survive-clock-steps: no extra daily run after a boot in %s',
+  (_, readings, expected) => {
+    const timetable = create();
+    const runs: number[] = [];
+    let lastRunMs = TODAY * MINUTE_MS;
+    for (const [elapsedMs, minute] of readings.entries()) {
+      const nowMs = minute * MINUTE_MS;
+      lastRunMs = timetable.correct(lastRunMs, nowMs, elapsedMs) ?? lastRunMs;
+      expect(timetable.correct(lastRunMs, nowMs, elapsedMs)).toBeNull();
+      if (!timetable.isDue(every(DAY), lastRunMs, nowMs)) continue;
+      timetable.noteRun(elapsedMs);
+      runs.push(minute);
+      lastRunMs = nowMs;
+    }
+    expect(runs).toEqual(expected);
+  },
+);
+
 test('the grace period is one interval, between 10 minutes and 6 hours', () => {
   const deadlines = [every(1), every(1_440, 60), every(1_440)].map((one) =>
     create().findDeadline(one, 0),

@@ -3,7 +3,7 @@
  * missed while it was off lead to one run.
  *
  *  - backups/survive-clock-steps: A step of the clock never stops a schedule, and causes at most
- *    one extra run.
+ *    one extra run. Correcting a clock that was behind causes none.
  */
 import { isClockSet } from '../../../core/base/clock-history.ts';
 import type { BackupSchedule } from './policy.ts';
@@ -14,23 +14,45 @@ const GRACE_MS = { min: 600_000, max: 6 * 3_600_000 };
 
 export type FindStart = (schedule: BackupSchedule, afterMs: number) => number | null;
 
-/**
- * Whether a run was recorded by a clock that was ahead. The caller has to store a new time, because
- * a box that is off at the scheduled time would otherwise never catch up.
- */
-export function isFromFuture(lastRunMs: number, nowMs: number): boolean {
-  return isClockSet(nowMs) && nowMs < lastRunMs - SMALL_STEP_MS;
-}
-
 export class Timetable {
   readonly #findStart: FindStart;
   /** When a clock that is not set was first seen far behind the last run. */
   #behindSinceMs = Number.POSITIVE_INFINITY;
+  /**
+   * A last run that lay in the future, the offset of the wall clock from the monotonic one at that
+   * moment, and the monotonic time of the latest run since.
+   */
+  #doubted: { readonly runMs: number; readonly offsetMs: number; ranAtMs?: number } | null = null;
   /** Parsing a schedule with its time zone is too slow for every check of an idle node. */
   readonly #starts = new Map<string, number>();
 
   constructor(findStart: FindStart) {
     this.#findStart = findStart;
+  }
+
+  /**
+   * Returns the time to store as the last run, or null if the stored one is right. A time in the
+   * future is replaced, because a box that is off at the scheduled time would never catch up. If
+   * the clock then steps forward to that time, it was the clock that was behind.
+   */
+  correct(lastRunMs: number | undefined, nowMs: number, elapsedMs: number): number | null {
+    if (lastRunMs === undefined) return nowMs;
+    if (nowMs < lastRunMs - SMALL_STEP_MS) {
+      this.#doubted ??= { runMs: lastRunMs, offsetMs: nowMs - elapsedMs };
+      return isClockSet(nowMs) ? nowMs : null;
+    }
+    if (!this.#doubted) return null;
+    const { offsetMs, ranAtMs, runMs } = this.#doubted;
+    const hasStepped = nowMs - elapsedMs - offsetMs > SMALL_STEP_MS;
+    if (!hasStepped || nowMs < runMs - SMALL_STEP_MS) return null;
+    const trueMs = ranAtMs === undefined ? runMs : nowMs - (elapsedMs - ranAtMs);
+    if (lastRunMs < trueMs - SMALL_STEP_MS) return trueMs;
+    this.#doubted = null;
+    return null;
+  }
+
+  noteRun(elapsedMs: number): void {
+    if (this.#doubted) this.#doubted.ranAtMs = elapsedMs;
   }
 
   isDue(schedules: readonly BackupSchedule[], lastRunMs: number, nowMs: number): boolean {

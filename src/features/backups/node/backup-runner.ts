@@ -9,9 +9,9 @@ import { roundBytes } from '../../../core/base/quantity.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { BackupStatus } from '../../../core/model/messages/volume-ids.ts';
 import { COPY_DESTINATIONS, type CopyDestination } from '../../../core/model/spec/volume.ts';
-import { type BackupSchedule, findExpired, isBackup } from '../core/policy.ts';
+import { type BackupSchedule, continueOrder, findExpired, isBackup } from '../core/policy.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
-import { isFromFuture, Timetable } from '../core/timetable.ts';
+import { Timetable } from '../core/timetable.ts';
 import { hostVolumeOf, type LocalApplication } from './application.ts';
 import { type JobProgress, toCodedError, UNWATCHED } from './job.ts';
 import { verifySnapshot } from './restore.ts';
@@ -255,7 +255,8 @@ export class BackupRunner {
           ({ path }) => !path.startsWith('snapshots/') || path.endsWith(snapshot.id),
         );
         const transfer = { directory, onProgress, signal: components.signal };
-        await (await components.openCopies()).upload(to, { files, password, snapshot }, transfer);
+        const copy = { files, password, snapshot: await this.#continueOrder(snapshot, to) };
+        await (await components.openCopies()).upload(to, copy, transfer);
         await this.#recordCopy(snapshot.id, to, true);
         this.#failures.delete(to);
       } catch (error) {
@@ -266,6 +267,21 @@ export class BackupRunner {
         this.#uploading -= 1;
       }
     });
+  }
+
+  /** Returns the snapshot with its final `order`. */
+  async #continueOrder(snapshot: VolumeSnapshot, to: CopyDestination): Promise<VolumeSnapshot> {
+    const { components, name, snapshots } = this.#application;
+    if (!snapshots.index.continuesOrder) {
+      const copies = await components.openCopies();
+      const { items, problems } = await copies.list(name, components.signal);
+      await snapshots.change((index) => {
+        const isCopied = ({ id }: VolumeSnapshot) => index.copies[id]?.includes(to) === true;
+        index.snapshots = continueOrder(index.snapshots, isCopied, items);
+        index.continuesOrder = problems.length === 0;
+      });
+    }
+    return snapshots.all.find(({ id }) => id === snapshot.id) ?? snapshot;
   }
 
   #recordCopy(id: string, to: CopyDestination, exists: boolean): Promise<void> {
@@ -284,12 +300,13 @@ export class BackupRunner {
       this.#failures.delete(activity);
       return;
     }
-    const isNew = lastRunMs === undefined || isFromFuture(lastRunMs, clock.nowMs());
-    if (!isNew && !this.#timetables[activity].isDue(schedules, lastRunMs, clock.nowMs())) return;
+    const timetable = this.#timetables[activity];
+    const correctedMs = timetable.correct(lastRunMs, clock.nowMs(), clock.elapsedMs());
+    if (correctedMs === null && !timetable.isDue(schedules, lastRunMs ?? 0, clock.nowMs())) return;
     this.#attempt(activity, async () => {
-      if (!isNew) await run();
+      if (correctedMs === null) await run().then(() => timetable.noteRun(clock.elapsedMs()));
       await snapshots.change((index) => {
-        index.lastRunMs[activity] = clock.nowMs();
+        index.lastRunMs[activity] = correctedMs ?? clock.nowMs();
         index.scheduledSinceMs = Math.min(
           index.scheduledSinceMs ?? Infinity,
           this.#application.referenceMs,

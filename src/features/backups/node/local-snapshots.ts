@@ -28,6 +28,8 @@ const indexSchema = z.object({
   snapshots: z._default(z.array(snapshotSchema), () => []),
   /** Where each snapshot has been copied to, by id. */
   copies: z._default(z.record(snapshotId, z.array(z.enum(COPY_DESTINATIONS))), () => ({})),
+  /** Whether the `order` of the snapshots continues that of all copies from earlier boxes. */
+  continuesOrder: z.optional(z.boolean()),
   /** The repository for new snapshots. */
   current: z.optional(repositoryId),
   /** Set while the space of deleted snapshots is being freed, so that a failure is retried. */

@@ -43,6 +43,8 @@ export interface SnapshotCopies {
     id: string,
     signal: AbortSignal,
   ): Promise<boolean>;
+  /** Lists the copies from this node's site. */
+  readonly list: CopyCatalog['list'];
   /** Whether the store still lists the copy. Unlike `check`, it reads none of the copy's data. */
   isStored(application: string, id: string, signal: AbortSignal): Promise<boolean>;
 }

@@ -198,6 +198,14 @@ async function flipBit(path: string): Promise<void> {
   await writeFile(path, bytes);
 }
 
+test('a node lists the copies of its site, to continue their order', async () => {
+  await store(7);
+  expect(await tree.box.list(application, signal)).toMatchObject({
+    items: [{ order: 7 }],
+    problems: [],
+  });
+});
+
 test('each level lists a copy under its own names, from the storage alone', async () => {
   const copy = await store(1);
   tree.stores.clear();

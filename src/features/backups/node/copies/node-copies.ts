@@ -65,6 +65,7 @@ export function createNodeCopies(components: TransferComponents): SnapshotCopies
     },
     check: (to, application, id, signal) =>
       new ChunkTransfer(components, application, signal).check(to, id),
+    list: (application, signal) => new ChunkTransfer(components, application, signal).list(),
     isStored: (application, id, signal) =>
       new ChunkTransfer(components, application, signal).check(
         'store',

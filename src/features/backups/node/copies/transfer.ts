@@ -118,6 +118,10 @@ export class ChunkTransfer {
     } while (offset < file.bytes);
   }
 
+  list(): Promise<CopyReply<'list'>> {
+    return this.#ask({ type: 'list', ...this.#sender });
+  }
+
   async check(to: CopyDestination, id: string, skippedFiles = 0): Promise<boolean> {
     let isIntact = true;
     // Continues after a damaged file, so that one upload repairs all of them.
