@@ -91,16 +91,20 @@ export class ClusterStatus {
     this.#users = users;
     this.#ownNode = init.ownNode;
     this.#features = features;
+    // Only a report to the parent empties the set, and a root never sends one.
+    const touchService = (key: string) => {
+      if (state.services.get(key)?.assignments) this.#touchedServices.add(key);
+    };
     feed.subscribe({
       serviceChanged: (key) => {
-        this.#touchedServices.add(key);
+        touchService(key);
         this.#summary.capacityChanged();
       },
       // Rebuild the report, because the instances in sibling clusters to which the service's users
       // were moved may have changed.
-      serviceDue: (key) => this.#touchedServices.add(key),
+      serviceDue: touchService,
       refusalsChanged: (service, instance) => {
-        if (instance === undefined) this.#touchedServices.add(service);
+        if (instance === undefined) touchService(service);
         else this.#touchInstance(instance);
       },
       assignmentChanged: (id) => this.#touched.add(id),

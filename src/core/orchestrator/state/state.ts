@@ -27,7 +27,7 @@ import { VolumeTable } from '../../../services/volumes/core/volume-table.ts';
 import { assertVolumes } from '../../../services/volumes/core/volumes.ts';
 import { AccessTable } from '../../access/access-table.ts';
 import { assert, must } from '../../base/assert.ts';
-import { addTo } from '../../base/collections/set-index.ts';
+import { addTo, removeFrom } from '../../base/collections/set-index.ts';
 import { assignmentIdOf } from '../../base/ids.ts';
 import { convertLazily } from '../../base/json-texts.ts';
 import { namespaceOfService } from '../../base/parent-key.ts';
@@ -404,15 +404,15 @@ export class OrchestratorState {
     this.#moving.delete(instance);
     if (this.instances.delete(instance.id)) this.#countInstance(instance, -1);
     this.#byService.get(instance.service)?.delete(instance);
-    this.#byAssignment.get(assignmentIdOf(instance.id) ?? '')?.delete(instance);
+    removeFrom(this.#byAssignment, assignmentIdOf(instance.id) ?? '', instance);
     this.#successors.delete(instance.id);
-    if (instance.replaces !== null) this.#successors.get(instance.replaces)?.delete(instance.id);
+    if (instance.replaces !== null) removeFrom(this.#successors, instance.replaces, instance.id);
   }
 
   removeService(key: string): void {
     assert((this.#byService.get(key)?.size ?? 0) === 0, `service ${key} still has instances`);
     const service = this.services.get(key);
-    if (service) this.#byNameWithOwner.get(nameWithOwner(service))?.delete(key);
+    if (service) removeFrom(this.#byNameWithOwner, nameWithOwner(service), key);
     if (service) this.setApplication(service, undefined);
     this.services.delete(key);
     this.#byService.delete(key);
