@@ -176,6 +176,11 @@ export const instanceReportSchema = z.strictObject({
   /** Set by a cluster if a node got a fault after the version on trial had started there. */
   isSuspect: z.optional(z.literal(true)),
   /**
+   * Set with `REFUSED` by a cluster that has lost the instance together with a node. The parent
+   * then treats the instance as lost, and so leaves it assigned until a successor is ready.
+   */
+  hasLostNode: z.optional(z.literal(true)),
+  /**
    * Set if only offline children keep a cluster from stopping the instance: the path of one of
    * them.
    */

@@ -275,6 +275,8 @@ export class ClusterStatus {
     if (slot) this.#keepingSlots.add(id);
     const fresh = {
       ...report,
+      ...(report.state === 'REFUSED' &&
+        copies.some(({ lost }) => lost) && { hasLostNode: true as const }),
       ...reportProblem(copies, context),
       ...reportTrial(service, assignment, report, context),
       ...slot,

@@ -107,7 +107,7 @@ export type Decision =
     }
   /** Deletes the instance's record, once its child has confirmed that it is gone. */
   | { readonly do: 'forget'; readonly instance: string }
-  | { readonly do: 'lose'; readonly instance: string }
+  | { readonly do: 'lose'; readonly instance: string; readonly hasLostNode?: true }
   | { readonly do: 'regain'; readonly instance: string }
   /**
    * Abandons a move and leaves the instance where it is, because its successor cannot be placed or

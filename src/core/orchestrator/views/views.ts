@@ -110,6 +110,8 @@ export function stateOf(
       reason: explainDisplaced(state, instance, waitingReason(instance, context)),
     };
   const link = observations.children.get(instance.child);
+  if (instance.lost && report?.hasLostNode)
+    return { state: 'LOST', reason: `its node at ${instance.child} is offline; ${report.reason}` };
   if (instance.lost) {
     const silent = describeSilence(instance.child, context);
     const volumes = isBoundToData(state, instance) && describeVolumes(state.specOf(instance));

@@ -175,7 +175,11 @@ function changeInstance(
     case 'lose':
       if (instance.lost || instance.leaving !== null || instance.child === null) return;
       instance.lost = true;
-      changes.event(`instance/${instance.id}`, `lost: ${instance.child} is offline`, 'warning');
+      changes.event(
+        `instance/${instance.id}`,
+        `lost: ${decision.hasLostNode ? 'its node at ' : ''}${instance.child} is offline`,
+        'warning',
+      );
       break;
     case 'regain':
       instance.lost = false;

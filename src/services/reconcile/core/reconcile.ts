@@ -198,7 +198,8 @@ function markLost(plan: ServicePlan): void {
     // Between two heartbeats a child is not silent, even if the service has a very short
     // `lostAfter`. Until the next tick ends its session, the placer would choose the child again.
     const heard = link.session !== null && (link.via === null || !isSilent(link, nowMs));
-    if (heard && !instance.lost) continue;
+    const hasLostNode = observations.reportOf(instance)?.hasLostNode === true;
+    if (heard && !instance.lost && !hasLostNode) continue;
     const kind = must(state.children.get(instance.child), 'child').record.kind;
     const spec = state.specOf(instance);
     const lostMs =
@@ -210,12 +211,16 @@ function markLost(plan: ServicePlan): void {
           lostMs,
           unseenLostAfterMs + idleHeartbeatMs(state, instance.child, HEARTBEAT_MS) - HEARTBEAT_MS,
         );
-    const silent = !heard && nowMs - link.lastHeardMs > patienceMs;
-    if (silent && !instance.lost && !observations.isRestarting(instance.child, nowMs)) {
-      plan.decisions.push({ do: 'lose', instance: instance.id });
+    const isGone = hasLostNode || (!heard && nowMs - link.lastHeardMs > patienceMs);
+    if (isGone && !instance.lost && !observations.isRestarting(instance.child, nowMs)) {
+      plan.decisions.push({
+        do: 'lose',
+        instance: instance.id,
+        ...(hasLostNode && { hasLostNode }),
+      });
       plan.lost.add(instance.id);
     }
-    if (instance.lost && !silent && link.session !== null) regainReturned(plan, instance);
+    if (instance.lost && !isGone && link.session !== null) regainReturned(plan, instance);
   }
   // Drop a lost successor if the instance that it was meant to replace is still there, so that a
   // new successor can be created.
