@@ -130,13 +130,10 @@ export class UplinkSession {
   #sentVolumes: readonly VolumeReport[] | undefined;
   #readings = new ReadingBatch();
   #lastHeartbeatMs = 0;
-  /**
-   * The assignments received so far, while a whole desired state is arriving in several messages.
-   */
-  #partialState: SentAssignment[] | null = null;
-  #partialTraces: DesiredMessage['traces'];
-  /** The first parts of a change that has not arrived completely. */
-  #partialUpdate: DesiredUpdate | null = null;
+  /** The first parts of a change or a whole desired state that has not arrived completely. */
+  #partial: DesiredUpdate | null = null;
+  /** The version to which `#partial` applies, unless it is a whole desired state. */
+  #partialFrom = 0;
   /** The version to which the next message must apply (child-session/update-matches-version). */
   #desiredVersion = 0;
   /**
@@ -173,7 +170,9 @@ export class UplinkSession {
     this.#isAnswered = false;
     this.#hasNewInterval = false;
     this.#sequence = 0;
-    this.#partialState = this.#partialUpdate = this.#awaitedEpochs = null;
+    this.#awaitedEpochs = null;
+    if (!this.#canResume(status)) this.#partial = null;
+    const partial = this.#partial;
     this.#desiredVersion = status.version;
     this.#readings = new ReadingBatch();
     this.#lastHeartbeatMs = nowMs;
@@ -192,6 +191,7 @@ export class UplinkSession {
       version: status.version,
       summary: status.summary,
       instances: [],
+      ...(partial && { received: { epoch: partial.epoch, version: partial.version } }),
       ...(status.contents ? { contents: [...status.contents] } : {}),
       ...(status.published ? { published: [...status.published] } : {}),
       ...(status.publishedAt ? { publishedAt: [...status.publishedAt] } : {}),
@@ -226,13 +226,12 @@ export class UplinkSession {
     const { access, contents, handover, isTimingOnly, published } = message;
     if (access || contents || handover || published || isTimingOnly || hasFeatureOrders(message))
       return { kind: 'nothing' };
+    if (!this.#isAnswered) this.#resumeAt(message.from);
     this.#isAnswered = true;
     const { epoch, from, to, set, unset, withdrawn, unused, traces, more } = message;
     this.#expectsMore = more;
     if (from === 0) {
-      this.#partialState = [];
-      this.#partialTraces = undefined;
-      this.#partialUpdate = null;
+      this.#partial = null;
       this.#awaitedEpochs ??= new Set();
     } else if (from !== this.#desiredVersion)
       return {
@@ -241,20 +240,33 @@ export class UplinkSession {
       };
     this.#desiredVersion = to;
     this.#awaitedEpochs?.add(epoch);
-    if (this.#partialState) {
-      this.#partialState.push(...set);
-      if (traces) this.#partialTraces = { ...this.#partialTraces, ...traces };
-      if (more) return { kind: 'nothing' };
-      const wholeState = this.#partialState;
-      this.#partialState = null;
-      const update = { epoch, version: to, all: true, set: wholeState, unset: [] };
-      return { kind: 'desired', update: { ...update, traces: this.#partialTraces } };
-    }
-    if (from === to) return { kind: 'nothing' };
-    const part = { epoch, version: to, all: false, set, unset, withdrawn, unused, traces };
-    const update = this.#partialUpdate ? mergeUpdates(this.#partialUpdate, part) : part;
-    this.#partialUpdate = more ? update : null;
+    if (from === to && from > 0 && !this.#partial) return { kind: 'nothing' };
+    if (!this.#partial) this.#partialFrom = from;
+    const part =
+      from === 0
+        ? { epoch, version: to, all: true, set, unset: [], traces }
+        : { epoch, version: to, all: false, set, unset, withdrawn, unused, traces };
+    const update = this.#partial ? mergeUpdates(this.#partial, part) : part;
+    this.#partial = more ? update : null;
     return more ? { kind: 'nothing' } : { kind: 'desired', update };
+  }
+
+  /** Keeps the parts from the last session only if the parent continues after them. */
+  #resumeAt(from: number): void {
+    if (this.#partial?.version !== from) {
+      this.#partial = null;
+      return;
+    }
+    this.#desiredVersion = from;
+    if (this.#partial.all) this.#awaitedEpochs = new Set();
+  }
+
+  /** A node is sent changes in parts that it applies one by one, so only a cluster resumes. */
+  #canResume({ version }: ChildStatus): boolean {
+    const partial = this.#partial;
+    if (this.#kind !== 'cluster' || !partial || [0, version].includes(partial.version))
+      return false;
+    return partial.all || this.#partialFrom === version;
   }
 
   #nextPartOfHello(session: string): Report {
@@ -380,14 +392,23 @@ function takePart<Item>(items: Item[], roomBytes: number): Item[] {
   return items.splice(0, count);
 }
 
-/** The parts of one change concern different instances. */
+/** After a broken link, `next` may change an instance of `first` again. */
 function mergeUpdates(first: DesiredUpdate, next: DesiredUpdate): DesiredUpdate {
+  const changed = new Set([...next.set.map(({ id }) => id), ...next.unset]);
+  const merge = (earlier: readonly string[] = [], later: readonly string[] = []) => [
+    ...earlier.filter((id) => !changed.has(id)),
+    ...later,
+  ];
+  const { epoch, version } = next;
+  const set = [...first.set.filter(({ id }) => !changed.has(id)), ...next.set];
+  const traces = (first.traces ?? next.traces) && { ...first.traces, ...next.traces };
+  if (first.all) return { epoch, version, all: true, set, unset: [], traces };
   return {
     ...next,
-    set: [...first.set, ...next.set],
-    unset: [...first.unset, ...next.unset],
-    withdrawn: [...(first.withdrawn ?? []), ...(next.withdrawn ?? [])],
-    unused: [...(first.unused ?? []), ...(next.unused ?? [])],
-    traces: (first.traces ?? next.traces) && { ...first.traces, ...next.traces },
+    set,
+    unset: merge(first.unset, next.unset),
+    withdrawn: merge(first.withdrawn, next.withdrawn),
+    unused: merge(first.unused, next.unused),
+    traces,
   };
 }

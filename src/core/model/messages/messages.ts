@@ -322,6 +322,8 @@ export const helloSchema = z.strictObject({
    */
   epoch: boundedString(64),
   version,
+  /** How far a cluster has received a change that it has not applied, because the link broke. */
+  received: z.optional(z.strictObject({ epoch: boundedString(64), version })),
   /**
    * The key to which the parent seals secrets: SubjectPublicKeyInfo in DER, in base64.
    */

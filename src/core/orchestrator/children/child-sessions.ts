@@ -34,6 +34,7 @@ import {
   type ChildSettingsUpdate,
   desiredSince,
   openLargeResponse,
+  resumedVersion,
   withoutChanges,
 } from './desired.ts';
 import { heartbeatMsFor, isLate, isSilent, offlineForMs } from './failure-detection.ts';
@@ -146,10 +147,11 @@ export class ChildSessions {
     observations.helloReceived(link, hello, isKnown, nowMs);
     this.#context.published.closedAt(name, hello.published ?? []);
     this.#context.published.addresses.noteReport(name, hello.publishedAt ?? []);
-    this.#openResponse(member, link, hello.session);
+    const known = resumedVersion(state, member, hello, link.version);
+    this.#openResponse(member, link, hello.session, known);
     this.#access.helloReceived(name, link, hello.access);
     this.contents.send(name); // first, because a new cluster waits for the answer
-    this.#sendDesired(name, hello.session, link.version, { isGreeting: true });
+    this.#sendDesired(name, hello.session, known, { isGreeting: true });
     for (const feature of this.#features) feature.helloReceived?.(name, hello);
     this.#instancesChanged(name);
     observations.capacityChanged(name, nowMs);
@@ -160,14 +162,14 @@ export class ChildSessions {
     this.#context.emit({ type: 'reportToLeader' });
   }
 
-  #openResponse(member: ChildState, link: ObservedChild, session: string): void {
+  #openResponse(member: ChildState, link: ObservedChild, session: string, known: number): void {
     const { state } = this.#context;
     const child = member.record.name;
     // The response to a hello arrives before the first heartbeat, so it needs no confirmation.
     link.heartbeatMs = link.sentHeartbeatMs = this.#heartbeatMsOf(member, link);
     link.isMetered = isMetered(state, child);
     const otherBytes = this.contents.sumUnsentBytes(link);
-    const message = openLargeResponse(state, member, { link, session, otherBytes });
+    const message = openLargeResponse(state, member, known, { link, session, otherBytes });
     if (message) this.#context.emit({ type: 'sendToChild', child, message });
   }
 

@@ -27,7 +27,7 @@ import { activationIn } from '../../../services/waves/core/orders.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
 import type { FeatureFields } from '../../model/messages/feature-fields.ts';
-import type { DesiredMessage, SentAssignment } from '../../model/messages/messages.ts';
+import type { DesiredMessage, Hello, SentAssignment } from '../../model/messages/messages.ts';
 import { isUndone } from '../../model/rollouts/orders.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
 import { isSameProgram } from '../../model/spec/spec-change.ts';
@@ -41,7 +41,7 @@ import {
   sentGenerationOf,
 } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
-import { stampedEpoch } from '../state/version-stamps.ts';
+import { isKnownVersion, stampedEpoch } from '../state/version-stamps.ts';
 import type { ObservedChild } from './observed-child.ts';
 
 /**
@@ -197,6 +197,17 @@ function startingVersion(member: ChildState, known: number): number {
   return known >= member.forgottenVersion && known <= member.version ? known : 0;
 }
 
+/** The version after which the response to a hello continues. `applied` is 0 if it is unknown. */
+export function resumedVersion(
+  state: OrchestratorState,
+  member: ChildState,
+  { received }: Pick<Hello, 'received'>,
+  applied: number,
+): number {
+  const isKnown = received && isKnownVersion(state, member, received);
+  return (isKnown && startingVersion(member, received.version)) || applied;
+}
+
 /**
  * Returns an empty first part for a large response to a hello, or null for a small response. The
  * child then sends heartbeats while the rest arrives. `otherBytes` precede the assignments.
@@ -204,9 +215,10 @@ function startingVersion(member: ChildState, known: number): number {
 export function openLargeResponse(
   state: OrchestratorState,
   member: ChildState,
+  known: number,
   init: { readonly link: ObservedChild; readonly session: string; readonly otherBytes: number },
 ): DesiredMessage | null {
-  const from = startingVersion(member, init.link.version);
+  const from = startingVersion(member, known);
   let bytes = init.otherBytes;
   for (const instance of state.instancesOn(member.record.name))
     if (instance.leaving === null && assignedVersion(instance) > from)
