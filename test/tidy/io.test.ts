@@ -28,7 +28,6 @@ const MOVERS: Readonly<Record<string, string>> = {
   'layer-store.ts': 'folders',
   'lease-file.ts': 'synchronously on a tmpfs, before the program gets its response',
   'local-snapshots.ts': 'repositories',
-  'log-file.ts': 'the rotated log, in one step with the truncation of the current one',
   'next-identity.ts': 'swaps folders',
   'open-database.ts': 'damaged files',
   'restore-backup.ts': 'the entries of a data directory, which may be a mount point',

@@ -23,9 +23,9 @@ import {
   type ObtainOptions,
 } from './blob-cache.ts';
 import { FileBlobStore } from './blob-store/blob-store.ts';
+import { FileUploadJournal } from './blob-store/upload-journal.ts';
 import { deltaModules } from './deltas/delta-modules.ts';
 import { KnownPackages } from './known-packages.ts';
-import { RecentUploads } from './recent-uploads.ts';
 
 /** The parent as a source of blobs. */
 export function createParentSource(parent: {
@@ -61,7 +61,7 @@ export class ArtifactFiles implements ArtifactPlacer {
     this.cache = new BlobCache({
       ...components,
       packages,
-      uploads: new RecentUploads(components.clock, join(directory, 'recent-uploads')),
+      journal: new FileUploadJournal(join(directory, 'recent-uploads')),
       deltas: deltaModules,
       store: this.#store,
     });

@@ -10,7 +10,7 @@ import { type BlobReference, writeFolder } from '../../../core/model/spec/artifa
 import type { artifactLimits } from '../core/limits.ts';
 import { BlobCache, type BlobSource } from './blob-cache.ts';
 import { MemoryBlobStore } from './blob-store/memory-blob-store.ts';
-import { RecentUploads } from './recent-uploads.ts';
+import { FileUploadJournal } from './blob-store/upload-journal.ts';
 
 const ADMIN = { name: 'admin', maySkip: true };
 const ANN = { name: 'ann', maySkip: false };
@@ -294,9 +294,9 @@ test('a superseded download yields at once, but an upload does not, even after a
   const { source } = machineWith(['v1.', 'v2.', 'v3.', 'v4.', 'copy']);
   const used = [blobOf('v2.')];
   const boot = () => {
-    const uploads = new RecentUploads(clock, join(folder, 'uploads'));
+    const journal = new FileUploadJournal(join(folder, 'uploads'));
     const own = { blobCacheBytes: 12, blobKeptMs: 5_000, diskReserveBytes: 0, blockBytes: 1 };
-    return new BlobCache({ clock, store, uploads, sources: () => [source], used: () => used }, own);
+    return new BlobCache({ clock, store, journal, sources: () => [source], used: () => used }, own);
   };
   const before = boot();
   await before.receive(blobOf('up'), 0, Buffer.from('u'), ADMIN);

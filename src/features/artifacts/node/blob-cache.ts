@@ -30,7 +30,7 @@ import type { deltaModules } from './deltas/delta-modules.ts';
 import type { DeltaReceiver } from './deltas/delta-receiver.ts';
 import type { DeltaSender } from './deltas/delta-sender.ts';
 import { draftName, MACHINE, patchDraftName } from './draft-names.ts';
-import { RecentUploads } from './recent-uploads.ts';
+import { RecentUploads, type UploadJournal } from './recent-uploads.ts';
 
 /** Another machine that may have a blob. */
 export interface BlobSource {
@@ -57,8 +57,8 @@ export interface BlobCacheComponents extends BlobSpaceComponents {
   readonly deltas?: typeof deltaModules;
   /** Where a missing blob may be, the nearest first. */
   readonly sources: (blob: BlobReference) => readonly BlobSource[];
-  /** Default: a list in memory. */
-  readonly uploads?: RecentUploads;
+  /** Without it, a restart ends the protection of uploads. */
+  readonly journal?: UploadJournal;
   /** Called after a damaged blob was removed. */
   readonly onDamaged?: (hash: string) => void;
 }
@@ -84,7 +84,7 @@ export class BlobCache {
     spaceLimits: CacheLimits = { ...artifactLimits, blockBytes: limits.blockBytes },
   ) {
     this.#components = components;
-    this.#uploads = components.uploads ?? new RecentUploads(components.clock);
+    this.#uploads = new RecentUploads(components.clock, components.journal);
     this.#space = new BlobSpace(
       { ...components, uploads: this.#uploads, filesOf: (folder) => this.filesOf(folder) },
       spaceLimits,

@@ -175,11 +175,7 @@ function changeInstance(
     case 'lose':
       if (instance.lost || instance.leaving !== null || instance.child === null) return;
       instance.lost = true;
-      changes.event(
-        `instance/${instance.id}`,
-        `lost: ${decision.hasLostNode ? 'its node at ' : ''}${instance.child} is offline`,
-        'warning',
-      );
+      changes.event(`instance/${instance.id}`, describeLoss(instance, decision), 'warning');
       break;
     case 'regain':
       instance.lost = false;
@@ -289,6 +285,10 @@ function evictVictims(
     changes.changedServices.add(one.service);
     changes.changedInstances.add(one.id);
   }
+}
+
+function describeLoss({ child }: InstanceRecord, loss: Extract<Decision, { do: 'lose' }>): string {
+  return `lost: ${loss.hasLostNode ? 'its node at ' : ''}${child} is offline`;
 }
 
 /** Unplaces an instance that its child has refused. */
