@@ -7,6 +7,7 @@ import { TcpProxy } from '../../test/rig/tcp-proxy.ts';
 import { until } from '../../test/rig/until.ts';
 import { LogFile } from '../adapters/shared/supervisor/logs/log-file.ts';
 import { must } from '../core/base/assert.ts';
+import { MISSING_OUTPUT } from '../formats/timed-lines.ts';
 import { loadConfig, saveServers } from './context/config-file.ts';
 import type { ApiReplica } from './testing/api-replica.ts';
 import { CliRig, type CommandRun, type CommandRunOptions } from './testing/cli-rig.ts';
@@ -353,6 +354,21 @@ describe('logs -f', () => {
     expect(stdout).toMatch(/^line 1\n.*line 5\nline \d{4}\n/s);
     expect(stderr).toBe(
       `${WEB_WARNING}warning: web-1: some output is missing here because the node deleted it\n`,
+    );
+  });
+
+  it('warns of a gap that the node reports (logs/no-silent-gap)', async () => {
+    const log = await logs(10_000);
+    await write(lines(1, 5));
+    await learn();
+    const followed = start('logs web-1 -f');
+    await followed.shows('line 5\n');
+    await write(`${MISSING_OUTPUT}${lines(8, 9)}`);
+    await followed.shows('line 9\n');
+    const { stderr } = await followed.end();
+    log.close();
+    expect(stderr).toBe(
+      'warning: web-1: some output is missing here because the node deleted it\n',
     );
   });
 
