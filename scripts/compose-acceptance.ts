@@ -33,7 +33,7 @@ function convertFile(path: string) {
   const tree: FileTree = {
     factsOf: (file) =>
       empty.has(file) ? { type: 'file', mode: 0o644, bytes: 0 } : disk.factsOf(file),
-    readText: (file) => (empty.has(file) ? '' : disk.readText(file)),
+    readText: (file, isLenient) => (empty.has(file) ? '' : disk.readText(file, isLenient)),
   };
   const shell: Record<string, string> = { HOME: '/home/user' };
   const files = [{ path: basename(path), text: readFileSync(path, 'utf8') }];

@@ -1,7 +1,8 @@
 /** A folder on this machine, as a `FileTree`. */
+import { isUtf8 } from 'node:buffer';
 import { lstatSync, opendirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { dirname, isAbsolute, join, relative } from 'node:path';
-import type { FileTree, PathFacts } from '../../core/model/file-tree.ts';
+import { type FileTree, INVALID_BYTE, type PathFacts } from '../../core/model/file-tree.ts';
 import { hasLocalSyntax, toLinuxMode, toSlashes } from '../../io/local-paths.ts';
 
 export class DiskTree implements FileTree {
@@ -30,12 +31,25 @@ export class DiskTree implements FileTree {
     };
   }
 
-  readText(path: string): string | null {
+  readText(path: string, isLenient = false): string | null {
     const absolute = join(this.#root, path);
     this.readPaths.add(absolute);
-    const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-    return attempt(() => decoder.decode(readFileSync(absolute)));
+    const bytes = attempt(() => readFileSync(absolute));
+    return bytes && (isLenient || isUtf8(bytes)) ? decodeLeniently(bytes) : null;
   }
+}
+
+/** What could be one character of several bytes, or else one byte above ASCII. */
+const SEQUENCE =
+  /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[\x80-\xff]/g;
+
+/** Decodes UTF-8, with an `INVALID_BYTE` for each byte that is not part of a character. */
+export function decodeLeniently(bytes: Buffer): string {
+  if (isUtf8(bytes)) return bytes.toString();
+  return bytes.toString('latin1').replace(SEQUENCE, (sequence) => {
+    const own = Buffer.from(sequence, 'latin1');
+    return isUtf8(own) ? own.toString() : INVALID_BYTE.repeat(own.length);
+  });
 }
 
 function isEmpty(path: string): boolean {

@@ -404,7 +404,7 @@ describe('invalid manifests', () => {
       'services:\n  web:\n    image: a b\n    build: .\n    environment: { "=": x }\n    cgroup_parent: a\n    env_file: no.env\n',
       [
         'web.yaml:3:5: services.web.image: expected an image such as nginx',
-        'web.yaml:5:20: services.web.environment["="]: an environment variable name may contain only ASCII',
+        'web.yaml:5:20: services.web.environment["="]: an environment variable name has 1 to 255 characters',
         'web.yaml:6:5: services.web.cgroup_parent: is not supported',
         'web.yaml:7:5: services.web.env_file: no.env does not exist',
       ],

@@ -9,6 +9,9 @@ export type PathFacts =
   /** A socket, a pipe or a device. */
   | { readonly type: 'other' };
 
+/** Stands for one byte that is not valid UTF-8. No decoded text has a lone surrogate. */
+export const INVALID_BYTE = '\udcff';
+
 /**
  * Paths are relative to the root, which is the empty string. Callers resolve `..` and links
  * themselves, so only the last segment of a path can be a link.
@@ -18,6 +21,9 @@ export interface FileTree {
   covers?(path: string): boolean;
   /** Returns null if the path does not exist. */
   factsOf(path: string): PathFacts | null;
-  /** Returns null if the file is not readable UTF-8 text. */
-  readText(path: string): string | null;
+  /**
+   * Returns null if the file is not readable UTF-8 text. With `isLenient`, any readable file is
+   * returned, and may contain `INVALID_BYTE`.
+   */
+  readText(path: string, isLenient?: boolean): string | null;
 }

@@ -251,8 +251,8 @@ const env = z
       .string()
       .check(
         z.regex(
-          /^[!-<>-~]{1,255}$/,
-          'an environment variable name may contain only ASCII characters other than "=" and spaces',
+          /^[!-<>-~\u00a1-\uffff]{1,255}$/,
+          'an environment variable name has 1 to 255 characters, without "=", spaces or control characters',
         ),
       ),
     boundedString(limits.envValueBytes),

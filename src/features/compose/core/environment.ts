@@ -16,7 +16,7 @@ export function convertEnvironment(draft: ManifestDraft, application: Applicatio
   for (const entry of files.items()) {
     const isRaw = entry.at('format').choice({ raw: true }) ?? false;
     const isRequired = entry.at('required').flag() ?? true;
-    const file = application.files.read(entry.at('path'), { isRequired });
+    const file = application.files.read(entry.at('path'), { isLenient: true, isRequired });
     const lookUp = entry.origin.document.variables.get;
     if (file) readEnvFile(file, entry, values, { lookUp, isRaw });
   }
@@ -87,7 +87,7 @@ export function readAssignment(name: string, field: ComposeField): VariableValue
 export function convertLabels(draft: ManifestDraft, { files }: ApplicationDraft): void {
   for (const entry of draft.field.at('label_file').items()) {
     const values = new Map<string, VariableValue>();
-    const file = files.read(entry);
+    const file = files.read(entry, { isLenient: true });
     if (file) readEnvFile(file, entry, values, { lookUp: entry.origin.document.variables.get });
     for (const [name, { isSecret, text }] of values)
       if (isSecret) entry.refuse(describeSecretMisuse(`the value of ${name}`));

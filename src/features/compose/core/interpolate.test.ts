@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { INVALID_BYTE } from '../../../core/model/file-tree.ts';
 import { interpolate } from './interpolate.ts';
 import { splitWords } from './split-words.ts';
 import { convert } from './testing/convert.ts';
@@ -80,6 +81,42 @@ ESCAPED='Let\\'s go'
     REUSED: 'some value!',
     ESCAPED: "Let's go",
   });
+});
+
+const readEnv = (text: string) =>
+  convert('services: { a: { image: a, env_file: a.env } }', { 'a.env': text });
+
+// The values are those of `docker compose config`.
+it.each([
+  ['GRÖSSE=1\n名前=2', { GRÖSSE: '1', 名前: '2' }],
+  [String.raw`A="\a\b\f\n\r\t\v"`, { A: '\x07\b\f\n\r\t\v' }],
+  [String.raw`A="\0101|\0|\012|\0777|\0377|\01234"`, { A: String.raw`A|\|\12|\777|ÿ|S4` }],
+  [String.raw`A="\x41\c\'\\n\101"`, { A: String.raw`\x41\c\'\n\101` }],
+  ['A=\xa0x\x85\n\xa0B\xa0=\u3000x\u3000\nC=\f\v"x"', { A: 'x', B: '\u3000x', C: 'x' }],
+  ['\ufeffA=1\r\nB\r\n=====\r\nC=1\r2\r\n', { A: '1', C: '1\r2' }],
+  [`# ${INVALID_BYTE}\0\nA=1 # ${INVALID_BYTE}\nB="2" # ${INVALID_BYTE}`, { A: '1', B: '2' }],
+])('reads %j as Docker Compose does', (text, env) => {
+  const { notes, problems, specs } = readEnv(text);
+  expect([...problems, ...notes]).toEqual([]);
+  expect(specs['shop-a']?.env).toEqual(env);
+});
+
+it('names the line and the encoding of text that is not UTF-8', () => {
+  const { notes, specs } = readEnv(`A="1\n2"\nB=gr${INVALID_BYTE}n`);
+  expect(specs['shop-a']?.env).toMatchObject({ B: 'gr\ufffdn' });
+  expect(notes).toEqual([expect.stringContaining('a.env:3 : the value of B is not UTF-8')]);
+  for (const line of [`GR${INVALID_BYTE}SSE=1`, 'A\0=\x001\0'])
+    expect(readEnv(`\n${line}`).problems).toEqual([
+      'a.env:2 : is not UTF-8 text: save the file as UTF-8',
+    ]);
+});
+
+it.each([
+  [String.raw`A="\0000KEY\0000"`, 'the value of A contains a NUL character'],
+  ["A='\0KEY\0'", 'the value of A contains a NUL character'],
+  ['A= "open', 'expected NAME=value, with matching quotes'],
+])('refuses %j in a file of variables', (text, message) => {
+  expect(readEnv(text).problems).toEqual([`a.env:1 : ${message}`]);
 });
 
 it.each([

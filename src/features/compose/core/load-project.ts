@@ -56,8 +56,8 @@ export class ProjectLoader {
     const values = new Map<string, VariableValue>();
     const files =
       envFiles.length > 0
-        ? envFiles.map((field) => this.#files.read(field))
-        : [this.#files.read(user.with('.env'), { isRequired: false, folder })];
+        ? envFiles.map((field) => this.#files.read(field, { isLenient: true }))
+        : [this.#files.read(user.with('.env'), { isLenient: true, isRequired: false, folder })];
     for (const file of files) if (file) readEnvFile(file, user, values, { lookUp: scope.get });
     stopAtProblems(user);
     return scope.withDefaults(values);

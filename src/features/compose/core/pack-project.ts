@@ -5,6 +5,7 @@ import type { FileTree } from '../../../core/model/file-tree.ts';
 import type { ProjectSource } from '../../../services/applications/core/project-source.ts';
 import { type ComposeApplication, type ComposeInput, convertCompose } from './convert.ts';
 import type { ComposeFinding } from './field.ts';
+import { isText } from './project-files.ts';
 
 type TreeEntry = NonNullable<ProjectSource['tree']>[number];
 
@@ -72,9 +73,9 @@ function recordTree(tree: FileTree, entries: Map<string, TreeEntry>): FileTree {
   };
   return {
     factsOf: (path) => entryOf(path).facts,
-    readText(path) {
-      const text = tree.readText(path);
-      if (text !== null && !text.includes('\0')) entryOf(path).text = text;
+    readText(path, isLenient) {
+      const text = tree.readText(path, isLenient);
+      if (text !== null && (isLenient || isText(text))) entryOf(path).text = text;
       return text;
     },
   };

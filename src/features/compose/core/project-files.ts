@@ -7,7 +7,7 @@
 
 import { limits } from '../../../core/base/limits/limits.ts';
 import { formatBytes } from '../../../core/base/quantity.ts';
-import type { FileTree, PathFacts } from '../../../core/model/file-tree.ts';
+import { type FileTree, INVALID_BYTE, type PathFacts } from '../../../core/model/file-tree.ts';
 import type { ComposeField } from './field.ts';
 import { composeLimits } from './limits.ts';
 
@@ -83,23 +83,39 @@ export class ProjectFiles {
     return { path, facts: facts?.type === 'link' ? null : facts };
   }
 
-  /** Reads the text file that `field` names. Returns undefined if it is refused or missing. */
-  read(field: ComposeField, { isRequired = true, folder = field.origin.document.folder } = {}) {
+  /**
+   * Reads the text file that `field` names. Returns undefined if it is refused or missing. With
+   * `isLenient`, the text may contain NUL and `INVALID_BYTE`, which only `readEnvFile` handles.
+   */
+  read(
+    field: ComposeField,
+    { isLenient = false, isRequired = true, folder = field.origin.document.folder } = {},
+  ) {
     if (this.#tree === null && !isRequired) return undefined;
     const found = this.find(field, folder);
     if (found === undefined || (!isRequired && found.facts?.type !== 'file')) return undefined;
     if (found.facts === null) return field.refuse(`${field.value} does not exist`);
     if (found.facts.type !== 'file') return field.refuse(`${field.value} is not a file`);
     const most = formatBytes(limits.manifestBytes);
-    const file = this.readText(found, limits.manifestBytes);
+    const file = this.readText(found, limits.manifestBytes, isLenient);
     field.count(file?.text);
     return file ?? field.refuse(`${field.value} is not a readable text file of at most ${most}`);
   }
 
   /** Returns undefined unless the path is a text file of at most `maxBytes`. */
-  readText({ facts, path }: ProjectPath, maxBytes: number): ProjectFile | undefined {
+  readText(
+    { facts, path }: ProjectPath,
+    maxBytes: number,
+    isLenient = false,
+  ): ProjectFile | undefined {
     if (facts?.type !== 'file' || facts.bytes > maxBytes) return undefined;
-    const text = this.#tree?.readText(path) ?? null;
-    return text === null || text.includes('\0') ? undefined : { path, text };
+    const text = this.#tree?.readText(path, isLenient) ?? null;
+    return text !== null && (isLenient || isText(text)) ? { path, text } : undefined;
   }
+}
+
+const NOT_TEXT = new RegExp(`[\0${INVALID_BYTE}]`, 'u');
+
+export function isText(text: string): boolean {
+  return !NOT_TEXT.test(text);
 }
