@@ -4,10 +4,10 @@
  *
  *  - upload/disclose-outside-files: A file from outside a project is sent only if the user has
  *    named it, or is shown its path.
- *  - upload/no-escaping-links: A link in a project or a folder never leads outside of it.
+ *  - upload/no-escaping-links: Nothing outside a project or a folder is sent through a link in it.
  *  - upload/no-credentials: The user's own tokens and config file are never sent as data.
  */
-import { realpath, stat } from 'node:fs/promises';
+import { readlink, realpath, stat } from 'node:fs/promises';
 import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { CodedError } from '../core/model/errors.ts';
 import { configPath, loadConfig } from './context/config-file.ts';
@@ -18,7 +18,10 @@ export type UploadShell = Pick<Shell, 'cwd' | 'env' | 'home' | 'stderr'>;
 
 export interface UploadOptions {
   readonly token?: string | undefined;
-  /** A folder without links. Paths outside it are refused, because no user would see a note. */
+  /**
+   * The folder of a Git source, which no link leaves. Paths outside it are refused, because no user
+   * would see a note.
+   */
   readonly confinedTo?: string;
 }
 
@@ -65,6 +68,11 @@ export class UploadGuard {
     return new UploadGuard(shell, [...new Set(secrets)], configFiles, flags.confinedTo);
   }
 
+  /** In a Git source, a link is the way to share a file with a folder that is sent. */
+  get copiesSharedFiles(): boolean {
+    return this.#confinedTo !== undefined;
+  }
+
   /** Resolves a path, and throws if it is outside `confinedTo`, whether or not it exists. */
   confine(folder: string, written: string): string {
     const path = resolve(folder, written);
@@ -79,9 +87,10 @@ export class UploadGuard {
   async admitArgument(written: string, cwd = this.#shell.cwd): Promise<string> {
     const path = this.confine(cwd, written);
     await this.refuseConfigFile(path);
+    if (this.#confinedTo !== undefined) return this.admitFrom(this.#confinedTo, path);
     const real = await realpath(path).catch(() => path);
     if (real !== path && real !== resolve(await realpath(cwd), written))
-      this.#note(`${written} leads through a link to ${real}`);
+      this.note(`${written} leads through a link to ${real}`);
     return path;
   }
 
@@ -102,8 +111,21 @@ export class UploadGuard {
         [],
         'If you want to send that file, replace the link with a copy.',
       );
-    this.#note(`reading ${real}, which is outside ${folder}`);
+    this.note(`reading ${real}, which is outside ${folder}`);
     return path;
+  }
+
+  /**
+   * Allows a link in `project` to be sent as a link. Throws if it leads to something outside, which
+   * the user would expect to arrive.
+   */
+  async admitLink(project: string, path: string): Promise<void> {
+    if (this.#confinedTo !== undefined && isAbsolute(await readlink(path)))
+      throw new CodedError(
+        'invalid_manifest',
+        `the link ${path} leads outside the application's folder`,
+      );
+    await this.admitFrom(project, path);
   }
 
   async refuseConfigFile(path: string): Promise<void> {
@@ -135,13 +157,13 @@ export class UploadGuard {
     }
   }
 
-  #note(text: string): void {
+  note(text: string): void {
     if (!this.#notes.has(text)) this.#shell.stderr.write(`note: ${printable(text)}\n`);
     this.#notes.add(text);
   }
 }
 
-function isWithin(folder: string, path: string): boolean {
+export function isWithin(folder: string, path: string): boolean {
   const way = relative(folder, path);
   return !isAbsolute(way) && way.split(sep)[0] !== '..';
 }

@@ -52,9 +52,11 @@ export async function hashContents(
   guard: UploadGuard,
   path: string,
   isFolder: boolean,
+  project: string,
 ): Promise<BlobReference> {
-  const { originsOf } = await import('./artifacts/cli/sources.ts');
-  return must((await originsOf(guard, path, isFolder)).at(-1), 'a path has a blob').blob;
+  const { originsOfContents } = await import('./artifacts/cli/sources.ts');
+  const origins = await originsOfContents(guard, path, isFolder, project);
+  return must(origins.at(-1), 'a path has a blob').blob;
 }
 
 /** Tells the user how a machine can use a new token. */

@@ -5,7 +5,7 @@
  * tendril's user could change them, so it gets copies.
  */
 import { constants } from 'node:fs';
-import { chmod, copyFile, mkdir, readdir, rm, stat } from 'node:fs/promises';
+import { chmod, copyFile, lstat, mkdir, readdir, readlink, rm, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { linkOrCopy } from '../../io/link-or-copy.ts';
 import type { PlacedArtifact } from '../../ports/runtime.ts';
@@ -22,7 +22,7 @@ const FOLDER = 'artifacts';
 export async function provideArtifacts(
   artifacts: readonly PlacedArtifact[],
   { own, work }: InstanceFolders,
-  { folders: seen, user }: RunAs,
+  { folders: seen, user }: Pick<RunAs, 'folders' | 'user'>,
 ): Promise<void> {
   const folder = join(own, FOLDER);
   await rm(folder, { recursive: true, force: true });
@@ -44,12 +44,11 @@ type Provide = (source: string, target: string) => Promise<void>;
 /** A copy takes no space on file systems with copy-on-write. */
 const copy: Provide = (source, target) => copyFile(source, target, constants.COPYFILE_FICLONE);
 
-/** Provides a file, or a folder with all of its files. */
+/** Provides a file, or a folder with all of its files. Links are never followed. */
 async function provideAll(source: string, target: string, provide: Provide): Promise<void> {
-  if (!(await stat(source)).isDirectory()) {
-    await provide(source, target);
-    return;
-  }
+  const found = await lstat(source);
+  if (found.isSymbolicLink()) return symlink(await readlink(source), target);
+  if (!found.isDirectory()) return provide(source, target);
   await makeFolder(target);
   for (const name of await readdir(source))
     await provideAll(join(source, name), join(target, name), provide);

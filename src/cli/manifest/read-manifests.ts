@@ -93,7 +93,7 @@ function filesIn(directory: string, guard: UploadGuard): LocalFiles {
       async checkReads() {
         for (const path of tree.readPaths) await guard.refuseConfigFile(path);
       },
-      hash: (path, isFolder) => hashContents(guard, path, isFolder),
+      hash: (path, isFolder) => hashContents(guard, path, isFolder, directory),
     },
     async typeOf(path) {
       guard.confine(directory, path);

@@ -214,8 +214,11 @@ describe('a bad source leaves its application alone', () => {
     ['web.yaml:1', { ...good, 'web.yaml': 'a: [' }],
     ['the application is called shop.team', applicationFiles('shop', 'true')],
     ['User more is not a member', withMember('User', {})],
-    ['the link a does not lead', { ...good, a: { link: '/etc/passwd' } }],
-    ['the link b does not lead', { ...good, b: { link: '../../../documents' } }],
+    ['a.yaml: cannot be read', { ...good, 'a.yaml': { link: '/etc/passwd' } }],
+    [
+      'b leads through a link',
+      { ...compose({ env_file: 'b' }), b: { link: '../../../documents' } },
+    ],
     ['/etc/passwd is outside', withMember('Secret', { dataFiles: { A: '/etc/passwd' } })],
     ['../absent is outside', withMember('Task', { runtime: 'wasm', moduleFile: '../absent' })],
     ['/etc/hosts is outside', compose({ env_file: '/etc/hosts' })],

@@ -19,6 +19,13 @@ export const blobLimits = {
   artifactFolders: 10_000,
   /** Nesting depth of the subfolders of an artifact. Protects the disks of nodes. */
   artifactDepth: 32,
+  /** The target of a symbolic link, as in Linux. Protects the size of a file list. */
+  linkTargetLength: 4_095,
+  /**
+   * Path segments in a chain of symbolic links. A longer chain counts as leaving its folder.
+   * Protects the CPU.
+   */
+  linkParts: 1_000,
   /**
    * Minimum size that a file or a subfolder is counted as. Protects disks and quotas from empty
    * files.

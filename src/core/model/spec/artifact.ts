@@ -58,6 +58,10 @@ export type InstanceBlob = z.output<typeof instanceBlobSchema>;
 /** The path of the entry that has the mode and the owner of the listed folder itself. */
 export const TOP_FOLDER = '.';
 
+export const linkTargetSchema = z
+  .string()
+  .check(z.maxLength(limits.linkTargetLength), z.regex(/^[^\0]+$/));
+
 const entrySchema = z
   .object({
     path: z.union([z.literal(TOP_FOLDER), pathSchema('entry')]),
@@ -68,9 +72,14 @@ const entrySchema = z
      * sent like an empty file.
      */
     isFolder: z.optional(z.literal(true)),
+    /**
+     * The target of a symbolic link. It names the blob of the folder's file that it leads to, for
+     * uses that have no links, or else the empty blob.
+     */
+    link: z.optional(linkTargetSchema),
     ...storedAccessFields,
   })
-  .check(z.refine(({ isFolder, path }) => isFolder || path !== TOP_FOLDER));
+  .check(z.refine(({ isFolder, link, path }) => (isFolder ? !link : path !== TOP_FOLDER)));
 
 const folderSchema = z.object({
   files: z.array(entrySchema).check(maxItems(limits.artifactFiles)),
@@ -80,8 +89,8 @@ export type FolderFile = z.output<typeof folderSchema>['files'][number];
 /** Encodes a folder as a blob. The same files always produce the same blob. */
 export function writeFolder(files: readonly FolderFile[]): string {
   const sorted = files
-    .map(({ path, sha256, bytes, isFolder, ...file }) => {
-      return { path, sha256, bytes, isFolder, ...fileAccessOf(file) };
+    .map(({ path, sha256, bytes, isFolder, link, ...file }) => {
+      return { path, sha256, bytes, isFolder, link, ...fileAccessOf(file) };
     })
     .sort((a, b) => (a.path < b.path ? -1 : 1));
   return JSON.stringify({ files: sorted });
@@ -99,6 +108,11 @@ export function readFolder(text: string): readonly FolderFile[] {
 /** The entries of a list that are not folders. */
 export function withoutFolders(files: readonly FolderFile[]): FolderFile[] {
   return files.filter(({ isFolder }) => !isFolder);
+}
+
+/** The entries of a list that are neither folders nor links. */
+export function plainFilesOf(files: readonly FolderFile[]): FolderFile[] {
+  return files.filter(({ isFolder, link }) => !isFolder && link === undefined);
 }
 
 /** The paths of all subfolders, each after its parent. Throws `too_large` above the limits. */

@@ -4,7 +4,7 @@ import { UploadGuard } from '../../../cli/upload-guard.ts';
 import { blobReferenceSchema } from '../../../core/model/spec/artifact.ts';
 import { BlobClient } from './blob-client.ts';
 import { sendContents } from './send.ts';
-import { originsOf } from './sources.ts';
+import { originsOfContents } from './sources.ts';
 
 export const hooks: ResourceHooks = {
   async aroundApply({ client, command, shell }, manifests, apply) {
@@ -14,7 +14,7 @@ export const hooks: ResourceHooks = {
     if (uploads.length === 0) return apply();
     const guard = await UploadGuard.open(shell, command.optsWithGlobals());
     const origins = await Promise.all(
-      uploads.map(({ isFolder, path }) => originsOf(guard, path, isFolder)),
+      uploads.map(({ isFolder, path }) => originsOfContents(guard, path, isFolder)),
     );
     return sendContents(new BlobClient(client.transport), shell, origins.flat(), apply);
   },

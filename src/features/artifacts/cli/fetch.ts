@@ -10,6 +10,7 @@ import {
   type FolderFile,
   readFolder,
 } from '../../../core/model/spec/artifact.ts';
+import { createLinks } from '../../../io/copy-files.ts';
 import { hasLocalSyntax } from '../../../io/local-paths.ts';
 import type { BlobClient } from './blob-client.ts';
 
@@ -25,16 +26,19 @@ export async function fetchContents(
   if (await stat(path).catch(() => null))
     throw new CodedError('conflict', `${path} already exists; remove it or choose another path`);
   const draft = `${path}.part`;
+  const files = blob.folder ? await filesOf(client, blob) : [];
   if (blob.folder)
-    for (const file of await filesOf(client, blob)) {
+    for (const file of files) {
       if (hasLocalSyntax(file.path))
         throw new CodedError('invalid_request', `${file.path} is not a valid path on this system`);
       const target = join(draft, file.path);
       await mkdir(file.isFolder ? target : dirname(target), { recursive: true });
-      if (!file.isFolder) await fetchFile(client, blobOf(file), target);
+      if (!file.isFolder && !file.link) await fetchFile(client, blobOf(file), target);
     }
   else await fetchFile(client, blob, draft);
   await rename(draft, path);
+  // A draft has no links, because a later call writes into it (artifacts/links-come-last).
+  await createLinks(path, files);
 }
 
 /** The files of a folder. */

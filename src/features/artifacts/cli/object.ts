@@ -201,7 +201,10 @@ function registerRestore(group: Command, shell: Shell): void {
         const { spec } = (await client.resource(artifactKind, name)) as ArtifactView;
         if (!spec.folder) throw new CodedError('conflict', `artifact ${name} is not a folder`);
         const { blobs, objects } = clientsOf(client);
-        const files = withoutFolders(await filesOf(blobs, spec));
+        // A link becomes an object only if it leads to a file with contents.
+        const files = withoutFolders(await filesOf(blobs, spec)).filter(
+          ({ bytes, link }) => !link || bytes > 0,
+        );
         const values = files.map(({ bytes, path, sha256 }) => ({
           key: fullKey(path, client.transport.namespace),
           sha256,

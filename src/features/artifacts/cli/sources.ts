@@ -1,13 +1,15 @@
 /** The blobs of a file or a folder on this machine (ADR 0030). */
 
+import { isUtf8 } from 'node:buffer';
 import { createHash } from 'node:crypto';
-import { readdir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
+import { lstat, readdir, readlink, realpath, stat } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
 import { hashOf } from '../../../cli/file-hash.ts';
 import { readableBytes } from '../../../cli/output/amounts.ts';
-import type { UploadGuard } from '../../../cli/upload-guard.ts';
+import { isWithin, type UploadGuard } from '../../../cli/upload-guard.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { findLeavingLinks } from '../../../core/model/links.ts';
 import {
   type BlobReference,
   type FolderFile,
@@ -16,7 +18,7 @@ import {
 } from '../../../core/model/spec/artifact.ts';
 import type { FileAccess } from '../../../core/model/spec/fields.ts';
 import { findPathProblem } from '../../../core/model/spec/paths.ts';
-import { toLinuxMode } from '../../../io/local-paths.ts';
+import { toLinuxMode, toSlashes } from '../../../io/local-paths.ts';
 
 /** A blob, with its bytes or the file that contains them. */
 export interface BlobOrigin {
@@ -39,6 +41,28 @@ export async function originsOf(
   shouldPreserve = false,
 ): Promise<readonly BlobOrigin[]> {
   const path = await guard.admitArgument(written);
+  return listOrigins(guard, path, shouldPreserve, path);
+}
+
+/**
+ * Like `originsOf`, for the contents of a manifest, whose links may lead anywhere in `project`.
+ * Without `project`, the caller only needs the blobs of contents that have been admitted before.
+ */
+export async function originsOfContents(
+  guard: UploadGuard,
+  path: string,
+  isFolder: boolean,
+  project?: string,
+): Promise<readonly BlobOrigin[]> {
+  return listOrigins(guard, await guard.admitArgument(path), isFolder, project);
+}
+
+async function listOrigins(
+  guard: UploadGuard,
+  path: string,
+  shouldPreserve: boolean,
+  project: string | undefined,
+): Promise<readonly BlobOrigin[]> {
   const found = await stat(path).catch(() => null);
   if (found === null) throw new CodedError('invalid_request', `${path} does not exist`);
   if (!found.isDirectory() && shouldPreserve)
@@ -47,33 +71,57 @@ export async function originsOf(
       `${path} is not a folder; for a single file, set mode, uid and gid in spec.artifacts`,
     );
   if (!found.isDirectory()) return [await fileOrigin(guard, path)];
+  const top = await realpath(path);
   const files: FolderFile[] = [];
   const origins: BlobOrigin[] = [];
   // Docker Desktop lets every user of a container write to a shared folder, whatever its owner is.
   const keepsFolders = shouldPreserve && process.platform === 'linux';
   if (keepsFolders) {
     origins.push(EMPTY);
-    files.push({ path: TOP_FOLDER, ...EMPTY.blob, isFolder: true, ...(await accessOf(path)) });
+    files.push({ path: TOP_FOLDER, ...EMPTY.blob, isFolder: true, ...(await accessOf(top)) });
   }
-  for (const { isFolder, name } of await entriesIn(path, keepsFolders)) {
+  const entries = await entriesIn(top, keepsFolders, (skipped) => {
+    if (project) guard.note(`${skipped} is a socket, a pipe or a device, so it is not sent`);
+  });
+  const leaving = new Set(findLeavingLinks(entries));
+  for (const entry of entries) {
+    const { isFolder, path: name } = entry;
+    const own = join(top, name);
     const problem = findPathProblem(name, 'entry');
     if (problem !== null)
-      throw new CodedError(
-        'invalid_request',
-        `${JSON.stringify(join(path, name))}: expected ${problem}`,
-      );
-    const origin = isFolder ? EMPTY : await fileOrigin(guard, await guard.admitFrom(path, name));
+      throw new CodedError('invalid_request', `${JSON.stringify(own)}: expected ${problem}`);
+    if (project && leaving.has(entry)) await guard.admitLink(await realpath(project), own);
+    const { file, link } = entry.link
+      ? await readLink(guard, top, entry, leaving.has(entry))
+      : { file: isFolder ? undefined : own, link: undefined };
+    if (link) guard.refuseTokens(own, link);
+    if (file) await guard.refuseConfigFile(file);
+    const origin = file ? await fileOrigin(guard, file) : EMPTY;
     origins.push(origin);
-    const access = (isFolder ? keepsFolders : shouldPreserve)
-      ? await accessOf(join(path, name))
-      : {};
-    files.push({ path: name, ...origin.blob, isFolder, ...access });
+    const access = (isFolder ? keepsFolders : shouldPreserve) ? await accessOf(file ?? own) : {};
+    files.push({ path: name, ...origin.blob, isFolder, link, ...access });
   }
   return [...new Set(origins), folderOrigin(files)];
 }
 
+/** Decides which target a link in the folder `top` has on a node, and which file it stands for. */
+async function readLink(
+  guard: UploadGuard,
+  top: string,
+  { link, path }: FolderEntry,
+  isLeaving: boolean,
+): Promise<{ readonly file?: string | undefined; readonly link?: string | undefined }> {
+  const own = join(top, path);
+  const real = await realpath(own).catch(() => null);
+  if (real === null) return { link };
+  const file = (await stat(real)).isFile() ? real : undefined;
+  if (!isWithin(top, real)) return file && guard.copiesSharedFiles ? { file } : { link };
+  // A link that returns to the folder depends on where the folder is on this machine.
+  return { file, link: isLeaving ? toSlashes(relative(dirname(own), real)) || '.' : link };
+}
+
 async function accessOf(path: string): Promise<FileAccess> {
-  const { gid, mode, uid } = await stat(path);
+  const { gid, mode, uid } = await lstat(path);
   return { mode: toLinuxMode(mode), uid, gid };
 }
 
@@ -91,25 +139,32 @@ async function fileOrigin(guard: UploadGuard, path: string): Promise<BlobOrigin>
   return { blob: { sha256, bytes, folder: false }, bytes: path };
 }
 
-interface FolderEntry extends Pick<FolderFile, 'isFolder'> {
-  readonly name: string;
-}
+type FolderEntry = Pick<FolderFile, 'isFolder' | 'link' | 'path'>;
 
 /**
- * The files and the empty folders below a folder, and on request the other folders. Programs such
- * as Postgres do not start without their empty folders. Links count as files, and are not followed.
+ * The files, the links and the empty folders below a folder, and on request the other folders.
+ * Programs such as Postgres do not start without their empty folders.
  */
-async function entriesIn(folder: string, hasAllFolders: boolean): Promise<readonly FolderEntry[]> {
+async function entriesIn(
+  folder: string,
+  hasAllFolders: boolean,
+  onSkipped: (path: string) => void,
+): Promise<readonly FolderEntry[]> {
   const entries: FolderEntry[] = [];
   for (const entry of await readdir(folder, { withFileTypes: true })) {
     const { name } = entry;
     const path = join(folder, name);
     if (entry.isDirectory()) {
-      const inner = await entriesIn(path, hasAllFolders);
-      if (hasAllFolders || inner.length === 0) entries.push({ name, isFolder: true });
-      entries.push(...inner.map((one) => ({ ...one, name: `${name}/${one.name}` })));
-    } else if ((await stat(path).catch(() => null))?.isFile()) entries.push({ name });
-    else throw new CodedError('invalid_request', `${path} is not a file`);
+      const inner = await entriesIn(path, hasAllFolders, onSkipped);
+      if (hasAllFolders || inner.length === 0) entries.push({ path: name, isFolder: true });
+      entries.push(...inner.map((one) => ({ ...one, path: `${name}/${one.path}` })));
+    } else if (entry.isSymbolicLink()) {
+      const target = await readlink(path, 'buffer');
+      if (!isUtf8(target))
+        throw new CodedError('invalid_request', `the target of the link ${path} is not UTF-8`);
+      entries.push({ path: name, link: toSlashes(target.toString()) });
+    } else if (entry.isFile()) entries.push({ path: name });
+    else onSkipped(path);
   }
   const count = entries.length + (hasAllFolders ? 1 : 0); // the folder itself is an entry too
   if (count > limits.artifactFiles)

@@ -1,10 +1,16 @@
-/** The blobs in the data directory of a machine, and the artifacts that its instances get. */
+/**
+ * The blobs in the data directory of a machine, and the artifacts that its instances get.
+ *
+ *  - artifacts/no-links-to-the-node: Only a container, which resolves links in its own root, gets a
+ *    folder with a link that leaves it.
+ */
 
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { findLeavingLinks } from '../../../core/model/links.ts';
 import {
   type BlobReference,
   blobOf,
@@ -139,6 +145,12 @@ export class ArtifactFiles implements ArtifactPlacer {
     try {
       await this.cache.obtain(blob);
       const files = isFolder ? await this.cache.filesOf(blob) : [{ path: 'file', sha256, bytes }];
+      const [leaving] = isMounted ? [] : findLeavingLinks(files);
+      if (leaving)
+        throw new CodedError(
+          'invalid_request',
+          `the link ${leaving.path} leads outside the artifact, which only a container may use; replace it with a copy`,
+        );
       if (isMounted && !isSeed && [blob, ...files].some(hasFileAccess)) {
         const makeRoom = () => this.cache.freeUpSpace(diskBytesOfFolder(files));
         const access = { ...fileAccessOf(blob), isFolder, namespace: namespaceOf(name) };

@@ -64,6 +64,8 @@ export async function serveApplyJob(own: Shell, command: Command): Promise<void>
   const job = await transport.receive<ApplyJob>();
   // Without variables, a Compose file cannot interpolate anything from this machine.
   const shell = { ...own, cwd: job.folder, env: {}, stdout: own.stderr };
+  // The upload reads the folder again, with a guard that takes its options from the command.
+  command.setOptionValue('confinedTo', job.folder);
   try {
     const digest = await applyJob({ client: new ApiClient(transport), shell, command }, job);
     transport.send({ type: 'finished', digest });

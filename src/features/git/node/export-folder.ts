@@ -1,12 +1,15 @@
 /**
  * Writes one folder of a commit from its Git objects, without attributes, filters or hooks.
  *
- *  - git/repository-files-only: A commit can read no file of the leader. Git resolves links among
- *    its objects, so only plain files are written, and manifests are confined to their folder.
+ *  - git/repository-files-only: A commit can read no file of the leader. No link that is written
+ *    leads to a file outside the folder, and manifests are confined to it.
  */
-import { chmod, mkdir, writeFile } from 'node:fs/promises';
+import { isUtf8 } from 'node:buffer';
+import { chmod, mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatBytes } from '../../../core/base/quantity.ts';
+import { findLeavingLinks } from '../../../core/model/links.ts';
+import { linkTargetSchema } from '../../../core/model/spec/artifact.ts';
 import { findPathProblem, partsOf } from '../../../core/model/spec/paths.ts';
 import { systemCode } from '../../../io/system-code.ts';
 import { gitLimits } from '../core/limits.ts';
@@ -14,13 +17,25 @@ import { type GitOptions, runGit } from './run-git.ts';
 import { SourceError } from './source-error.ts';
 
 const { gitFolderBytes, gitFolderEntries, gitListBytes } = gitLimits;
-const MODES = { folder: '040000', program: '100755', link: '120000', submodule: '160000' };
+const MODES = {
+  folder: '040000',
+  file: '100644',
+  program: '100755',
+  link: '120000',
+  submodule: '160000',
+};
+/**
+ * Replaces the target of a link that leaves the folder. Nothing can exist at this path, so the link
+ * is an error only if the application uses it.
+ */
+const NOWHERE = '/dev/null/outside';
 
 interface GitEntry {
   readonly path: string;
   mode: string;
   id: string;
   bytes: number;
+  link?: string | undefined;
 }
 
 /** `git` selects the repository, and `target` must not exist. Rejects with a `SourceError`. */
@@ -33,7 +48,32 @@ export async function exportFolder(
   const prefix = `${commitId}:${[...partsOf(folder), ''].join('/')}`;
   const entries = await listEntries(git, prefix, folder);
   await resolveLinks(git, prefix, entries);
-  const files = entries.filter(({ mode }) => mode !== MODES.folder);
+  const files = entries.filter(({ link, mode }) => mode !== MODES.folder && !link);
+  const contents = await readContents(git, files);
+  const top: GitEntry = { path: '', mode: MODES.folder, id: '', bytes: 0 };
+  // Links come last, because a crafted tree can have a link and a folder of the same name.
+  const sorted = entries.toSorted((a, b) => Number(!!a.link) - Number(!!b.link));
+  for (const entry of [top, ...sorted])
+    try {
+      const { link, mode, path } = entry;
+      const absolute = join(target, path);
+      if (link) await symlink(link, absolute);
+      else {
+        const bytes = contents.get(entry);
+        await (bytes ? writeFile(absolute, bytes, { flag: 'wx' }) : mkdir(absolute));
+        // Modes become part of the application, so they must not depend on the leader's umask.
+        await chmod(absolute, mode === MODES.folder || mode === MODES.program ? 0o755 : 0o644);
+      }
+    } catch (error) {
+      throw new SourceError(`${entry.path} cannot be written (${systemCode(error)})`);
+    }
+}
+
+async function readContents(
+  git: GitOptions,
+  files: readonly GitEntry[],
+): Promise<Map<GitEntry, Buffer>> {
+  if (files.length === 0) return new Map();
   if (!(files.reduce((sum, { bytes }) => sum + bytes, 0) <= gitFolderBytes))
     throw new SourceError(
       `the folder has more than ${formatBytes(gitFolderBytes)}; set spec.path to a smaller one`,
@@ -45,21 +85,13 @@ export async function exportFolder(
     maxBytes: gitFolderBytes + gitListBytes,
   });
   let offset = 0;
-  const readNext = (bytes: number) => {
-    const start = output.indexOf('\n', offset) + 1;
-    offset = start + bytes + 1;
-    return output.subarray(start, start + bytes);
-  };
-  for (const { bytes, mode, path } of [{ path: '', mode: MODES.folder, bytes: 0 }, ...entries])
-    try {
-      const absolute = join(target, path);
-      if (mode === MODES.folder) await mkdir(absolute);
-      else await writeFile(absolute, readNext(bytes), { flag: 'wx' });
-      // Modes become part of the application, so they must not depend on the leader's umask.
-      await chmod(absolute, mode === MODES.folder || mode === MODES.program ? 0o755 : 0o644);
-    } catch (error) {
-      throw new SourceError(`${path} cannot be written (${systemCode(error)})`);
-    }
+  return new Map(
+    files.map((file) => {
+      const start = output.indexOf('\n', offset) + 1;
+      offset = start + file.bytes + 1;
+      return [file, output.subarray(start, start + file.bytes)];
+    }),
+  );
 }
 
 async function listEntries(git: GitOptions, tree: string, folder: string): Promise<GitEntry[]> {
@@ -87,23 +119,31 @@ async function listEntries(git: GitOptions, tree: string, folder: string): Promi
   });
 }
 
-/** Turns each link into a copy of its target. */
+/** Reads the targets of links. One that leads to a file elsewhere in the commit becomes a copy. */
 async function resolveLinks(git: GitOptions, prefix: string, entries: GitEntry[]): Promise<void> {
   const links = entries.filter(({ mode }) => mode === MODES.link);
-  if (links.length === 0) return;
-  const input = links.map(({ path }) => `${prefix}${path}\n`).join('');
+  for (const [entry, target] of await readContents(git, links))
+    entry.link = (isUtf8(target) && linkTargetSchema.safeParse(String(target)).data) || NOWHERE;
+  const leaving = findLeavingLinks(links);
+  if (leaving.length === 0) return;
+  const input = leaving.map(({ path }) => `${prefix}${path}\n`).join('');
   const output = await runGit(['cat-file', '--batch-check', '--follow-symlinks'], {
     ...git,
     input,
   });
-  const lines = output.toString().split('\n');
-  const modes = new Map(entries.map(({ id, mode }) => [id, mode]));
-  for (const [at, link] of links.entries()) {
-    const [, id, bytes] = /^([0-9a-f]+) blob (\d+)$/.exec(lines[at] ?? '') ?? [];
-    if (id === undefined)
-      throw new SourceError(`the link ${link.path} does not lead to a file in the repository`);
-    link.id = id;
-    link.bytes = Number(bytes);
-    link.mode = modes.get(id) ?? link.mode;
+  const programs = new Set(entries.flatMap(({ id, mode }) => (mode === MODES.program ? id : [])));
+  let offset = 0;
+  for (const entry of leaving) {
+    const end = output.indexOf('\n', offset);
+    const line = output.toString('utf8', offset, end);
+    // Git follows such a line with a path of that length.
+    const [, skipped = -1] = /^(?:symlink|dangling|loop|notdir) (\d+)$/.exec(line) ?? [];
+    offset = end + 2 + Number(skipped);
+    const [, id, bytes] = /^([0-9a-f]+) blob (\d+)$/.exec(line) ?? [];
+    entry.link = id === undefined ? NOWHERE : undefined;
+    if (id === undefined) continue;
+    entry.id = id;
+    entry.bytes = Number(bytes);
+    entry.mode = programs.has(id) ? MODES.program : MODES.file;
   }
 }

@@ -24,7 +24,7 @@ import { replaceWith, syncFolder } from '../../../io/replace-file.ts';
 import { withAdditions } from '../../../services/applications/core/project-additions.ts';
 import type { ApplicationSpec } from '../../../services/applications/core/schema.ts';
 import { BlobClient } from '../../artifacts/cli/blob-client.ts';
-import { originsOf } from '../../artifacts/cli/sources.ts';
+import { originsOfContents } from '../../artifacts/cli/sources.ts';
 import { readImageFiles } from '../core/contents.ts';
 import { normaliseImage } from '../core/names.ts';
 import { listNamedImages, pinResource } from '../core/pin-specs.ts';
@@ -138,7 +138,7 @@ export class BundleWriter {
       return;
     }
     const guard = await UploadGuard.open(shell, command.optsWithGlobals());
-    for (const { blob, bytes } of await originsOf(guard, contentsPath, spec.folder)) {
+    for (const { blob, bytes } of await originsOfContents(guard, contentsPath, spec.folder)) {
       const read = () => (typeof bytes === 'string' ? createReadStream(bytes) : [bytes]);
       this.#files.set(blob.sha256, { bytes: blob.bytes, read });
     }

@@ -23,7 +23,7 @@ import { limits } from '../../../core/base/limits/limits.ts';
 import { encodeResource } from '../../../core/kinds/registry.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { blobReferenceSchema, diskBytesOf } from '../../../core/model/spec/artifact.ts';
-import { originsOf } from '../../artifacts/cli/sources.ts';
+import { originsOfContents } from '../../artifacts/cli/sources.ts';
 import { planResponseSchema } from '../api/schemas.ts';
 import { planLimits } from '../core/limits.ts';
 import type { PlannedFailure } from '../core/schema.ts';
@@ -110,7 +110,7 @@ async function measureFolders({ command, shell }: HookContext, manifests: readon
     const { folder, sha256 } = blobReferenceSchema.parse(resource.spec);
     if (!folder) continue;
     const guard = await UploadGuard.open(shell, command.optsWithGlobals());
-    const origins = await originsOf(guard, contentsPath, true);
+    const origins = await originsOfContents(guard, contentsPath, true);
     sizes[sha256] = origins.reduce((sum, { blob }) => sum + diskBytesOf(blob.bytes), 0);
   }
   return sizes;

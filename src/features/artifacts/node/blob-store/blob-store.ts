@@ -28,11 +28,11 @@ import { freeBytesOf } from '../../../../core/base/free-space.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
 import {
   type FolderFile,
+  plainFilesOf,
   subfoldersOf,
-  withoutFolders,
 } from '../../../../core/model/spec/artifact.ts';
 import { type FileAccess, fileAccessOf } from '../../../../core/model/spec/fields.ts';
-import { copyFiles } from '../../../../io/copy-files.ts';
+import { copyFiles, createLinks } from '../../../../io/copy-files.ts';
 import { linkOrCopy } from '../../../../io/link-or-copy.ts';
 import { syncFolder } from '../../../../io/replace-file.ts';
 import { syncEach, syncFileSystem } from '../../../../io/sync-files.ts';
@@ -176,8 +176,9 @@ export class FileBlobStore implements BlobStore {
         if (subfolders.size > 0) await freeUpSpace(subfolders.size);
         const folders = ['', ...subfolders].map((path) => join(draft, path));
         for (const path of folders) await makeReadable(path);
-        for (const { path, sha256 } of withoutFolders(files))
+        for (const { path, sha256 } of plainFilesOf(files))
           await linkOrCopy(this.pathOf(sha256), join(draft, path));
+        await createLinks(draft, files);
         // An existing folder is never checked again, so it must be complete after a power cut.
         await syncEach(folders, syncFolder);
         await rename(draft, folder);
