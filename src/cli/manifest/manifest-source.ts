@@ -10,6 +10,11 @@ export interface LocalFolder {
   readonly tree: FileTree;
   /** Throws if a file that was read from `tree` must not leave this machine. */
   checkReads(): Promise<void>;
+  /**
+   * Reads a file of variables that the user has named, relative to the absolute path `base`. The
+   * result has its path relative to this folder. Throws if it cannot be read.
+   */
+  readEnvFile(written: string, base: string): Promise<{ path: string; text: string }>;
   /** Hashes a file or a folder for an artifact. Throws if it cannot be sent. */
   hash(absolutePath: string, isFolder: boolean): Promise<BlobReference>;
 }
@@ -29,6 +34,16 @@ export interface LocalFiles {
   hash?(path: string): Promise<Result<FileBlob & { readonly path: string }, string>>;
 }
 
+/** The files of a project, as a variable lists them. */
+export interface FileListing {
+  readonly variable: string;
+  readonly paths: readonly string[];
+  /** Whether the variable is from the user's shell, and not from a file. */
+  readonly isFromUser: boolean;
+  /** The file of variables that was found in the directory. */
+  readonly envFile: string | undefined;
+}
+
 export interface ManifestSource {
   /** The path as the user wrote it, for error messages. */
   readonly name: string;
@@ -38,4 +53,8 @@ export interface ManifestSource {
   readonly variables: Readonly<Record<string, string | undefined>>;
   /** Sources in a `ProjectFormat` form one project if they have the same key. */
   readonly projectKey?: string;
+  /** The absolute path of the directory that the user has named, or else of the working one. */
+  readonly startPath?: string;
+  /** A file that is listed is in a `ProjectFormat`, whatever it contains. */
+  readonly listing?: FileListing | undefined;
 }

@@ -100,7 +100,8 @@ async function readSources(
   const projects = new Map<string | undefined, ManifestSource[]>();
   for (const source of sources) {
     const documents = parseSource(source);
-    if (PROJECT_FORMAT.matches(source.text, documents.ok ? documents.value[0]?.value : undefined))
+    const first = documents.ok ? documents.value[0]?.value : undefined;
+    if (source.listing || PROJECT_FORMAT.matches(source.text, first))
       projects.set(source.projectKey, [...(projects.get(source.projectKey) ?? []), source]);
     else if (!documents.ok) outcomes.push(documents);
     else if (documents.value.length === 0)

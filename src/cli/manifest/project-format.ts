@@ -3,7 +3,7 @@ import type { Result } from '../../core/base/result.ts';
 import type { Resource } from '../../core/kinds/kind.ts';
 import type { ErrorDetail } from '../../core/model/errors.ts';
 import type { Finding } from '../../core/model/validation.ts';
-import type { ManifestSource } from './manifest-source.ts';
+import type { FileListing, LocalFolder, ManifestSource } from './manifest-source.ts';
 
 export interface PlacedResource {
   readonly resource: Resource;
@@ -43,6 +43,12 @@ export interface ProjectFormat {
   matches(text: string, document: unknown): boolean;
   /** The files that make up the project in a directory with these entries, if it has one. */
   findDefaultFiles(names: readonly string[]): string[];
+  /** The files that replace the default ones, if a variable lists any. Throws a `CodedError`. */
+  findListedFiles(
+    folder: LocalFolder,
+    variables: ManifestSource['variables'],
+    separator: string,
+  ): Promise<FileListing | undefined>;
   /** Converts a project to an application. Calls `onNote` for each field that needs attention. */
   read(
     sources: readonly ManifestSource[],

@@ -1,7 +1,8 @@
 /** Reads the files of `-f`: a file, the files of a directory, or `-` for standard input. */
 
+import { existsSync } from 'node:fs';
 import { open, readdir, stat } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, delimiter, dirname, isAbsolute, join, relative, resolve } from 'node:path';
 import type { Readable } from 'node:stream';
 import { limits } from '../../core/base/limits/limits.ts';
 import { formatBytes } from '../../core/base/quantity.ts';
@@ -14,9 +15,9 @@ import { toSlashes } from '../../io/local-paths.ts';
 import { hashOf } from '../file-hash.ts';
 import { printable, type Shell } from '../shell.ts';
 import { formatDetail } from '../texts/error-details.ts';
-import { UploadGuard, type UploadOptions } from '../upload-guard.ts';
-import { DiskTree } from './disk-tree.ts';
-import type { LocalFiles, ManifestSource } from './manifest-source.ts';
+import { isWithin, UploadGuard, type UploadOptions } from '../upload-guard.ts';
+import { DiskTree, decodeLeniently } from './disk-tree.ts';
+import type { FileListing, LocalFiles, LocalFolder, ManifestSource } from './manifest-source.ts';
 import { type Manifest, parseManifests } from './parse-manifests.ts';
 import type { ProjectFlags } from './project-format.ts';
 
@@ -57,44 +58,73 @@ async function readSources(
   paths: readonly string[],
 ): Promise<ManifestSource[]> {
   const sources: ManifestSource[] = [];
-  const add = (name: string, directory: string, text: string, projectKey: string) =>
+  const add = (found: FoundFile, directory: string, text: string) => {
+    const { listing, name, projectKey, startPath = shell.cwd } = found;
+    const files = filesIn(directory, guard);
+    const variables = shell.env;
     sources.push({
       name,
       text,
-      files: filesIn(directory, guard),
-      variables: shell.env,
+      files,
+      variables,
       projectKey,
+      listing,
+      startPath: toSlashes(startPath),
     });
+  };
   for (const path of paths) {
     if (path === '-') {
-      add('stdin', shell.cwd, decode('stdin', await readBounded(shell.stdin, 'stdin')), '');
+      const text = decode('stdin', await readBounded(shell.stdin, 'stdin'));
+      add({ name: 'stdin', projectKey: '' }, shell.cwd, text);
       continue;
     }
-    for (const { isOptional, name, projectKey } of await filesAt(shell.cwd, path)) {
+    for (const found of await filesAt(shell, guard, path)) {
+      const { isOptional, listing, name, startPath } = found;
       const absolute = resolve(shell.cwd, name);
-      if (name === path) await guard.admitArgument(basename(absolute), dirname(absolute));
-      else await guard.admitFrom(dirname(absolute), absolute);
-      if (isOptional && (await stat(absolute)).size > limits.manifestBytes) continue;
-      const text = decode(name, await readFileBounded(absolute, name, limits.manifestBytes));
-      if (!isOptional || text.includes(API_VERSION)) add(name, dirname(absolute), text, projectKey);
-      else if (PROJECT_FORMAT.matches(text, undefined))
-        shell.stderr.write(`note: ${printable(name)} is read only if you name or include it\n`);
+      if (isOptional && !(await isManifest(shell, absolute, name))) continue;
+      if (startPath === undefined || listing?.isFromUser)
+        await guard.admitArgument(basename(absolute), dirname(absolute));
+      else await guard.admitFrom(startPath, absolute);
+      const bytes = await readFileBounded(absolute, name, limits.manifestBytes);
+      add(found, dirname(absolute), decode(name, bytes));
     }
   }
   return sources;
 }
 
-function filesIn(directory: string, guard: UploadGuard): LocalFiles {
+/** Whether an entry next to a project is a manifest. Prints a note if it is another Compose file. */
+async function isManifest({ stderr }: ManifestShell, path: string, name: string): Promise<boolean> {
+  const found = await stat(path).catch(() => null);
+  if (!found?.isFile() || found.size > limits.manifestBytes) return false;
+  const text = String(await readFileBounded(path, name, limits.manifestBytes));
+  if (text.includes(API_VERSION)) return true;
+  if (PROJECT_FORMAT.matches(text, undefined))
+    stderr.write(`note: ${printable(name)} is read only if you name or include it\n`);
+  return false;
+}
+
+function folderAt(directory: string, guard: UploadGuard): LocalFolder {
   const tree = new DiskTree(directory);
   return {
-    folder: {
-      path: toSlashes(directory),
-      tree,
-      async checkReads() {
-        for (const path of tree.readPaths) await guard.refuseConfigFile(path);
-      },
-      hash: (path, isFolder) => hashContents(guard, path, isFolder, directory),
+    path: toSlashes(directory),
+    tree,
+    async checkReads() {
+      for (const path of tree.readPaths) await guard.refuseConfigFile(path);
     },
+    async readEnvFile(written, base) {
+      const absolute = await guard.admitArgument(written, base);
+      // The file is read more than once, which a pipe does not allow.
+      if (!(await statOf(absolute, written)).isFile()) throw invalidFile(written, 'is not a file');
+      const bytes = await readFileBounded(absolute, written, limits.manifestBytes);
+      return { path: toSlashes(relative(directory, absolute)), text: decodeLeniently(bytes) };
+    },
+    hash: (path, isFolder) => hashContents(guard, path, isFolder, directory),
+  };
+}
+
+function filesIn(directory: string, guard: UploadGuard): LocalFiles {
+  return {
+    folder: folderAt(directory, guard),
     async typeOf(path) {
       guard.confine(directory, path);
       const found = await stat(resolve(directory, path)).catch(() => null);
@@ -126,26 +156,77 @@ interface FoundFile {
    * The file is next to a project, so it may be a program's configuration instead of a manifest.
    */
   readonly isOptional?: boolean;
+  /** The absolute path of the directory that the user has named instead of this file. */
+  readonly startPath?: string;
+  readonly listing?: FileListing | undefined;
 }
 
 /** As in Docker Compose, the files that the user names one by one form a single project. */
-async function filesAt(cwd: string, path: string): Promise<FoundFile[]> {
-  const absolute = resolve(cwd, path);
-  const found = await stat(absolute).catch((error: unknown) => {
-    throw unreadable(path, error);
-  });
-  if (!found.isDirectory()) return [{ name: path, projectKey: '' }];
-  const names = (await readdir(absolute)).filter((name) => MANIFEST_FILE.test(name)).sort();
-  if (names.length === 0)
-    throw new CodedError('invalid_manifest', '', [
-      { field: '', file: path, message: 'the directory has no .yaml, .yml or .json file' },
-    ]);
-  const project = PROJECT_FORMAT.findDefaultFiles(names);
-  const others = names.filter((name) => !project.includes(name)).map((name) => join(path, name));
+async function filesAt(
+  shell: ManifestShell,
+  guard: UploadGuard,
+  path: string,
+): Promise<FoundFile[]> {
+  const startPath = resolve(shell.cwd, path);
+  if (!(await statOf(startPath, path)).isDirectory()) return [{ name: path, projectKey: '' }];
+  const names = (await readdir(startPath)).filter((name) => MANIFEST_FILE.test(name)).sort();
+  const defaults = PROJECT_FORMAT.findDefaultFiles(names);
+  const listing = await findListing(shell, guard, path, defaults.length === 0 && names.length > 0);
+  if (names.length === 0 && !listing)
+    throw invalidFile(path, 'the directory has no .yaml, .yml or .json file');
+  const project = listing?.paths ?? defaults;
+  const taken = project.map((name) => resolve(startPath, name));
+  const others = names.filter((name) => !taken.includes(join(startPath, name)));
+  const isOptional = project.length > 0;
+  const shown = (name: string) => (isAbsolute(name) ? name : join(path, name));
   return [
-    ...project.map((name) => ({ name: join(path, name), projectKey: absolute })),
-    ...others.map((name) => ({ name, projectKey: name, isOptional: project.length > 0 })),
+    ...project.map((name) => ({ name: shown(name), projectKey: startPath, startPath, listing })),
+    ...others.map(shown).map((name) => ({ name, projectKey: name, startPath, isOptional })),
   ];
+}
+
+/**
+ * Finds the files that a variable lists for a directory. If it `mayBeManifests`, a `.env` that is
+ * meant for another program, or a variable that is meant for another directory, is no error.
+ */
+async function findListing(
+  { cwd, env }: ManifestShell,
+  guard: UploadGuard,
+  path: string,
+  mayBeManifests: boolean,
+): Promise<FileListing | undefined> {
+  const directory = resolve(cwd, path);
+  const folder = folderAt(directory, guard);
+  const listing = await PROJECT_FORMAT.findListedFiles(folder, env, delimiter).catch((error) => {
+    if (mayBeManifests && error instanceof CodedError) return undefined;
+    throw error;
+  });
+  if (!listing) return undefined;
+  const { isFromUser, paths, variable } = listing;
+  const isInside = (name: string) => isWithin(directory, resolve(directory, name));
+  const isHere = (name: string) =>
+    name !== '' && isInside(name) && existsSync(resolve(directory, name));
+  if (isFromUser && mayBeManifests && !paths.some(isHere)) return undefined;
+  for (const name of paths) {
+    const refusal = (problem: string) =>
+      invalidFile(path, `${variable} lists ${JSON.stringify(name)}, which ${problem}`);
+    // upload/disclose-outside-files
+    if (!isFromUser && !isInside(name))
+      throw refusal('is outside the folder: name the files with -f instead');
+    const found = await stat(resolve(directory, name)).catch(() => null);
+    if (!found?.isFile()) throw refusal(found ? 'is not a file' : 'does not exist');
+  }
+  return listing;
+}
+
+function statOf(absolute: string, name: string) {
+  return stat(absolute).catch((error: unknown) => {
+    throw unreadable(name, error);
+  });
+}
+
+function invalidFile(file: string, message: string): CodedError {
+  return new CodedError('invalid_manifest', '', [{ field: '', file, message }]);
 }
 
 /**
@@ -187,9 +268,7 @@ function decode(name: string, bytes: Buffer): string {
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
   } catch {
-    throw new CodedError('invalid_manifest', '', [
-      { field: '', file: name, message: 'is not UTF-8 text' },
-    ]);
+    throw invalidFile(name, 'is not UTF-8 text');
   }
 }
 

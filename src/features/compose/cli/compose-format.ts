@@ -3,26 +3,47 @@ import type { LocalFolder, ManifestSource } from '../../../cli/manifest/manifest
 import type { PlacedResource, ProjectFormat } from '../../../cli/manifest/project-format.ts';
 import { ok, refused } from '../../../core/base/result.ts';
 import type { Resource } from '../../../core/kinds/kind.ts';
+import { CodedError } from '../../../core/model/errors.ts';
 import { API_VERSION } from '../../../core/model/spec/service.ts';
 import type { ImageBuild } from '../core/builds.ts';
 import { findDefaultFiles, isComposeFile, overridesOf } from '../core/compose-files.ts';
 import type { ComposeApplication } from '../core/convert.ts';
 import type { ComposeFinding } from '../core/field.ts';
 import type { PackedProject } from '../core/pack-project.ts';
+import type { VariableSources } from '../core/project-variables.ts';
 import type { ComposeWork } from './project-members.ts';
 
 export const composeFormat: ProjectFormat = {
   matches: isComposeFile,
   findDefaultFiles,
+  async findListedFiles(folder, { TENDRIL_TOKEN: _, ...shell }, separator) {
+    const { listComposeFiles } = await import('../core/project-variables.ts');
+    const envFiles = await readNamedEnvFiles(folder, folder.path, shell);
+    const listed = listComposeFiles(folder.tree, { envFiles, variables: { shell } }, separator);
+    await folder.checkReads();
+    if (!listed.ok) {
+      const problems = listed.error.map((one) => ({ ...one, file: `${folder.path}/${one.file}` }));
+      throw new CodedError('invalid_manifest', '', problems);
+    }
+    const isFromUser = shell.COMPOSE_FILE !== undefined;
+    return listed.value && { ...listed.value, variable: 'COMPOSE_FILE', isFromUser };
+  },
   async read(sources, onNote, flags) {
     const { packProject } = await import('../core/pack-project.ts');
     const folder = sources[0]?.files.folder;
     const { TENDRIL_TOKEN: token, ...shell } = sources[0]?.variables ?? {};
+    const { listing, startPath } = sources[0] ?? {};
+    const outerEnvFile =
+      listing?.envFile && startPath && startPath !== folder?.path
+        ? await folder?.readEnvFile(listing.envFile, startPath)
+        : undefined;
     const { files, shown } = nameFiles(sources);
     const outcome = packProject({
       tree: folder?.tree ?? null,
       files,
       variables: { shell },
+      envFiles: folder && (await readNamedEnvFiles(folder, startPath ?? folder.path, shell)),
+      outerEnvFile,
       folderName: folder?.path.split('/').at(-1),
       name: flags.projectName,
       profiles: flags.profile,
@@ -38,11 +59,13 @@ export const composeFormat: ProjectFormat = {
     if (problems.length > 0) return refused(problems.map(shown));
 
     const start = { file: files[0]?.path ?? '', line: 1, column: 1, field: '' };
-    const override = overridesOf(start.file).find((name) => folder?.tree.factsOf(name));
-    if (override && !files.some(({ path }) => path === override))
-      onNote(
-        shown({ ...start, message: `${override} is not read: add it with -f, or name the folder` }),
-      );
+    const override = overridesOf(start.file).find(
+      (name) => folder?.tree.factsOf(name) && !files.some(({ path }) => path === name),
+    );
+    const unread = application.fileSettings.COMPOSE_FILE
+      ? 'COMPOSE_FILE has no effect on files that you name: name the folder to use it'
+      : override && `${override} is not read: add it with -f, or name the folder`;
+    if (unread && !listing) onNote(shown({ ...start, message: unread }));
     if (token && application.variables.includes('TENDRIL_TOKEN'))
       onNote(shown({ ...start, message: HIDDEN_TOKEN }));
     for (const note of [
@@ -77,6 +100,17 @@ export const composeFormat: ProjectFormat = {
     });
   },
 };
+
+/** As in Docker Compose, only the shell can set `COMPOSE_ENV_FILES`. */
+async function readNamedEnvFiles(
+  folder: LocalFolder,
+  base: string,
+  shell: ManifestSource['variables'],
+): Promise<VariableSources['envFiles']> {
+  const names = shell.COMPOSE_ENV_FILES?.split(',').filter((name) => name !== '') ?? [];
+  if (names.length === 0) return undefined;
+  return Promise.all(names.map((name) => folder.readEnvFile(name, base)));
+}
 
 /** The application without its members, which `insertMembers` adds. */
 function toResource({ isSpread, name, source }: PackedProject): Resource {

@@ -113,10 +113,13 @@ function describeOtherMembers(member: MemberRequest, change: string): string {
 }
 
 function findFixedDifference(base: ServiceSpec, site: ServiceSpec): SpecPath | undefined {
-  const read = (spec: ServiceSpec, field: string): unknown =>
-    field === 'secrets'
-      ? spec.secrets.map((use) => ({ ...use, templates: use.templates !== undefined }))
-      : Reflect.get(spec, field);
+  const read = (spec: ServiceSpec, field: string): unknown => {
+    if (field === 'secrets')
+      return spec.secrets.map((use) => ({ ...use, templates: use.templates !== undefined }));
+    // Host names matter only on the node.
+    if (field === 'uses') return spec.uses.map((use) => ({ ...use, names: [] }));
+    return Reflect.get(spec, field);
+  };
   for (const field of FIXED_FIELDS) {
     const [before, after] = [read(base, field), read(site, field)];
     if (isEqual(before, after)) continue;

@@ -61,7 +61,7 @@ describe('known applications', () => {
       env: { MYSQL_DATABASE: 'wordpress', MYSQL_PASSWORD: 'x1' },
       volumes: [{ name: 'db-data', owner: 'shop', path: '/var/lib/mysql' }],
       ports: [],
-      networks: [{ name: 'shop-default', aliases: ['db', 'shop-db-1'] }],
+      networks: [{ name: 'shop-default', aliases: withDomain('shop_default', 'db', 'shop-db-1') }],
       health: {
         engine: {
           test: ['CMD', 'mysqladmin', 'ping', '-h', 'localhost'],
@@ -96,6 +96,10 @@ describe('known applications', () => {
   });
 });
 
+function withDomain(domain: string, ...names: string[]): string[] {
+  return [...names, ...names.map((name) => `${name}.${domain}`)];
+}
+
 /** Several services of the same image, each with these fields, from line 2. */
 function services(fields: Readonly<Record<string, string>>, more = ''): string {
   const lines = Object.entries(fields).map(([name, text]) => `  ${name}: { image: a, ${text} }\n`);
@@ -117,13 +121,15 @@ describe('services that connect to each other', () => {
       'shop-proxy': { networks: [{ name: 'shop-front' }] },
       'shop-web': {
         networks: [
-          { name: 'shop-front', aliases: ['web', 'shop-web-1'] },
-          { name: 'shop-back', aliases: ['web', 'shop-web-1', 'app'] },
+          { name: 'shop-front', aliases: withDomain('shop_front', 'web', 'shop-web-1') },
+          { name: 'shop-back', aliases: withDomain('shop_back', 'web', 'shop-web-1', 'app') },
         ],
         dependsOn: [{ service: 'shop-order-db', condition: 'started', restart: true }],
       },
       'shop-order-db': {
-        networks: [{ name: 'shop-back', aliases: ['Order_db', 'my_db', 'store'] }],
+        networks: [
+          { name: 'shop-back', aliases: withDomain('shop_back', 'Order_db', 'my_db', 'store') },
+        ],
       },
     });
     expect(convert(services({ a_b: '', 'a-b': '' })).problems).toEqual([
@@ -131,12 +137,38 @@ describe('services that connect to each other', () => {
     ]);
   });
 
+  it.each([
+    ['', '', '', withDomain('my_shop_default', 'a_b', 'my_shop-a_b-1')],
+    ['', '', 'COMPOSE_COMPATIBILITY=1', withDomain('my_shop_default', 'a_b', 'my_shop_a_b_1')],
+    ['scale: 2', 'name: lan', '', withDomain('lan', 'a_b', 'my_shop-a_b-1', 'my_shop-a_b-2')],
+    [
+      'hostname: h',
+      'external: true, name: lan',
+      '',
+      withDomain('lan', 'a_b', 'my_shop-a_b-1', 'h'),
+    ],
+    ['network_mode: lan', '', '', ['my_shop-a_b-1']],
+  ])('have the names of their containers (%j, %j, %j)', (fields, network, env, aliases) => {
+    const text = services({ a_b: fields }, `name: my_shop\nnetworks: { default: { ${network} } }`);
+    expect(convert(text, { '.env': env }).specs['my-shop-a-b']).toMatchObject({
+      networks: [{ aliases }],
+    });
+  });
+
+  it('lose only derived names if they have too many', () => {
+    const { notes, specs } = convert(services({ a: 'scale: 20' }));
+    expect(specs['shop-a']).toMatchObject({
+      networks: [{ aliases: expect.arrayContaining(['a', 'shop-a-20']) }],
+    });
+    expect(notes).toEqual([expect.stringContaining('has more than 32 names')]);
+  });
+
   it('use those that share a network with them, if they are spread over nodes', () => {
     const { specs } = convert(`${TIERS}x-tendril: { spread: true }`);
     expect(specs['shop-proxy']).not.toHaveProperty('networks');
     expect(specs['shop-proxy']?.uses).toMatchObject([
       { service: 'shop-proxy' },
-      { service: 'shop-web', names: ['web', 'shop-web-1'], allPorts: true },
+      { service: 'shop-web', names: withDomain('shop_front', 'web', 'shop-web-1'), allPorts: true },
     ]);
     const global = services({ a: 'deploy: { mode: global }' }, 'x-tendril: { spread: true }');
     expect(convert(global).specs['shop-a']).toMatchObject({ replicas: 'per-node' });
@@ -367,12 +399,10 @@ describe('variables', () => {
       { variables },
     );
     expect(specs['till-a']?.command).toEqual(['site', 'shell', 'env-site', 'till']);
-    expect(application?.variables).toEqual([
+    expect(application?.variables.filter((name) => !name.startsWith('COMPOSE_'))).toEqual([
       'A',
       'B',
       'C',
-      'COMPOSE_PROFILES',
-      'COMPOSE_PROJECT_NAME',
     ]);
   });
 

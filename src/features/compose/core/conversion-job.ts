@@ -44,6 +44,9 @@ export function runConversionJob({ source, variables }: ConversionJob): Conversi
   const input = {
     tree: unpackTree(source),
     files: source.files,
+    envFiles: source.envFiles,
+    outerEnvFile: source.outerEnvFile,
+    fileSettings: source.fileSettings,
     variables: { ...variables, shell: source.shell ?? {} },
     profiles: source.profiles,
     name: source.project,

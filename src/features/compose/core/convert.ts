@@ -29,27 +29,31 @@ import {
   type ComposeFinding,
   ComposeFindings,
   ConversionStopped,
+  startOf,
+  stopAtProblems,
 } from './field.ts';
 import { checkFields } from './field-table.ts';
 import { convertDependencies, convertLifecycle, convertUpdate } from './lifecycle.ts';
-import { type ComposeText, ProjectLoader, startOf, stopAtProblems } from './load-project.ts';
+import { type ComposeText, ProjectLoader } from './load-project.ts';
 import { withoutDuplicates } from './merge.ts';
-import { convertNetworks } from './networks.ts';
+import { convertNetworks, type ProjectNaming } from './networks.ts';
 import { convertPorts } from './ports.ts';
 import { ProjectFiles } from './project-files.ts';
+import { type FileSettings, ProjectVariables, type VariableSources } from './project-variables.ts';
 import { convertResources } from './resources.ts';
 import { convertStorage } from './storage.ts';
-import { createScope, describeSecretMisuse, type VariableLayers } from './variables.ts';
+import { createScope } from './variables.ts';
 
 /** Each repair of an invalid value validates its service again. */
 const SURVEY_REPAIRS = 100;
 
-export interface ComposeInput {
+export interface ComposeInput extends VariableSources {
   /** The project's folder, or null if only the Compose files themselves are available. */
   readonly tree: FileTree | null;
   /** The files of `-f`, in order. Relative paths in all of them start at the project's folder. */
   readonly files: readonly ComposeText[];
-  readonly variables: VariableLayers;
+  /** For a site: the result of the conversion on the user's machine. */
+  readonly fileSettings?: FileSettings | undefined;
   /** Replaces the variable `COMPOSE_PROFILES`. `*` activates all profiles. */
   readonly profiles?: readonly string[] | undefined;
   /** Takes precedence over the variable `COMPOSE_PROJECT_NAME` and over `name` in the files. */
@@ -77,6 +81,7 @@ export interface ComposeApplication extends ApplicationTarget {
   readonly name: string;
   /** The name as Docker Compose has it, which may contain `_`. */
   readonly project: string;
+  readonly fileSettings: FileSettings;
   /** Whether the services may run on different nodes. */
   readonly isSpread: boolean;
   readonly manifests: readonly ComposeManifest[];
@@ -127,19 +132,27 @@ function convertProject(input: ComposeInput, findings: ComposeFindings, used: Se
   const loader = new ProjectLoader(files);
   const context = { findings, folder: '', variables: createScope(input.variables, used) };
   const start = startOf({ ...context, file: input.files[0]?.path ?? '' });
-  const variables = loader.readVariables(start, [], '');
-  const readSetting = (name: string) => {
-    const value = variables.get(name);
-    return value?.isSecret ? start.stop(describeSecretMisuse(name)) : value?.text || undefined;
-  };
-  const chosen = input.name ?? readSetting('COMPOSE_PROJECT_NAME');
+  const settings = new ProjectVariables(start, files, input);
+  const variables = settings.scope;
+  // A project that has been applied stays valid at its sites.
+  if (!input.variables.site) settings.refuseUnsupported();
+  const fileSettings = settings.readFileSettings(input.fileSettings);
+  if (fileSettings.COMPOSE_ENV_FILES && !input.envFiles)
+    start.note(
+      'COMPOSE_ENV_FILES has no effect in .env, as in Docker Compose: set it in your shell',
+    );
+  const chosen = input.name ?? (settings.text('COMPOSE_PROJECT_NAME') || undefined);
   const named = chosen ?? loader.findName(input.files, { ...context, variables });
-  const project = (named ?? input.folderName ?? '').toLowerCase().replace(/[^a-z0-9_-]/g, '');
+  const project = (named ?? input.folderName ?? '')
+    .toLowerCase()
+    .replace(/[^a-z0-9_-]/g, '')
+    .replace(/^[_-]+/, '');
   // Files that shared a default name could replace each other's services.
   if (toName(project) === '')
     start.stop('the project has no name: add a line such as "name: shop" at the top of the file');
+  const naming = { project, separator: settings.flag('COMPOSE_COMPATIBILITY') ? '_' : '-' };
   const scope = variables.withValue('COMPOSE_PROJECT_NAME', project);
-  const listed = input.profiles ?? readSetting('COMPOSE_PROFILES')?.split(',') ?? [];
+  const listed = input.profiles ?? settings.text('COMPOSE_PROFILES')?.split(',') ?? [];
   const profiles = listed.map((profile) => profile.trim());
   const root = loader.load(input.files, { ...context, variables: scope });
   stopAtProblems(root);
@@ -152,12 +165,13 @@ function convertProject(input: ComposeInput, findings: ComposeFindings, used: Se
   );
   const target = readTarget(root, input.target ?? {});
   selectServices(application, profiles);
-  const builds = convertServices(application, target);
+  const builds = convertServices(application, target, naming);
   const drafts = [...application.secrets.values(), ...application.services.values()];
   return {
     ...target,
     name: application.name,
     project,
+    fileSettings,
     isSpread: application.isSpread,
     manifests: drafts.flatMap(toManifest),
     inactiveServices: root
@@ -197,7 +211,11 @@ function selectServices(application: ApplicationDraft, active: readonly string[]
   checkFields(root.with(new Map([...root.entries(), ['services', selected]])), '');
 }
 
-function convertServices(application: ApplicationDraft, target: ApplicationTarget): ImageBuild[] {
+function convertServices(
+  application: ApplicationDraft,
+  target: ApplicationTarget,
+  naming: ProjectNaming,
+): ImageBuild[] {
   const drafts = [...application.services.values()];
   for (const draft of drafts) {
     convertContainer(draft, application);
@@ -207,7 +225,7 @@ function convertServices(application: ApplicationDraft, target: ApplicationTarge
     convertLifecycle(draft, application);
   }
   convertDependencies(application);
-  convertNetworks(application);
+  convertNetworks(application, naming);
   convertStorage(application);
   return drafts.flatMap((draft) => {
     const builds = convertImage(draft, application);

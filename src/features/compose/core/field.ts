@@ -306,3 +306,13 @@ export class ComposeField {
     if (!findings.has(key)) findings.set(key, { ...this.place, message });
   }
 }
+
+/** A position for findings about a file as a whole. */
+export function startOf(document: SourceDocument): ComposeField {
+  return new ComposeField(null, { document, path: [], line: 1, column: 1 });
+}
+
+/** Throws `ConversionStopped` if there is a problem, so that it causes no further errors. */
+export function stopAtProblems({ origin }: ComposeField): void {
+  if (origin.document.findings.problems.size > 0) throw new ConversionStopped();
+}

@@ -4,16 +4,22 @@
  * merged into the files before it.
  */
 import { limits } from '../../../core/base/limits/limits.ts';
-import { readEnvFile } from './env-file.ts';
-import { ComposeField, ConversionStopped, type SourceDocument } from './field.ts';
+import {
+  type ComposeField,
+  ConversionStopped,
+  type SourceDocument,
+  startOf,
+  stopAtProblems,
+} from './field.ts';
 import { checkFields } from './field-table.ts';
 import { composeLimits } from './limits.ts';
 import { toLongForms } from './long-forms.ts';
 import { mergeFields } from './merge.ts';
 import { parseComposeYaml } from './parse-yaml.ts';
 import { folderOf, type ProjectFiles } from './project-files.ts';
+import { readDotEnv, withEnvFiles } from './project-variables.ts';
 import { substituteVariables } from './substitute.ts';
-import type { VariableScope, VariableValue } from './variables.ts';
+import type { VariableScope } from './variables.ts';
 
 export interface ComposeText {
   /** Relative to the project. */
@@ -26,16 +32,6 @@ type ProjectContext = Omit<SourceDocument, 'file'>;
 
 const SECTIONS = ['services', 'networks', 'volumes', 'secrets', 'configs', 'models'];
 
-/** A position for findings about a file as a whole. */
-export function startOf(document: SourceDocument): ComposeField {
-  return new ComposeField(null, { document, path: [], line: 1, column: 1 });
-}
-
-/** Throws `ConversionStopped` if there is a problem, so that it causes no further errors. */
-export function stopAtProblems({ origin }: ComposeField): void {
-  if (origin.document.findings.problems.size > 0) throw new ConversionStopped();
-}
-
 export class ProjectLoader {
   readonly #files: ProjectFiles;
   /** The files that `extends` has loaded, for each scope of variables. */
@@ -44,23 +40,6 @@ export class ProjectLoader {
 
   constructor(files: ProjectFiles) {
     this.#files = files;
-  }
-
-  /** Adds the env files, or `.env` in `folder` if there are none, below the variables of `user`. */
-  readVariables(
-    user: ComposeField,
-    envFiles: readonly ComposeField[],
-    folder: string,
-  ): VariableScope {
-    const scope = user.origin.document.variables;
-    const values = new Map<string, VariableValue>();
-    const files =
-      envFiles.length > 0
-        ? envFiles.map((field) => this.#files.read(field, { isLenient: true }))
-        : [this.#files.read(user.with('.env'), { isLenient: true, isRequired: false, folder })];
-    for (const file of files) if (file) readEnvFile(file, user, values, { lookUp: scope.get });
-    stopAtProblems(user);
-    return scope.withDefaults(values);
   }
 
   /** Returns the last `name` in the files, which the rest of the files can use as a variable. */
@@ -149,8 +128,13 @@ export class ProjectLoader {
     const folder = directory.isSet
       ? (this.#files.find(directory)?.path ?? '')
       : folderOf(first.path);
-    const variables = this.readVariables(entry, entry.at('env_file').items(), folder);
-    const { findings } = entry.origin.document;
+    const named = entry.at('env_file').items();
+    const envFiles =
+      named.length > 0
+        ? named.map((field) => this.#files.read(field, { isLenient: true }))
+        : [readDotEnv(this.#files, entry, folder)];
+    const { findings, variables: outer } = entry.origin.document;
+    const variables = withEnvFiles(outer, envFiles, entry);
     return this.load(texts, { findings, folder, variables }, chain);
   }
 

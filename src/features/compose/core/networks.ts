@@ -3,6 +3,8 @@
  * their names. In a project that is spread over nodes, each service uses those that share a network
  * with it.
  */
+import { limits } from '../../../core/base/limits/limits.ts';
+import { hostNameSchema } from '../../../core/model/spec/container-networks.ts';
 import type { ApplicationDraft, ManifestDraft } from './draft.ts';
 import type { ComposeField } from './field.ts';
 
@@ -32,15 +34,46 @@ interface NetworkMember {
   readonly draft: ManifestDraft;
   /** The entry in the service's `networks`. */
   readonly field: ComposeField;
-  readonly aliases: readonly string[];
+  /** The names that the file gives to the service. */
+  readonly written: readonly string[];
+  /** The names that Docker Compose and its engine add. */
+  readonly derived: readonly string[];
 }
 
-export function convertNetworks(application: ApplicationDraft): void {
+/** How Docker Compose names the containers and networks of a project. */
+export interface ProjectNaming {
+  readonly project: string;
+  /** Joins the parts of a container's name. */
+  readonly separator: string;
+}
+
+/** All instances have the same spec, so the name of each replica resolves to all of them. */
+function containerNamesOf(key: string, draft: ManifestDraft, naming: ProjectNaming): string[] {
+  const own = draft.field.at('container_name').word();
+  if (own !== undefined) return [own];
+  const length = Math.min(Number(draft.get('replicas')) || 1, limits.networkAliases);
+  return Array.from({ length }, (_, at) => [naming.project, key, at + 1].join(naming.separator));
+}
+
+/** The names of a member of the networks, of which the derived ones must fit into `max`. */
+function aliasesOf(members: readonly NetworkMember[], max: number): string[] {
+  const written = new Set(members.flatMap((one) => one.written));
+  const all = [...new Set([...written, ...members.flatMap((one) => one.derived)])];
+  const kept = all.slice(0, Math.max(max, written.size));
+  const omitted = all[kept.length];
+  if (omitted !== undefined)
+    members[0]?.draft.field.note(
+      `has more than ${max} names, so some do not resolve, such as ${omitted}`,
+    );
+  return kept;
+}
+
+export function convertNetworks(application: ApplicationDraft, naming: ProjectNaming): void {
   const linked = findLinkAliases(application);
   const networks = new Map<string, NetworkMember[]>();
   for (const [key, draft] of application.services) {
-    convertMode(draft, application);
-    const name = draft.field.at('container_name').word() ?? `${draft.name}-1`;
+    const containers = containerNamesOf(key, draft, naming);
+    convertMode(draft, application, containers);
     const more = [...(linked.get(key) ?? []), draft.field.at('hostname').word() ?? key];
     for (const [network, field] of membershipsOf(draft.field)) {
       const declared =
@@ -48,9 +81,21 @@ export function convertNetworks(application: ApplicationDraft): void {
           ? application.root.at('networks', network)
           : application.findDeclared('networks', network, field);
       if (declared === undefined) continue;
-      const aliases = [...new Set([key, name, ...(field.at('aliases').words() ?? []), ...more])];
-      for (const alias of aliases) field.count(alias);
-      const member = { draft, field, aliases };
+      const written = [
+        key,
+        ...containers.slice(0, 1),
+        ...(field.at('aliases').words() ?? []),
+        ...more,
+      ];
+      const domain = writtenNameOf(network, declared) ?? `${naming.project}_${network}`;
+      const qualified = [...new Set([...written, ...containers])].map(
+        (name) => `${name}.${domain}`,
+      );
+      const derived = [...containers, ...qualified].filter(
+        (name) => hostNameSchema.safeParse(name).success,
+      );
+      for (const alias of new Set([...written, ...derived])) field.count(alias);
+      const member = { draft, field, written, derived };
       networks.set(network, [...(networks.get(network) ?? []), member]);
       if (application.isSpread) refuseNodeSettings(declared, field);
       else join(member, readNetwork(network, declared, application));
@@ -62,19 +107,19 @@ export function convertNetworks(application: ApplicationDraft): void {
 
 /** Makes each service use the members of its networks, including itself. */
 function connectMembers(networks: readonly (readonly NetworkMember[])[]): void {
-  const uses = new Map<ManifestDraft, Map<string, string[]>>();
+  const uses = new Map<ManifestDraft, Map<string, NetworkMember[]>>();
   for (const members of networks)
     for (const { draft, field } of members) {
-      const used = uses.get(draft) ?? new Map<string, string[]>();
+      const used = uses.get(draft) ?? new Map<string, NetworkMember[]>();
       uses.set(draft, used);
-      for (const { aliases, draft: other } of members) {
-        for (const alias of aliases) field.count(alias);
-        used.set(other.name, [...new Set([...(used.get(other.name) ?? []), ...aliases])]);
+      for (const other of members) {
+        for (const alias of new Set([...other.written, ...other.derived])) field.count(alias);
+        used.set(other.draft.name, [...(used.get(other.draft.name) ?? []), other]);
       }
     }
   for (const [draft, used] of uses)
-    for (const [service, aliases] of used) {
-      const names = aliases.filter((name) => name !== service);
+    for (const [service, members] of used) {
+      const names = aliasesOf(members, limits.usedServiceNames).filter((name) => name !== service);
       draft.add('uses', { service, names, allPorts: true }, draft.field);
     }
 }
@@ -91,11 +136,19 @@ function findLinkAliases({ services }: ApplicationDraft): Map<string, Set<string
   return aliases;
 }
 
-function convertMode(draft: ManifestDraft, application: ApplicationDraft): void {
+function convertMode(
+  draft: ManifestDraft,
+  application: ApplicationDraft,
+  containers: readonly string[],
+): void {
   const field = draft.field.at('network_mode');
   const mode = field.word();
   if (mode === undefined) return;
   if (!draft.field.at('networks').isBlank) field.refuse('cannot be combined with networks');
+  if (!/^(host|none|bridge|default|(service|container):.+)$/.test(mode)) {
+    draft.add('networks', { name: mode, external: true, aliases: containers }, field);
+    return;
+  }
   const name = draft.field.at('container_name');
   if (name.isSet) name.note('has no effect with network_mode: it is only a name in networks');
   if (findNetworkOwner(draft.field, application) !== undefined) return;
@@ -103,8 +156,6 @@ function convertMode(draft: ManifestDraft, application: ApplicationDraft): void 
   else if (mode === 'none') draft.set('noNetwork', true, field);
   else if (mode.startsWith('container:'))
     field.refuse(`no service of this project has the container_name ${mode.split(':')[1]}`);
-  else if (mode !== 'bridge' && mode !== 'default')
-    draft.add('networks', { name: mode, external: true }, field);
 }
 
 /** Joins the network of the last service in a chain of `network_mode`, which has no cycles. */
@@ -124,10 +175,11 @@ function shareNetwork(draft: ManifestDraft, application: ApplicationDraft): void
   }
 }
 
-function join({ aliases, draft, field: membership }: NetworkMember, network: object): void {
+function join(member: NetworkMember, network: object): void {
+  const { draft, field: membership } = member;
   const entry = {
     ...network,
-    aliases,
+    aliases: aliasesOf([member], limits.networkAliases),
     ipv4Address: membership.at('ipv4_address').word(),
     ipv6Address: membership.at('ipv6_address').word(),
     priority: membership.at('priority').number(),
@@ -139,14 +191,25 @@ function join({ aliases, draft, field: membership }: NetworkMember, network: obj
   draft.set('macAddress', mac.word(), mac);
 }
 
-function readNetwork(key: string, declared: ComposeField, application: ApplicationDraft): object {
+function isExternal(declared: ComposeField): boolean {
   const external = declared.at('external');
-  const written = (external.value instanceof Map ? external : declared).at('name').word();
-  if (external.value instanceof Map || external.flag()) {
+  return external.value instanceof Map || external.flag() === true;
+}
+
+/** The name of a network, unless it is named after the project. */
+function writtenNameOf(key: string, declared: ComposeField): string | undefined {
+  const external = declared.at('external');
+  const name = (external.value instanceof Map ? external : declared).at('name').word();
+  return name ?? (isExternal(declared) ? key : undefined);
+}
+
+function readNetwork(key: string, declared: ComposeField, application: ApplicationDraft): object {
+  const written = writtenNameOf(key, declared);
+  if (isExternal(declared)) {
     for (const [name, field] of declared.entries())
       if (['driver', 'driver_opts', 'enable_ipv6', 'internal', 'ipam'].includes(name))
         field.note('has no effect: an external network is defined on the node');
-    return { name: written ?? key, external: true };
+    return { name: written, external: true };
   }
   if (declared.at('enable_ipv4').flag() === false)
     declared.at('enable_ipv4').refuse('a network always has IPv4 addresses');

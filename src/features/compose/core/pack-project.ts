@@ -33,7 +33,7 @@ export function packProject(input: ComposeInput): Result<PackedProject, readonly
   const outcome = plain.ok ? plain : survey;
   if (!outcome.ok) return input.target?.isPerSite ? survey : plain;
   if (!outcome.value.isPerSite) return plain;
-  const { labels, project, secret } = outcome.value;
+  const { fileSettings, labels, project, secret } = outcome.value;
   const { shell = {} } = input.variables;
   const values = [...used].sort().flatMap((name) => {
     const value = Object.hasOwn(shell, name) ? shell[name] : undefined;
@@ -42,6 +42,9 @@ export function packProject(input: ComposeInput): Result<PackedProject, readonly
   const source = {
     project,
     files: input.files.map(({ path, text }) => ({ path, text })),
+    envFiles: input.envFiles && [...input.envFiles],
+    outerEnvFile: input.outerEnvFile,
+    fileSettings,
     tree: input.tree ? [...entries.values()] : undefined,
     shell: Object.fromEntries(values),
     profiles: input.profiles && [...input.profiles],

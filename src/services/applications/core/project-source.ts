@@ -16,6 +16,8 @@ const pathFactsSchema = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('other') }),
 ]);
 
+const textFileSchema = z.strictObject({ path: z.string(), text: z.string() });
+
 const HIDDEN_SOURCE =
   'is never shown, because it may contain passwords; apply the Compose files instead';
 
@@ -25,7 +27,13 @@ export const projectSourceSchema = z
       /** The name of the project, before it is converted to the name of the application. */
       project: z.string(),
       /** The Compose files, in order. */
-      files: z.array(z.strictObject({ path: z.string(), text: z.string() })).check(z.minLength(1)),
+      files: z.array(textFileSchema).check(z.minLength(1)),
+      /** The files of `COMPOSE_ENV_FILES`, which replace `.env`. */
+      envFiles: z.optional(z.array(textFileSchema)),
+      /** A `.env` whose `COMPOSE_FILE` leads to the project's folder from another one. */
+      outerEnvFile: z.optional(textFileSchema),
+      /** The `COMPOSE_*` variables that have chosen the files, which no site may change. */
+      fileSettings: z.optional(z.record(z.string(), z.string())),
       /** The paths of the project that the files refer to. `facts` is null for a missing one. */
       tree: z.optional(
         z.array(
