@@ -123,7 +123,7 @@ test("a project's links reach mounted folders and seeded volumes, and pipes stay
   }
 });
 
-test('artifacts/no-links-to-the-node: a process gets only links that stay in their folder', async () => {
+test('artifacts/links-stay-inside: a process gets only links that stay in their folder', async () => {
   write(SHOP);
   await expect(deliver(await upload(), false)).rejects.toThrow('the link logo leads outside');
   await rm(join(home, 'shop/site/logo'));

@@ -92,7 +92,7 @@ async function readSources(
   return sources;
 }
 
-/** Whether an entry next to a project is a manifest. Prints a note if it is another Compose file. */
+/** Whether an entry next to a project is a manifest. Notes any other Compose file. */
 async function isManifest({ stderr }: ManifestShell, path: string, name: string): Promise<boolean> {
   const found = await stat(path).catch(() => null);
   if (!found?.isFile() || found.size > limits.manifestBytes) return false;

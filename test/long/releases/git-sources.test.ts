@@ -131,7 +131,11 @@ test('a per-site Compose project gets its files, values and encrypted secrets ov
     }),
     'deploy/.env': `OF_SERVER=own\nPASSWORD=${await team.encrypt('till', 'hunter2')}\n`,
     'deploy/pin': `${await team.encrypt('till', 'pin:')}\n`,
-    'deploy/menu/today': { link: '../../soup' },
+    'deploy/menu/today': { link: 'week/monday' },
+    'deploy/menu/week': { link: 'first' },
+    'deploy/menu/first/monday': { link: '../../soup' },
+    'deploy/soup': { link: '../soup' },
+    'deploy/unused': { link: '/etc' },
     'deploy/data/stock': 'seeded',
     soup: 'soup\n',
   });

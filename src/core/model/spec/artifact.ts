@@ -4,7 +4,7 @@
  */
 
 import * as z from 'zod/mini';
-import { maxItems } from '../../base/length-checks.ts';
+import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { parseJson } from '../../base/parse-json.ts';
 import { CodedError } from '../errors.ts';
@@ -58,9 +58,7 @@ export type InstanceBlob = z.output<typeof instanceBlobSchema>;
 /** The path of the entry that has the mode and the owner of the listed folder itself. */
 export const TOP_FOLDER = '.';
 
-export const linkTargetSchema = z
-  .string()
-  .check(z.maxLength(limits.linkTargetLength), z.regex(/^[^\0]+$/));
+export const linkTargetSchema = boundedString(limits.linkTargetLength).check(z.regex(/^[^\0]+$/));
 
 const entrySchema = z
   .object({

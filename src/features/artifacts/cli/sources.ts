@@ -9,7 +9,7 @@ import { readableBytes } from '../../../cli/output/amounts.ts';
 import { isWithin, type UploadGuard } from '../../../cli/upload-guard.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { findLeavingLinks } from '../../../core/model/links.ts';
+import { findLeavingLinks } from '../../../core/model/file-tree.ts';
 import {
   type BlobReference,
   type FolderFile,

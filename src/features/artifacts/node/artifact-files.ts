@@ -1,7 +1,7 @@
 /**
  * The blobs in the data directory of a machine, and the artifacts that its instances get.
  *
- *  - artifacts/no-links-to-the-node: Only a container, which resolves links in its own root, gets a
+ *  - artifacts/links-stay-inside: Only a container, which resolves links in its own root, gets a
  *    folder with a link that leaves it.
  */
 
@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { namespaceOf } from '../../../core/base/namespaces.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import { findLeavingLinks } from '../../../core/model/links.ts';
+import { findLeavingLinks } from '../../../core/model/file-tree.ts';
 import {
   type BlobReference,
   blobOf,

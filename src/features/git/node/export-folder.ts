@@ -8,7 +8,7 @@ import { isUtf8 } from 'node:buffer';
 import { chmod, mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatBytes } from '../../../core/base/quantity.ts';
-import { findLeavingLinks } from '../../../core/model/links.ts';
+import { findLeavingLinks } from '../../../core/model/file-tree.ts';
 import { linkTargetSchema } from '../../../core/model/spec/artifact.ts';
 import { findPathProblem, partsOf } from '../../../core/model/spec/paths.ts';
 import { systemCode } from '../../../io/system-code.ts';

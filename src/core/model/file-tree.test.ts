@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { limits } from '../base/limits/limits.ts';
-import { findLeavingLinks } from './links.ts';
+import { findLeavingLinks } from './file-tree.ts';
 
 test.each<[Record<string, string>, string[]]>([
   [{ a: 'b', 'c/d': '../a', e: '.', f: 'absent/../a' }, []],
