@@ -5,6 +5,7 @@ import type { FileTree } from '../../../core/model/file-tree.ts';
 import type { ProjectSource } from '../../../services/applications/core/project-source.ts';
 import { type ComposeApplication, type ComposeInput, convertCompose } from './convert.ts';
 import type { ComposeFinding } from './field.ts';
+import { isText } from './project-files.ts';
 
 type TreeEntry = NonNullable<ProjectSource['tree']>[number];
 
@@ -32,7 +33,7 @@ export function packProject(input: ComposeInput): Result<PackedProject, readonly
   const outcome = plain.ok ? plain : survey;
   if (!outcome.ok) return input.target?.isPerSite ? survey : plain;
   if (!outcome.value.isPerSite) return plain;
-  const { labels, project, secret } = outcome.value;
+  const { fileSettings, labels, project, secret } = outcome.value;
   const { shell = {} } = input.variables;
   const values = [...used].sort().flatMap((name) => {
     const value = Object.hasOwn(shell, name) ? shell[name] : undefined;
@@ -41,6 +42,9 @@ export function packProject(input: ComposeInput): Result<PackedProject, readonly
   const source = {
     project,
     files: input.files.map(({ path, text }) => ({ path, text })),
+    envFiles: input.envFiles && [...input.envFiles],
+    outerEnvFile: input.outerEnvFile,
+    fileSettings,
     tree: input.tree ? [...entries.values()] : undefined,
     shell: Object.fromEntries(values),
     profiles: input.profiles && [...input.profiles],
@@ -72,9 +76,9 @@ function recordTree(tree: FileTree, entries: Map<string, TreeEntry>): FileTree {
   };
   return {
     factsOf: (path) => entryOf(path).facts,
-    readText(path) {
-      const text = tree.readText(path);
-      if (text !== null && !text.includes('\0')) entryOf(path).text = text;
+    readText(path, isLenient) {
+      const text = tree.readText(path, isLenient);
+      if (text !== null && (isLenient || isText(text))) entryOf(path).text = text;
       return text;
     },
   };
