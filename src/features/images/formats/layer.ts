@@ -1,10 +1,11 @@
 /** Reads a layer or an archive, whether it is compressed with gzip, with zstd or not at all. */
 import { createHash } from 'node:crypto';
-import { pipeline, type Transform } from 'node:stream';
-import zlib from 'node:zlib';
+import { pipeline } from 'node:stream';
+import { createGunzip } from 'node:zlib';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { FileBlob } from '../../../core/model/spec/artifact.ts';
 import { imageLimits } from '../core/limits.ts';
+import { decodeZstd, isZstd } from './zstd.ts';
 
 const MAGIC_BYTES = 4;
 
@@ -32,8 +33,7 @@ export async function* decompress(
   })();
   let bytes = 0;
   try {
-    const decoder = createDecoder(head);
-    for await (const chunk of decoder ? pipeline(all, decoder, () => undefined) : all) {
+    for await (const chunk of decode(head, all)) {
       bytes += chunk.length;
       if (bytes > Math.max(imageLimits.layerExpansionBytes, readBytes * imageLimits.layerExpansion))
         throw new Error(`expands to more than ${imageLimits.layerExpansion} times its size`);
@@ -47,13 +47,10 @@ export async function* decompress(
   }
 }
 
-function createDecoder(head: Buffer): Transform | null {
-  const magic = head.toString('hex', 0, MAGIC_BYTES);
-  if (magic.startsWith('1f8b08')) return zlib.createGunzip({ chunkSize: 256 * 1024 });
-  if (magic !== '28b52ffd') return null;
-  const { createZstdDecompress } = zlib as { createZstdDecompress?: () => Transform };
-  if (createZstdDecompress) return createZstdDecompress();
-  throw new Error('zstd needs Node 22.15 or newer; upgrade Node, or compress the image with gzip');
+function decode(head: Buffer, all: AsyncIterable<Buffer>): AsyncIterable<Buffer> {
+  if (head.toString('hex', 0, 3) === '1f8b08')
+    return pipeline(all, createGunzip({ chunkSize: 256 * 1024 }), () => undefined);
+  return isZstd(head) ? decodeZstd(all) : all;
 }
 
 export async function measureBlob(
