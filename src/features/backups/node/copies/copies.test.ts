@@ -48,6 +48,7 @@ class StoreTree {
   /** The data that may still cross the uplink of ulm, and the data that has crossed it. */
   linkBytes = Infinity;
   carriedBytes = 0;
+  openStorage = (folder: string) => new FolderStorage(folder);
   tamper = (call: CopyCall) => call;
   forgePeerReply: ((call: CopyCall) => CopyReply) | null = null;
   readonly clock = {
@@ -71,7 +72,7 @@ class StoreTree {
     const components = {
       clock: this.clock,
       history: new ClockHistory(),
-      storage: new FolderStorage(at(name)),
+      storage: this.openStorage(at(name)),
       settings: () => this.settings,
       spareBytes: () => this.spareBytes,
       quotaHolderOf: (site: string) => site.split('/', 2).join('/'),
@@ -443,6 +444,18 @@ test('a peer cannot make a node distrust its own repository', async () => {
   expect(await codeOf(tree.box.upload('peer', await takeSnapshot(1), local()))).toBe(
     'backup_store_refused',
   );
+});
+
+test('a storage that forbids overwriting accepts copies', async () => {
+  tree.openStorage = (folder) =>
+    new (class extends FolderStorage {
+      override async write(...[key, contents]: Parameters<FolderStorage['write']>) {
+        if (existsSync(join(folder, key))) throw new CodedError('backup_store_refused');
+        await super.write(key, contents);
+      }
+    })(folder);
+  await store(1);
+  await restore(await store(2));
 });
 
 test('archives of orchestrators follow the same rules', async () => {

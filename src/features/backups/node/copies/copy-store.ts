@@ -176,10 +176,15 @@ export class CopyStore {
           copies.site,
           missing.reduce((sum, { bytes }) => sum + bytes, 0),
         );
-        // The date of the list tells sweeps that its upload is still in progress.
+        // The date of the list tells sweeps that its upload is still in progress. A bucket that
+        // forbids overwriting keeps the first date.
         const key = copies.keyOf(copy.repository, listFileOf(copy).path);
         const list = await collect(await storage.read(key), copyLimits.copyListBytes);
-        if (hashOf(list) === copy.list.sha256) await storage.write(key, list);
+        if (hashOf(list) === copy.list.sha256)
+          await storage.write(key, list).catch((error: unknown) => {
+            if (!(error instanceof CodedError) || error.code !== 'backup_store_refused')
+              throw error;
+          });
       }
     }
     const describe = async ({ path, sha256 }: CopyFile) => {

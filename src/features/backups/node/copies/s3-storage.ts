@@ -2,6 +2,7 @@
  * Backup storage in an S3 bucket, with path-style URLs. It needs no orchestrator. All methods
  * reject with `unreachable`, `backup_store_full` or `backup_store_refused`.
  */
+import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { Agent, IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
@@ -21,6 +22,7 @@ import type {
 import { collect, hashOf } from './files.ts';
 
 const IDLE_TIMEOUT_MS = 60_000;
+const EXPLANATION_LENGTH = 300;
 
 interface S3Request {
   readonly method: 'GET' | 'PUT' | 'DELETE';
@@ -125,15 +127,23 @@ export class S3Storage implements BackupStorage {
     }
     const { statusCode: status = 0 } = response;
     if (status < 300) return chunksOf(response, host);
-    // Sites see this error, so it leaves out the server's message, which may name the access key.
-    const code = textOf(await readText(chunksOf(response, host)), 'Code').slice(0, 64);
+    const body = await readText(chunksOf(response, host));
+    const code = textOf(body, 'Code').slice(0, 64);
     if (request.method !== 'PUT' && (code === 'NoSuchKey' || status === 416)) return null;
-    const problem = `S3 at ${host} responded with ${status} ${code}`.trim();
+    const problem = `S3 at ${host} responded with ${status} ${this.#explain(body)}`.trim();
     if (status === 507 || /Quota|StorageFull/.test(code))
       throw new CodedError('backup_store_full', problem);
     if (status < 500 && status !== 429) throw new CodedError('backup_store_refused', problem);
     if (isRetry) throw new CodedError('unreachable', problem);
     return this.#send(request, true);
+  }
+
+  /** Sites see the explanation, and some servers quote the credentials in it. */
+  #explain(body: string): string {
+    let text = [textOf(body, 'Code'), textOf(body, 'Message')].filter(Boolean).join(': ');
+    for (const key of [this.#settings.secretKey, this.#settings.accessKey].filter(Boolean))
+      text = text.replaceAll(key, '[key]');
+    return text.replace(/[\s\p{C}]+/gu, ' ').slice(0, EXPLANATION_LENGTH);
   }
 
   async #sendSigned({ contents, method, range, target }: S3Request): Promise<IncomingMessage> {
@@ -143,6 +153,8 @@ export class S3Storage implements BackupStorage {
       // The server rejects a body that does not have this hash.
       'X-Amz-Content-Sha256': isFile ? contents.sha256 : hashOf(contents ?? ''),
       ...(contents && { 'Content-Length': isFile ? contents.bytes : contents.length }),
+      // A bucket with Object Lock requires a checksum. Only this one works with every server.
+      ...(contents && { 'Content-MD5': await md5Of(contents) }),
       ...(range && { Range: `bytes=${range.offset}-${range.offset + range.bytes - 1}` }),
     };
     const signed = aws4.sign(
@@ -177,6 +189,13 @@ export class S3Storage implements BackupStorage {
       if (body instanceof Readable) body.destroy();
     }
   }
+}
+
+async function md5Of(contents: Uint8Array | VerifiedFile): Promise<string> {
+  const hash = createHash('md5');
+  const chunks = 'localPath' in contents ? createReadStream(contents.localPath) : [contents];
+  for await (const chunk of chunks) hash.update(chunk);
+  return hash.digest('base64');
 }
 
 async function readText(chunks: AsyncIterable<Uint8Array> | null): Promise<string> {
