@@ -149,6 +149,8 @@ export function seccompOf(capabilities: readonly string[]): object {
           ),
         ),
         ...NAMESPACE_FLAGS.map((flag) => deny(['clone'], first('MASKED_EQ', flag, flag))),
+        // glibc falls back to clone only after ENOSYS, and a runtime may ignore defaultErrnoRet.
+        { ...deny(['clone3']), errnoRet: constants.errno.ENOSYS },
       ];
   const fcntl = ['fcntl', 'fcntl64'];
   const second = (op: string, value: number) => ({ ...first(op, value), index: 1 });
