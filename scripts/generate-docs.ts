@@ -71,6 +71,7 @@ function shellOf(stdout: Shell['stdout']): Shell {
     dataDirectory: unused,
     isolation: unused,
     python: unused,
+    restic: unused,
     latency: unused,
     containers: unused,
     virtualMachines: unused,

@@ -11,6 +11,7 @@ export function start(words: readonly string[], software: string): Promise<numbe
     isolation: async () =>
       (await import('./adapters/native/linux/isolation.ts')).detectProtection(),
     python: async () => (await import('./adapters/native/python.ts')).detectPython(),
+    restic: async () => (await import('./adapters/native/linux/restic-version.ts')).detectRestic(),
     containers: async (env, directory) =>
       (await import('./server/up/diagnose-containers.ts')).diagnoseContainers(env, directory),
     virtualMachines: async () =>

@@ -1,11 +1,15 @@
 /** The generated pages match the code. To update them: `npx vitest run test/docs.test.ts -u`. */
 
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { cliPage, errorsPage, limitsPage, protocolsPage } from '../scripts/generate-docs.ts';
 import { sequenceDiagram } from '../scripts/protocol-diagram.ts';
+import OLDEST from '../src/core/base/programs/oldest-versions.json' with { type: 'json' };
 import { ERRORS } from '../src/core/model/errors.ts';
 import { attempt } from '../src/features/micro-clouds/core/protocol/protocol.ts';
 import { allLimits, limitsSource } from './rig/all-limits.ts';
+import { ourFiles, root } from './tidy/source-files.ts';
 
 test('docs/reference/cli.md has every command, each with an example', async () => {
   const page = await cliPage();
@@ -33,6 +37,20 @@ test('docs/reference/limits.md has every limit', async () => {
 
 test('docs/explanations/protocols.md draws the protocols', async () => {
   await expect(protocolsPage()).toMatchFileSnapshot('../docs/explanations/protocols.md');
+});
+
+test('the guides and package.json state the oldest versions that the code accepts', () => {
+  const read = (path: string) => readFileSync(join(root, path), 'utf8');
+  const guides = ourFiles().filter((path) =>
+    /^(docs\/(?!adr).*|README|CONTRIBUTING)\.md$/.test(path),
+  );
+  const text = guides.map(read).join('\n');
+  for (const [name, { reason, version }] of Object.entries(OLDEST)) {
+    expect(text).toMatch(new RegExp(`^\\| ${name} ${version} or newer .* ${reason} \\|$`, 'm'));
+    const stated = new Set(text.match(new RegExp(`(?<=\\b${name} )[\\d.]+(?= or newer)`, 'g')));
+    expect([...stated]).toEqual([version]);
+  }
+  expect(JSON.parse(read('package.json')).engines.node).toBe(`>=${OLDEST.Node.version}`);
 });
 
 test('a diagram shows repeats and timeouts', () => {

@@ -21,7 +21,8 @@ function createCheckout(tests: Tests) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), text);
   };
-  for (const path of ['scripts', 'vitest.config.ts', 'package.json', 'test/rig/series.ts'])
+  const data = ['package.json', 'src/core/base/programs/oldest-versions.json'];
+  for (const path of ['scripts', 'vitest.config.ts', 'test/rig/series.ts', ...data])
     cpSync(join(root, path), join(folder, path), { recursive: true });
   for (const path of ['runs', 'src/empty', 'web/empty', 'test/long/empty', 'node_modules/empty'])
     write(path, '');

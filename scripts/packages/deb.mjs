@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../steps/root.mjs';
+import { OLDEST, root } from '../steps/root.mjs';
 import { installWithNode, MODIFIED_SECONDS, manifest } from './contents.mjs';
 
 /** Where the files of scripts/packages/debian/ go. */
@@ -18,6 +18,9 @@ export function buildDeb(target, work, out) {
   // For dpkg, a tilde marks a pre-release.
   const version = manifest.version.replace('-', '~');
   const needsAtomic = target.node.systemLibraries.has('libatomic.so.1');
+  const atLeast = (name) => `${name} (>= ${OLDEST[name].version})`;
+  // Docker's containerd.io provides runc without a version, and apt would remove it for runc.
+  const runtime = `${atLeast('crun')} | ${atLeast('runc')} | containerd.io`;
   installWithNode(target, work);
   chmodSync(work, 0o755);
   for (const [name, place] of Object.entries(PLACES))
@@ -29,8 +32,8 @@ export function buildDeb(target, work, out) {
     Maintainer: 'The Tendril authors',
     Section: 'admin',
     Priority: 'optional',
-    Depends: `libc6 (>= ${target.node.glibc}), libgcc-s1, libstdc++6, mount, crun | runc, dnsmasq-base (>= 2.90), nftables${needsAtomic ? ', libatomic1' : ''}`,
-    Recommends: 'ca-certificates, git, iproute2, openssh-client, restic, rsync, tini',
+    Depends: `libc6 (>= ${target.node.glibc}), libgcc-s1, libstdc++6, mount, ${runtime}, dnsmasq-base (>= 2.90), nftables${needsAtomic ? ', libatomic1' : ''}`,
+    Recommends: `ca-certificates, git, iproute2, openssh-client, ${atLeast('restic')}, rsync, tini`,
     Suggests: 'docker.io, python3',
     Description: `orchestrator for the edge\n ${manifest.description}`,
   };

@@ -53,6 +53,8 @@ export interface Shell {
    * missing.
    */
   virtualMachines(): Promise<{ readonly finding: string; readonly advice?: string }>;
+  /** Finds the restic that a node would use. `detail` is its version, or the problem. */
+  restic(): Promise<{ readonly available: boolean; readonly detail: string }>;
   /** How a node of this user would measure the round trips of users. */
   latency(): Promise<{ readonly available: boolean; readonly detail: string }>;
 }
@@ -82,6 +84,7 @@ export function processShell(
     | 'dataDirectory'
     | 'isolation'
     | 'python'
+    | 'restic'
     | 'containers'
     | 'virtualMachines'
     | 'latency'

@@ -30,6 +30,7 @@ describe('doctor', () => {
     expect(Object.keys(results)).toEqual(
       expect.arrayContaining([
         'containers',
+        'restic',
         'python',
         'vm',
         'cgroups',

@@ -2,11 +2,11 @@
 import { constants } from 'node:fs';
 import { access, readFile, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { describeRequirement, explainTooOld } from '../../core/base/programs/programs.ts';
 import { readableBytes } from '../output/amounts.ts';
 import type { Shell } from '../shell.ts';
 import type { Check } from './check.ts';
 
-const NODE_MAJOR_MIN = 20;
 /** Enough for two snapshots, and the output of a dozen instances. */
 const DISK_WARN_BYTES = 1024 ** 3;
 const DISK_FAIL_BYTES = 128 * 1024 ** 2;
@@ -25,6 +25,7 @@ export async function checkMachine(
       checkDataDirectory(dataDir),
       checkDisk(dataDir),
       checkContainers(shell, dataDir),
+      checkRestic(shell),
       checkPython(shell),
       checkVirtualMachines(shell),
       checkCgroups(),
@@ -37,14 +38,9 @@ export async function checkMachine(
 
 function checkNode(): Check {
   const finding = `${process.version.slice(1)} (${process.platform} ${process.arch})`;
-  if (Number.parseInt(process.versions.node, 10) >= NODE_MAJOR_MIN)
-    return { name: 'node.js', result: 'ok', finding: `${finding}; runs javascript and wasm` };
-  return {
-    name: 'node.js',
-    result: 'fail',
-    finding,
-    advice: `Install Node ${NODE_MAJOR_MIN} or newer.`,
-  };
+  const tooOld = explainTooOld('Node', process.version);
+  if (tooOld) return { name: 'node.js', result: 'fail', finding, advice: `Install ${tooOld}.` };
+  return { name: 'node.js', result: 'ok', finding: `${finding}; runs javascript and wasm` };
 }
 
 async function checkDataDirectory(path: string): Promise<Check> {
@@ -93,6 +89,14 @@ async function nearestExisting(path: string): Promise<string> {
 async function checkContainers(shell: Shell, dataDir: string): Promise<Check> {
   const { advice, finding } = await shell.containers(shell.env, dataDir);
   return { name: 'containers', result: advice === undefined ? 'ok' : 'warn', finding, advice };
+}
+
+async function checkRestic(shell: Shell): Promise<Check> {
+  const name = 'restic';
+  const { available, detail: finding } = await shell.restic();
+  if (available) return { name, result: 'ok', finding };
+  const advice = `For backups, install ${describeRequirement(name)} below /usr.`;
+  return { name, result: 'warn', finding, advice };
 }
 
 async function checkPython(shell: Shell): Promise<Check> {

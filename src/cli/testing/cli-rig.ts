@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { diagnoseEngine } from '../../adapters/docker/engine/diagnose-engine.ts';
 import { detectProtection } from '../../adapters/native/linux/isolation.ts';
+import { detectRestic } from '../../adapters/native/linux/restic-version.ts';
 import { detectPython } from '../../adapters/native/python.ts';
 import { diagnoseQemu } from '../../adapters/native/vm/diagnose-qemu.ts';
 import { Authority, type AuthorityDocuments, makeAuthority } from '../../adapters/tls/authority.ts';
@@ -126,6 +127,7 @@ export class CliRig {
       nowMs: () => NOW_MS,
       isolation: detectProtection,
       python: detectPython,
+      restic: detectRestic,
       containers: diagnoseEngine,
       virtualMachines: diagnoseQemu,
       latency: detectLatencyProbe,

@@ -55,6 +55,9 @@ test('the .deb runs in a bare Debian, and no change of it touches an instance', 
 
   expect(await shell('command -v node || true')).toBe('');
   await shell('dpkg --install /tendril.deb');
+  expect(await shell('dpkg --field /tendril.deb Depends Recommends')).toMatch(
+    /crun \(>= 1\.4\) \| runc \(>= 1\.1\).*restic \(>= 0\.14\)/s,
+  );
   expect(await unitState()).toBe('inactive');
   const withoutHome = 'env -u HOME setpriv --reuid 4242 --regid 4242 --clear-groups';
   expect(await shell(`${withoutHome} tendril version`)).toMatch(/^tendril \d/);

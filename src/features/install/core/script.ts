@@ -140,8 +140,7 @@ until read_log | grep -q '"msg":"up"'; do
   sleep 1
 done
 rm /run/tendril-token $unfinished
-if ! has dockerd && ! has podman && ! { { has crun || has runc; } && has nft && has dnsmasq; }; then
-  echo "To run containers, install crun, nftables and dnsmasq-base, then run: sudo systemctl restart tendril"
-fi
+# The programs that are missing or too old, each with its lines of advice.
+/usr/bin/tendril doctor --local | sed -En '/^   /!h; G; /\n  warn  (containers|restic) /P'
 echo "Tendril is installed and has joined $url. Check the machine with: sudo tendril doctor --local"
 `;
