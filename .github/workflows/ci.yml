@@ -90,7 +90,8 @@ jobs:
           curl -fsSL https://github.com/seaweedfs/seaweedfs/releases/download/4.18/linux_amd64.tar.gz | tar -xz weed
           curl -fsSL -o docker-compose https://github.com/docker/compose/releases/download/v5.5.1/docker-compose-linux-x86_64
           curl -fsSL -o cosign https://github.com/sigstore/cosign/releases/download/v3.0.4/cosign-linux-amd64
-          chmod +x docker-compose cosign
+          curl -fsSL https://github.com/restic/restic/releases/download/v0.18.1/restic_0.18.1_linux_amd64.bz2 | bunzip2 >restic
+          chmod +x docker-compose cosign restic
       - run: npm ci
       - run: npm run ${{ matrix.script }}
       - if: matrix.script == 'coverage' && !cancelled()

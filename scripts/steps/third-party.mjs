@@ -14,6 +14,13 @@ const PROGRAMS = [
     // The build from conda-forge does not know its version.
     version: /^(dev|v?2\.(2[4-9]|[3-9]\d)|v?[3-9])/m,
   },
+  {
+    name: 'restic 0.18 or later',
+    package: 'restic',
+    // Debian's may come first.
+    command: 'IFS=:; for folder in $PATH; do "$folder/restic" version; done; true',
+    version: /^restic (0\.(1[89]|[2-9]\d)|[1-9])/m,
+  },
   { name: 'weed of SeaweedFS', package: 'seaweedfs', command: 'weed version', version: /./ },
 ];
 

@@ -1,4 +1,4 @@
-/** Snapshots and restores with Debian's restic, at a one-box site below a root. */
+/** Snapshots and restores with the installed restic, at a one-box site below a root. */
 
 import { execFileSync } from 'node:child_process';
 import { readFile, rm } from 'node:fs/promises';

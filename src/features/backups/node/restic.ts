@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
+import { mkdir, readdir, realpath, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import {
   runInSandbox,
@@ -12,13 +12,21 @@ import {
   type SandboxRequest,
   ToolFailure,
 } from '../../../adapters/native/linux/data-sandbox.ts';
+import { detectRestic } from '../../../adapters/native/linux/restic-version.ts';
 import { must } from '../../../core/base/assert.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import { systemCode } from '../../../io/system-code.ts';
 import { draftPathOf } from '../../../ports/volume-folders.ts';
 import { REPOSITORY_FILE, type SnapshotCopy } from '../core/snapshot.ts';
 
 /** restic has saved a snapshot, but could not read every file. */
 const INCOMPLETE_EXIT_CODE = 3;
+
+/**
+ * restic cannot read the repository. Since 0.17, a missing `config` gives 10 and a wrong password
+ * or a lost key 12, instead of 1. A lock (11) or a signal says nothing about the repository.
+ */
+const DAMAGE_EXIT_CODES: readonly (number | null)[] = [1, 10, 12];
 
 /** restic retries each file for a minute, which helps with a network but not with a local disk. */
 const RETRY_NOTICE = 'returned error, retrying after';
@@ -26,20 +34,41 @@ const RETRY_NOTICE = 'returned error, retrying after';
 /** Trades some speed for memory, which a small box has less of. */
 const TUNING = { GOGC: '40', GOMAXPROCS: '2', GOMEMLIMIT: '150MiB', RESTIC_PACK_SIZE: '8' };
 
-/** restic 0.14 restores holes as zeros, so the snapshot lists the files that had any. */
+/** One character, for sed (RFC 3629, section 4). */
+const UTF8 = [
+  String.raw`[\x01-\x7f]|[\xc2-\xdf][\x80-\xbf]`,
+  String.raw`(\xe0[\xa0-\xbf]|[\xe1-\xec\xee\xef][\x80-\xbf]|\xed[\x80-\x9f])[\x80-\xbf]`,
+  String.raw`(\xf0[\x90-\xbf]|[\xf1-\xf3][\x80-\xbf]|\xf4[\x80-\x8f])[\x80-\xbf]{2}`,
+].join('|');
+
+/**
+ * The snapshot lists what an old restic would restore wrongly, whichever version takes it: files
+ * with holes (before 0.15), and links whose target is not UTF-8 (before 0.16).
+ */
 const BACKUP = `
 find /data -ignore_readdir_race -type f -size +64k -printf '%S %p\\0' 2>/dev/null |
   sed -Ezn 's/^(0[^ ]*|[^ ]*e-[0-9]+) //p' | head -zn 2000 >/data/sparse-files
+find /data -ignore_readdir_race -type l -printf '%l\\0%p\\0' 2>/dev/null |
+  sed -Ez '/^(${UTF8})*$/{N;d};n' >/data/link-targets
 exec restic --no-cache --quiet backup "$@" /data`;
 
-/** Prints one character for each device file, which no service may get from a snapshot. */
+/**
+ * Prints one character for each device file, which no service may get from a snapshot. A listed
+ * link is skipped if its folder has become a link itself (volumes/folders-stay-apart).
+ */
 const RESTORE = `
 if restic restore --help | grep -q -e --sparse; then set -- --sparse "$@"; fi
 restic --no-cache --no-lock --quiet restore --target / "$@" >/dev/null
 find /data \\( -type b -o -type c \\) -delete -printf x
 [ ! -f /data/sparse-files ] || xargs -0r sh -c 'for file; do
   [ -f "$file" ] && touch -r "$file" /tmp/times && fallocate -d "$file" && touch -r /tmp/times "$file"
-done; true' holes </data/sparse-files`;
+done; true' holes </data/sparse-files
+[ ! -f /data/link-targets ] || xargs -0rn 2 sh -ec '
+  [ -L "$2" ] && [ "$(readlink "$2")" != "$1" ] || exit 0
+  cd -P "\${2%/*}"; [ "$PWD" = "\${2%/*}" ] || exit 0
+  owner=$(stat -c %u:%g "$2") time=$(stat -c %y "$2"); touch -r . /tmp/times
+  ln -sfT -- "$1" "$2"; chown -h "$owner" "$2"; touch -hd "$time" "$2"; touch -r /tmp/times .
+' links </data/link-targets`;
 
 export interface BackupPass {
   readonly mounts: readonly SandboxMount[];
@@ -65,6 +94,7 @@ export interface UnpackOptions {
 export class ResticRepository {
   readonly directory: string;
   readonly password: string;
+  #isResticChecked = false;
 
   constructor(directory: string, password: string) {
     this.directory = directory;
@@ -79,11 +109,19 @@ export class ResticRepository {
   async backUp({ host, isLive, mounts, parent }: BackupPass, signal: AbortSignal): Promise<string> {
     const before = await this.listSnapshots();
     const since = parent && before.includes(parent) ? ['--parent', parent] : ['--force'];
-    const request = { isUrgent: !isLive, mounts, signal };
-    await this.#run(BACKUP, ['--host', host, ...since], request).catch((error) => {
+    // The list of links can be longer than the sandbox's scratch space.
+    const source = join(await realpath(this.directory), 'link-targets');
+    await writeFile(source, '');
+    const links = { source, target: '/data/link-targets', isWritable: true };
+    const request = { isUrgent: !isLive, mounts: [...mounts, links], signal };
+    try {
+      await this.#run(BACKUP, ['--host', host, ...since], request);
+    } catch (error) {
       const isIncomplete = error instanceof ToolFailure && error.exitCode === INCOMPLETE_EXIT_CODE;
       if (!isIncomplete || !isLive || /input\/output error/i.test(error.errors)) throw error;
-    });
+    } finally {
+      await rm(source, { force: true });
+    }
     const added = (await this.listSnapshots()).find((id) => !before.includes(id));
     return must(added, 'the snapshot that restic has saved');
   }
@@ -109,9 +147,7 @@ export class ResticRepository {
     try {
       return (await this.#run(RESTORE, words, request, false)).length;
     } catch (error) {
-      const isUnreadable =
-        error instanceof ToolFailure && error.code !== 'disk_full' && error.exitCode === 1;
-      if (!isUnreadable) throw error;
+      if (!(error instanceof ToolFailure && isDamage(error))) throw error;
       throw new CodedError(
         'snapshot_damaged',
         error.errors
@@ -124,8 +160,11 @@ export class ResticRepository {
     }
   }
 
+  /** Like restic, takes a missing folder for an empty one. */
   listSnapshots(): Promise<string[]> {
-    return readdir(join(this.directory, 'snapshots'));
+    return readdir(join(this.directory, 'snapshots')).catch((error: unknown) =>
+      systemCode(error) === 'ENOENT' ? [] : Promise.reject(error),
+    );
   }
 
   /** Deletes all other snapshots and their data. Repacking is rare, because it costs an upload. */
@@ -172,7 +211,7 @@ exec restic --no-cache --quiet prune --max-unused 25% --max-repack-size 128M`;
       return true;
     } catch (error) {
       signal.throwIfAborted();
-      if (error instanceof CodedError && !(error instanceof ToolFailure && error.exitCode === 1))
+      if (error instanceof CodedError && !(error instanceof ToolFailure && isDamage(error)))
         throw error;
       return false;
     }
@@ -184,6 +223,12 @@ exec restic --no-cache --quiet prune --max-unused 25% --max-repack-size 128M`;
     { isUrgent, mounts = [], ...request }: ResticRun,
     isWritable = true,
   ): Promise<string> {
+    // Otherwise the failure of a restic that is too old would count as damage.
+    if (!this.#isResticChecked) {
+      const { available, detail } = await detectRestic(request.signal);
+      if (!available) throw new CodedError('volume_failed', detail);
+      this.#isResticChecked = true;
+    }
     for (const name of isWritable ? ['locks', 'tmp'] : []) {
       await rm(join(this.directory, name), { recursive: true, force: true });
       await mkdir(join(this.directory, name), { recursive: true, mode: 0o700 });
@@ -203,4 +248,9 @@ exec restic --no-cache --quiet prune --max-unused 25% --max-repack-size 128M`;
       },
     });
   }
+}
+
+function isDamage({ code, errors, exitCode }: ToolFailure): boolean {
+  // A truncated `config` makes restic 0.14 panic. Go reports a lack of memory differently.
+  return code !== 'disk_full' && (DAMAGE_EXIT_CODES.includes(exitCode) || /^panic: /m.test(errors));
 }
