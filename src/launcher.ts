@@ -7,6 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { chooseDataDirectory } from './adapters/file-store/choose-directory.ts';
 import { dataDirectoryFlag, LAUNCH, takeLaunch } from './adapters/versions/launch.ts';
 import { type NodeBuild, VersionFolders } from './adapters/versions/version-folders.ts';
+import { explainTooOld } from './core/base/programs/programs.ts';
 import { isNewer } from './core/base/versions.ts';
 
 declare const TENDRIL_VERSION: string;
@@ -37,6 +38,12 @@ if (folders && current && isNewer(current, TENDRIL_VERSION)) {
   program = pathToFileURL(folders.programOf(current));
   const build = folders.findOtherNode(current);
   if (build) await switchNode(build);
+}
+// The modules of a node would fail to load, with an error that does not name the reason.
+const tooOld = words[0] === 'up' && explainTooOld('Node', process.version);
+if (tooOld) {
+  process.stderr.write(`error: Tendril needs ${tooOld}\n`);
+  process.exit(1);
 }
 if (next === undefined) await serveWatchdog();
 await import(program.href);

@@ -14,8 +14,6 @@ import { takeLaunch } from '../../adapters/versions/launch.ts';
 import { Exit } from '../../cli/exit-codes.ts';
 import { addExamples } from '../../cli/options.ts';
 import type { Shell } from '../../cli/shell.ts';
-import { explainTooOld } from '../../core/base/programs/programs.ts';
-import { CodedError } from '../../core/model/errors.ts';
 import { FIRST_PROTOCOL_VERSION, PROTOCOL_VERSION } from '../../core/model/protocol-version.ts';
 import type { Logger } from '../../ports/logger.ts';
 import { type RunningNode, up } from './up.ts';
@@ -49,8 +47,6 @@ export function register(program: Command, shell: Shell): void {
 }
 
 async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): Promise<void> {
-  const tooOld = explainTooOld('Node', process.version);
-  if (tooOld) throw new CodedError('runtime_missing', `tendril up needs ${tooOld}`);
   const directory = await chooseDataDirectory({ option: flags.dataDir, environment: shell.env });
   const recentLines = new RecentLines();
   const loggerOf = createLoggers(flags, shell, recentLines);

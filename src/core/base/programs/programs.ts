@@ -1,8 +1,7 @@
 /**
  * The versions of other programs that work with Tendril. The table is JSON, so that the scripts
  * that build the packages can read it too. The bounds come from crun's NEWS, and from the
- * CHANGELOG.md of runc and restic. Node 20 loads `bin/tendril`, a module without an extension, only
- * since 20.10.
+ * CHANGELOG.md of runc and restic.
  */
 import { isNewer } from '../versions.ts';
 import OLDEST from './oldest-versions.json' with { type: 'json' };
