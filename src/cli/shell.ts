@@ -55,6 +55,8 @@ export interface Shell {
    * missing.
    */
   virtualMachines(): Promise<{ readonly finding: string; readonly advice?: string }>;
+  /** Finds the restic that a node would use. `detail` is its version, or the problem. */
+  restic(): Promise<{ readonly available: boolean; readonly detail: string }>;
   /** How a node of this user would measure the round trips of users. */
   latency(): Promise<{ readonly available: boolean; readonly detail: string }>;
 }
@@ -83,6 +85,7 @@ export function processShell(
     | 'dataDirectory'
     | 'isolation'
     | 'python'
+    | 'restic'
     | 'containers'
     | 'virtualMachines'
     | 'latency'
