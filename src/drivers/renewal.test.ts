@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import { MachineLoop } from '../async/machine-loop.ts';
 import { CLOCK_SKEW_MAX_MS } from '../core/base/clock-history.ts';
 import { Prng } from '../core/base/prng.ts';
 import type { Validity } from '../core/model/messages/renewal.ts';
+import { silentLogger } from '../ports/logger.ts';
 import { Renewal } from './renewal.ts';
 
 const DAY_MS = 86_400_000;
@@ -46,7 +48,13 @@ function start(renew: () => Promise<Validity>, validity: Validity, checkMs = DAY
   const failures: unknown[] = [];
   const random = new Prng(7);
   const renewal = new Renewal(
-    { clock, random, renew, onFailure: (error) => failures.push(error) },
+    {
+      clock,
+      loop: new MachineLoop({ clock, logger: silentLogger }),
+      random,
+      renew,
+      onFailure: (error) => failures.push(error),
+    },
     validity,
     checkMs,
   );
@@ -131,7 +139,8 @@ describe('renewal', () => {
       isRenewed = true;
       return { issuedAtMs: stepMs, notAfterMs: stepMs + 90 * DAY_MS };
     };
-    const components = { clock, random: new Prng(7), renew, onFailure: () => undefined };
+    const loop = new MachineLoop({ clock, logger: silentLogger });
+    const components = { clock, loop, random: new Prng(7), renew, onFailure: () => undefined };
     new Renewal(components, { issuedAtMs: 0, notAfterMs: 90 * DAY_MS }).start();
     stepMs = Date.UTC(2026, 0);
     await clock.runUntil(() => isRenewed);

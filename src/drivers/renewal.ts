@@ -1,4 +1,5 @@
 /** Renews one certificate before it expires, and tries again after a failure. */
+import type { MachineLoop, ProbeHandle } from '../async/machine-loop.ts';
 import type { Random } from '../core/base/prng.ts';
 import { renewAtMs, renewRetryDelayMs, type Validity } from '../core/model/messages/renewal.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -16,6 +17,7 @@ const CHECK_INTERVAL_MS = 5_000;
 const PAUSE_MS = 5_000;
 
 export interface RenewalComponents {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly random: Random;
   /** Renews the certificate, and returns the validity of the new one. */
@@ -31,8 +33,7 @@ export class Renewal {
   /** The earliest time for the next attempt, on the monotonic clock. */
   #pausedUntilMs = 0;
   #failures = 0;
-  #cancelTimer: () => void = () => undefined;
-  #isStopped = false;
+  #probe: ProbeHandle | undefined;
 
   constructor(
     components: RenewalComponents,
@@ -46,13 +47,17 @@ export class Renewal {
   }
 
   start(): void {
-    this.#checkAfter(this.#leftMs());
+    this.#probe = this.#components.loop.add({
+      subject: 'the certificate',
+      everyMs: this.#checkIntervalMs,
+      run: () => (this.#leftMs() > 0 ? void this.#wakeWhenDue() : this.#renewNow()),
+    });
+    this.#wakeWhenDue();
   }
 
   /** Stops renewing. A renewal in progress still completes. */
   stop(): void {
-    this.#isStopped = true;
-    this.#cancelTimer();
+    this.#probe?.remove();
   }
 
   #leftMs(): number {
@@ -61,18 +66,9 @@ export class Renewal {
     return Math.max(dueInMs, this.#pausedUntilMs - clock.elapsedMs());
   }
 
-  #checkAfter(delayMs: number): void {
-    if (this.#isStopped) return;
-    this.#cancelTimer = this.#components.clock.startTimer(
-      Math.max(0, Math.min(delayMs, this.#checkIntervalMs)),
-      () => this.#check(),
-    );
-  }
-
-  #check(): void {
-    const leftMs = this.#leftMs();
-    if (leftMs > 0) this.#checkAfter(leftMs);
-    else void this.#renewNow();
+  /** Never at once, because `start` may be called from a constructor. */
+  #wakeWhenDue(): void {
+    this.#probe?.wake(Math.max(1, this.#leftMs()));
   }
 
   async #renewNow(): Promise<void> {
@@ -93,6 +89,6 @@ export class Renewal {
       );
       this.#pausedUntilMs = clock.elapsedMs() + pauseMs;
     }
-    this.#checkAfter(this.#leftMs());
+    this.#wakeWhenDue();
   }
 }

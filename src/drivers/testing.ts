@@ -6,6 +6,7 @@ import { MemoryNodeFiles } from '../adapters/memory/node-files.ts';
 import { noSecrets } from '../adapters/memory/secrets.ts';
 import { noVolumeFolders } from '../adapters/memory/volume-folders.ts';
 import { systemClock } from '../adapters/system-clock/clock.ts';
+import { MachineLoop } from '../async/machine-loop.ts';
 import { writeStoredAssignments } from '../core/agent/stored-assignments.ts';
 import { Prng } from '../core/base/prng.ts';
 import { ok } from '../core/base/result.ts';
@@ -50,6 +51,7 @@ export function testDriver(
   return new AgentDriver(
     {
       clock: systemClock,
+      loop: new MachineLoop({ clock: more.clock ?? systemClock, logger: silentLogger }),
       store: {
         read: async (name) =>
           name === 'assignments.json'

@@ -12,6 +12,7 @@ import {
   validityOf,
 } from '../adapters/tls/fingerprint.ts';
 import { addKey, keysOf } from '../adapters/tls/key-ring.ts';
+import type { MachineLoop } from '../async/machine-loop.ts';
 import { SerialQueue } from '../async/serial-queue.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { Renewal } from '../drivers/renewal.ts';
@@ -36,6 +37,7 @@ export type AtParent = <T>(attempt: (url: string) => Promise<T>) => Promise<T>;
 export type ShareIdentity = (identity: ChildIdentity) => Promise<ChildIdentity>;
 
 interface MemberIdentityComponents {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly store: Store;
@@ -71,6 +73,7 @@ export class MemberIdentity {
     this.#renewal = new Renewal(
       {
         clock: components.clock,
+        loop: components.loop,
         random: systemRandom,
         renew: () => this.#changes.run(() => this.#renew()).then(validity),
         onFailure: (error) => this.#warn(error),

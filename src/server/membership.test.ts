@@ -1,4 +1,5 @@
 /** The membership of a child with an orchestrator whose replicas change. */
+
 import { once } from 'node:events';
 import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { createWebSocketStream, WebSocketServer } from 'ws';
@@ -10,6 +11,7 @@ import { MemoryStore } from '../adapters/memory/store.ts';
 import { systemClock } from '../adapters/system-clock/clock.ts';
 import { makeAuthority } from '../adapters/tls/authority.ts';
 import { refuseUpgrade } from '../adapters/tls/secure-server.ts';
+import { MachineLoop } from '../async/machine-loop.ts';
 import { PLACEMENT_POLICIES } from '../core/model/spec/service.ts';
 import { TestOrchestrator } from '../core/orchestrator/testing/site.ts';
 import { silentLogger } from '../ports/logger.ts';
@@ -48,7 +50,10 @@ let parent: ParentInfo;
 let membership: ParentMembership;
 
 const open = () =>
-  openMembership({ store, clock, logger: silentLogger }, { name: 'n1', parent, machine: PROFILE });
+  openMembership(
+    { store, clock, logger: silentLogger, loop: new MachineLoop({ clock, logger: silentLogger }) },
+    { name: 'n1', parent, machine: PROFILE },
+  );
 const certificate = () => Buffer.from(disk.content.documents.get('member.pem') ?? []).toString();
 
 beforeEach(async () => {

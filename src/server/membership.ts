@@ -12,6 +12,7 @@ import type { HttpsCall } from '../adapters/tls/call.ts';
 import { makeKey } from '../adapters/tls/certificate-request.ts';
 import { type ChildIdentity, dialAnyReplicaOptions, dialOptions } from '../adapters/tls/dial.ts';
 import { addKey } from '../adapters/tls/key-ring.ts';
+import type { MachineLoop } from '../async/machine-loop.ts';
 import { Addresses } from '../core/base/addresses.ts';
 import { isServerAddress } from '../core/base/urls.ts';
 import { CodedError } from '../core/model/errors.ts';
@@ -248,6 +249,7 @@ function requestAt(atParent: AtParent, identity: () => ChildIdentity): RequestPa
 }
 
 export interface MembershipComponents {
+  readonly loop: MachineLoop;
   readonly store: Store;
   readonly clock: Clock;
   readonly logger: Logger;

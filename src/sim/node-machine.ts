@@ -9,6 +9,7 @@ import { MemoryLog } from '../adapters/memory/log.ts';
 import { noSecrets } from '../adapters/memory/secrets.ts';
 import { MemoryStore } from '../adapters/memory/store.ts';
 import { noVolumeFolders } from '../adapters/memory/volume-folders.ts';
+import { MachineLoop } from '../async/machine-loop.ts';
 import type { AgentInit } from '../core/agent/agent.ts';
 import type { OrchestratorInit } from '../core/orchestrator/contract.ts';
 import { Orchestrator } from '../core/orchestrator/orchestrator.ts';
@@ -134,6 +135,7 @@ export function newAgent(
   const driver: AgentDriver = new AgentDriver(
     {
       clock,
+      loop: new MachineLoop({ clock, logger: silentLogger }),
       store,
       services: {
         connect: () => Promise.reject(new Error('simulated programs do not connect')),

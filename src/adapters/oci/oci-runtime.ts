@@ -3,6 +3,7 @@
  * is an instance whose leader is its monitor (monitor.ts). A node without containers loads only
  * this file and its imports.
  */
+import type { MachineLoop } from '../../async/machine-loop.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
 import type { PortSpec } from '../../core/model/spec/service.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -23,6 +24,8 @@ import type { OciContainers } from './oci-containers.ts';
 
 export interface OciRuntimeComponents {
   readonly clock: Clock;
+  /** Repairs the networks. Without it, they have a loop of their own. */
+  readonly loop?: MachineLoop | undefined;
   readonly listeningPorts: ListeningPorts;
   /** The hosts through which the node reaches its orchestrators, which networks must not cover. */
   readonly listServers?: () => readonly string[];

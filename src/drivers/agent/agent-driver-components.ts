@@ -1,3 +1,4 @@
+import type { MachineLoop } from '../../async/machine-loop.ts';
 import type { AgentEffect, AgentInput } from '../../core/agent/contract.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { MachineDevices } from '../../ports/devices.ts';
@@ -26,6 +27,7 @@ import type { WorkloadDriver, WorkloadHost } from './workload-driver.ts';
 export type MigrationEffect = Extract<AgentEffect, { type: 'migrateInstance' | 'endMigration' }>;
 
 export interface AgentDriverComponents {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly store: Store;
   /** All runtimes that this node supports, available or not. This driver opens and closes them. */

@@ -15,6 +15,7 @@
  */
 
 import { InputQueue } from '../../async/input-queue.ts';
+import type { MachineProbe, ProbeHandle } from '../../async/machine-loop.ts';
 import { Agent, type AgentInit } from '../../core/agent/agent.ts';
 import type { AgentEffect, AgentInput, RebootPhase } from '../../core/agent/contract.ts';
 import type { StoredAssignments } from '../../core/agent/stored-assignments.ts';
@@ -60,10 +61,8 @@ import { PortTable } from './port-table.ts';
 import { StartTracker } from './start-tracker.ts';
 import type { WorkloadDriver } from './workload-driver.ts';
 
-/** The minimum interval between checks of the free disk space and of the address. */
-const MEASURE_DISK_MS = 10_000;
-/** The longest sleep, so that rare heartbeats or a jump of the clock delay no check for long. */
-const WAKE_MAX_MS = MEASURE_DISK_MS;
+/** The longest sleep, so that rare heartbeats or a jump of the clock delay no deadline for long. */
+const WAKE_MAX_MS = 10_000;
 
 export class AgentDriver {
   readonly core: Agent;
@@ -112,7 +111,7 @@ export class AgentDriver {
   #hasFailed = false;
   /** Resolves when the latest save has finished. */
   #saving: Promise<void> = Promise.resolve();
-  #diskMeasuredMs = 0;
+  #probes: readonly ProbeHandle[] = [];
   readonly #findAddress: () => string;
   #address: string | null = null;
   #lacksDockerRules = false;
@@ -214,9 +213,8 @@ export class AgentDriver {
     const restored = { saved, found, diskStops, leases: this.#components.leases?.read() };
     this.#handle({ type: 'restored', ...restored, ...this.#starts.restore(stopped, running) });
     this.networks.adopt();
-    this.#runtimes.detectMissing();
-    this.#conditions.start();
-    this.networks.dockerRules.checkNow();
+    this.#startProbes();
+    this.networks.checkEngineRules();
     this.#devices.refresh();
     await this.workloads?.start();
     await this.#devices.release((id) => !this.core.runtimeOf(id) && !this.workloads?.isRunning(id));
@@ -241,7 +239,7 @@ export class AgentDriver {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#cancelWake?.();
-    this.#runtimes.stopDetection();
+    for (const probe of this.#probes) probe.remove();
     this.#retries.close();
     this.#health.close();
     this.#disk.close();
@@ -257,6 +255,21 @@ export class AgentDriver {
       () => this.#contents.close(),
       ...this.#components.runtimes.map((runtime) => () => runtime.close()),
     ]);
+  }
+
+  #startProbes(): void {
+    if (this.#isClosed) return;
+    const add = (subject: string, everyMs: number, run: MachineProbe['run']) =>
+      this.#components.loop.add({ subject, everyMs, run });
+    this.#measureDisk();
+    this.#checkAddress();
+    this.#probes = [
+      add('the devices', 5_000, () => this.#devices.refresh()),
+      add('the volumes', 10_000, () => this.#measureDisk()),
+      add('the address', 10_000, () => void this.#checkAddress()),
+      add('the runtimes', 30_000, () => this.#runtimes.detectMissing().catch(this.#failed)),
+    ];
+    this.#conditions.start();
   }
 
   #uses(runtime: RuntimeName): boolean {
@@ -428,7 +441,7 @@ export class AgentDriver {
       if (runtime) this.#runtimeChecks.noteFailure(runtime);
       this.#conditions.investigate();
     }
-    if (ENGINE_INPUTS.has(input.type)) this.networks.dockerRules.checkNow();
+    if (ENGINE_INPUTS.has(input.type)) this.networks.checkEngineRules();
     if (!this.#inputs.take(input)) return;
     this.networks.followInstances();
     this.#sleep();
@@ -456,11 +469,6 @@ export class AgentDriver {
         roundTripMs: parent.roundTripMs?.(),
         position: meter.position?.(),
       });
-      if (Math.abs(clock.nowMs() - this.#diskMeasuredMs) >= MEASURE_DISK_MS) {
-        this.#measureDisk();
-        this.#checkAddress();
-      }
-      this.#devices.refresh();
       this.#handle({ type: 'timePassed' });
     });
   }
@@ -475,9 +483,8 @@ export class AgentDriver {
   }
 
   #measureDisk(): void {
-    const { clock, logger, meter } = this.#components;
+    const { logger, meter } = this.#components;
     const wasFull = this.core.isDiskFull;
-    this.#diskMeasuredMs = clock.nowMs();
     const freeBytes = this.#file.failure === 'disk-full' ? 0 : meter.freeDiskBytes();
     this.#handle({ type: 'diskMeasured', freeBytes });
     if (this.core.isDiskFull && !wasFull)

@@ -3,6 +3,7 @@
  * `DiskPressure` asks for it (ADR 0050).
  */
 
+import type { MachineLoop, ProbeHandle } from '../../async/machine-loop.ts';
 import { scopeOfInstance } from '../../core/access/scopes.ts';
 import type { Agent } from '../../core/agent/agent.ts';
 import type { AgentInput } from '../../core/agent/contract.ts';
@@ -31,6 +32,7 @@ import type { WorkloadDriver } from './workload-driver.ts';
 const CHECK_MS = 2_000;
 
 export interface DiskGuardComponents {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly store: Store;
   readonly meter: Pick<Meter, 'disk'>;
@@ -58,7 +60,7 @@ export class DiskGuard {
   /** The stopped instances that have a marker on disk. */
   readonly #marked = new Set<string>();
   #reported: unknown = null;
-  #cancelTimer: (() => void) | null = null;
+  #probe: ProbeHandle | undefined;
   #isClosed = false;
 
   constructor(components: DiskGuardComponents, take: (input: AgentInput) => void) {
@@ -68,25 +70,19 @@ export class DiskGuard {
 
   /** Returns, by id, the stop reasons of the instances that were stopped before a restart. */
   async start(ids: readonly string[]): Promise<DiskVerdict['stops']> {
-    const { clock, meter, store } = this.#components;
-    if (!meter.disk) return new Map();
+    const { clock, failed, loop, meter, store } = this.#components;
+    const { disk } = meter;
+    if (!disk) return new Map();
     for (const id of ids) if (await store.read(markerOf(id))) this.#marked.add(id);
-    const pressure = new DiskPressure(clock.elapsedMs(), meter.disk.space(), [...this.#marked]);
-    this.#schedule(pressure, meter.disk);
+    const pressure = new DiskPressure(clock.elapsedMs(), disk.space(), [...this.#marked]);
+    const run = () => this.#check(pressure, disk).catch(failed);
+    if (!this.#isClosed) this.#probe = loop.add({ subject: 'the disk', everyMs: CHECK_MS, run });
     return new Map(pressure.stops);
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#cancelTimer?.();
-  }
-
-  #schedule(pressure: DiskPressure, disk: DiskMeter): void {
-    const { clock, failed } = this.#components;
-    if (this.#isClosed) return;
-    this.#cancelTimer = clock.startTimer(CHECK_MS, () => {
-      this.#check(pressure, disk).then(() => this.#schedule(pressure, disk), failed);
-    });
+    this.#probe?.remove();
   }
 
   async #check(pressure: DiskPressure, disk: DiskMeter): Promise<void> {

@@ -25,7 +25,7 @@ test.each([
     const reasons: string[] = [];
     const output = new OutputReader(systemClock, () => secrets);
     const runtimes = new NodeRuntimes(
-      { clock: systemClock, logger, runtimes: [runtime], output },
+      { logger, runtimes: [runtime], output },
       {
         exited: (_id, { reason }) => reasons.push(reason),
         appeared: () => undefined,

@@ -8,14 +8,12 @@ import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { reasonWithOutput } from '../../core/model/messages/messages.ts';
 import type { RuntimeName } from '../../core/model/spec/service.ts';
-import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
 import type { Runtime, RuntimeExit, RuntimeListener } from '../../ports/runtime.ts';
 import { logDefect } from '../log-defect.ts';
 import type { OutputReader } from './output-reader.ts';
 
 export interface NodeRuntimesComponents {
-  readonly clock: Clock;
   readonly logger: Logger;
   /** All runtimes that this node supports, available or not. */
   readonly runtimes: readonly Runtime[];
@@ -28,12 +26,6 @@ export interface NodeRuntimesListener extends RuntimeListener {
   failed(error: Error): void;
 }
 
-/**
- * How often to look for missing runtimes. After a boot, Docker may become available later than
- * tendril.
- */
-const DETECT_EACH_MS = 30_000;
-
 export class NodeRuntimes {
   readonly #components: NodeRuntimesComponents;
   readonly #listener: NodeRuntimesListener;
@@ -41,7 +33,6 @@ export class NodeRuntimes {
   readonly #available = new Set<RuntimeName>();
   /** Exits that are about to be reported, by instance. */
   readonly #exits = new KeyedQueue();
-  #cancelDetection: (() => void) | null = null;
 
   constructor(components: NodeRuntimesComponents, listener: NodeRuntimesListener) {
     this.#components = components;
@@ -84,19 +75,17 @@ export class NodeRuntimes {
     await this.#exits.run(id, async () => undefined);
   }
 
-  /** Looks for the missing runtimes from time to time, until all are available. */
-  detectMissing(): void {
-    const missing = [...this.#runtimes.values()].filter(({ name }) => !this.#available.has(name));
-    if (missing.length === 0) return;
-    this.#cancelDetection = this.#components.clock.startTimer(DETECT_EACH_MS, () => {
-      this.#detect(missing)
-        .then(() => this.detectMissing())
-        .catch((error) => this.#listener.failed(error));
-    });
-  }
-
-  stopDetection(): void {
-    this.#cancelDetection?.();
+  /** Looks for the missing runtimes. After a boot, Docker may become available after tendril. */
+  async detectMissing(): Promise<void> {
+    for (const runtime of this.#runtimes.values()) {
+      if (this.#available.has(runtime.name)) continue;
+      const { available, detail } = await runtime.detect();
+      const found = available ? await this.#list(runtime) : null;
+      if (found === null) continue;
+      this.#components.logger.info({ runtime: runtime.name, detail }, 'runtime is available');
+      this.#available.add(runtime.name);
+      this.#listener.appeared(runtime.name, found);
+    }
   }
 
   #exited(runtime: Runtime, id: string, exit: RuntimeExit): void {
@@ -105,17 +94,6 @@ export class NodeRuntimes {
       this.#listener.exited(id, { ...exit, reason: reasonWithOutput(exit.reason, message) });
     };
     this.#exits.run(id, report).catch((error) => this.#listener.failed(error));
-  }
-
-  async #detect(missing: readonly Runtime[]): Promise<void> {
-    for (const runtime of missing) {
-      const { available, detail } = await runtime.detect();
-      const found = available ? await this.#list(runtime) : null;
-      if (found === null) continue;
-      this.#components.logger.info({ runtime: runtime.name, detail }, 'runtime is available');
-      this.#available.add(runtime.name);
-      this.#listener.appeared(runtime.name, found);
-    }
   }
 
   /** Returns null if the runtime does not respond, in which case it counts as missing. */

@@ -54,7 +54,7 @@ export interface RunningOrchestrator {
 }
 
 export async function startOrchestrator(
-  { clock, store, logger }: NodeComponents,
+  { clock, loop, store, logger }: NodeComponents,
   settings: NodeSettings,
 ): Promise<RunningOrchestrator> {
   const { profile } = settings;
@@ -62,7 +62,7 @@ export async function startOrchestrator(
   const reserve = new DiskReserve(clock, settings.directory);
   await reserve.open();
   const identity = await openIdentity(store, settings, init.startedAtMs);
-  const common = { clock, store, logger: quietLogger(logger, clock), identity, reserve };
+  const common = { clock, loop, store, logger: quietLogger(logger, clock), identity, reserve };
   const positions = await createUserPositions(common, profile);
   const policyModule = await createPolicyModule(common, profile);
   await recoverIfCopied(settings.directory, profile, init.startedAtMs);

@@ -7,6 +7,7 @@
 import type { Duplex } from 'node:stream';
 import type { Tunnel } from '../../adapters/streams/tunnel.ts';
 import { openText, publicKeyOf } from '../../adapters/tls/child-sealer.ts';
+import type { MachineLoop } from '../../async/machine-loop.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Endorsement } from '../../core/model/messages/join.ts';
 import type { DesiredMessage } from '../../core/model/messages/messages.ts';
@@ -34,6 +35,7 @@ import type { ReplicaEvents } from './replica-events.ts';
 import type { ReplicaHooks } from './replica-feature.ts';
 
 export interface ParentConnectionComponents extends SharedIdentityComponents {
+  readonly loop: MachineLoop;
   readonly store: Store;
   readonly identity: Pick<ReplicaIdentity, 'caPem' | 'cipher'>;
   readonly driver: Pick<OrchestratorDriver, 'setParent' | 'submit'>;

@@ -1,5 +1,6 @@
 /** Renews the certificates of an orchestrator's replica before they expire. */
 
+import type { MachineLoop } from '../../async/machine-loop.ts';
 import { Renewal } from '../../drivers/renewal.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
@@ -11,12 +12,14 @@ import type { ReplicaMaintenance } from './replica-maintenance.ts';
 export function createCertificateRenewal({
   clock,
   logger,
+  loop,
   identity,
   maintenance,
   port,
 }: {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly loop: MachineLoop;
   readonly identity: ReplicaIdentity;
   readonly maintenance: ReplicaMaintenance;
   readonly port: OrchestratorListener;
@@ -24,6 +27,7 @@ export function createCertificateRenewal({
   return new Renewal(
     {
       clock,
+      loop,
       random: systemRandom,
       renew: async () => {
         await identity.renew(clock.nowMs(), (request) => maintenance.requestCertificates(request));

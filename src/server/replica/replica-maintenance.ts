@@ -3,12 +3,14 @@
  * secrets from another voter, a learner deletes them, and every replica reports its address and
  * follows rotations. The duties are checked after each change and retried until they are done.
  */
+
 import { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import * as z from 'zod/mini';
 import { call } from '../../adapters/tls/call.ts';
 import { presentedKeyOf } from '../../adapters/tls/key-ring.ts';
 import { replicaPeerOf } from '../../adapters/tls/secure-server.ts';
+import type { MachineLoop, ProbeHandle } from '../../async/machine-loop.ts';
 import { must } from '../../core/base/assert.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import {
@@ -44,6 +46,7 @@ const RETRY_MS = 1_000;
 const ADDRESS_CHECK_MS = 10_000;
 
 export interface ReplicaMaintenanceComponents {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly identity: ReplicaIdentity;
@@ -67,7 +70,7 @@ export class ReplicaMaintenance implements Subsystem {
   #isBusy = false;
   #isStopped = false;
   #cancelTimer: () => void = () => undefined;
-  #cancelAddressCheck: () => void = () => undefined;
+  #addressProbe: ProbeHandle | undefined;
   #loggedProblem = '';
   #cutOffs: number | undefined;
   /** Whether the open connections to the peers were made with a voter's certificate. */
@@ -86,26 +89,24 @@ export class ReplicaMaintenance implements Subsystem {
   }
 
   start(): void {
-    const { events } = this.#components;
+    const { events, loop, port } = this.#components;
     events.on('groupChanged', () => this.#check());
     events.on('stateChanged', () => {
       this.#closeDistrusted();
       this.#check();
     });
     this.#check();
-    if (this.#components.port.followsOwnAddress) this.#checkAddressLater();
-  }
-
-  #checkAddressLater(): void {
-    this.#cancelAddressCheck = this.#components.clock.startTimer(ADDRESS_CHECK_MS, () => {
-      this.#checkAddressLater();
-      this.#check();
-    });
+    if (port.followsOwnAddress)
+      this.#addressProbe = loop.add({
+        subject: "this replica's address",
+        everyMs: ADDRESS_CHECK_MS,
+        run: () => this.#check(),
+      });
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#cancelAddressCheck();
+    this.#addressProbe?.remove();
     this.#cancelTimer();
   }
 

@@ -1,5 +1,6 @@
 /** Runs a node with the given settings, as an orchestrator or as a worker. */
 
+import type { MachineLoop } from '../../async/machine-loop.ts';
 import { UP_FEATURES } from '../../features/up.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Logger } from '../../ports/logger.ts';
@@ -11,6 +12,7 @@ import type { ContainerBackend, Profile } from './profile.ts';
 import type { ProcessServices } from './up-feature.ts';
 
 export interface NodeComponents {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly store: Store;

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { openDataDirectory } from '../../adapters/file-store/data-directory.ts';
 import { FileStore } from '../../adapters/file-store/store.ts';
 import { systemClock } from '../../adapters/system-clock/clock.ts';
+import { MachineLoop } from '../../async/machine-loop.ts';
 import { isServerAddress, parseUrl } from '../../core/base/urls.ts';
 import { closeAll } from '../../drivers/close-all.ts';
 import type { Logger } from '../../ports/logger.ts';
@@ -70,7 +71,7 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
     const problem = tokenProblem(options);
     if (problem !== null) logger.warn({ problem }, 'ignoring the token');
     const { stop, ...parts } = await runNode(
-      { store, clock, logger },
+      { store, clock, logger, loop: new MachineLoop({ clock, logger }) },
       {
         profile,
         givenUrls: profile.orchestrates

@@ -19,7 +19,7 @@ import { createPythonRuntime } from '../../adapters/native/python.ts';
 import { createVmRuntime } from '../../adapters/native/vm/vm-runtime.ts';
 import { FileVolumeFolders } from '../../adapters/native/volume-folders.ts';
 import { Nftables } from '../../adapters/nftables/nftables.ts';
-import { startLayerCleanup } from '../../adapters/oci/layers/layer-cleanup.ts';
+import { createLayerCleanup } from '../../adapters/oci/layers/layer-cleanup.ts';
 import type { LoadFile } from '../../adapters/os-meter/load-file.ts';
 import { OsDevices } from '../../adapters/os-meter/os-devices.ts';
 import { OsMeter } from '../../adapters/os-meter/os-meter.ts';
@@ -27,6 +27,7 @@ import type { PositionFile } from '../../adapters/os-meter/position-file.ts';
 import { createHome, memoryFolders } from '../../adapters/shared/linux/memory-folders.ts';
 import { openText } from '../../adapters/tls/child-sealer.ts';
 import { TmpfsSecretFiles } from '../../adapters/tmpfs/secret-files.ts';
+import type { MachineLoop } from '../../async/machine-loop.ts';
 import { withoutBrackets } from '../../core/base/urls.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import { type Labels, withChanges } from '../../core/model/labels.ts';
@@ -93,6 +94,7 @@ export interface InstanceHome {
 }
 
 export interface AgentComponents {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly store: Store;
@@ -119,10 +121,10 @@ export async function startAgent(
   components: AgentComponents,
   settings: AgentSettings,
 ): Promise<RunningAgent> {
-  const { clock, features, logger } = components;
+  const { clock, features, logger, loop } = components;
   const images = new PulledImages(new FileStore(join(settings.machine.directory, 'images')));
   const cleaner = new ImageCleaner({ clock, images, logger }, settings.dockerHost);
-  const runtimes = createRuntimes({ clock, images }, settings);
+  const runtimes = createRuntimes({ clock, images, loop }, settings);
   const detections = await Promise.all(
     runtimes.map(async (runtime) => ({ name: runtime.name, ...(await runtime.detect()) })),
   );
@@ -174,7 +176,7 @@ export async function startAgent(
     await driver.close().catch(() => undefined);
     throw error;
   }
-  const stopLayerCleanup = startLayerCleanup(clock, layersOf(settings.machine));
+  const layerCleanup = loop.add(createLayerCleanup(layersOf(settings.machine)));
   const logs = new NodeLogs({ agent: driver, clock, removedOutputs });
   const loadCallHandlers = async () => [
     ...(await import('./call-handlers.ts')).createCallHandlers({ connections, driver, logs }),
@@ -201,7 +203,7 @@ export async function startAgent(
     stop: () =>
       closeAll([
         () => cleaner.close(),
-        stopLayerCleanup,
+        layerCleanup.remove,
         () => logs.close(),
         () => migrations.close(),
         () => removedOutputs.close(),
@@ -215,6 +217,7 @@ async function createDriver(
   {
     clock,
     logger,
+    loop,
     store,
     link,
     features,
@@ -254,6 +257,7 @@ async function createDriver(
   const driver: AgentDriver = new AgentDriver(
     {
       clock,
+      loop,
       store,
       runtimes,
       meter,
@@ -295,7 +299,7 @@ async function createDriver(
       devices: new OsDevices(profile.devices ?? []),
       createWorkloadDriver: (host) =>
         features.createWorkloadDriver(host, (home, createWasm) =>
-          createRuntimes({ clock, images }, settings, home, createWasm),
+          createRuntimes({ clock, images, loop }, settings, home, createWasm),
         ),
       contents: {
         store: new FileStore(join(directory, 'documents')),
@@ -388,13 +392,14 @@ export function createNodeServer(running: () => RunningAgent | null): NodeServer
 }
 
 interface RuntimeComponents {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   /** Shared by tasks and instances, because they use the same images. */
   readonly images: PulledImages;
 }
 
 function createRuntimes(
-  { clock, images }: RuntimeComponents,
+  { clock, images, loop }: RuntimeComponents,
   settings: AgentSettings,
   home = settings.machine,
   createWasm = createWasmRuntime,
@@ -410,7 +415,7 @@ function createRuntimes(
     createVmRuntime({ clock }, { directory: join(directory, 'vm'), ...native }),
     createWasm({ clock }, { directory: join(directory, 'wasm'), ...native }),
     createContainerRuntime(
-      { clock, images, listServers: () => listServers(settings) },
+      { clock, images, loop, listServers: () => listServers(settings) },
       settings,
       home,
     ),

@@ -5,7 +5,7 @@ import {
   type ContainerRuntimeComponents,
 } from '../../adapters/docker/container-runtime.ts';
 import { Listeners } from '../../adapters/native/linux/listeners.ts';
-import { createOciRuntime } from '../../adapters/oci/oci-runtime.ts';
+import { createOciRuntime, type OciRuntimeComponents } from '../../adapters/oci/oci-runtime.ts';
 import { endProcesses } from '../../adapters/shared/linux/process-tree.ts';
 import type { Runtime } from '../../ports/runtime.ts';
 import type { ContainerBackend } from '../up/profile.ts';
@@ -28,7 +28,8 @@ export function layersOf(machine: InstanceHome): string {
 
 /** `home` is the machine's own, or that of its tasks. Both use the machine's layers. */
 export function createContainerRuntime(
-  given: Pick<ContainerRuntimeComponents, 'clock' | 'images' | 'listServers'>,
+  given: Pick<ContainerRuntimeComponents, 'clock' | 'images' | 'listServers'> &
+    Pick<OciRuntimeComponents, 'loop'>,
   { containers, dockerHost, machine }: ContainerBackendSettings,
   home: InstanceHome,
 ): Runtime {
@@ -49,9 +50,12 @@ export function createContainerRuntime(
       dockerHost,
       servicesNode: services?.node,
     });
-  return createOciRuntime(components, {
-    ...placeOf(home),
-    services,
-    layers: layersOf(machine),
-  });
+  return createOciRuntime(
+    { ...components, loop: given.loop },
+    {
+      ...placeOf(home),
+      services,
+      layers: layersOf(machine),
+    },
+  );
 }

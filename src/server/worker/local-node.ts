@@ -9,6 +9,7 @@ import type { MemoryDownlink } from '../../adapters/memory/uplink.ts';
 import { MqttUplink } from '../../adapters/mqtt/uplink.ts';
 import { publicKeyOf } from '../../adapters/tls/child-sealer.ts';
 import { dialOptions } from '../../adapters/tls/dial.ts';
+import type { MachineLoop } from '../../async/machine-loop.ts';
 import { Addresses } from '../../core/base/addresses.ts';
 import type { Orchestrator } from '../../core/orchestrator/orchestrator.ts';
 import { closeAll } from '../../drivers/close-all.ts';
@@ -35,6 +36,7 @@ import { createNodeServer, type RunningAgent, startAgent } from './agent.ts';
 import { NodeFeatures } from './node-feature.ts';
 
 export interface LocalNodeComponents extends FirstStartComponents {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly core: Pick<Orchestrator, 'leads' | 'state'>;
   readonly claims: { readonly ports: ReadonlySet<number> };
@@ -85,7 +87,7 @@ export class LocalNode implements Subsystem {
 
   async start(): Promise<void> {
     const { clock, core, driver, events } = this.#components;
-    const { group, identity, logger, store } = this.#components;
+    const { group, identity, logger, loop, store } = this.#components;
     const keyPem = () => identity.node.keyPem;
     const urls = () => [this.#parentUrl, ...group.otherVoters.map((voter) => group.dialUrl(voter))];
     const request = requestTo(urls, () => identity.node);
@@ -105,6 +107,7 @@ export class LocalNode implements Subsystem {
       {
         clock,
         logger,
+        loop,
         store,
         features,
         openConnections: async (components) => {

@@ -82,11 +82,12 @@ class WorkerAgent implements Subsystem {
   }
 
   async start(): Promise<void> {
-    const { features, link, membership, uplink, clock, logger, store } = this.#components;
+    const { features, link, membership, uplink, clock, logger, loop, store } = this.#components;
     this.#agent = await startAgent(
       {
         clock,
         logger,
+        loop,
         store,
         link: { ...link, uplink: uplink.uplink },
         features,

@@ -1,18 +1,16 @@
 /** Removes unused layers in the background, because volumes and downloads also fill the disk. */
 import { existsSync } from 'node:fs';
-import type { Clock } from '../../../ports/clock.ts';
+import type { MachineProbe } from '../../../async/machine-loop.ts';
 
 const CHECK_MS = 300_000;
 
-/** Returns a function that stops the cleanup. A node without layers never loads the store. */
-export function startLayerCleanup(clock: Clock, directory: string): () => void {
-  const check = () => {
-    cancel = clock.startTimer(CHECK_MS, check);
-    if (!existsSync(directory)) return;
-    import('./layer-store.ts')
-      .then(({ LayerStore }) => new LayerStore(directory).removeUnused())
-      .catch(() => undefined); // the next check tries again
+/** A node without layers never loads the store. */
+export function createLayerCleanup(directory: string): MachineProbe {
+  return {
+    subject: 'the layers of images',
+    everyMs: CHECK_MS,
+    timeoutMs: CHECK_MS,
+    isNeeded: () => existsSync(directory),
+    run: async () => new (await import('./layer-store.ts')).LayerStore(directory).removeUnused(),
   };
-  let cancel = clock.startTimer(CHECK_MS, check);
-  return () => cancel();
 }

@@ -15,10 +15,8 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { beforeEach, expect, test } from 'vitest';
 import { type LayerEntry, layerOf, writeImage } from '../../../../test/rig/layers.ts';
-import { until } from '../../../../test/rig/until.ts';
-import { VirtualClock } from '../../memory/clock.ts';
 import { extractConfined } from './confined-tar.ts';
-import { startLayerCleanup } from './layer-cleanup.ts';
+import { createLayerCleanup } from './layer-cleanup.ts';
 import { LayerStore } from './layer-store.ts';
 
 let folder: string;
@@ -160,11 +158,7 @@ test('unused layers are removed when something else fills the disk', async () =>
   expect(existsSync(layer), 'a rollback may need the layer').toBe(true);
   const earlier = new Date(Date.now() - 3 * 3_600_000);
   utimesSync(layer, earlier, earlier);
-  const clock = new VirtualClock();
-  const stop = startLayerCleanup(clock, directory);
-  clock.advance(300_000);
-  await until('the layer is removed', () => !existsSync(layer), 10_000);
-  stop();
-  expect(clock.nextAtMs()).toBeNull();
+  await createLayerCleanup(directory).run();
+  expect(existsSync(layer)).toBe(false);
   await new LayerStore(directory).removeUnused(); // waits for the deletion
 });

@@ -5,10 +5,12 @@
  *  - oci/no-shared-by-collision: A hash only suggests the name of a bridge and the address of a
  *    name server. Networks whose hashes collide share neither (ADR 0142).
  */
+
 import { randomUUID } from 'node:crypto';
 import { closeSync, existsSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as yieldToEvents } from 'node:timers/promises';
+import { MachineLoop, type ProbeHandle } from '../../../async/machine-loop.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { isAddress, subnetContains, subnetsOverlap } from '../../../core/base/subnets.ts';
@@ -16,6 +18,7 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { NetworkSpec } from '../../../core/model/spec/container-networks.ts';
 import { readNameServers } from '../../../io/name-servers.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { silentLogger } from '../../../ports/logger.ts';
 import {
   readDeviceRoutes,
   readLinkAddresses,
@@ -45,6 +48,7 @@ const CHECKS_PER_CLEANUP = 30;
 
 export interface NodeNetworksComponents {
   readonly clock: Clock;
+  readonly loop?: MachineLoop | undefined;
   /** The hosts through which the node reaches its orchestrators, which networks must not cover. */
   readonly listServers?: (() => readonly string[]) | undefined;
   readonly onCheck: () => void;
@@ -72,8 +76,10 @@ export class NodeNetworks {
   /** The next write, which has not begun yet. */
   #nextWrite: Promise<void> | null = null;
   #isSaved = true;
+  /** False until the first write, and again once the last bridge has been removed. */
+  #isInUse = false;
   #resolverFailures: ResolverFailures = new Map();
-  #cancelCheck: (() => void) | null = null;
+  readonly #probe: ProbeHandle;
   #checks = 0;
   #isClosed = false;
 
@@ -99,6 +105,13 @@ export class NodeNetworks {
     for (const bridge of bridges)
       if (interfaceIndex(bridge.device) || this.#usersOf(bridge).length > 0)
         this.#bridges.set(bridge.device, bridge);
+    const { clock, loop = new MachineLoop({ clock, logger: silentLogger }) } = components;
+    this.#probe = loop.add({
+      subject: 'the networks of containers',
+      everyMs: CHECK_MS,
+      isNeeded: () => this.#isInUse,
+      run: () => this.#check(),
+    });
   }
 
   get bridges(): BridgeRecord[] {
@@ -185,7 +198,7 @@ export class NodeNetworks {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#cancelCheck?.();
+    this.#probe.remove();
     await this.#removeUnused().catch(() => undefined); // the next run tries again
     for (const member of this.#members.values()) releaseMember(member);
     this.#members.clear();
@@ -194,8 +207,8 @@ export class NodeNetworks {
   async #writeNow(): Promise<void> {
     const { bridges, members } = this;
     const isEmpty = bridges.length + members.length === 0;
-    if (isEmpty && !existsSync(this.#folder)) return;
-    this.#scheduleCheck();
+    this.#isInUse = !isEmpty || existsSync(this.#folder);
+    if (!this.#isInUse) return;
     if (!this.#isSaved) writeRecords(this.#folder, { bridges, members });
     this.#isSaved = true;
     const steps = [
@@ -310,20 +323,10 @@ export class NodeNetworks {
           this.#removeBridge(bridge);
       stopUnusedResolvers(this.#folder, this.members);
       await this.#writeNow();
-      if (this.#bridges.size + this.#members.size === 0)
-        rmSync(this.#folder, { recursive: true, force: true });
+      this.#isInUse = this.#bridges.size + this.#members.size > 0;
+      if (!this.#isInUse) rmSync(this.#folder, { recursive: true, force: true });
     };
     return this.#plans.run(() => this.#writes.run(remove));
-  }
-
-  #scheduleCheck(): void {
-    if (this.#isClosed) return;
-    const check = async () => {
-      await this.#check().catch(() => undefined); // the next check tries again
-      this.#cancelCheck = null;
-      if (this.#bridges.size > 0 || existsSync(this.#folder)) this.#scheduleCheck();
-    };
-    this.#cancelCheck ??= this.#components.clock.startTimer(CHECK_MS, () => void check());
   }
 
   async #check(): Promise<void> {

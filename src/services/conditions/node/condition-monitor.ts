@@ -7,6 +7,7 @@
  *    because each boot before DHCP would raise an alert.
  */
 
+import type { MachineLoop, ProbeHandle } from '../../../async/machine-loop.ts';
 import { CLOCK_SKEW_MAX_MS } from '../../../core/base/clock-history.ts';
 import { formatDuration } from '../../../core/base/duration.ts';
 import { isEqual } from '../../../core/base/equal.ts';
@@ -16,11 +17,12 @@ import type { Logger } from '../../../ports/logger.ts';
 
 const CHECK_INTERVAL_MS = 10_000;
 const WARNING_LINGER_MS = 300_000;
-/** A single slow response is normal while the engine unpacks an image on a small machine. */
+/** A single ping can fail while the engine restarts. A ping that times out counts as two. */
 const ENGINE_FAILURES_MIN = 2;
 const SKEW_UNITS_MS = [86_400_000, 3_600_000, 60_000];
 
 export interface ConditionMonitorComponents {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
   /** The checks that have their result at once. */
@@ -39,24 +41,29 @@ export class ConditionMonitor {
   #parentOffsetMs: number | null = null;
   #lastOffsetMs: number | null = null;
   #engineFailures = 0;
-  #isPinging = false;
-  #cancelTimer: (() => void) | null = null;
+  #probes: readonly ProbeHandle[] = [];
 
   constructor(components: ConditionMonitorComponents) {
     this.#components = components;
   }
 
   start(): void {
-    this.#cancelTimer = this.#components.clock.startTimer(CHECK_INTERVAL_MS, () => {
-      this.#pingEngine();
-      this.start();
-    });
+    const { loop } = this.#components;
+    this.#probes = [
+      loop.add({
+        subject: 'the container engine',
+        everyMs: CHECK_INTERVAL_MS,
+        run: () => this.#pingEngine(),
+        onTimeout: () => this.#setEngineFailures(ENGINE_FAILURES_MIN),
+      }),
+      loop.add({ subject: 'the conditions', everyMs: CHECK_INTERVAL_MS, run: () => this.check() }),
+    ];
     this.check();
   }
 
   close(): void {
-    this.#cancelTimer?.();
-    this.#cancelTimer = null;
+    for (const probe of this.#probes) probe.remove();
+    this.#probes = [];
   }
 
   /** Notes the time that the parent has sent, or null if the link has closed. */
@@ -77,7 +84,7 @@ export class ConditionMonitor {
 
   /** Runs the checks now, because one of their results is known to have changed. */
   check(): void {
-    if (this.#cancelTimer === null) return;
+    if (this.#probes.length === 0) return;
     const { changed, clock, inspect, logger } = this.#components;
     const seenMs = clock.elapsedMs();
     const found = new Map(Object.entries(inspect()));
@@ -112,33 +119,22 @@ export class ConditionMonitor {
    * would use up its `maxFailures` before the fault is known.
    */
   investigate(): void {
-    if (this.#cancelTimer === null) return;
-    if (!this.#isPinging) this.#pingEngine();
-    this.check();
+    for (const probe of this.#probes) probe.wake();
   }
 
-  /** A ping that is still pending counts as failed, and a hung engine is sent no further ones. */
-  #pingEngine(): void {
-    if (this.#isPinging) {
-      this.#engineFailures += 1;
-      return;
-    }
+  #pingEngine(): Promise<void> | undefined {
     const ping = this.#components.pingEngine();
-    if (!ping) {
-      this.#engineFailures = 0;
-      return;
-    }
-    this.#isPinging = true;
-    const finish = (hasFailed: boolean) => {
-      const before = this.#engineFailures;
-      this.#isPinging = false;
-      this.#engineFailures = hasFailed ? before + 1 : 0;
-      if (this.#engineFailures !== before) this.check();
-    };
-    ping.then(
-      () => finish(false),
-      () => finish(true),
+    if (!ping) this.#engineFailures = 0;
+    return ping?.then(
+      () => this.#setEngineFailures(0),
+      () => this.#setEngineFailures(this.#engineFailures + 1),
     );
+  }
+
+  #setEngineFailures(failures: number): void {
+    if (failures === this.#engineFailures) return;
+    this.#engineFailures = failures;
+    this.check();
   }
 }
 

@@ -4,6 +4,7 @@ import type { Duplex } from 'node:stream';
 import { listenToDatagrams } from '../../../adapters/streams/datagrams.ts';
 import { abort, join } from '../../../adapters/streams/join.ts';
 import { listenLocally } from '../../../adapters/streams/listeners.ts';
+import type { MachineLoop, ProbeHandle } from '../../../async/machine-loop.ts';
 import type { Agent } from '../../../core/agent/agent.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { levelOf } from '../../../core/base/ids.ts';
@@ -52,6 +53,7 @@ export interface AgentConnectionsInit {
 }
 
 export interface AgentConnectionsComponents extends DocumentComponents {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly openConnections: OpenConnections;
 }
@@ -59,6 +61,7 @@ export interface AgentConnectionsComponents extends DocumentComponents {
 export class AgentConnections {
   readonly support: ServiceProxySupport;
   readonly #clock: Clock;
+  readonly #loop: MachineLoop;
   readonly #open: OpenConnections;
   readonly #init: AgentConnectionsInit;
   readonly #directory: SiteDirectory;
@@ -66,12 +69,13 @@ export class AgentConnections {
   #opening: Promise<NodeConnections> | null = null;
   #isRunning = false;
   #checking = Promise.resolve();
-  #cancelCheck = (): void => undefined;
+  #probe: ProbeHandle | undefined;
   #status: PeerStatus | null = null;
 
   constructor(components: AgentConnectionsComponents, init: AgentConnectionsInit) {
     const accept = async (socket: Duplex) => (await this.opened()).servePeer(socket);
     this.#clock = components.clock;
+    this.#loop = components.loop;
     this.#open = components.openConnections;
     this.#directory = new SiteDirectory(components);
     this.#listener = new PeerPort({ logger: components.logger, accept }, init.peers);
@@ -94,6 +98,8 @@ export class AgentConnections {
   /** Call this once the agent knows its assignments. */
   start(): Promise<void> {
     this.#isRunning = true;
+    const run = () => this.#checkPeers();
+    this.#probe = this.#loop.add({ subject: 'the peer port', everyMs: CHECK_MS, run });
     return this.#checkPeers();
   }
 
@@ -111,7 +117,7 @@ export class AgentConnections {
             listener.received(message);
             if (message.type !== 'desired' || !message.directory) return;
             this.#directory.replace(message.directory);
-            void this.#checkPeers();
+            this.#probe?.wake();
           },
           closed: (reason, silentMs) => {
             // The copied key would let a second machine write to the site's databases.
@@ -142,6 +148,7 @@ export class AgentConnections {
 
   async stop(): Promise<void> {
     this.#isRunning = false;
+    this.#probe?.remove();
     await this.#checkPeers();
     await this.#directory.flush();
     (await this.#opening)?.close();
@@ -168,7 +175,6 @@ export class AgentConnections {
     const { address, agent, report } = this.#init;
     const directory = this.#directory;
     const isAssigned = ({ target }: { target: string }) => agent().assignmentsOf(target).length > 0;
-    this.#cancelCheck();
     const isUsed = this.#isRunning && directory.tickets.some(isAssigned);
     await this.#listener.update(isUsed ? address() : null);
     if (!this.#isRunning) return;
@@ -180,9 +186,7 @@ export class AgentConnections {
     };
     if (!isEqual(status, this.#status)) report(status);
     this.#status = status;
-    if (directory.isEmpty && directory.isSaved && unlisted.length === 0) return;
     directory.save();
-    this.#cancelCheck = this.#clock.startTimer(CHECK_MS, () => void this.#checkPeers());
   }
 }
 

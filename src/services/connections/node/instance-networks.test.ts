@@ -3,6 +3,7 @@ import { VirtualClock } from '../../../adapters/memory/clock.ts';
 import { MemoryDisk } from '../../../adapters/memory/disk.ts';
 import { MemoryStore } from '../../../adapters/memory/store.ts';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
+import { MachineLoop } from '../../../async/machine-loop.ts';
 import type { RunningInstance } from '../../../core/agent/contract.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
@@ -42,6 +43,7 @@ async function startNode(
   };
   const networks = new InstanceNetworks({
     clock,
+    loop: new MachineLoop({ clock, logger: silentLogger }),
     connect: () => Promise.reject(new Error('no instance connects')),
     forget: () => undefined,
     readRemoteUsers: async () => new Map(),
@@ -206,9 +208,9 @@ it('restores its rules after a change, polls without a watch, and is idle withou
       await new Promise((resolve) => setImmediate(resolve));
     }
   };
-  expect([clock.nextAtMs(), firewall.watch]).toEqual([null, null]);
+  expect(firewall.watch).toBeNull();
   await (await networks.open(ofProcess, { http: 80 })).network?.admit({ uid: 7 });
-  await pass(60);
+  await pass(59);
   expect(firewall).toMatchObject({ checks: 1, restored: 0 });
 
   firewall.isIntact = false;
@@ -223,7 +225,11 @@ it('restores its rules after a change, polls without a watch, and is idle withou
   expect(firewall).toMatchObject({ isIntact: true, restored: 2, watch: expect.any(Object) });
 
   await networks.remove('p-1');
-  expect([clock.nextAtMs(), firewall.watch]).toEqual([null, null]);
+  const { checks } = firewall;
+  await pass(120);
+  expect(firewall).toMatchObject({ checks, watch: null });
+  networks.close();
+  expect(clock.nextAtMs()).toBeNull();
 });
 
 const ofDatabase = assignment('d-1', {
@@ -290,7 +296,7 @@ it("reports each change of Docker's rules within a minute, also without rules of
   firewall.bridge = null;
   clock.advance(60_000);
   await new Promise(setImmediate);
-  expect(clock.nextAtMs()).toBeNull();
+  expect(firewall.watch).toBeNull();
 });
 
 it('connections/routes-survive-restart, connections/withdraw-before-stop', async () => {

@@ -40,9 +40,8 @@ import { writeWithSpare } from '../../../ports/spare-copies.ts';
 import type { Store } from '../../../ports/store.ts';
 import { taskOfClient } from '../core/client-ids.ts';
 import type { LocalUse } from '../core/local-targets.ts';
-import { DockerRulesCheck, type DockerRulesCheckComponents } from './docker-rules-check.ts';
 import { FirewallBudget } from './firewall-budget.ts';
-import { FirewallGuard } from './firewall-guard.ts';
+import { FirewallProbes, type FirewallProbesComponents } from './firewall-probes.ts';
 import { KernelRoutes, type KernelRoutesComponents, type RoutedUse } from './kernel-routes.ts';
 import { readNetworkDocument } from './network-documents.ts';
 import { type ServicePlace, ServiceProxy, type ServiceProxySupport } from './service-proxy.ts';
@@ -79,7 +78,7 @@ const storedSchema = z.record(z.string(), rulesSchema);
 
 export interface InstanceNetworksComponents
   extends ServiceProxySupport,
-    DockerRulesCheckComponents,
+    FirewallProbesComponents,
     KernelRoutesComponents {
   readonly clock: Clock;
   /** Returns a port for a listener, which no instance has. */
@@ -107,8 +106,7 @@ export class InstanceNetworks {
   readonly #queue = new SerialQueue();
   /** The next write of the rules, which has not begun yet. */
   #next: Promise<void> | null = null;
-  readonly #guard: FirewallGuard;
-  readonly dockerRules: DockerRulesCheck;
+  readonly #probes: FirewallProbes;
   readonly #routes: KernelRoutes;
   /** Aborts when the routes of the adopted instances are known. */
   readonly #adoption = new AbortController();
@@ -125,8 +123,10 @@ export class InstanceNetworks {
     this.#components = components;
     this.#services = new ServiceProxy({ ...components, onReopened: () => void this.#renewRules() });
     this.#routes = new KernelRoutes(components, () => this.#updateRoutes());
-    this.#guard = new FirewallGuard({ ...components, repair: () => this.#repair() });
-    this.dockerRules = new DockerRulesCheck(components, () => this.#updateGuard());
+    this.#probes = new FirewallProbes(components, {
+      exist: () => this.#instances.size > 0,
+      repair: () => this.#repair(),
+    });
   }
 
   async restore(): Promise<void> {
@@ -305,18 +305,23 @@ export class InstanceNetworks {
     return true;
   }
 
-  #updateGuard(): void {
-    const isNeeded = this.#instances.size > 0 || this.dockerRules.needsWatch;
-    this.#guard.setNeeded(isNeeded && !this.#isClosed);
+  /** Call this when the container engine may have written rules, or may miss them. */
+  checkEngineRules(): void {
+    this.#probes.wakeDockerProbe();
   }
 
-  /** The node's own rules come first, because they close ports and do not wait for the engine. */
-  async #repair(): Promise<boolean> {
-    const isDone = this.#instances.size === 0 || (await this.#repairOwnRules());
-    this.dockerRules.checkNow();
+  async #repair(): Promise<void> {
+    const { logger, onRestored, rules } = this.#components;
+    const isIntact = this.#instances.size === 0 || (await this.#queue.run(() => rules.isIntact()));
+    if (this.#isClosed) return;
+    if (!isIntact) {
+      this.#hasUnknownRoutes = true;
+      await this.#writeRules();
+      logger.warn({}, 'the firewall rules were missing or changed, and have been restored');
+      onRestored();
+    }
     this.#followDevices();
     await this.#routes.checkPaths();
-    return isDone;
   }
 
   /** The rules drop a container's packets once they come from another bridge port. */
@@ -329,21 +334,6 @@ export class InstanceNetworks {
     }
   }
 
-  async #repairOwnRules(): Promise<boolean> {
-    const { logger, onRestored, rules } = this.#components;
-    try {
-      if ((await this.#queue.run(() => rules.isIntact())) || this.#isClosed) return true;
-      this.#hasUnknownRoutes = true;
-      await this.#writeRules();
-    } catch (error) {
-      logger.warn({ problem: String(error) }, 'cannot check or restore the firewall rules');
-      return false;
-    }
-    logger.warn({}, 'the firewall rules were missing or changed, and have been restored');
-    onRestored();
-    return true;
-  }
-
   async #renewRules(): Promise<void> {
     const { logger } = this.#components;
     if (this.#instances.size > 0)
@@ -353,7 +343,7 @@ export class InstanceNetworks {
           { problem: String(error) },
           'instances may be unable to reach the services they use',
         );
-        this.#guard.checkSoon();
+        this.#probes.wake();
       });
   }
 
@@ -363,7 +353,7 @@ export class InstanceNetworks {
     hostPorts: Readonly<Record<string, number>>,
   ): Promise<OpenedNetwork> {
     const { id, spec } = assignment;
-    if (hasOwnNetwork(spec)) this.dockerRules.checkNow();
+    if (hasOwnNetwork(spec)) this.checkEngineRules();
     const closed = closedPortsOf(spec, hostPorts);
     if (spec.uses.length === 0 && closed.length === 0) return {};
     const networks = joinedNetworksOf(spec).length;
@@ -426,10 +416,9 @@ export class InstanceNetworks {
 
   close(): void {
     this.#isClosed = true;
-    this.#guard.setNeeded(false);
+    this.#probes.close();
     this.#adoption.abort();
     this.#routes.close();
-    this.dockerRules.close();
     this.#services.close();
   }
 
@@ -473,7 +462,7 @@ export class InstanceNetworks {
       // A node that stops during the adoption leaves the earlier routes in place.
       if (this.#isClosed && this.#hasUnknownRoutes)
         throw new CodedError('unavailable', 'the node is shutting down');
-      this.#updateGuard();
+      this.#probes.updateWatch();
       const uses = this.#planUses();
       const isBlind = this.#hasUnknownRoutes && this.#canRoute;
       this.#writtenRoutes = routesText(uses);
