@@ -27,6 +27,11 @@ export interface MachineDevices {
   list(): readonly Device[];
   /** Returns null if there is no device file at this path. */
   inspect(path: string): DeviceFile | null;
+  /**
+   * Describes the device that `path` leads to by its type and number, or with `isRecursive` each
+   * device in that folder. Empty if there is none.
+   */
+  identify(path: string, isRecursive: boolean): Promise<readonly string[]>;
   /** Lets the group read and write the file. */
   allow(file: DeviceFile, gid: number): void;
   /** Restores the file's group and mode, unless the file is gone or has been replaced. */

@@ -387,6 +387,12 @@ export interface Runtime {
   bridge?(): Promise<ContainerBridge | null>;
   topology?(): Promise<EngineTopology>;
   /**
+   * Only for a runtime whose instances keep the name servers that the machine had at their start.
+   * Sends the queries for each key of `redirects` to its value, and replaces earlier redirects.
+   * Resolves to false if that is not possible for this instance.
+   */
+  redirectNameServers?(id: string, redirects: ReadonlyMap<string, string>): Promise<boolean>;
+  /**
    * Returns the firewall identity of an instance that has its own address, or null if it is not
    * running.
    */

@@ -15,10 +15,11 @@ export class DeviceFiles {
     return join(this.folder, name);
   }
 
-  plug(name: string): string {
+  /** With the minor number 3, it reads as /dev/null does. */
+  plug(name: string, minor = 5): string {
     const path = this.pathOf(name);
     mkdirSync(dirname(path), { recursive: true });
-    execFileSync('mknod', ['-m', '600', path, 'c', '1', '5']);
+    execFileSync('mknod', ['-m', '600', path, 'c', '1', `${minor}`]);
     return path;
   }
 

@@ -295,6 +295,11 @@ export class ContainerRuntime implements Runtime {
     return (await import('./networks/engine-topology.ts')).readTopology(this.#engine);
   }
 
+  async redirectNameServers(id: string, redirects: ReadonlyMap<string, string>) {
+    const { redirectNameServers } = await import('./networks/name-redirects.ts');
+    return redirectNameServers(this.#engine, containerName(this.#node, id), redirects);
+  }
+
   async hostAddress(): Promise<string> {
     const bridge = await this.bridge();
     if (bridge !== null) return bridge.gateway;

@@ -5,6 +5,7 @@ export const noDevices: MachineDevices = {
   mayHaveChanged: () => false,
   list: () => [],
   inspect: () => null,
+  identify: async () => [],
   allow: () => undefined,
   restore: () => undefined,
 };

@@ -1,5 +1,6 @@
 /** The devices of a Linux machine: those that the operator has named, and those in /sys. */
 import { chmodSync, chownSync, lstatSync, type Stats, statSync } from 'node:fs';
+import { lstat, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Device, DeviceFile, MachineDevices } from '../../ports/devices.ts';
@@ -62,6 +63,23 @@ export class OsDevices implements MachineDevices {
     const stats = statusOf(lstatSync, path);
     if (!stats?.isCharacterDevice() && !stats?.isBlockDevice()) return null;
     return { path, inode: stats.ino, gid: stats.gid, mode: stats.mode & 0o777 };
+  }
+
+  async identify(path: string, isRecursive: boolean): Promise<readonly string[]> {
+    const top = await stat(path).catch(() => undefined);
+    const visit = async (name: string, stats: Stats | undefined): Promise<string[]> => {
+      if (stats?.isCharacterDevice() || stats?.isBlockDevice())
+        return [`${stats.isBlockDevice() ? 'b' : 'c'}${stats.rdev}${name}`];
+      // Other file systems, such as /dev/pts, are not passed to a container.
+      if (!isRecursive || !stats?.isDirectory() || stats.dev !== top?.dev) return [];
+      const found: string[] = [];
+      for (const entry of (await readdir(path + name).catch(() => [])).sort()) {
+        const inner = `${name}/${entry}`;
+        found.push(...(await visit(inner, await lstat(path + inner).catch(() => undefined))));
+      }
+      return found;
+    };
+    return await visit('', top);
   }
 
   allow({ inode, mode, path }: DeviceFile, gid: number): void {

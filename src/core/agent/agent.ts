@@ -351,6 +351,9 @@ export class Agent {
       case 'lockRequested':
         this.#locks.requested(input);
         return;
+      case 'restartNeeded':
+        lifecycle.restartNeeded(input.id, input.reason);
+        return;
       case 'deviceLost':
         lifecycle.deviceLost(input.id, input.reason);
         return;

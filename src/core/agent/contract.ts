@@ -189,6 +189,11 @@ export type AgentInput =
   | { readonly type: 'devicesChanged'; readonly devices: readonly DeviceReport[] }
   /** A device of the instance has disappeared. */
   | { readonly type: 'deviceLost'; readonly id: string; readonly reason: string }
+  /**
+   * The running instance has an outdated copy of something on the machine, which only a restart
+   * renews. Null withdraws the reason.
+   */
+  | { readonly type: 'restartNeeded'; readonly id: string; readonly reason: string | null }
   /** A runtime that was missing at the start is available now. */
   | {
       readonly type: 'runtimeAppeared';

@@ -47,3 +47,19 @@ test.each(['runs', 'starts'])(
     });
   },
 );
+
+test('a device that is plugged in again restarts its instance once, which is no failure', () => {
+  const node = nodeWithCamera();
+  node.want([assignment('web-1')]);
+  node.started('web-1');
+  node.step({ type: 'restartNeeded', id: 'web-1', reason: 'its printer was plugged in' });
+  node.step({ type: 'instanceStopped', id: 'web-1' });
+  node.step({ type: 'timePassed' });
+  node.started('web-1');
+  expect(node.effectsOf('stopInstance')).toHaveLength(1);
+  expect(node.core.reports.get('web-1')).toMatchObject({
+    state: 'RUNNING',
+    restarts: 0,
+    reason: 'its printer was plugged in, restarted',
+  });
+});

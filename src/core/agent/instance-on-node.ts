@@ -56,6 +56,8 @@ export class InstanceOnNode {
   loadSample: LoadSample | null = null;
   /** The reason for a restart, if a device has disappeared since the last start began. */
   lostDevice: string | null = null;
+  /** The reason for a restart that is not a failure, if the machine has changed since the start. */
+  machineChange: string | null = null;
   /** Set while a live migration may have paused its guest. */
   migration: InstanceMigration | null = null;
   /** The download for this assignment, if it is running or has succeeded (staging.ts). */

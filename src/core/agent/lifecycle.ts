@@ -128,7 +128,9 @@ export class InstanceLifecycle {
     }
     followOrder(instance, this.#emit);
     if (instance.isBusy || isHeldByMigration(instance)) return;
-    instance.isRestartDue = instance.isProcessRunning && this.#dependencies.needsRestart(instance);
+    instance.isRestartDue =
+      instance.isProcessRunning &&
+      (instance.machineChange !== null || this.#dependencies.needsRestart(instance));
     if (instance.isRestartDue && !this.#components.locks.protects(instance)) {
       this.#stop(instance);
       return;
@@ -440,6 +442,11 @@ export class InstanceLifecycle {
     if (instance) instance.lostDevice = reason;
   }
 
+  restartNeeded(id: string, reason: string | null): void {
+    const instance = this.#instances.get(id);
+    if (instance) instance.machineChange = reason;
+  }
+
   filesChanged(id: string): void {
     const instance = this.#instances.get(id);
     if (instance) instance.isChangingFiles = false;
@@ -502,6 +509,8 @@ export class InstanceLifecycle {
     instance.isDownloadInterrupted = false;
     this.#crashedStarts.startBegins(instance, nowMs);
     if (isRestart) instance.restartReason = `${report.reason}, restarted`;
+    else if (instance.machineChange) instance.restartReason = `${instance.machineChange}, restarted`;
+    instance.machineChange = null;
     instance.setState('STARTING', nowMs, {
       restarts: report.restarts + (isRestart ? 1 : 0),
       reason: instance.restartReason,

@@ -26,7 +26,7 @@ import type { RuntimeName } from '../../core/model/spec/service.ts';
 import type { FeatureStatus } from '../../features/messages.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
 import { sampleLoads } from '../../services/autoscaling/node/sample-loads.ts';
-import { ContainerNameServers } from '../../services/conditions/core/name-servers.ts';
+import { ContainerSurroundings } from './container-surroundings.ts';
 import { ConditionMonitor } from '../../services/conditions/node/condition-monitor.ts';
 import { RuntimeChecks } from '../../services/conditions/node/runtime-checks.ts';
 import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
@@ -93,9 +93,7 @@ export class AgentDriver {
   readonly #disk: DiskGuard;
   readonly #conditions: ConditionMonitor;
   readonly #runtimeChecks: RuntimeChecks;
-  readonly #nameServers = new ContainerNameServers(
-    () => this.#components.meter.nameServers?.() ?? [],
-  );
+  readonly #surroundings: ContainerSurroundings;
   readonly #inputs = new InputQueue<AgentInput>((input) => {
     const { clock } = this.#components;
     for (const effect of this.core.step(clock.nowMs(), input, clock.elapsedMs()))
@@ -156,6 +154,7 @@ export class AgentDriver {
       ...this.#devices.variablesOf(assignment),
     }));
     this.complete = complete;
+    this.#surroundings = this.#createSurroundings();
     this.#hooks = this.#createHooks();
     this.#runner = this.#createRunner(output, () => this.#checkAddress());
     this.#health = new HealthChecker({ ...components, runtimes: this.#runtimes, complete, output });
@@ -250,6 +249,7 @@ export class AgentDriver {
     await closeAll([
       () => this.#parentLink.close(),
       () => this.#saving,
+      () => this.#surroundings.flush(),
       () => this.#usage.close(),
       () => this.workloads?.close(),
       () => this.#contents.close(),
@@ -296,7 +296,7 @@ export class AgentDriver {
   #inspect(): ConditionFindings {
     const { meter, unlimitedRuntimes = [], volumes } = this.#components;
     const badAddress = this.#address && this.#components.findAddressProblem?.(this.#address);
-    const oldDns = this.#nameServers.findOutdated((id) => this.core.runtimeOf(id) === 'container');
+    const oldDns = this.#surroundings.describeOutdatedDns();
     return {
       // After an error, a file system may refuse writes without calling itself read-only.
       ...(this.#file.failure === 'other' && { DiskUnwritable: 'writes to the disk are failing' }),
@@ -366,6 +366,14 @@ export class AgentDriver {
     });
   }
 
+  #createSurroundings(): ContainerSurroundings {
+    return new ContainerSurroundings({
+      ...this.#components,
+      core: this.core,
+      restartNeeded: (id, reason) => this.#handle({ type: 'restartNeeded', id, reason }),
+    });
+  }
+
   #createHooks(): InstanceHooks {
     return new InstanceHooks(
       {
@@ -377,7 +385,7 @@ export class AgentDriver {
             this.#devices.restore(assigned.flatMap(({ id }) => (running.has(id) ? [] : id))),
         },
         secrets: createSecretHook(this.#secrets, this.complete),
-        features: this.#components.featureHooks,
+        features: [...this.#components.featureHooks, this.#surroundings],
       },
       { releasedWhenStopped: ['secrets', 'devices'] },
     );
@@ -559,7 +567,6 @@ export class AgentDriver {
   #start(effect: Extract<AgentEffect, { type: 'startInstance' }>): void {
     const { id } = effect.assignment;
     this.#earlyExits.set(id, null);
-    if (!this.#init.lacksEngine) this.#nameServers.noteStart(effect.assignment);
     this.#runner
       .start(effect, (input) => this.#handle(input))
       .then((outcome) => {

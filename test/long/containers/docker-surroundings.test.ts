@@ -1,7 +1,7 @@
 /** The machine changes around a real Docker and its running containers (ADR 0055, 0082). */
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { serviceSchema } from '../../../src/core/model/spec/service.ts';
 import { type Deployment, startDeployment } from '../../rig/deployment.ts';
 import { type DockerRig, startDockerRig } from '../../rig/docker.ts';
@@ -55,21 +55,28 @@ inOwnNetwork('containers survive changes of their machine', import.meta.filename
   }, LIMIT_MS);
   firewallTests();
 
-  test('the advised command gives a container the new name servers', {
-    timeout: LIMIT_MS,
-  }, async () => {
-    // The test has its own mount namespace.
-    await sh(`echo nameserver 192.0.2.53 > ${site.directory}/resolv.conf
-      mount --bind ${site.directory}/resolv.conf /etc/resolv.conf`);
+  test('running containers follow a change of the name servers', { timeout: LIMIT_MS }, async () => {
+    // The test has its own mount and network namespaces.
+    const useNameServer = (address: string) =>
+      sh(`echo nameserver ${address} > ${site.directory}/resolv.conf`);
+    await useNameServer('192.0.2.53');
+    await sh(`mount --bind ${site.directory}/resolv.conf /etc/resolv.conf
+      ip address add 192.0.2.54/32 dev lo`);
+    const server = spawn('dnsmasq', [
+      ...['--no-daemon', '--conf-file=/dev/null', '--no-resolv', '--bind-interfaces'],
+      ...['--listen-address=192.0.2.54', '--address=/bank.example/192.0.2.7'],
+    ]);
+    onTestFinished(() => void server.kill());
     await runServer('till');
-    await sh(`echo nameserver 192.0.2.54 > ${site.directory}/resolv.conf`);
-    await untilNode(/outdated DNS/);
-    expect((await site.cli('events')).stdout).toMatch(/start of till\. .*tendril restart NAME/);
-    const read = async () =>
-      rig.docker('exec', await containerOf('till'), 'cat', '/etc/resolv.conf');
-    expect(await read()).toContain('192.0.2.53');
-    expect((await site.cli('restart', 'till', '--wait')).exitCode).toBe(0);
-    await expect.poll(read, { timeout: 30_000, interval: 500 }).toContain('192.0.2.54');
+    await runServer('shop', { networks: [{ name: 'back' }] });
+    const pids = [await pidOf('till'), await pidOf('shop')];
+    await useNameServer('192.0.2.54');
+    for (const name of ['till', 'shop']) {
+      const query = ['nslookup', '-type=a', '-timeout=1', 'bank.example'];
+      const lookUp = async () => rig.docker('exec', await containerOf(name), ...query).catch(String);
+      await expect.poll(lookUp, { timeout: 60_000, interval: 500 }).toContain('192.0.2.7');
+    }
+    expect([await pidOf('till'), await pidOf('shop')]).toEqual(pids);
   });
 });
 

@@ -1,36 +1,26 @@
 /**
  * An engine gives a container the node's name servers once, when the container starts. They are
- * wrong after a new router, or if the node has booted before DHCP. The former servers often keep
- * working, so this is a warning, and restarts nothing.
+ * wrong after a new router, so its queries are redirected (ADR 0159).
  */
-import { splitServiceKey } from '../../../core/base/parent-key.ts';
-import type { Assignment } from '../../../core/model/messages/messages.ts';
 
-export class ContainerNameServers {
-  readonly #read: () => readonly string[];
-  /** By instance. Containers that an earlier process has started are unknown. */
-  readonly #given = new Map<string, { service: string; servers: readonly string[] }>();
+/** Queries for a loopback address do not leave from the container, and few containers have IPv6. */
+function canRedirect(server: string): boolean {
+  return /^\d+(\.\d+){3}$/.test(server) && !/^(127|0)\./.test(server);
+}
 
-  /** `read` returns the node's current name servers. */
-  constructor(read: () => readonly string[]) {
-    this.#read = read;
-  }
-
-  noteStart({ id, service, spec }: Assignment): void {
-    if (spec.runtime === 'container' && !spec.dns?.length)
-      this.#given.set(id, { service, servers: this.#read() });
-    else this.#given.delete(id);
-  }
-
-  /** Returns null unless a container has none of the node's name servers. */
-  findOutdated(isAssigned: (id: string) => boolean): string | null {
-    for (const id of this.#given.keys()) if (!isAssigned(id)) this.#given.delete(id);
-    const current = this.#given.size > 0 ? this.#read() : [];
-    const outdated = [...this.#given.values()]
-      .filter(({ servers }) => !servers.some((one) => current.includes(one)))
-      .map(({ service }) => splitServiceKey(service).name);
-    return current.length > 0 && outdated.length > 0
-      ? `the name servers have changed since the start of ${[...new Set(outdated)].join(', ')}`
-      : null;
-  }
+/**
+ * Maps each of the `given` servers that the node no longer has to a current one. Returns null if
+ * redirects cannot help.
+ */
+export function planRedirects(
+  given: readonly string[],
+  current: readonly string[],
+): ReadonlyMap<string, string> | null {
+  const former = given.filter((server) => !current.includes(server));
+  if (former.length === 0) return new Map();
+  const targets = current.filter(canRedirect);
+  if (targets.length === 0 || !given.some(canRedirect)) return null;
+  return new Map(
+    former.filter(canRedirect).map((server, at) => [server, targets[at % targets.length] ?? '']),
+  );
 }
