@@ -4,6 +4,7 @@ import type { DiskReserve } from '../../adapters/shared/disk-reserve.ts';
 import type { StreamRequest } from '../../adapters/streams/tunnel.ts';
 import type { ApiFeature } from '../../api/feature.ts';
 import type { RequestAsUser } from '../../api/internal-requests.ts';
+import type { MachineLoop } from '../../async/machine-loop.ts';
 import { must } from '../../core/base/assert.ts';
 import type { DownMessage } from '../../core/model/messages/messages.ts';
 import type { OrchestratorInit } from '../../core/orchestrator/contract.ts';
@@ -36,6 +37,7 @@ export interface ReplicaFeature<Hooks extends ReplicaHooks = ReplicaHooks> {
 }
 
 export interface ReplicaFeatureComponents {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly identity: ReplicaIdentity;

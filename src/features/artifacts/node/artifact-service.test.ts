@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { systemClock } from '../../../adapters/system-clock/clock.ts';
 import { Authority, makeAuthority } from '../../../adapters/tls/authority.ts';
 import { SecureServer } from '../../../adapters/tls/secure-server.ts';
+import { MachineLoop } from '../../../async/machine-loop.ts';
 import { TestOrchestrator } from '../../../core/orchestrator/testing/site.ts';
 import { ChildStreams } from '../../../drivers/orchestrator/child-streams.ts';
 import { silentLogger } from '../../../ports/logger.ts';
@@ -23,6 +24,7 @@ function serviceWith(more: Partial<ArtifactServiceComponents>): ArtifactService 
   const noParent = () => Promise.reject(new Error('there is no parent'));
   const components = {
     clock,
+    loop: new MachineLoop({ clock, logger: silentLogger }),
     events: new ReplicaEvents(),
     logger: silentLogger,
     core: new TestOrchestrator().core,

@@ -9,7 +9,7 @@
 import { join } from 'node:path';
 import { download } from '../../../adapters/tls/download.ts';
 import { Condition } from '../../../async/condition.ts';
-import { SerialQueue } from '../../../async/serial-queue.ts';
+import type { MachineLoop, ProbeHandle } from '../../../async/machine-loop.ts';
 import { keyAtParent, type ProgramObjects } from '../../../core/access/program-objects.ts';
 import { tolerant } from '../../../core/model/compatibility.ts';
 import { CodedError } from '../../../core/model/errors.ts';
@@ -48,8 +48,11 @@ import { ObjectCopies, parentOfflineError } from './object-copies.ts';
  */
 const CHECK_DELAY_MS = 1_000;
 const RETRY_MS = 10_000;
+/** A site has to find a truncated file while it can still reach its parent. */
+const SIZE_CHECK_MS = 3_600_000;
 
 export interface ArtifactServiceComponents extends ChildDialer {
+  readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly core: Pick<Orchestrator, 'state' | 'viaOf'>;
@@ -72,17 +75,17 @@ export class ArtifactService implements Subsystem, BlobService {
   /** The artifacts that this replica holds, by `keyOf`. */
   readonly #held = new Set<string>();
   readonly #retained: (() => readonly BlobReference[])[] = [];
-  readonly #checks = new SerialQueue();
   /** The last copies of objects that clients of this cluster have read. */
   readonly #parentObjects: ObjectCopies;
-  #cancelCheck: (() => void) | null = null;
-  #isStopped = false;
+  #probe: ProbeHandle | undefined;
+  #sizesCheckedMs: number;
 
   /** `directory` is the machine's data directory. */
   constructor(components: ArtifactServiceComponents, id: string, directory: string) {
     const { clock, core, logger } = components;
     this.#components = components;
     this.#id = id;
+    this.#sizesCheckedMs = clock.elapsedMs();
     this.offers = new BlobOffers({
       clock,
       dial: (child) => dialChild(components, child),
@@ -105,7 +108,7 @@ export class ArtifactService implements Subsystem, BlobService {
     const onDamaged = (hash: string) => {
       logger.warn({ hash }, 'removed a damaged blob');
       this.#held.clear();
-      this.#checkAfter(CHECK_DELAY_MS);
+      this.#probe?.wake(CHECK_DELAY_MS);
     };
     this.#files = new ArtifactFiles(
       { clock, used, onDamaged, sources: (blob) => this.#sourcesOf(blob) },
@@ -123,14 +126,19 @@ export class ArtifactService implements Subsystem, BlobService {
   }
 
   start(): void {
-    const { events } = this.#components;
-    events.on('stateChanged', () => this.#checkAfter(CHECK_DELAY_MS));
-    this.#checkAfter(CHECK_DELAY_MS);
+    const { events, loop } = this.#components;
+    this.#probe = loop.add({
+      subject: 'the cached files',
+      everyMs: SIZE_CHECK_MS,
+      timeoutMs: SIZE_CHECK_MS, // it includes downloads
+      run: () => this.#check(),
+    });
+    events.on('stateChanged', () => this.#probe?.wake(CHECK_DELAY_MS));
+    this.#probe.wake(CHECK_DELAY_MS);
   }
 
   stop(): void {
-    this.#isStopped = true;
-    this.#cancelCheck?.();
+    this.#probe?.remove();
   }
 
   get files(): ArtifactFiles {
@@ -279,21 +287,15 @@ export class ArtifactService implements Subsystem, BlobService {
     return sources;
   }
 
-  #checkAfter(delayMs: number): void {
-    if (this.#isStopped) return;
-    this.#cancelCheck ??= this.#components.clock.startTimer(delayMs, () => {
-      this.#cancelCheck = null;
-      void this.#checks.run(() => this.#check());
-    });
-  }
-
   /**
    * Fetches the blobs that the log names and this replica lacks. Every replica must hold them, even
    * one that was offline or does not vote.
    */
   async #check(): Promise<void> {
-    const { core, logger } = this.#components;
+    const { clock, core, logger } = this.#components;
     let problem: unknown = null;
+    const checksSizes = clock.elapsedMs() - this.#sizesCheckedMs >= SIZE_CHECK_MS / 2;
+    if (checksSizes) this.#sizesCheckedMs = clock.elapsedMs();
     const named = namedBlobs(core.state);
     // The key includes `folder`, because one team may use a blob as a file while another uses it as
     // a folder.
@@ -301,6 +303,8 @@ export class ArtifactService implements Subsystem, BlobService {
     const keys = new Set(named.map(keyOf));
     for (const key of this.#held) if (!keys.has(key)) this.#held.delete(key);
     for (const blob of named) {
+      if (checksSizes && (await this.#files.cache.hasWrongSize(blob).catch(() => true)))
+        this.#held.delete(keyOf(blob));
       if (this.#held.has(keyOf(blob))) continue;
       try {
         await this.obtain(blob);
@@ -314,6 +318,6 @@ export class ArtifactService implements Subsystem, BlobService {
       { problem: String(problem) },
       'some artifacts are missing on this replica; retrying',
     );
-    this.#checkAfter(RETRY_MS);
+    this.#probe?.wake(RETRY_MS);
   }
 }

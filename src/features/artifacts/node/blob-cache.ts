@@ -104,6 +104,8 @@ export class BlobCache {
   readonly #pinned = new Set<readonly BlobReference[]>();
   /** The blobs whose last download had the wrong hash. */
   readonly #suspects = new Map<string, true>();
+  /** Each stored size is verified once, because a child can claim any other size. */
+  readonly #sizeChecks = new Map<string, Promise<boolean>>();
   #sender: Promise<DeltaSender> | null = null;
   #uncheckedBytes = Number.POSITIVE_INFINITY;
 
@@ -178,8 +180,7 @@ export class BlobCache {
       if (!blob.folder) return await this.#obtainAll([blob], listBases, onProgress);
       const missing = new Map<string, BlobReference>();
       for (const file of await this.#obtainList(blob, listBases))
-        if (!(await this.#components.store.has(file.sha256)))
-          missing.set(file.sha256, blobOf(file));
+        if (!(await this.#hasWhole(file))) missing.set(file.sha256, blobOf(file));
       if (missing.size === 0) return;
       const find = await this.#bases.compare(blob, earlier ?? this.#otherVersionsOf(blob));
       await this.#obtainAll([...missing.values()], (hash) => find(hash) ?? [], onProgress);
@@ -343,9 +344,8 @@ export class BlobCache {
    * stored.
    */
   async #fetch(blob: BlobReference, listBases?: ListBases): Promise<BlobFetch | null> {
-    const { clock, store } = this.#components;
-    const { sha256 } = blob;
-    if (await store.has(sha256)) return null;
+    const { clock } = this.#components;
+    if (await this.#hasWhole(blob)) return null;
     const name = draftName(blob, MACHINE);
     const present = this.#fetches.get(name);
     if (present) return present;
@@ -358,6 +358,18 @@ export class BlobCache {
     });
     this.#fetches.set(name, fetch);
     return fetch;
+  }
+
+  /** Removes a stored blob that has been truncated or extended, so that it is fetched again. */
+  async #hasWhole({ bytes, sha256 }: Omit<BlobReference, 'folder'>): Promise<boolean> {
+    const { store } = this.#components;
+    const size = (await store.has(sha256)) ? await store.sizeOf(sha256) : null;
+    if (size === null || size === bytes) return size !== null;
+    const key = `${sha256} ${size}`;
+    const check = this.#sizeChecks.get(key) ?? this.verify(sha256).catch(() => false);
+    remember(this.#sizeChecks, key, check, artifactLimits.rememberedDeltas);
+    if (!(await check)) this.#sizeChecks.delete(key);
+    return await check;
   }
 
   async #fill(

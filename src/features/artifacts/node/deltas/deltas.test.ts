@@ -229,17 +229,31 @@ test('a base that the parent lacks is ignored', async () => {
   expect(await site.obtain(next, old)).toBeLessThan(0.6 * next.bytes);
 });
 
-test.each([40_000, 100])(
-  'a site fetches a blob again that was overwritten with %i bytes',
-  async (bytes) => {
-    const { old, site } = await twoVersions();
-    site.damage(old, text(bytes));
-    const node = new Box(site);
-    await expect(node.obtain(old)).rejects.toBeInstanceOf(CodedError);
-    await node.obtain(old);
-    expect(await site.cache.verify(old.sha256)).toBe(true);
-  },
-);
+test.each([
+  [200_000, 40_000],
+  [200_000, 0],
+  [1_000, 100],
+  [1_000, 2_000],
+])('a site repairs a blob of %i bytes that now has %i before it sends it', async (before, now) => {
+  const root = new Box();
+  const site = new Box(root);
+  const blob = await root.put(text(before));
+  await site.obtain(blob);
+  site.damage(blob, text(now));
+  await new Box(site).obtain(blob);
+  expect(await site.cache.verify(blob.sha256)).toBe(true);
+});
+
+test('a truncated file of a folder is fetched again', async () => {
+  const root = new Box();
+  const site = new Box(root);
+  const folder = await root.putImage(text(1_000));
+  await site.obtain(folder);
+  const [file = expect.fail()] = await site.cache.filesOf(folder);
+  site.damage({ ...file, folder: false }, text(100));
+  await site.obtain(folder);
+  expect(await site.cache.hasWrongSize(folder)).toBe(false);
+});
 
 test('after three damaged patches, the plain bytes are fetched', async () => {
   const { next, old, site } = await twoVersions();
