@@ -28,8 +28,10 @@ import { partsOf } from '../../services/applications/core/member-requests.ts';
 import { totalNeedOf } from '../../services/applications/core/total-need.ts';
 import {
   certificateProblems,
+  lostHostProblems,
   secretProblems,
 } from '../../services/connections/node/certificate-check.ts';
+import { secretNamed } from '../../services/reconcile/core/contents.ts';
 import { type ResourceLister, resourcesWith } from '../../services/values/core/resolver.ts';
 import type { OrchestratorDriver } from './orchestrator-driver.ts';
 
@@ -207,14 +209,23 @@ export class RequestChecker {
   ): Result<RequestOutcome, RequestRefusal> | null {
     const cipher = secret.kind === 'Secret' && this.#components.cipher();
     if (!cipher) return null;
+    const { clock, driver } = this.#components;
     const services = new Map<string, ServiceSpec>();
-    for (const service of this.#components.driver.core.state.services.values()) {
+    for (const service of driver.core.state.services.values()) {
       const spec = service.declared ?? service.specs.get(service.generation);
       if (spec?.publish.length && service.owner === 'user' && !service.deleting)
         services.set(service.key, spec);
     }
     for (const part of parts) if (part.type === 'applyService') services.delete(part.name);
     const details = [...secretProblems(secret, services, cipher)];
+    const previous = secretNamed(driver.core.state, secret.name);
+    if (details.length === 0 && previous && services.size > 0) {
+      const { published } = driver.core.viewContext(clock.nowMs());
+      const routes = published
+        .routesOfSecret(secret.name)
+        .filter((one) => services.has(one.service));
+      details.push(...lostHostProblems(secret, previous, routes, cipher));
+    }
     return details.length === 0 ? null : refused({ code: 'invalid_manifest', what: '', details });
   }
 

@@ -184,20 +184,13 @@ test('apply refuses to replace a published certificate with something else', asy
   expect(stderr).toContain('secret shops needs a certificate and its key');
 });
 
-test(
-  'a certificate that lacks a host leaves the previous one in use there, and describe says why',
-  async () => {
-    await apply(await certificate(['graz.example.org', 'ulm.example.org']));
-    await site.until(
-      'describe gives the reason',
-      async () => (await describe('shop')).includes('its certificate is not for linz.example.org'),
-      BOUND_MS,
-    );
-    expect(await curl(urlOf('linz'))).toContain('"site":"linz"');
-    expect(await curl(urlOf('ulm'))).toContain('"site":"ulm"');
-  },
-  TEST_MS,
-);
+test("apply refuses a certificate that drops a site's host", async () => {
+  const hosts = ['graz.example.org', 'ulm.example.org'];
+  const text = JSON.stringify(await certificate(hosts));
+  const { stderr } = await site.cliWithInput(text, '--context', 'root', 'apply', '-f', '-');
+  expect(stderr).toContain('not for linz.example.org; service shop publishes that host');
+  expect(await curl(urlOf('linz'))).toContain('"site":"linz"');
+});
 
 test(
   'a shop serves its LAN after a restart without its parent',

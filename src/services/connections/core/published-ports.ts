@@ -119,6 +119,12 @@ export class PublishedPorts {
     return [...new Set(names)];
   }
 
+  /** The routes, here or below, whose certificate is this Secret. */
+  routesOfSecret(secret: string): readonly PublishedPort[] {
+    this.#refresh();
+    return [...this.#own.secrets].flatMap(([port, name]) => (name === secret ? port : []));
+  }
+
   /** The ports that the cluster opens, or passes on to the clusters below it. */
   portsOf(child: string): readonly PublishedPort[] {
     this.#refresh();

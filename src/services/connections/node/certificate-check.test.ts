@@ -7,7 +7,7 @@ import { sealSecret } from '../../../core/kinds/secret/seal.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
 import { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { sha256 } from '../../../drivers/sha256.ts';
-import { certificateProblems } from './certificate-check.ts';
+import { certificateProblems, lostHostProblems } from './certificate-check.ts';
 
 let cipher: VoterCipher;
 let data: { readonly certificate: string; readonly key: string };
@@ -46,4 +46,20 @@ test('a chain that would be slow to load is refused', () => {
     const values = { ...data, certificate: data.certificate + more };
     expect(problemsOf('shop.example.org', values)[0]).toContain('both as PEM');
   }
+});
+
+test('a shared certificate must keep the hosts that it covers, but need not add any', async () => {
+  const authority = new Authority(await makeAuthority(Date.now()));
+  const hostOf = (site: string) => `${site}.example.org`;
+  const secretFor = async (...sites: string[]) => {
+    const made = await authority.makeServerIdentity(sites.map(hostOf), Date.now());
+    const values = { certificate: made.certificatePem, key: made.keyPem };
+    return { name: 'shops', labels: {}, spec: sealSecret('shops', { data: values }, cipher) };
+  };
+  const routes = ['graz', 'linz', 'ulm'].map((site) => ({ host: hostOf(site), service: 'shop' }));
+  const { spec: previous } = await secretFor('graz', 'linz', 'closed');
+  expect(lostHostProblems(await secretFor('graz', 'linz'), previous, routes, cipher)).toEqual([]);
+  expect(lostHostProblems(await secretFor('graz', 'ulm'), previous, routes, cipher)).toMatchObject([
+    { message: expect.stringContaining('not for linz.example.org; service shop publishes') },
+  ]);
 });

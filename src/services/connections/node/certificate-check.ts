@@ -3,6 +3,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { SealedSecretSpec } from '../../../core/kinds/secret/schema.ts';
 import type { ErrorDetail } from '../../../core/model/errors.ts';
+import type { PublishedPort } from '../../../core/model/messages/publication.ts';
 import { hasSiteName, hostAtSite } from '../../../core/model/spec/publish.ts';
 import type { SecretCipher, SecretValues } from '../../../core/model/spec/secrets.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
@@ -40,6 +41,25 @@ export function secretProblems(
       message: `${message}; service ${name} publishes it, so use another secret for a new host`,
     })),
   );
+}
+
+/**
+ * Checks that a secret still covers each site's host that its `previous` content covers. A host
+ * that it has never covered does not count, so a new site cannot block a renewal.
+ */
+export function lostHostProblems(
+  { name, spec }: DeclaredResource,
+  previous: SealedSecretSpec,
+  routes: readonly Pick<PublishedPort, 'host' | 'service'>[],
+  cipher: SecretCipher,
+): readonly ErrorDetail[] {
+  for (const { host = '', service } of routes) {
+    const problem = problemOf(name, spec as SealedSecretSpec, host, cipher);
+    if (problem === null || problemOf(name, previous, host, cipher) !== null) continue;
+    const message = `${problem}; service ${service} publishes that host, so add it to the certificate, or give its site a secret of its own first`;
+    return [{ field: 'spec.data', message }];
+  }
+  return [];
 }
 
 /** Returns why the certificate is unusable for `host`, or null if it is acceptable. */
