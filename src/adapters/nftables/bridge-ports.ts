@@ -23,7 +23,11 @@ const chainSchema = z.object({
   hook: z.optional(z.string()),
   policy: z.optional(z.string()),
 });
-const ruleSchema = z.object({ expr: z.array(z.record(z.string(), z.unknown())) });
+const ruleSchema = z.object({
+  chain: z.string(),
+  expr: z.array(z.record(z.string(), z.unknown())),
+});
+const matchSchema = z.object({ op: z.string(), left: z.unknown(), right: z.unknown() });
 const listingSchema = z.object({
   nftables: z.array(z.object({ chain: z.optional(chainSchema), rule: z.optional(ruleSchema) })),
 });
@@ -33,6 +37,9 @@ const ACCEPT_DNAT = [
   { match: { op: 'in', left: { ct: { key: 'status' } }, right: 'dnat' } },
   { accept: null },
 ];
+
+/** How the bridges of Docker, Podman and the built-in backend begin, and the ports on them. */
+const CONTAINER_DEVICES = ['docker', 'br-', 'podman', 'cni-', 'tdn', 'veth'];
 
 const MARK = `0x${ROUTED_MARK.toString(16)}`;
 const FLOWS = '-m conntrack --ctstate DNAT --ctorigdst 198.18.0.0/16';
@@ -88,28 +95,50 @@ export async function allowForwarding(): Promise<boolean> {
     if (chain?.hook !== 'forward' || chain.family === 'ip6') continue;
     const { family, name, table } = chain;
     if (hasDockerException && `${family} ${table}` === 'ip filter') continue;
-    const listing = await run('nft', ['-j', 'list', 'chain', family, table, name]);
-    if (dropsByDefault(listing)) return false;
+    const listing = await run('nft', ['-j', 'list', 'table', family, table]);
+    // The container backends put their exceptions first in the table of iptables.
+    const isPrepared = table.startsWith('tendril-') || `${family} ${table}` === 'ip filter';
+    if (mayDrop(listing, name, isPrepared)) return false;
   }
   return true;
 }
 
 /**
- * Whether a chain refuses the connections to used services, by its policy or by a rule
- * without a condition. `listing` is the output of `nft -j list chain`.
+ * Whether a chain may refuse the connections to used services: by its policy, or by a rule in it or
+ * in a chain that it jumps to. `listing` is the output of `nft -j list table`. If the table
+ * `isPrepared` for containers, only rules without a condition count.
  */
-export function dropsByDefault(listing: string): boolean {
+export function mayDrop(listing: string, base: string, isPrepared: boolean): boolean {
   const { nftables } = listingSchema.parse(parseJson(listing));
   // An earlier jump or refusal may take the packets before they reach the exception for DNAT.
   let hasOnlyAccepted = true;
-  for (const { expr } of nftables.flatMap(({ rule }) => rule ?? [])) {
-    const statements = expr.filter((one) => !('counter' in one || 'log' in one));
-    if (hasOnlyAccepted && isEqual(statements, ACCEPT_DNAT)) return false;
-    hasOnlyAccepted &&= statements.every((one) => 'match' in one || 'accept' in one);
-    const [first = {}] = statements;
-    if ('drop' in first || 'reject' in first) return true;
-  }
-  return nftables.some(({ chain }) => chain?.policy === 'drop');
+  const chains = new Set([base]);
+  for (const name of chains)
+    for (const { expr } of nftables.flatMap(({ rule }) => (rule?.chain === name ? rule : []))) {
+      const statements = expr.filter((one) => !('counter' in one || 'log' in one));
+      if (statements.some(({ match }) => excludesContainers(match))) continue;
+      if (hasOnlyAccepted && isEqual(statements, ACCEPT_DNAT)) return false;
+      hasOnlyAccepted &&= statements.every((one) => 'match' in one || 'accept' in one);
+      // Verdicts may be nested in maps.
+      const text = JSON.stringify(isPrepared ? statements.slice(0, 1) : statements);
+      if (/\{"(drop|reject)":/.test(text)) return true;
+      for (const [, target = ''] of isPrepared ? [] : text.matchAll(/"target":"([^"]+)"/g))
+        chains.add(target);
+    }
+  return nftables.some(({ chain }) => chain?.name === base && chain.policy === 'drop');
+}
+
+/** Whether no packet between containers meets the condition. If in doubt, one may. */
+function excludesContainers(match: unknown): boolean {
+  const { left, op, right } = matchSchema.safeParse(match).data ?? {};
+  if (op !== '==' && op !== 'in') return false;
+  if (isEqual(left, { ct: { key: 'state' } })) return right === 'invalid';
+  const subject = JSON.stringify(left);
+  if (subject.includes('"protocol":"ip6"')) return true;
+  if (!/^\{"meta":\{"key":"[io]if(name)?"/.test(subject) || typeof right !== 'string') return false;
+  const start = right.replace(/\*$/, '');
+  const mayMatch = (prefix: string) => start.startsWith(prefix) || prefix.startsWith(start);
+  return !start.startsWith('@') && !CONTAINER_DEVICES.some(mayMatch);
 }
 
 /**

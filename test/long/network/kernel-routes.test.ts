@@ -238,18 +238,19 @@ describe.each(['engine', 'builtin'])('with --containers %s', { timeout: 600_000 
       BOUND_MS,
     );
 
-  test.each(['policy drop', 'policy accept; ct state established accept; counter drop'])(
-    'a firewall with "%s" sends containers to the proxy',
-    async (rules) => {
-      if (!site.root.isRunning) await site.root.start();
-      const nft = (text: string) => run([...box.command, 'nft', text]);
-      await nft(`table inet own { chain out { type filter hook forward priority 0; ${rules}; }; }`);
-      await reachSales('the tills reach their database behind the firewall');
-      await nft('delete table inet own');
-      const hasRoute = async () => (await nft('list ruleset')).match(/dnat ip to (?!127)\S+:5432/);
-      await site.until('the route has returned', hasRoute, BOUND_MS);
-    },
-  );
+  test.each([
+    'policy drop',
+    'policy accept; ct state established accept; counter drop',
+    'tcp dport 5432 drop',
+  ])('a firewall with "%s" sends containers to the proxy', async (rules) => {
+    if (!site.root.isRunning) await site.root.start();
+    const nft = (text: string) => run([...box.command, 'nft', text]);
+    await nft(`table inet own { chain out { type filter hook forward priority 0; ${rules}; }; }`);
+    await reachSales('the tills reach their database behind the firewall');
+    await nft('delete table inet own');
+    const hasRoute = async () => (await nft('list ruleset')).match(/dnat ip to (?!127)\S+:5432/);
+    await site.until('the route has returned', hasRoute, BOUND_MS);
+  });
 
   test('the rules follow containers to new bridge ports, and return after a flush', async () => {
     if (!site.root.isRunning) await site.root.start();
