@@ -2,13 +2,15 @@
  * A node notices that a host folder has lost its files, and raises no false alarm
  * (volumes/no-substitute-host-folder).
  */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { FileStore } from '../file-store/store.ts';
+import { requireResponsive } from './host-folder-probe.ts';
 import { FileVolumeFolders } from './volume-folders.ts';
 
 /** A link stands for the mount point. test/faults/missing-host-folders.test.ts mounts a disk. */
@@ -160,4 +162,24 @@ test('a replacement node waits for a host folder that its parent expects', async
   sh('rm -r mnt/db/base');
   await expect(reboot().place({ ...db, knownVolumes: [known] })).rejects.toThrow('has no files');
   await reboot().place({ ...db, knownVolumes: [{ ...known, isLost: true }] });
+});
+
+test('a file system that hangs is found without blocking a thread', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'tendril-hung-'));
+  // A FUSE server that never responds, in a mount namespace of its own.
+  const script = `exec 3<>/dev/fuse
+    mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 hung "$0"; echo; exec cat`;
+  const server = spawn('unshare', ['--mount', 'sh', '-ec', script, folder]);
+  onTestFinished(() => {
+    server.kill();
+    rmSync(folder, { recursive: true });
+  });
+  await once(server.stdout, 'data');
+  await requireResponsive([folder, join(folder, 'absent')]);
+  const hung = `/proc/${server.pid}/root${folder}`;
+  // More calls than Node has I/O threads.
+  const calls = Array.from({ length: 5 }, () => requireResponsive([hung], 500).catch(String));
+  for (const problem of await Promise.all(calls))
+    expect(problem).toContain(`${hung} is not responding`);
+  await requireResponsive([folder]);
 });

@@ -1,11 +1,14 @@
 /** Finds out whether a host folder has files, and which file system it is on. Writes nothing. */
 
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import type { BigIntStats } from 'node:fs';
 import { opendir, realpath, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import { isEqual } from '../../core/base/equal.ts';
 import { limits } from '../../core/base/limits/limits.ts';
+import { CodedError } from '../../core/model/errors.ts';
 import { type MountEntry, parseMountTable } from '../../formats/mount-table.ts';
 import type {
   FolderLocation,
@@ -35,6 +38,10 @@ export class HostFolderProbe {
   readonly #queue = new SerialQueue();
   readonly #previous = new Map<string, HostFolderOnDisk>();
   #isHanging = false;
+
+  get isHanging(): boolean {
+    return this.#isHanging;
+  }
 
   /** Reports which file system `path` is on and whether it has files. Never rejects. */
   inspect(path: string): Promise<HostFolderOnDisk> {
@@ -116,6 +123,32 @@ async function readMountTable(): Promise<string> {
 
 export async function listMountPoints(): Promise<string[]> {
   return parseMountTable(await readMountTable()).map(({ point }) => point);
+}
+
+/**
+ * Rejects with `volume_failed` if a file system at or below one of the paths does not respond. A
+ * child process makes the call, because it can be killed and a thread cannot. Unlike stat(2),
+ * statfs(2) is not answered from a cache.
+ */
+export async function requireResponsive(
+  paths: readonly string[],
+  timeoutMs: number = limits.hostFolderTimeoutMs,
+): Promise<void> {
+  if (paths.length === 0) return;
+  const inner = parseMountTable(await readMountTable()).flatMap(({ point, type }) =>
+    type !== 'autofs' && paths.some((path) => point.startsWith(`${path}/`)) ? point : [],
+  );
+  for (const path of new Set([...paths, ...inner])) {
+    const child = spawn('stat', ['-f', '--', path], { stdio: 'ignore' });
+    const signal = AbortSignal.timeout(timeoutMs);
+    // Other failures, such as a missing folder, are for the caller's own calls to find.
+    const hasEnded = await once(child, 'exit', { signal }).catch(() => !signal.aborted);
+    if (hasEnded) continue;
+    child.kill('SIGKILL');
+    child.unref();
+    const problem = `the file system of ${path} is not responding; check its disk or server`;
+    throw new CodedError('volume_failed', problem);
+  }
 }
 
 /** Returns the innermost mount that contains `path`. */

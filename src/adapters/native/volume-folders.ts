@@ -254,7 +254,7 @@ export class FileVolumeFolders implements VolumeFolders {
 
   isAnyHung(): boolean {
     const limitMs = performance.now() - limits.hostFolderTimeoutMs;
-    return [...this.#statsSinceMs.values()].some((sinceMs) => sinceMs < limitMs);
+    return this.#probe.isHanging || [...this.#statsSinceMs.values()].some((ms) => ms < limitMs);
   }
 
   /**

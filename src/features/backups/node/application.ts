@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { listMountPoints } from '../../../adapters/native/host-folder-probe.ts';
+import { listMountPoints, requireResponsive } from '../../../adapters/native/host-folder-probe.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
@@ -179,6 +179,7 @@ export class LocalApplication {
     const ignoreAbsence = (error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error;
     };
+    await requireResponsive(folders.hostFolders);
     const [volumes, hostFolders]: [string[], string[]] = [[], []];
     for (const volume of folders.volumes)
       if (await files.locate(volume).catch(ignoreAbsence)) volumes.push(volume);

@@ -11,7 +11,7 @@
 
 import { link, lstat, mkdir, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { listMountPoints } from '../../../adapters/native/host-folder-probe.ts';
+import { listMountPoints, requireResponsive } from '../../../adapters/native/host-folder-probe.ts';
 import { sleep } from '../../../async/sleep.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import { namespaceOf, shortName } from '../../../core/base/namespaces.ts';
@@ -91,6 +91,7 @@ export async function restoreSnapshot(
     if (folders.volumes.length + folders.hostFolders.length === 0)
       throw new CodedError('conflict', `the application uses none of ${saved.join(', ')}`);
     const check = async () => {
+      await requireResponsive(hostFolders);
       if (action.automatic)
         await requireNoData(application, { ...folders, volumes: layout.volumes });
       await refuseRunningUsers(application, host.saved, draft);
@@ -271,8 +272,10 @@ export function replaceData(
   const { agent, signal } = components;
   const plan = { ...folders, application: name };
   let isSaving = false;
-  const replace = (save?: () => Promise<unknown>) => {
+  const replace = async (save?: () => Promise<unknown>) => {
     isSaving = false;
+    // Even with a folder that is not restored, the application could not start again.
+    await requireResponsive([...folders.hostFolders, ...application.folders.hostFolders]);
     progress.step('stopping the application');
     return agent.holds.run(createReplacementHold(plan), async () => {
       await confirm?.();
