@@ -28,6 +28,7 @@ const TIERS = [
   { prefix: 'src/io/fill-folder.test.ts', tier: 'main' },
   { prefix: 'src/io/remove-folder.test.ts', tier: 'main' },
   { prefix: 'src/services/volume-moves/node/copy-programs.test.ts', tier: 'main' },
+  { prefix: 'src/drivers/agent/container-surroundings.test.ts', tier: 'main' },
   { prefix: 'src/drivers/agent/node-devices.test.ts', tier: 'main' },
   { prefix: 'src/cli/api/transport.test.ts', tier: 'main' },
   { prefix: 'src/features/', part: '/e2e/main/', tier: 'main', isRetried: true },

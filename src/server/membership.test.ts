@@ -107,6 +107,7 @@ it('a replica that never had the link learns the URLs from the log', async () =>
     {
       clock,
       logger: silentLogger,
+      loop: new MachineLoop({ clock, logger: silentLogger }),
       store,
       identity: { caPem: membership.identity.caPem, cipher: null },
       core: follower.core,

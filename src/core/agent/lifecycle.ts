@@ -509,7 +509,8 @@ export class InstanceLifecycle {
     instance.isDownloadInterrupted = false;
     this.#crashedStarts.startBegins(instance, nowMs);
     if (isRestart) instance.restartReason = `${report.reason}, restarted`;
-    else if (instance.machineChange) instance.restartReason = `${instance.machineChange}, restarted`;
+    else if (instance.machineChange)
+      instance.restartReason = `${instance.machineChange}, restarted`;
     instance.machineChange = null;
     instance.setState('STARTING', nowMs, {
       restarts: report.restarts + (isRestart ? 1 : 0),

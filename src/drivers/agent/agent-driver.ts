@@ -26,9 +26,7 @@ import type { RuntimeName } from '../../core/model/spec/service.ts';
 import type { FeatureStatus } from '../../features/messages.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
 import { sampleLoads } from '../../services/autoscaling/node/sample-loads.ts';
-import { ContainerSurroundings } from './container-surroundings.ts';
 import { ConditionMonitor } from '../../services/conditions/node/condition-monitor.ts';
-import { RuntimeChecks } from '../../services/conditions/node/runtime-checks.ts';
 import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import { createNetworkHook } from '../../services/connections/node/network-hook.ts';
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
@@ -46,6 +44,7 @@ import type { AgentDriverComponents } from './agent-driver-components.ts';
 import { AssignmentsFile } from './assignments-file.ts';
 import { ENGINE_INPUTS, isFailure } from './check-triggers.ts';
 import { assignmentCompleter, type CompleteAssignment } from './complete-assignment.ts';
+import { ContainerSurroundings } from './container-surroundings.ts';
 import { fetchAssignments } from './damaged-documents.ts';
 import { DiskGuard } from './disk-guard.ts';
 import { HealthChecker } from './health-checker.ts';
@@ -92,7 +91,6 @@ export class AgentDriver {
   readonly holds: VolumeHolds;
   readonly #disk: DiskGuard;
   readonly #conditions: ConditionMonitor;
-  readonly #runtimeChecks: RuntimeChecks;
   readonly #surroundings: ContainerSurroundings;
   readonly #inputs = new InputQueue<AgentInput>((input) => {
     const { clock } = this.#components;
@@ -154,7 +152,11 @@ export class AgentDriver {
       ...this.#devices.variablesOf(assignment),
     }));
     this.complete = complete;
-    this.#surroundings = this.#createSurroundings();
+    this.#surroundings = new ContainerSurroundings({
+      ...components,
+      core: this.core,
+      restartNeeded: (id, reason) => this.#handle({ type: 'restartNeeded', id, reason }),
+    });
     this.#hooks = this.#createHooks();
     this.#runner = this.#createRunner(output, () => this.#checkAddress());
     this.#health = new HealthChecker({ ...components, runtimes: this.#runtimes, complete, output });
@@ -184,7 +186,6 @@ export class AgentDriver {
     const { core, workloads } = this;
     const watched = { ...components, core, runtimes: this.#runtimes, workloads };
     this.#disk = new DiskGuard({ ...watched, failed: this.#failed }, (one) => this.#handle(one));
-    this.#runtimeChecks = this.#createRuntimeChecks();
     this.#conditions = this.#createConditionMonitor();
     this.#parentLink = this.#createParentLink();
   }
@@ -276,18 +277,11 @@ export class AgentDriver {
     return this.core.assignments.some(({ id }) => this.core.runtimeOf(id) === runtime);
   }
 
-  #createRuntimeChecks(): RuntimeChecks {
-    return new RuntimeChecks({
-      ...this.#components,
-      isExpected: (name) => this.#runtimes.find(name) !== undefined || this.#uses(name),
-      changed: () => this.#conditions.check(),
-    });
-  }
-
   #createConditionMonitor(): ConditionMonitor {
     return new ConditionMonitor({
       ...this.#components,
       inspect: () => this.#inspect(),
+      isExpected: (name) => this.#runtimes.find(name) !== undefined || this.#uses(name),
       pingEngine: () => this.#runtimes.ping('container', this.#uses('container')),
       changed: (findings) => this.#handle({ type: 'conditionsChanged', findings }),
     });
@@ -302,7 +296,6 @@ export class AgentDriver {
       ...(this.#file.failure === 'other' && { DiskUnwritable: 'writes to the disk are failing' }),
       ...(this.#file.isHung && { DiskUnwritable: 'a write to the disk is not finishing' }),
       ...meter.inspect?.(),
-      ...this.#runtimeChecks.inspect(),
       ...(badAddress && { AddressMissing: badAddress }),
       ...(volumes.isAnyHung?.() && { VolumeHung: 'the file system of a volume is not responding' }),
       ...(oldDns !== null && { DnsOutdated: oldDns }),
@@ -363,14 +356,6 @@ export class AgentDriver {
       store,
       changed: (devices) => this.#handle({ type: 'devicesChanged', devices }),
       lost: (id, reason) => this.#handle({ type: 'deviceLost', id, reason }),
-    });
-  }
-
-  #createSurroundings(): ContainerSurroundings {
-    return new ContainerSurroundings({
-      ...this.#components,
-      core: this.core,
-      restartNeeded: (id, reason) => this.#handle({ type: 'restartNeeded', id, reason }),
     });
   }
 
@@ -444,11 +429,8 @@ export class AgentDriver {
 
   #handle(input: AgentInput): void {
     if (this.#isClosed) return;
-    if (isFailure(input)) {
-      const runtime = 'id' in input && this.core.runtimeOf(input.id);
-      if (runtime) this.#runtimeChecks.noteFailure(runtime);
-      this.#conditions.investigate();
-    }
+    if (isFailure(input))
+      this.#conditions.investigate('id' in input ? this.core.runtimeOf(input.id) : undefined);
     if (ENGINE_INPUTS.has(input.type)) this.networks.checkEngineRules();
     if (!this.#inputs.take(input)) return;
     this.networks.followInstances();

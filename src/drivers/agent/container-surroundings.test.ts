@@ -74,20 +74,23 @@ function unplug(link: string): void {
 const passed = (...names: string[]) =>
   names.map((name) => ({ source: files.pathOf(name), target: `/dev/${name}` }));
 
-test.each(['devices', 'mounts'])('a device in %s restarts its container if it has a new number', async (field) => {
-  plug('printer', 3);
-  const { check, seen, start } = await startNode({ [field]: passed('printer') });
-  for (const change of [() => unplug('printer'), () => plug('printer', 3)]) {
-    change();
+test.each(['devices', 'mounts'])(
+  'a device in %s restarts its container if it has a new number',
+  async (field) => {
+    plug('printer', 3);
+    const { check, seen, start } = await startNode({ [field]: passed('printer') });
+    for (const change of [() => unplug('printer'), () => plug('printer', 3)]) {
+      change();
+      await check();
+    }
+    expect(seen.reasons).toEqual([]);
+    plug('printer', 5);
     await check();
-  }
-  expect(seen.reasons).toEqual([]);
-  plug('printer', 5);
-  await check();
-  await start();
-  await check();
-  expect(seen.reasons).toEqual([`${files.pathOf('printer')} was plugged in`]);
-});
+    await start();
+    await check();
+    expect(seen.reasons).toEqual([`${files.pathOf('printer')} was plugged in`]);
+  },
+);
 
 test('machine/restart-only-if-startable', async () => {
   plug('printer', 3);

@@ -5,15 +5,17 @@
  *  - machine/restart-only-if-startable: A container is restarted for a device only while all of its
  *    devices are present, so an unplugged printer never stops a till.
  */
-import type { RunningInstance } from '../../core/agent/contract.ts';
+
 import * as z from 'zod/mini';
 import type { MachineLoop, ProbeHandle } from '../../async/machine-loop.ts';
 import { SerialQueue } from '../../async/serial-queue.ts';
 import type { Agent } from '../../core/agent/agent.ts';
+import type { RunningInstance } from '../../core/agent/contract.ts';
 import { isEqual } from '../../core/base/equal.ts';
 import { splitServiceKey } from '../../core/base/parent-key.ts';
-import { type Assignment, reportedReason } from '../../core/model/messages/messages.ts';
+import { reportedReason } from '../../core/model/messages/messages.ts';
 import { toAbsolutePath } from '../../core/model/spec/paths.ts';
+import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { MachineDevices } from '../../ports/devices.ts';
 import type { Meter } from '../../ports/meter.ts';
 import type { Runtime, StartRequest } from '../../ports/runtime.ts';
@@ -130,7 +132,7 @@ export class ContainerSurroundings implements InstanceHook {
   }
 
   /** Resolves to null if the instance copies nothing. */
-  async #readMachine(spec: Partial<Assignment['spec']>): Promise<StartCopies | null> {
+  async #readMachine(spec: Partial<ServiceSpec>): Promise<StartCopies | null> {
     if (spec.runtime !== 'container') return null;
     const isInherited = this.#engine && !spec.dns?.length && !spec.noNetwork && !spec.networkOf;
     const nameServers = isInherited ? this.#components.meter.nameServers?.() : undefined;
@@ -138,7 +140,7 @@ export class ContainerSurroundings implements InstanceHook {
     return nameServers || Object.keys(devices).length > 0 ? { devices, nameServers } : null;
   }
 
-  async #readDevices(spec: Partial<Assignment['spec']>): Promise<DeviceNumbers> {
+  async #readDevices(spec: Partial<ServiceSpec>): Promise<DeviceNumbers> {
     const numbers: Record<string, readonly string[]> = {};
     if (spec.runtime !== 'container') return numbers;
     // A mounted file stays the same device, whereas a mounted folder shows new ones by itself.
@@ -183,7 +185,10 @@ export class ContainerSurroundings implements InstanceHook {
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
 
-  #report({ assignment: { id, spec }, isServing }: RunningInstance, state: SurroundingsState): void {
+  #report(
+    { assignment: { id, spec }, isServing }: RunningInstance,
+    state: SurroundingsState,
+  ): void {
     const { copies, lastDevices = {}, newDevice } = state;
     if (this.#states.get(id) !== state) return; // it has started again
     // A migration or a database that is still initialising may need no name server at all.

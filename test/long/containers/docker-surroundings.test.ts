@@ -55,7 +55,9 @@ inOwnNetwork('containers survive changes of their machine', import.meta.filename
   }, LIMIT_MS);
   firewallTests();
 
-  test('running containers follow a change of the name servers', { timeout: LIMIT_MS }, async () => {
+  test('running containers follow a change of the name servers', {
+    timeout: LIMIT_MS,
+  }, async () => {
     // The test has its own mount and network namespaces.
     const useNameServer = (address: string) =>
       sh(`echo nameserver ${address} > ${site.directory}/resolv.conf`);
@@ -73,7 +75,8 @@ inOwnNetwork('containers survive changes of their machine', import.meta.filename
     await useNameServer('192.0.2.54');
     for (const name of ['till', 'shop']) {
       const query = ['nslookup', '-type=a', '-timeout=1', 'bank.example'];
-      const lookUp = async () => rig.docker('exec', await containerOf(name), ...query).catch(String);
+      const lookUp = async () =>
+        rig.docker('exec', await containerOf(name), ...query).catch(String);
       await expect.poll(lookUp, { timeout: 60_000, interval: 500 }).toContain('192.0.2.7');
     }
     expect([await pidOf('till'), await pidOf('shop')]).toEqual(pids);

@@ -29,7 +29,12 @@ inOwnNetwork('a container gets a device that is plugged in again', import.meta.f
     const devices = [{ source: link, target: '/dev/printer' }];
     const command = ['sh', '-c', READ];
     const spec = { runtime: 'container', image: 'till:1', command, devices, stopGrace: 0 };
-    const manifest = { apiVersion: 'tendril/v1', kind: 'Service', metadata: { name: 'till' }, spec };
+    const manifest = {
+      apiVersion: 'tendril/v1',
+      kind: 'Service',
+      metadata: { name: 'till' },
+      spec,
+    };
     await site.api('root').apply([serviceSchema.parse(manifest)], { dryRun: false });
     const untilRead = (text: string) => {
       const hasRead = async () => {

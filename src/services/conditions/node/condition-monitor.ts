@@ -12,8 +12,10 @@ import { CLOCK_SKEW_MAX_MS } from '../../../core/base/clock-history.ts';
 import { formatDuration } from '../../../core/base/duration.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { type ConditionFindings, ruleOf } from '../../../core/model/conditions.ts';
+import type { RuntimeName } from '../../../core/model/spec/service.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
+import { RuntimeChecks, type RuntimeChecksComponents } from './runtime-checks.ts';
 
 const CHECK_INTERVAL_MS = 10_000;
 const WARNING_LINGER_MS = 300_000;
@@ -21,7 +23,7 @@ const WARNING_LINGER_MS = 300_000;
 const ENGINE_FAILURES_MIN = 2;
 const SKEW_UNITS_MS = [86_400_000, 3_600_000, 60_000];
 
-export interface ConditionMonitorComponents {
+export interface ConditionMonitorComponents extends Omit<RuntimeChecksComponents, 'changed'> {
   readonly loop: MachineLoop;
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
@@ -34,6 +36,7 @@ export interface ConditionMonitorComponents {
 
 export class ConditionMonitor {
   readonly #components: ConditionMonitorComponents;
+  readonly #runtimeChecks: RuntimeChecks;
   /** The present conditions by type, with the last time at which each was seen. */
   readonly #present = new Map<string, { readonly detail: string; readonly seenMs: number }>();
   #reported: ConditionFindings = {};
@@ -45,6 +48,7 @@ export class ConditionMonitor {
 
   constructor(components: ConditionMonitorComponents) {
     this.#components = components;
+    this.#runtimeChecks = new RuntimeChecks({ ...components, changed: () => this.check() });
   }
 
   start(): void {
@@ -87,7 +91,7 @@ export class ConditionMonitor {
     if (this.#probes.length === 0) return;
     const { changed, clock, inspect, logger } = this.#components;
     const seenMs = clock.elapsedMs();
-    const found = new Map(Object.entries(inspect()));
+    const found = new Map(Object.entries({ ...inspect(), ...this.#runtimeChecks.inspect() }));
     if (this.#engineFailures >= ENGINE_FAILURES_MIN)
       found.set('EngineDown', 'the container engine is not responding');
     const skewMs = clock.nowMs() - seenMs - (this.#parentOffsetMs ?? Number.NaN);
@@ -118,7 +122,8 @@ export class ConditionMonitor {
    * Looks for the cause of an instance's failure on the node. At the usual interval, a version
    * would use up its `maxFailures` before the fault is known.
    */
-  investigate(): void {
+  investigate(runtime: RuntimeName | undefined): void {
+    if (runtime) this.#runtimeChecks.noteFailure(runtime);
     for (const probe of this.#probes) probe.wake();
   }
 
