@@ -15,6 +15,7 @@
  */
 
 import { InputQueue } from '../../async/input-queue.ts';
+import type { MachineProbe, ProbeHandle } from '../../async/machine-loop.ts';
 import { Agent, type AgentInit } from '../../core/agent/agent.ts';
 import type { AgentEffect, AgentInput, RebootPhase } from '../../core/agent/contract.ts';
 import type { StoredAssignments } from '../../core/agent/stored-assignments.ts';
@@ -25,9 +26,7 @@ import type { RuntimeName } from '../../core/model/spec/service.ts';
 import type { FeatureStatus } from '../../features/messages.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
 import { sampleLoads } from '../../services/autoscaling/node/sample-loads.ts';
-import { ContainerNameServers } from '../../services/conditions/core/name-servers.ts';
 import { ConditionMonitor } from '../../services/conditions/node/condition-monitor.ts';
-import { RuntimeChecks } from '../../services/conditions/node/runtime-checks.ts';
 import { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import { createNetworkHook } from '../../services/connections/node/network-hook.ts';
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
@@ -45,6 +44,7 @@ import type { AgentDriverComponents } from './agent-driver-components.ts';
 import { AssignmentsFile } from './assignments-file.ts';
 import { ENGINE_INPUTS, isFailure } from './check-triggers.ts';
 import { assignmentCompleter, type CompleteAssignment } from './complete-assignment.ts';
+import { ContainerSurroundings } from './container-surroundings.ts';
 import { fetchAssignments } from './damaged-documents.ts';
 import { DiskGuard } from './disk-guard.ts';
 import { HealthChecker } from './health-checker.ts';
@@ -60,10 +60,8 @@ import { PortTable } from './port-table.ts';
 import { StartTracker } from './start-tracker.ts';
 import type { WorkloadDriver } from './workload-driver.ts';
 
-/** The minimum interval between checks of the free disk space and of the address. */
-const MEASURE_DISK_MS = 10_000;
-/** The longest sleep, so that rare heartbeats or a jump of the clock delay no check for long. */
-const WAKE_MAX_MS = MEASURE_DISK_MS;
+/** The longest sleep, so that rare heartbeats or a jump of the clock delay no deadline for long. */
+const WAKE_MAX_MS = 10_000;
 
 export class AgentDriver {
   readonly core: Agent;
@@ -93,10 +91,7 @@ export class AgentDriver {
   readonly holds: VolumeHolds;
   readonly #disk: DiskGuard;
   readonly #conditions: ConditionMonitor;
-  readonly #runtimeChecks: RuntimeChecks;
-  readonly #nameServers = new ContainerNameServers(
-    () => this.#components.meter.nameServers?.() ?? [],
-  );
+  readonly #surroundings: ContainerSurroundings;
   readonly #inputs = new InputQueue<AgentInput>((input) => {
     const { clock } = this.#components;
     for (const effect of this.core.step(clock.nowMs(), input, clock.elapsedMs()))
@@ -112,7 +107,7 @@ export class AgentDriver {
   #hasFailed = false;
   /** Resolves when the latest save has finished. */
   #saving: Promise<void> = Promise.resolve();
-  #diskMeasuredMs = 0;
+  #probes: readonly ProbeHandle[] = [];
   readonly #findAddress: () => string;
   #address: string | null = null;
   #lacksDockerRules = false;
@@ -158,6 +153,11 @@ export class AgentDriver {
       ...this.#hooks.variablesOf(assignment),
     }));
     this.complete = complete;
+    this.#surroundings = new ContainerSurroundings({
+      ...components,
+      core: this.core,
+      restartNeeded: (id, reason) => this.#handle({ type: 'restartNeeded', id, reason }),
+    });
     this.#hooks = this.#createHooks();
     this.#runner = this.#createRunner(output, () => this.#checkAddress());
     this.#health = new HealthChecker({ ...components, runtimes: this.#runtimes, complete, output });
@@ -187,7 +187,6 @@ export class AgentDriver {
     const { core, workloads } = this;
     const watched = { ...components, core, runtimes: this.#runtimes, workloads };
     this.#disk = new DiskGuard({ ...watched, failed: this.#failed }, (one) => this.#handle(one));
-    this.#runtimeChecks = this.#createRuntimeChecks();
     this.#conditions = this.#createConditionMonitor();
     this.#parentLink = this.#createParentLink();
   }
@@ -215,9 +214,8 @@ export class AgentDriver {
     const restored = { saved, found, diskStops, leases: this.#components.leases?.read() };
     this.#handle({ type: 'restored', ...restored, ...this.#starts.restore(stopped, running) });
     this.networks.adopt();
-    this.#runtimes.detectMissing();
-    this.#conditions.start();
-    this.networks.dockerRules.checkNow();
+    this.#startProbes();
+    this.networks.checkEngineRules();
     this.#devices.refresh();
     await this.workloads?.start();
     await this.#devices.release((id) => !this.core.runtimeOf(id) && !this.workloads?.isRunning(id));
@@ -242,7 +240,7 @@ export class AgentDriver {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#cancelWake?.();
-    this.#runtimes.stopDetection();
+    for (const probe of this.#probes) probe.remove();
     this.#retries.close();
     this.#health.close();
     this.#disk.close();
@@ -253,6 +251,7 @@ export class AgentDriver {
     await closeAll([
       () => this.#parentLink.close(),
       () => this.#saving,
+      () => this.#surroundings.flush(),
       () => this.#usage.close(),
       () => this.workloads?.close(),
       () => this.#contents.close(),
@@ -260,22 +259,30 @@ export class AgentDriver {
     ]);
   }
 
-  #uses(runtime: RuntimeName): boolean {
-    return this.core.assignments.some(({ id }) => this.core.runtimeOf(id) === runtime);
+  #startProbes(): void {
+    if (this.#isClosed) return;
+    const add = (subject: string, everyMs: number, run: MachineProbe['run']) =>
+      this.#components.loop.add({ subject, everyMs, run });
+    this.#measureDisk();
+    this.#checkAddress();
+    this.#probes = [
+      add('the devices', 5_000, () => this.#devices.refresh()),
+      add('the volumes', 10_000, () => this.#measureDisk()),
+      add('the address', 10_000, () => void this.#checkAddress()),
+      add('the runtimes', 30_000, () => this.#runtimes.detectMissing().catch(this.#failed)),
+    ];
+    this.#conditions.start();
   }
 
-  #createRuntimeChecks(): RuntimeChecks {
-    return new RuntimeChecks({
-      ...this.#components,
-      isExpected: (name) => this.#runtimes.find(name) !== undefined || this.#uses(name),
-      changed: () => this.#conditions.check(),
-    });
+  #uses(runtime: RuntimeName): boolean {
+    return this.core.assignments.some(({ id }) => this.core.runtimeOf(id) === runtime);
   }
 
   #createConditionMonitor(): ConditionMonitor {
     return new ConditionMonitor({
       ...this.#components,
       inspect: () => this.#inspect(),
+      isExpected: (name) => this.#runtimes.find(name) !== undefined || this.#uses(name),
       pingEngine: () => this.#runtimes.ping('container', this.#uses('container')),
       changed: (findings) => this.#handle({ type: 'conditionsChanged', findings }),
     });
@@ -284,13 +291,12 @@ export class AgentDriver {
   #inspect(): ConditionFindings {
     const { meter, unlimitedRuntimes = [], volumes } = this.#components;
     const badAddress = this.#address && this.#components.findAddressProblem?.(this.#address);
-    const oldDns = this.#nameServers.findOutdated((id) => this.core.runtimeOf(id) === 'container');
+    const oldDns = this.#surroundings.describeOutdatedDns();
     return {
       // After an error, a file system may refuse writes without calling itself read-only.
       ...(this.#file.failure === 'other' && { DiskUnwritable: 'writes to the disk are failing' }),
       ...(this.#file.isHung && { DiskUnwritable: 'a write to the disk is not finishing' }),
       ...meter.inspect?.(),
-      ...this.#runtimeChecks.inspect(),
       ...(badAddress && { AddressMissing: badAddress }),
       ...(volumes.isAnyHung?.() && { VolumeHung: 'the file system of a volume is not responding' }),
       ...(oldDns !== null && { DnsOutdated: oldDns }),
@@ -365,7 +371,7 @@ export class AgentDriver {
             this.#devices.restore(assigned.flatMap(({ id }) => (running.has(id) ? [] : id))),
         },
         secrets: createSecretHook(this.#secrets, this.complete),
-        features: this.#components.featureHooks,
+        features: [...this.#components.featureHooks, this.#surroundings],
       },
       { releasedWhenStopped: ['secrets', 'devices'] },
     );
@@ -424,12 +430,9 @@ export class AgentDriver {
 
   #handle(input: AgentInput): void {
     if (this.#isClosed) return;
-    if (isFailure(input)) {
-      const runtime = 'id' in input && this.core.runtimeOf(input.id);
-      if (runtime) this.#runtimeChecks.noteFailure(runtime);
-      this.#conditions.investigate();
-    }
-    if (ENGINE_INPUTS.has(input.type)) this.networks.dockerRules.checkNow();
+    if (isFailure(input))
+      this.#conditions.investigate('id' in input ? this.core.runtimeOf(input.id) : undefined);
+    if (ENGINE_INPUTS.has(input.type)) this.networks.checkEngineRules();
     if (!this.#inputs.take(input)) return;
     this.networks.followInstances();
     this.#sleep();
@@ -457,11 +460,6 @@ export class AgentDriver {
         roundTripMs: parent.roundTripMs?.(),
         position: meter.position?.(),
       });
-      if (Math.abs(clock.nowMs() - this.#diskMeasuredMs) >= MEASURE_DISK_MS) {
-        this.#measureDisk();
-        this.#checkAddress();
-      }
-      this.#devices.refresh();
       this.#handle({ type: 'timePassed' });
     });
   }
@@ -476,9 +474,8 @@ export class AgentDriver {
   }
 
   #measureDisk(): void {
-    const { clock, logger, meter } = this.#components;
+    const { logger, meter } = this.#components;
     const wasFull = this.core.isDiskFull;
-    this.#diskMeasuredMs = clock.nowMs();
     const freeBytes = this.#file.failure === 'disk-full' ? 0 : meter.freeDiskBytes();
     this.#handle({ type: 'diskMeasured', freeBytes });
     if (this.core.isDiskFull && !wasFull)
@@ -553,7 +550,6 @@ export class AgentDriver {
   #start(effect: Extract<AgentEffect, { type: 'startInstance' }>): void {
     const { id } = effect.assignment;
     this.#earlyExits.set(id, null);
-    if (!this.#init.lacksEngine) this.#nameServers.noteStart(effect.assignment);
     this.#runner
       .start(effect, (input) => this.#handle(input))
       .then((outcome) => {
