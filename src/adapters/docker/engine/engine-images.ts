@@ -123,8 +123,9 @@ export class EngineImages {
   ): Promise<Result<unknown, string>> {
     const response = await this.#requests.stream({ ...call, method: 'POST', signal });
     if (response.statusCode !== 200) return refused(refusalMessage(await readRefusal(response)));
-    for await (const { error } of jsonLines(progressLineSchema, response)) {
-      if (error !== undefined) return refused(error);
+    for await (const { error, errorDetail } of jsonLines(progressLineSchema, response)) {
+      if (errorDetail || error !== undefined)
+        return refused(errorDetail?.message ?? error ?? 'the engine gave no reason');
       onProgress();
     }
     return ok(null);

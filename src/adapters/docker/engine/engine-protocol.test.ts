@@ -1,11 +1,17 @@
 /** Tests the parts of the protocol that need no engine. */
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import * as z from 'zod/mini';
 import { parseImageReference } from '../../../core/model/spec/image-name.ts';
 import { containerExit, startRefusal } from '../container-exit.ts';
-import { jsonLines } from './engine-http.ts';
+import { EngineHttp, jsonLines } from './engine-http.ts';
+import { EngineImages } from './engine-images.ts';
 import { engineSocketPath } from './engine-socket.ts';
 import { LogFrames, timedPayloadOf, timedTerminalOutputOf } from './log-frames.ts';
 
@@ -136,4 +142,22 @@ test('reads JSON lines, in chunks of any size', async () => {
       },
     ),
   );
+});
+
+test.each([
+  [{ errorDetail: { message: 'denied' } }, 'denied'],
+  [{ error: 'denied' }, 'denied'],
+  [{ errorDetail: { code: 500 } }, 'the engine gave no reason'],
+])('a pull fails with the progress line %j', async (line, error) => {
+  const folder = await mkdtemp(join(tmpdir(), 'tendril-engine-'));
+  const lines = `{"status":"Pulling"}\n${JSON.stringify(line)}\n`;
+  const server = createServer((_, response) => response.end(lines)).listen(join(folder, 'socket'));
+  onTestFinished(() => {
+    server.close();
+    return rm(folder, { recursive: true });
+  });
+  await once(server, 'listening');
+  const images = new EngineImages(new EngineHttp(join(folder, 'socket')));
+  const transfer = { onProgress: () => undefined, signal: new AbortController().signal };
+  expect(await images.pull('till:1', null, transfer)).toEqual({ ok: false, error });
 });

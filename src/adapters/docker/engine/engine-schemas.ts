@@ -134,6 +134,8 @@ export const imageListSchema = z.array(
 
 /** One line of POST /images/create and POST /images/load. */
 export const progressLineSchema = z.looseObject({
+  errorDetail: z.nullish(z.looseObject({ message: z.optional(text) })),
+  /** Deprecated since API 1.48, but Podman's own endpoints send nothing else. */
   error: z.optional(text),
 });
 
