@@ -2,7 +2,8 @@
  * The images that were pushed to this orchestrator, or that it has resolved in a registry.
  *
  *  - images/own-namespace-only: A namespace can use an image or a layer only if it has uploaded the
- *    bytes, or downloaded them with its own login. Knowing a digest grants nothing.
+ *    bytes, or downloaded them with a login that it owns or was granted. Knowing a digest grants
+ *    nothing.
  */
 
 import { NO_USE } from '../../../core/capacity/quota-use.ts';

@@ -6,6 +6,10 @@ export const imageLimits = {
   imageTags: 32,
   /** Images that one namespace looks up in registries at the same time. Protects memory. */
   registryLookups: 32,
+  /** How long a credential helper may run. Protects `apply` and downloads from one that hangs. */
+  credentialHelperMs: 10_000,
+  /** Output of a credential helper. Protects memory. */
+  credentialHelperBytes: 64 * 1024,
   /** Layers of one image, as in Docker. Protects nodes, which mount all of them. */
   imageLayers: 127,
   /** Architectures of one image. Protects snapshots. */

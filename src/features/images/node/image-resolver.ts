@@ -21,17 +21,21 @@ import {
   ociConfigSchema,
   parseDocument,
 } from '../core/oci.ts';
+import type { CredentialPrograms } from './credential-programs.ts';
 import {
+  fixedLogin,
+  type LoginSource,
+  NO_LOGIN,
   NoRouteToRegistry,
   type Registries,
   RegistryClient,
-  type RegistryLogin,
 } from './registry-client.ts';
 import { findSigningKeys } from './signatures.ts';
 
 export interface ImageResolverComponents {
   readonly core: Pick<Orchestrator, 'state'>;
   readonly registries: Registries;
+  readonly helpers: CredentialPrograms;
   /** The known nodes that can run containers. */
   readonly nodes: () => readonly SummaryGroup[];
   /** Returns null while this replica does not hold the voters' key. */
@@ -66,15 +70,15 @@ export class ImageResolver {
 
   /** Prefers the namespace's own tag, as an engine prefers the image that it already has. */
   async resolve(query: ImageQuery): Promise<ImageResolution> {
-    const { core, registries } = this.#components;
+    const { core, helpers, registries } = this.#components;
     const { image: name, imagePullPolicy: policy, namespace } = query;
     const table = core.state.part(ImageTable);
     const known = table.findTagged(namespace, normaliseImage(name));
-    const isMoving =
-      policy === undefined ? locateImage(name).version === 'latest' : policy === 'always';
+    const { host, version } = locateImage(name);
+    const isMoving = policy === undefined ? version === 'latest' : policy === 'always';
     // A third party may own the name of a pushed image in a public registry.
     const isCurrent = known && (known.pushedWith || !isMoving);
-    if (isCurrent || policy === 'never' || !registries.allows(name))
+    if (isCurrent || policy === 'never' || !registries.allows(host))
       return { image: known && (await this.complete(known, query)) };
     const pushed = table
       .all(namespace)
@@ -95,13 +99,13 @@ export class ImageResolver {
           warning: `using the stored ${name}. ${error.message}`,
         };
       // An outage must not make sites depend on their engines' images, or send them a login.
-      const { host } = locateImage(name);
       const hasWorked = table
         .all(namespace)
         .some((one) => !one.pushedWith && locateImage(one.name).host === host);
       const nodes = this.#components.nodes();
       const lacksEngines = nodes.length > 0 && nodes.every(({ lacksEngine }) => lacksEngine);
-      if (hasWorked || lacksEngines || query.imageLogin || !(error instanceof NoRouteToRegistry))
+      const hasLogin = query.imageLogin !== undefined || helpers.find(namespace, name) !== null;
+      if (hasWorked || lacksEngines || hasLogin || !(error instanceof NoRouteToRegistry))
         throw error;
       return { warning: `${host} is unreachable, so each node's engine must already have ${name}` };
     }
@@ -111,10 +115,12 @@ export class ImageResolver {
   async pull(query: ImageQuery): Promise<ResolvedImage> {
     const { namespace } = query;
     const name = normaliseImage(query.image);
+    const table = this.#components.core.state.part(ImageTable);
+    const tagged = table.findTagged(namespace, name);
     const { digest, platforms } = await this.#lookUp(query, (client) =>
-      readPlatforms(client, name),
+      readPlatforms(client, name, tagged),
     );
-    const known = this.#components.core.state.part(ImageTable).get({ namespace, digest });
+    const known = table.get({ namespace, digest });
     return this.complete(
       { signedBy: known?.signedBy ?? [], namespace, digest, name, platforms },
       query,
@@ -147,6 +153,12 @@ export class ImageResolver {
     return new RegistryClient(this.#components.registries, init);
   }
 
+  /** The secret that the image was resolved with, unless a credential helper has replaced it. */
+  recallLogin(known: ResolvedImage | undefined, name: string): string | undefined {
+    const hasHelper = known && this.#components.helpers.find(known.namespace, name);
+    return hasHelper ? undefined : loginFor(known, name);
+  }
+
   /** Adds the query's name and login, and the signatures that the namespace requires. */
   async complete(known: ResolvedImage, query: ImageQuery): Promise<ResolvedImage> {
     const { digest, namespace, platforms, pushedWith } = known;
@@ -157,7 +169,7 @@ export class ImageResolver {
         : [];
     const signedBy = [...known.signedBy, ...found.map(sha256)];
     const name = normaliseImage(query.image);
-    const login = query.imageLogin ?? loginFor(known, name);
+    const login = query.imageLogin ?? this.recallLogin(known, name);
     const image = { namespace, digest, name, platforms, login, pushedWith, signedBy };
     this.requireSignature(image);
     return image;
@@ -187,8 +199,9 @@ export class ImageResolver {
       .flat();
   }
 
-  #readLogin({ image, imageLogin, resources }: ImageQuery): RegistryLogin | null {
-    if (imageLogin === undefined) return null;
+  #readLogin({ image, imageLogin, namespace, resources }: ImageQuery): LoginSource {
+    if (imageLogin === undefined)
+      return this.#components.helpers.find(namespace, image) ?? NO_LOGIN;
     const providers = providersOf(resources ?? this.#components.core.state, imageLogin);
     const secret = providers.find(({ name }) => name === imageLogin) ?? providers[0];
     if (!secret)
@@ -198,12 +211,23 @@ export class ImageResolver {
     const [{ password = '', username = '' } = {}] = JSON.parse(
       cipher.open(secret.spec.text),
     ) as SecretValues[];
-    return { username, password };
+    return fixedLogin({ username, password });
   }
 }
 
-async function readPlatforms(client: RegistryClient, name: string) {
-  const { digest, text } = await client.read('manifests', locateImage(name).version);
+/** The registry's word can confirm the namespace's own tag, but any other digest is computed. */
+async function readPlatforms(
+  client: RegistryClient,
+  name: string,
+  tagged: ResolvedImage | undefined,
+): Promise<Pick<ResolvedImage, 'digest' | 'platforms'>> {
+  const { version } = locateImage(name);
+  if (tagged && !tagged.pushedWith && (await client.isCurrent(version, tagged.digest)))
+    return {
+      digest: tagged.digest,
+      platforms: tagged.platforms.map(({ architecture, manifest }) => ({ architecture, manifest })),
+    };
+  const { digest, text } = await client.read('manifests', version);
   const document = parseDocument(indexOrManifestSchema, text, `the manifest of ${name}`);
   const platforms = 'manifests' in document ? listPlatforms(document.manifests) : [];
   if ('config' in document) {

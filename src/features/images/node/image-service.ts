@@ -17,13 +17,13 @@ import {
   type ImagePlatform,
   type ImageRecord,
   ImageTable,
-  loginFor,
   type ResolvedImage,
 } from '../core/image-table.ts';
 import { findAssignedImages, findUsedDownloads } from '../core/image-uses.ts';
 import { choosePlatform, normaliseImage } from '../core/names.ts';
 import type { DownloadStatus, ImageKey, ImagePull, ImagePush, ImageView } from '../core/schema.ts';
 import { listContainerNodes, listImages, type StoredParentImage } from '../core/views.ts';
+import { CredentialPrograms } from './credential-programs.ts';
 import { ImagePinner } from './image-pinner.ts';
 import { ImageResolver } from './image-resolver.ts';
 import { type FileSizes, ImageStore, measureInRegistry } from './image-store.ts';
@@ -53,11 +53,15 @@ export class ImageService implements ImageBackend {
 
   /** `directory` is the machine's data directory. */
   constructor(components: ImageServiceComponents, directory: string) {
-    const { blobs, clock, core, driver, identity, parent } = components;
+    const { blobs, clock, core, driver, identity, logger, parent } = components;
     const registries = new Registries(clock, process.env);
+    const helpers = new CredentialPrograms(process.env);
+    for (const entry of helpers.invalid)
+      logger.warn({ entry }, 'TENDRIL_REGISTRY_HELPERS expects REGISTRY=HELPER[:NAMESPACE]');
     const resolver = new ImageResolver({
       core,
       registries,
+      helpers,
       nodes: () => listContainerNodes(core.viewContext(clock.nowMs())),
       cipher: () => identity.cipher,
     });
@@ -139,7 +143,8 @@ export class ImageService implements ImageBackend {
   async resolve({ ifMissing, login, name, namespace }: ImagePull) {
     const table = this.#components.core.state.part(ImageTable);
     const known = table.findTagged(namespace, normaliseImage(name));
-    const imageLogin = login === undefined ? loginFor(known, name) : fullName(login, namespace);
+    const imageLogin =
+      login === undefined ? this.#resolver.recallLogin(known, name) : fullName(login, namespace);
     const image =
       ifMissing && known
         ? known

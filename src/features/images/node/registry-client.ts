@@ -1,6 +1,9 @@
 /**
  * Reads from one repository of a registry, following "Pull" in the OCI Distribution Specification
  * 1.1, with basic authentication and Docker's token authentication.
+ *
+ *  - images/login-stays-home: A login goes only to the image's registry, and to the token server
+ *    that this registry names. A host that it redirects to gets at most an anonymous token.
  */
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import * as z from 'zod/mini';
@@ -22,6 +25,9 @@ const ACCEPT = [
   'application/vnd.docker.distribution.manifest.v2+json',
 ].join();
 const REDIRECTS_MAX = 5;
+const DOCKER_HUB_API = 'registry-1.docker.io';
+/** The user name which says that the password is an OAuth refresh token. */
+const IDENTITY_TOKEN = '<token>';
 /** The bounds of the back-off after a response with status 429. */
 const BACK_OFF_MS = { default: 10_000, max: 600_000 };
 
@@ -35,6 +41,30 @@ export class NoRouteToRegistry extends CodedError {}
 
 export type RegistryLogin = Pick<ImageLogin, 'password' | 'username'>;
 
+/** Where a client gets its login. */
+export interface LoginSource {
+  /** Logins with the same account share a registry's rate limit. */
+  readonly account: string;
+  /** What to do if the registry denies access. */
+  readonly advice: string;
+  /** Called whenever the registry asks for a login, because the previous one may have expired. */
+  read(): Promise<RegistryLogin | null>;
+}
+
+export function fixedLogin(login: RegistryLogin): LoginSource {
+  return {
+    account: JSON.stringify([login.username, login.password]),
+    advice: 'check its imageLogin',
+    read: async () => login,
+  };
+}
+
+export const NO_LOGIN: LoginSource = {
+  account: '',
+  advice: 'check its name, or set imageLogin',
+  read: async () => null,
+};
+
 /** The settings and the back-offs that all requests of an orchestrator to registries share. */
 export class Registries {
   readonly #clock: Clock;
@@ -47,10 +77,10 @@ export class Registries {
     this.#env = env;
   }
 
-  /** Whether the operator lets this orchestrator contact the image's registry. */
-  allows(image: string): boolean {
+  /** Whether the operator lets this orchestrator contact the registry. */
+  allows(host: string): boolean {
     const list = this.#env.TENDRIL_REGISTRIES;
-    return list === undefined || isListed(list, locateImage(image).host);
+    return list === undefined || isListed(list, host === DOCKER_HUB_API ? DOCKER_HUB : host);
   }
 
   /** As in Docker, a registry on loopback needs no TLS. */
@@ -78,8 +108,20 @@ function isListed(list: string, host: string): boolean {
 
 export interface RegistryClientInit {
   readonly image: string;
-  readonly login: RegistryLogin | null;
+  readonly login: LoginSource;
   readonly signal: AbortSignal;
+}
+
+interface RegistryRequest {
+  readonly method?: 'HEAD' | 'POST';
+  readonly headers?: OutgoingHttpHeaders;
+  readonly body?: string;
+}
+
+interface RegistryResponse {
+  /** Where the redirects have ended. */
+  readonly url: URL;
+  readonly response: IncomingMessage;
 }
 
 /**
@@ -91,14 +133,15 @@ export class RegistryClient {
   readonly #registries: Registries;
   readonly #init: RegistryClientInit;
   readonly #base: URL;
-  #authorization: string | undefined;
+  /** The `Authorization` header for each host that has asked for one. */
+  readonly #authorizations = new Map<string, string | undefined>();
   #hasConnected = false;
 
   constructor(registries: Registries, init: RegistryClientInit) {
     const { host, path } = locateImage(init.image);
-    const base = `https://${host === DOCKER_HUB ? 'registry-1.docker.io' : host}/v2/${path}/`;
+    const base = `https://${host === DOCKER_HUB ? DOCKER_HUB_API : host}/v2/${path}/`;
     if (!URL.canParse(base)) throw new CodedError('image_not_found', `${host} is not a valid host`);
-    if (!registries.allows(init.image))
+    if (!registries.allows(host))
       throw new NoRouteToRegistry('image_unavailable', `${host} is not in TENDRIL_REGISTRIES`);
     this.image = init.image;
     this.#registries = registries;
@@ -116,6 +159,18 @@ export class RegistryClient {
         `${this.image}: the registry sent ${digest} for ${version}`,
       );
     return { bytes, digest, text: bytes.toString() };
+  }
+
+  /**
+   * Whether the registry says that the tag still names this digest. Unlike `read`, this does not
+   * count as a pull at Docker Hub. False also if the registry does not say.
+   */
+  async isCurrent(tag: string, digest: string): Promise<boolean> {
+    const request = { method: 'HEAD', headers: { accept: ACCEPT } } as const;
+    const result = await this.#request(`manifests/${tag}`, request);
+    const { headers, statusCode } = result.response.destroy();
+    if (statusCode === 429) this.#requireSuccess(result);
+    return statusCode === 200 && headers['docker-content-digest'] === digest;
   }
 
   /** Streams a blob from byte `from` on. The caller verifies it. */
@@ -145,56 +200,79 @@ export class RegistryClient {
   }
 
   async #get(path: string, headers: OutgoingHttpHeaders): Promise<IncomingMessage> {
-    this.#checkBackOff();
-    const send = () => this.#follow(new URL(path, this.#base), headers, this.#authorization);
-    let response = await send();
-    if (response.statusCode === 401) {
-      this.#authorization = await this.#authenticate(response.destroy());
-      response = await send();
-    }
-    return this.#requireSuccess(response);
+    return this.#requireSuccess(await this.#request(path, { headers }));
   }
 
-  async #authenticate({ headers }: IncomingMessage): Promise<string | undefined> {
-    const { login } = this.#init;
-    const pair = login && Buffer.from(`${login.username}:${login.password}`).toString('base64');
-    const basic = pair ? `Basic ${pair}` : undefined;
-    const challenge = headers['www-authenticate'] ?? '';
-    const realm = /\brealm="([^"]*)"/i.exec(challenge)?.[1] ?? '';
-    if (!/^bearer /i.test(challenge) || !URL.canParse(realm)) return basic;
-    const url = new URL(realm);
-    url.searchParams.set('service', /\bservice="([^"]*)"/i.exec(challenge)?.[1] ?? '');
-    url.searchParams.set('scope', `repository:${locateImage(this.image).path}:pull`);
-    const body = await this.#readBody(this.#requireSuccess(await this.#follow(url, {}, basic)));
+  /** Responds to one challenge of each host on the way. */
+  async #request(path: string, request: RegistryRequest): Promise<RegistryResponse> {
+    this.#checkBackOff();
+    for (const challengers = new Set<string>(); ; ) {
+      const result = await this.#follow(new URL(path, this.#base), request, this.#authorizations);
+      const { host } = result.url;
+      const isRepeated = challengers.has(host) || challengers.size > REDIRECTS_MAX;
+      if (result.response.statusCode !== 401 || isRepeated) return result;
+      challengers.add(host);
+      result.response.destroy();
+      this.#authorizations.set(host, await this.#authenticate(result));
+    }
+  }
+
+  async #authenticate({ response, url }: RegistryResponse): Promise<string | undefined> {
+    const isOwn = url.host === this.#base.host;
+    if (!isOwn && !this.#registries.allows(url.host)) {
+      const problem = `redirects to ${url.host}, which is not in TENDRIL_REGISTRIES`;
+      throw new CodedError('image_refused', `${this.image}: its registry ${problem}`);
+    }
+    const login = isOwn ? await this.#init.login.read() : null;
+    const challenge = parseChallenge(response.headers['www-authenticate'] ?? '', url);
+    if (!challenge) return basicAuthorizationOf(login);
+    const { realm, request } = createTokenRequest(challenge, login);
+    const basic = new Map([[realm.host, basicAuthorizationOf(login)]]);
+    const granted = await this.#follow(realm, request, basic);
+    // OAuth refuses an expired token with status 400 (RFC 6749, section 5.2).
+    if (request.body && granted.response.statusCode === 400) {
+      granted.response.destroy();
+      throw this.#refusal(url);
+    }
+    const body = await this.#readBody(this.#requireSuccess({ response: granted.response, url }));
     const { data } = tokenSchema.safeParse(parseJson(body.toString()));
     return `Bearer ${data?.token ?? data?.access_token}`;
   }
 
-  /** Follows redirects. Only the first server gets the credentials, or may ask for them. */
-  async #follow(first: URL, headers: OutgoingHttpHeaders, authorization: string | undefined) {
+  /** Follows redirects. Each host gets only its own authorization, and only the first a body. */
+  async #follow(
+    first: URL,
+    request: RegistryRequest,
+    authorizations: ReadonlyMap<string, string | undefined>,
+  ): Promise<RegistryResponse> {
     for (let url = first, count = 0; ; count += 1) {
-      const isFirstHost = url.host === first.host;
-      const credentials = authorization && isFirstHost ? { authorization } : {};
-      const response = await this.#send(url, { ...headers, ...credentials });
+      const authorization = authorizations.get(url.host);
+      const headers = { ...request.headers, ...(authorization && { authorization }) };
+      const response = await this.#send(url, { ...request, headers });
       const { location } = response.headers;
-      if (!isFirstHost) delete response.headers['www-authenticate'];
-      if (Math.floor((response.statusCode ?? 0) / 100) !== 3 || !location) return response;
+      if (Math.floor((response.statusCode ?? 0) / 100) !== 3 || !location) return { response, url };
       response.destroy();
       if (count === REDIRECTS_MAX || !URL.canParse(location, url.href))
         throw this.#failure(new Error('invalid or too many redirects'));
       url = new URL(location, url);
+      if (request.body && url.host !== first.host)
+        throw new CodedError(
+          'image_refused',
+          `${this.image}: its token server redirects the login`,
+        );
     }
   }
 
-  async #send(to: URL, headers: OutgoingHttpHeaders): Promise<IncomingMessage> {
+  async #send(to: URL, request: RegistryRequest): Promise<IncomingMessage> {
     // Otherwise any registry could direct requests to plain services next to the orchestrator.
     const mayBePlain = [this.#base, to].every((url) => this.#registries.allowsPlainHttp(url));
     if (to.protocol !== 'https:' && !mayBePlain)
       throw new CodedError('image_refused', `${this.image}: ${to.origin} does not use TLS`);
     try {
       const response = await sendRequest({
+        ...request,
         to,
-        headers: { ...headers, 'user-agent': 'tendril' },
+        headers: { ...request.headers, 'user-agent': 'tendril' },
         isExternal: true,
         idleTimeoutMs: limits.blobIdleMs,
         signal: this.#init.signal,
@@ -211,29 +289,31 @@ export class RegistryClient {
       if (!mayBePlain)
         throw this.#failure(new Error('no TLS; to allow that, set TENDRIL_INSECURE_REGISTRIES'));
       this.#base.protocol = to.protocol = 'http:';
-      return this.#send(to, headers);
+      return this.#send(to, request);
     }
   }
 
-  #requireSuccess(response: IncomingMessage): IncomingMessage {
+  #requireSuccess({ response, url }: RegistryResponse): IncomingMessage {
     const { headers, statusCode: status } = response;
     if (status === 200 || status === 206) return response;
     response.destroy();
     if (status === 404) throw new CodedError('image_not_found', this.image);
-    if (status === 401 || status === 403) {
-      const advice = this.#init.login
-        ? 'check its imageLogin'
-        : 'check its name, or set imageLogin';
-      throw new CodedError('image_refused', `${this.image}: ${advice}`);
-    }
+    if (status === 401 || status === 403) throw this.#refusal(url);
     if (status === 429) this.#registries.backOff(this.#account, headers['retry-after']);
     this.#checkBackOff();
     throw this.#failure(new Error(`status ${status}`));
   }
 
+  #refusal({ host }: URL): CodedError {
+    const advice =
+      host === this.#base.host
+        ? this.#init.login.advice
+        : `its registry redirects to ${host}, which gets no login; check the name, or use that registry in it`;
+    return new CodedError('image_refused', `${this.image}: ${advice}`);
+  }
+
   get #account(): string {
-    const { login } = this.#init;
-    return JSON.stringify([this.#base.host, login?.username, login?.password]);
+    return `${this.#base.host} ${this.#init.login.account}`;
   }
 
   #checkBackOff(): void {
@@ -263,4 +343,51 @@ export class RegistryClient {
       error,
     );
   }
+}
+
+interface TokenChallenge {
+  readonly realm: URL;
+  readonly service: string;
+  readonly scopes: readonly string[];
+}
+
+/** Returns null unless the server at `url` asks for a token. */
+function parseChallenge(header: string, url: URL): TokenChallenge | null {
+  const read = (name: string) => new RegExp(`\\b${name}="([^"]*)"`, 'i').exec(header)?.[1] ?? '';
+  if (!/^bearer /i.test(header) || !URL.canParse(read('realm'))) return null;
+  // After a redirect, the repository may have another name than in the image.
+  const [, path] = /\/v2\/(.+)\/(?:manifests|blobs|referrers)\/[^/]+$/.exec(url.pathname) ?? [];
+  const scopes = new Set([path && `repository:${path}:pull`, ...read('scope').split(' ')]);
+  return {
+    realm: new URL(read('realm')),
+    service: read('service'),
+    scopes: [...scopes].flatMap((scope) => scope || []),
+  };
+}
+
+/** Follows "Token Authentication" and "OAuth2 Token Authentication" of CNCF Distribution. */
+function createTokenRequest(
+  { realm, scopes, service }: TokenChallenge,
+  login: RegistryLogin | null,
+): { readonly realm: URL; readonly request: RegistryRequest } {
+  if (login?.username !== IDENTITY_TOKEN) {
+    const url = new URL(realm);
+    url.searchParams.set('service', service);
+    for (const scope of scopes) url.searchParams.append('scope', scope);
+    return { realm: url, request: {} };
+  }
+  const form = new URLSearchParams({
+    grant_type: 'refresh_token',
+    refresh_token: login.password,
+    client_id: 'tendril',
+    service,
+    scope: scopes.join(' '),
+  });
+  const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+  return { realm, request: { method: 'POST', headers, body: form.toString() } };
+}
+
+function basicAuthorizationOf(login: RegistryLogin | null): string | undefined {
+  if (!login || login.username === IDENTITY_TOKEN) return undefined;
+  return `Basic ${Buffer.from(`${login.username}:${login.password}`).toString('base64')}`;
 }
