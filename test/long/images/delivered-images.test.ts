@@ -1,13 +1,17 @@
 /** How Docker and Podman get the images that the orchestrator has delivered (ADR 0108). */
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { ContainerRuntime } from '../../../src/adapters/docker/container-runtime.ts';
 import { deliveredNameOf } from '../../../src/adapters/docker/images/delivered-names.ts';
+import { PulledImages } from '../../../src/adapters/docker/images/pulled-images.ts';
 import { components } from '../../../src/adapters/docker/testing.ts';
+import { MemoryDisk } from '../../../src/adapters/memory/disk.ts';
+import { MemoryStore } from '../../../src/adapters/memory/store.ts';
 import { hashOf } from '../../../src/cli/file-hash.ts';
 import { serviceSpecSchema } from '../../../src/core/model/spec/service.ts';
 import type { LocalImage } from '../../../src/ports/local-image.ts';
@@ -127,6 +131,58 @@ describe.each<[string, 'pull' | 'load', () => Promise<EngineRig>]>([
     const name = `127.0.0.1:${Object(registry.address()).port}/thief:1`;
     await expect(run('d-2', name)).rejects.toThrow('is not on the node');
     await expect(runtime.stage(requestOf('d-2', name))).rejects.toThrow('is not on the node');
+  });
+
+  test('docker/durable-images: two images that share a layer are repaired after a power cut', async () => {
+    const shared = [
+      { path: 'etc/release', text: 'whole' },
+      { path: 'cut', text: 'whole' },
+    ];
+    const sibling = (path: string) => writeImage(folder, base, shared, [{ path }]);
+    const [first, second] = [await sibling('first'), await sibling('second')];
+    const intact = await build('spared');
+    for (const tag of ['1', '2']) await rig.makeBusyboxImage(`own:${tag}`, tag);
+    await rig.docker('tag', 'own:2', 'own:1');
+    const listUntagged = () => rig.docker('images', '--quiet', '--filter', 'dangling=true');
+    const untagged = await listUntagged();
+    expect(untagged).not.toBe('');
+    /** Starts a runtime that finds the transfers of these images unfinished. */
+    const restart = async (...images: LocalImage[]) => {
+      const store = new MemoryStore(new MemoryDisk(components.clock));
+      const { unsynced } = new PulledImages(store);
+      for (const image of images) {
+        await runtime.stage(requestOf('e-0', image));
+        await unsynced.begin(deliveredNameOf(image.config.sha256), null);
+      }
+      await runtime.close();
+      const init = { node: 'n1', dockerHost: rig.dockerHost };
+      runtime = new ContainerRuntime({ ...components, images: new PulledImages(store) }, init);
+      await runtime.open({ exited: () => undefined });
+    };
+
+    await restart(first, second);
+    const empty = [
+      '-name',
+      'cut',
+      '-type',
+      'f',
+      '-print',
+      '-execdir',
+      'truncate',
+      '-s0',
+      'etc/release',
+      ';',
+    ];
+    expect(
+      execFileSync('find', [join(dirname(rig.socketPath), 'data'), ...empty]),
+    ).not.toHaveLength(0);
+    expect(await Promise.all([run('e-1', first), run('e-2', second)])).toEqual(['whole', 'whole']);
+    expect(await listUntagged()).toBe(untagged);
+
+    await restart(intact);
+    await rm(intact.config.path); // so it cannot be sent again
+    expect(await run('e-3', intact)).toBe('spared');
+    expect(await rig.docker('ps', '--all')).not.toContain('verify');
   });
 
   test('refuses a damaged layer and another architecture', async () => {

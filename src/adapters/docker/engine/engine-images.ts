@@ -1,7 +1,7 @@
 /** The calls of the Docker Engine API for images. See engine-api.ts. */
+import { randomUUID } from 'node:crypto';
 import type { Readable } from 'node:stream';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
-import { CodedError } from '../../../core/model/errors.ts';
 import { parseImageReference } from '../../../core/model/spec/image-name.ts';
 import type { ImageLogin } from '../../../core/model/spec/secrets.ts';
 import {
@@ -78,20 +78,13 @@ export class EngineImages {
   }
 
   /**
-   * Whether the image's files differ from its layers' checksums. The API has no call for this, but
-   * engines check each file when they export an image. Rejects if they have no space for the
-   * export.
+   * With containerd's store, a lease keeps the layers of an interrupted pull for hours. A prune
+   * ends these leases whatever its filter (moby, daemon/containerd/image_prune.go), and this filter
+   * matches no image. A refusal, as during another prune, is ignored.
    */
-  async isDamaged(image: string): Promise<boolean> {
-    const response = await this.#requests.stream({ method: 'GET', path: `${pathOf(image)}/get` });
-    if (response.statusCode === 200 || response.statusCode === 404) {
-      // Engines write the whole archive to a temporary folder before they respond.
-      response.destroy();
-      return false;
-    }
-    const message = refusalMessage(await readRefusal(response));
-    if (!/no space left|quota exceeded/i.test(message)) return true;
-    throw new CodedError('disk_full', `cannot verify the image after a restart (${message})`);
+  async releaseInterruptedPulls(): Promise<void> {
+    const filters = JSON.stringify({ label: [randomUUID()] });
+    await this.#requests.call({ method: 'POST', path: '/images/prune', query: { filters } });
   }
 
   /** Pulls an image from its registry. A refusal carries the engine's message. */

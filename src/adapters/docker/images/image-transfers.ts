@@ -61,13 +61,13 @@ export class ImageTransfers {
     if (isDeliveredName(image))
       throw new CodedError('image_not_found', `${image} is a reserved name`);
     const key = JSON.stringify([image, login]);
-    const pull = () => this.#durable.receive(image, () => this.#pull(image, login));
+    const pull = () => this.#durable.receive({ name: image }, () => this.#pull(image, login));
     await this.#share(key, pull, signal);
   }
 
   /** See `DurableImages.recover`. */
   recover(image: string, signal: AbortSignal): Promise<void> {
-    return unlessStopped(this.#durable.recover(image), signal);
+    return unlessStopped(this.#durable.recover({ name: image }), signal);
   }
 
   /** Ensures that the engine has the image under `deliveredNameOf`. */
@@ -98,14 +98,15 @@ export class ImageTransfers {
       this.#cleanup = undefined;
     });
     await this.#cleanup;
-    await this.#durable.recover(name);
+    const incoming = { name, layers: image.layers };
+    await this.#durable.recover(incoming);
     // The containerd image store uses the hash of the manifest as the id.
     const isExact = async ({ Id }: InspectedImage) =>
       deliveredNameOf(Id) === name || (await engine.info()).imageDirectory === null;
     let found = await engine.images.inspect(name);
     if (found === null || !(await isExact(found))) {
       await image.prepareLayers?.();
-      await this.#durable.receive(name, () => this.#send(image));
+      await this.#durable.receive(incoming, () => this.#send(image));
       found = await engine.images.inspect(name);
       if (found === null || !(await isExact(found)))
         throw new CodedError(
@@ -138,11 +139,11 @@ export class ImageTransfers {
   /** The temporary name of a pull from loopback would keep damaged layers in use. */
   async #removeInterruptedPulls(): Promise<void> {
     const { engine, images } = this.#components;
-    if (!(await images.unsynced.hasInterrupted())) return;
+    const interrupted = await images.unsynced.listInterrupted();
+    if (interrupted.size === 0) return;
     for (const name of (await engine.images.listNames()).filter(isDeliveredName)) {
       const final = deliveredNameOf(parseImageReference(name).version);
-      if (name !== final && (await images.unsynced.find(final))?.isInterrupted)
-        await engine.images.remove(name);
+      if (name !== final && interrupted.has(final)) await engine.images.remove(name);
     }
   }
 

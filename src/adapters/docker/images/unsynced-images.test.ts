@@ -11,7 +11,7 @@ test('a transfer stays interrupted after a restart until it succeeds (docker/dur
   await before.begin('failed', null);
   await before.abandon('failed');
   await before.begin('cut', 'sha256:old');
-  expect(await before.hasInterrupted()).toBe(false);
+  expect(await before.listInterrupted()).toEqual(new Map());
 
   const after = new UnsyncedImages(store);
   expect(await after.find('failed')).toBeUndefined();
@@ -19,7 +19,7 @@ test('a transfer stays interrupted after a restart until it succeeds (docker/dur
   await after.abandon('cut');
   expect(await after.find('cut')).toEqual({ formerId: 'sha256:old', isInterrupted: true });
   await after.end('cut');
-  expect(await new UnsyncedImages(store).hasInterrupted()).toBe(false);
+  expect(await new UnsyncedImages(store).listInterrupted()).toEqual(new Map());
 });
 
 test('above the limit, the oldest interrupted transfer is forgotten', async () => {

@@ -29,8 +29,10 @@ export class UnsyncedImages {
     return (await this.#read()).get(name);
   }
 
-  async hasInterrupted(): Promise<boolean> {
-    return [...(await this.#read()).values()].some(({ isInterrupted }) => isInterrupted);
+  /** The `formerId` of each interrupted transfer, by name. */
+  async listInterrupted(): Promise<ReadonlyMap<string, string | null>> {
+    const interrupted = [...(await this.#read())].filter(([, one]) => one.isInterrupted);
+    return new Map(interrupted.map(([name, { formerId }]) => [name, formerId]));
   }
 
   async begin(name: string, formerId: string | null): Promise<void> {

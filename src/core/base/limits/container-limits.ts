@@ -49,6 +49,8 @@ export const containerLimits = {
   checkedImages: 1_000,
   /** Interrupted image transfers that a node remembers across restarts. Protects the disk. */
   interruptedImageTransfers: 100,
+  /** Size of the list of files that verifies an image after a power cut. Protects memory. */
+  imageListingBytes: 128 * 1024 * 1024,
   /**
    * Length of a path in an image. Protects the check for device files, which a longer path could
    * evade.
