@@ -5,6 +5,7 @@ import { applyHostStep } from './hosts.ts';
 import { JobQueue, listJobs } from './job-queue.ts';
 import { certificateLimits } from './limits.ts';
 import { DAY_MS, renewalTimeOf } from './renewal.ts';
+import { RenewalAdvice, type RenewalInfo } from './renewal-advice.ts';
 import type { OrderStep } from './requests.ts';
 import { DEFAULT_ISSUER, ISSUER } from './schema.ts';
 import { CertificateTable } from './state.ts';
@@ -13,6 +14,16 @@ import { certificateQueries, certificateViews } from './views.ts';
 const HOST = 'shop.example.org';
 
 class Root extends TestOrchestrator {
+  advice = new RenewalAdvice({ next: () => 0.5 });
+
+  /** Gives this response to the checks that are due, and returns their number. */
+  check(info: RenewalInfo | null): number {
+    const time = { nowMs: this.nowMs, elapsedMs: this.nowMs };
+    const unchecked = this.advice.findUnchecked(this.core.state, time);
+    for (const one of unchecked) this.advice.note(one, info, time);
+    return unchecked.length;
+  }
+
   publish(hosts: readonly string[], at: readonly string[] = []): void {
     this.request(web({ replicas: 0, publish: hosts.map((host) => ({ host, tls: 'auto', at })) }));
   }
@@ -37,7 +48,9 @@ class Root extends TestOrchestrator {
 
   due(afterMs = 0): string[] {
     const nowMs = this.nowMs + afterMs;
-    return new JobQueue().findDue(listJobs(this.core.state, nowMs), nowMs, 0).map(({ id }) => id);
+    return new JobQueue()
+      .findDue(listJobs(this.core.state, nowMs, this.advice), nowMs, 0)
+      .map(({ id }) => id);
   }
 }
 
@@ -67,6 +80,50 @@ test('a rate-limited renewal honours Retry-After, keeps the certificate and rais
   root.pass(30_000);
   const alerts = state.queries.flatMap((one) => one.activeAlerts?.(state) ?? []);
   expect(alerts.map(({ id }) => id)).toEqual(['CertificateFailed:web']);
+});
+
+test('certificates/advice-only-hastens: the window of the CA, and how often it is asked', () => {
+  const root = new Root();
+  const HOUR_MS = DAY_MS / 24;
+  const suggest = (inMs: number, retryAfterMs = 0) => {
+    const window = { startMs: root.nowMs + inMs - HOUR_MS, endMs: root.nowMs + inMs + HOUR_MS };
+    return { window, retryAfterMs };
+  };
+  const expectNextCheck = (inMs: number, info: RenewalInfo | null) => {
+    root.nowMs += inMs - 1;
+    expect(root.check(info)).toBe(0);
+    root.nowMs += 1;
+    expect(root.check(info)).toBe(1);
+  };
+  root.publish([HOST]);
+  root.issue('1');
+  expect(root.check(suggest(60 * DAY_MS))).toBe(1);
+  expect([root.due(30 * DAY_MS - 1), root.due(30 * DAY_MS)]).toEqual([[], [HOST]]);
+  expectNextCheck(6 * HOUR_MS, suggest(60 * DAY_MS, 7 * DAY_MS));
+  expectNextCheck(12 * HOUR_MS, suggest(60 * DAY_MS, 1));
+  expectNextCheck(60_000, null);
+  expectNextCheck(HOUR_MS, suggest(2 * HOUR_MS));
+  expect([root.due(HOUR_MS - 1), root.due(HOUR_MS)]).toEqual([[], [HOST]]);
+  root.nowMs += HOUR_MS;
+  root.issue('2');
+  expect(root.due()).toEqual([]);
+  expectNextCheck(DAY_MS, suggest(-DAY_MS));
+  expect(root.due()).toEqual([HOST]);
+});
+
+test('an advised renewal that fails backs off, outlives its leader and raises an alert', () => {
+  const root = new Root();
+  root.publish([HOST]);
+  root.issue('1');
+  root.check({ window: { startMs: -2, endMs: -1 }, retryAfterMs: 0 });
+  const [job] = listJobs(root.core.state, root.nowMs, root.advice);
+  root.advance({ do: 'begin', advisedAtMs: job?.advisedAtMs });
+  root.advance({ do: 'fail', problem: { kind: 'outage', reason: 'down' }, retryAfterMs: 0 });
+  expect(root.due()).toEqual([]);
+  root.advice = new RenewalAdvice({ next: () => 0 });
+  expect(root.due(5_000)).toEqual([HOST]);
+  const alarms = certificateQueries.failedCertificates?.(root.core.state, root.nowMs + DAY_MS);
+  expect(alarms).toMatchObject([{ reason: expect.stringContaining('asked for its replacement') }]);
 });
 
 test('a host that passes to another namespace leaves its certificate behind', () => {

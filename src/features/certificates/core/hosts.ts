@@ -119,7 +119,13 @@ export function applyHostStep(
 export function retire(state: OrchestratorState, record: CertificateRecord): void {
   if (!record.issued) return;
   const table = state.part(CertificateTable);
-  const { challenge: _, notBeforeMs: __, sealed: ___, ...revocable } = record.issued;
+  const {
+    challenge: _,
+    notBeforeMs: __,
+    sealed: ___,
+    advisedAtMs: ____,
+    ...revocable
+  } = record.issued;
   const retired = { ...revocable, service: record.usage.services[0] ?? '', attempts: 0 };
   table.retired = [...table.retired, retired].slice(-certificateLimits.retiredCertificates);
   record.issued = undefined;

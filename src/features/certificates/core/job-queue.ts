@@ -10,6 +10,7 @@ import { areAllHeld } from '../../../core/orchestrator/children/children.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { certificateLimits } from './limits.ts';
 import { isExposed, orderTimeOf, retryTimeOf } from './renewal.ts';
+import type { RenewalAdvice } from './renewal-advice.ts';
 import { CertificateTable, isManaged } from './state.ts';
 
 export interface AcmeJob {
@@ -18,16 +19,29 @@ export interface AcmeJob {
   readonly namespace: string;
   /** Set for a revocation. */
   readonly serial?: string;
+  /** Set for an order that the CA has advised. */
+  readonly advisedAtMs?: number | undefined;
   readonly dueAtMs: number;
 }
 
 /** All jobs, due or not. An unaccepted restore may be only a test, and has none. */
-export function listJobs(state: OrchestratorState, nowMs: number): AcmeJob[] {
+export function listJobs(
+  state: OrchestratorState,
+  nowMs: number,
+  advice: Pick<RenewalAdvice, 'timeFor'>,
+): AcmeJob[] {
   if (areAllHeld(state)) return [];
   const { records, retired } = state.part(CertificateTable);
   const orders = [...records.values()].filter(isManaged).map((record) => {
-    const { host, namespace } = record;
-    return { id: host, host, namespace, dueAtMs: orderTimeOf(state, record, nowMs) };
+    const { attempts, host, issued, namespace } = record;
+    const advisedAtMs = issued && advice.timeFor(issued);
+    // The advice does not shorten the back-off after a failure.
+    const earlyMs = Math.max(
+      advisedAtMs ?? Infinity,
+      attempts > 0 ? retryTimeOf(record, nowMs) : 0,
+    );
+    const dueAtMs = Math.min(orderTimeOf(state, record, nowMs), earlyMs);
+    return { id: host, host, namespace, advisedAtMs, dueAtMs };
   });
   const revocations = retired
     .filter((one) => one.notAfterMs > nowMs && isExposed(state, one))

@@ -29,17 +29,20 @@ const RESERVE_MS = 35 * DAY_MS;
 /** Let's Encrypt pauses a host that keeps failing, so retries slow down after about a day. */
 const PATIENT_ATTEMPTS = 30;
 
-type Validity = Pick<IssuedCertificate, 'notAfterMs' | 'notBeforeMs'>;
+type Validity = Pick<IssuedCertificate, 'advisedAtMs' | 'notAfterMs' | 'notBeforeMs'>;
 
 export function lifetimeOf({ notAfterMs, notBeforeMs }: Validity): number {
   return notAfterMs - notBeforeMs;
 }
 
-/** After a third of the lifetime, or up to the first week if that keeps the reserve. */
+/**
+ * After a third of the lifetime, or up to the first week if that keeps the reserve, unless the CA
+ * has advised an earlier time.
+ */
 export function renewalTimeOf(validity: Validity): number {
   const lifetimeMs = lifetimeOf(validity);
   const ageMs = Math.min(lifetimeMs / 3, Math.max(7 * DAY_MS, lifetimeMs - RESERVE_MS));
-  return validity.notBeforeMs + Math.round(ageMs);
+  return Math.min(validity.notBeforeMs + Math.round(ageMs), validity.advisedAtMs ?? Infinity);
 }
 
 /** `kind` is undefined for an attempt that has no outcome, as when the leader fails. */

@@ -37,7 +37,7 @@ export interface FailedAttempt {
 }
 
 export type OrderStep =
-  | { readonly do: 'begin' }
+  | { readonly do: 'begin'; readonly advisedAtMs?: number | undefined }
   | { readonly do: 'publish'; readonly challenge: PendingChallenge }
   | { readonly do: 'store'; readonly certificate: Omit<IssuedCertificate, 'holders'> }
   | ({ readonly do: 'fail' } & FailedAttempt);
@@ -132,6 +132,8 @@ function advanceOrder(
   atMs: number,
 ): void {
   if (step.do === 'begin') {
+    if (record.issued && step.advisedAtMs !== undefined)
+      record.issued.advisedAtMs = step.advisedAtMs;
     record.attempts += 1;
     record.wait = { fromMs: atMs, forMs: retryDelayMs(record.problem?.kind, record.attempts) };
     return;

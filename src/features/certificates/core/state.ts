@@ -37,6 +37,8 @@ export interface RevocableCertificate {
 export interface IssuedCertificate extends RevocableCertificate {
   readonly notBeforeMs: number;
   readonly challenge: ChallengeType;
+  /** The time for its renewal that the CA has advised. Set when that renewal begins. */
+  advisedAtMs?: number | undefined;
   /** The chain and the key, in the form in which they travel with routes. */
   readonly sealed: { readonly digest: string; readonly text: string };
 }

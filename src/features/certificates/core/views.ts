@@ -75,7 +75,8 @@ function findAlarm(state: OrchestratorState, record: CertificateRecord, nowMs: n
   if (nowMs < renewalTimeOf(issued) + patienceMs) return '';
   const verb = nowMs < issued.notAfterMs ? 'expires' : 'expired';
   const day = new Date(issued.notAfterMs).toISOString().slice(0, 10);
-  return `${verb} on ${day}; ${problem || 'its renewal is overdue'}`;
+  const advice = issued.advisedAtMs === undefined ? '' : 'the CA has asked for its replacement; ';
+  return `${advice}${verb} on ${day}; ${problem || 'its renewal is overdue'}`;
 }
 
 export function certificateViews(state: OrchestratorState, nowMs: number): CertificateView[] {

@@ -13,10 +13,16 @@ import { certificateLimits } from '../core/limits.ts';
 import { chooseChallenge, isDistrusted } from '../core/renewal.ts';
 import type { AcmeRequest, FailedAttempt, OrderStep } from '../core/requests.ts';
 import type { ChallengeType } from '../core/schema.ts';
-import { CertificateTable, issuerOf, type SealedKey } from '../core/state.ts';
+import {
+  CertificateTable,
+  type IssuedCertificate,
+  issuerOf,
+  type SealedKey,
+} from '../core/state.ts';
 import { AcmeSession, type AcmeSessionInit, type NewCertificate } from './acme-session.ts';
 import { AcmeFailure } from './acme-transport.ts';
 import type { JobOutcome } from './job-runner.ts';
+import { identifyCertificate } from './renewal-info.ts';
 
 /**
  * The time for a committed challenge to reach the other replicas and the sites, and for resolvers
@@ -49,7 +55,8 @@ export class AcmeJobs {
     this.#init = init;
   }
 
-  async run({ host, serial }: AcmeJob, cancelled: AbortSignal): Promise<JobOutcome> {
+  async run(job: AcmeJob, cancelled: AbortSignal): Promise<JobOutcome> {
+    const { host, serial } = job;
     const abort = new AbortController();
     const end = () => abort.abort();
     cancelled.addEventListener('abort', end);
@@ -59,7 +66,7 @@ export class AcmeJobs {
     );
     try {
       return serial === undefined
-        ? await this.#order(host, abort.signal, cancelled)
+        ? await this.#order(job, abort.signal, cancelled)
         : await this.#revoke(host, serial, abort.signal, cancelled);
     } finally {
       cancelTimer();
@@ -67,11 +74,12 @@ export class AcmeJobs {
     }
   }
 
-  async #order(host: string, signal: AbortSignal, cancelled: AbortSignal): Promise<JobOutcome> {
+  async #order(job: AcmeJob, signal: AbortSignal, cancelled: AbortSignal): Promise<JobOutcome> {
+    const { advisedAtMs, host } = job;
     const { clock, state, submit } = this.#components;
     const advance = async (step: OrderStep) =>
       (await submit({ type: 'advanceCertificateOrder', host, step })).ok;
-    const isBegun = !cancelled.aborted && (await advance({ do: 'begin' }));
+    const isBegun = !cancelled.aborted && (await advance({ do: 'begin', advisedAtMs }));
     const record = state.part(CertificateTable).records.get(host);
     if (!isBegun || !record) return { hasOrdered: false, isRecorded: false };
     const { directory, challenge } = issuerOf(state);
@@ -82,7 +90,9 @@ export class AcmeJobs {
       if (type === null) throw new AcmeFailure('validation', NO_CHALLENGE);
       const session = await this.#registrations.run(() => this.#register(directory, signal));
       hasOrdered = true;
-      const issued = await session.order(host, type, async (pending) => {
+      const former = record.issued?.directory === directory ? record.issued : undefined;
+      const replaces = former && (await this.#identify(former).catch(() => undefined));
+      const issued = await session.order({ host, replaces, type }, async (pending) => {
         if (!(await advance({ do: 'publish', challenge: pending })))
           throw new AcmeFailure('outage', 'the challenge could not be stored');
         await sleep(clock, backOffMs(record.attempts - 1, SPREAD_MIN_MS, SPREAD_MAX_MS), signal);
@@ -113,6 +123,10 @@ export class AcmeJobs {
     }
     const { ok } = await submit({ type: 'recordCertificateRevocation', host, serial, failure });
     return { hasOrdered: false, isRecorded: ok };
+  }
+
+  async #identify({ proof }: IssuedCertificate): Promise<string | undefined> {
+    return identifyCertificate(JSON.parse(this.#cipher.open(proof.text)).leaf);
   }
 
   /** The key is committed before the CA sees it. The CA finds the account by the key. */

@@ -17,6 +17,7 @@ import {
   readProblem,
   requestAcme,
 } from './acme-transport.ts';
+import { findRenewalInfoUrl } from './renewal-info.ts';
 
 const POLL_MIN_MS = 500;
 const POLL_MAX_MS = 10_000;
@@ -27,6 +28,7 @@ const KEY_COMPROMISE = 1;
 /** Members of the library's client that its types omit. The tests with Pebble cover them. */
 interface ClientInternals {
   readonly http: {
+    getDirectory(): Promise<unknown>;
     request(url: string, method: string, options?: { data?: unknown }): Promise<AcmeResponse>;
   };
   readonly api: {
@@ -45,6 +47,13 @@ export interface NewCertificate {
   readonly leaf: X509Certificate;
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
+}
+
+interface CertificateOrder {
+  readonly host: string;
+  readonly type: ChallengeType;
+  /** The identifier of the host's current certificate. */
+  readonly replaces: string | undefined;
 }
 
 export interface AcmeSessionInit {
@@ -86,12 +95,11 @@ export class AcmeSession {
 
   /** `publish` resolves once the CA can fetch the response to the challenge. */
   async order(
-    host: string,
-    type: ChallengeType,
+    { host, replaces, type }: CertificateOrder,
     publish: (challenge: PendingChallenge) => Promise<void>,
   ): Promise<NewCertificate> {
     const client = this.#client;
-    const created = await client.createOrder({ identifiers: [{ type: 'dns', value: host }] });
+    const created = await this.#createOrder(host, replaces);
     if (created.authorizations.length > 1)
       throw new AcmeFailure('refused', 'the CA asks for several authorisations for one host');
     await this.#authorise(created, type, publish);
@@ -118,6 +126,22 @@ export class AcmeSession {
       .catch((error: unknown) => {
         if (!(error instanceof AcmeFailure && error.type === 'alreadyRevoked')) throw error;
       });
+  }
+
+  /**
+   * Tells the CA which certificate is replaced (RFC 9773, section 5). The CA refuses that if
+   * another account has ordered the certificate, or if an interrupted order has already named it.
+   */
+  async #createOrder(host: string, replaces: string | undefined): Promise<Order> {
+    const plain = { identifiers: [{ type: 'dns', value: host }] };
+    const replacing = { ...plain, replaces };
+    if (replaces && findRenewalInfoUrl(await this.#client.http.getDirectory()))
+      try {
+        return await this.#client.createOrder(replacing);
+      } catch (error) {
+        if (!(error instanceof AcmeFailure && error.kind === 'refused')) throw error;
+      }
+    return this.#client.createOrder(plain);
   }
 
   async #authorise(

@@ -1,8 +1,9 @@
-/** Runs the jobs that are due while this replica leads. */
+/** Runs the jobs that are due while this replica leads, and keeps the CA's advice current. */
 import { sleep } from '../../../async/sleep.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { type AcmeJob, JobQueue, listJobs } from '../core/job-queue.ts';
+import type { RenewalAdvice } from '../core/renewal-advice.ts';
 import { issuerOf } from '../core/state.ts';
 
 /** Often enough to keep a leadership on demand for the length of an order. */
@@ -18,12 +19,15 @@ export interface JobOutcome {
 }
 
 interface JobRunnerComponents {
+  readonly advice: RenewalAdvice;
   readonly clock: Clock;
   readonly state: OrchestratorState;
   /** Whether this replica leads. With leadership on demand, each call also asks to lead. */
   readonly claimLead: () => boolean;
   /** Never rejects. */
   readonly run: (job: AcmeJob, signal: AbortSignal) => Promise<JobOutcome>;
+  /** Updates `advice`. Never rejects. */
+  readonly checkAdvice: (signal: AbortSignal) => Promise<void>;
 }
 
 interface RunningJob {
@@ -38,7 +42,8 @@ export class JobRunner {
   readonly #queue = new JobQueue();
   readonly #running = new Map<string, RunningJob>();
   #timer: { readonly isSoon: boolean; readonly cancel: () => void } | null = null;
-  #isStopped = false;
+  readonly #stopping = new AbortController();
+  #adviceCheck: Promise<void> | null = null;
 
   constructor(components: JobRunnerComponents) {
     this.#components = components;
@@ -50,23 +55,25 @@ export class JobRunner {
   }
 
   async stop(): Promise<void> {
-    this.#isStopped = true;
+    this.#stopping.abort();
     this.#timer?.cancel();
     for (const { abort } of this.#running.values()) abort.abort();
     await Promise.all([...this.#running.values()].map(({ ended }) => ended));
+    await this.#adviceCheck;
   }
 
   #checkAfter(delayMs: number): void {
-    if (this.#isStopped) return;
+    if (this.#stopping.signal.aborted) return;
     this.#timer?.cancel();
     const cancel = this.#components.clock.startTimer(delayMs, () => this.#check());
     this.#timer = { isSoon: delayMs <= BUSY_CHECK_MS, cancel };
   }
 
   #check(): void {
-    const { claimLead, clock, state } = this.#components;
+    const { advice, claimLead, clock, state } = this.#components;
     const nowMs = clock.nowMs();
-    const jobs = listJobs(state, nowMs);
+    this.#refreshAdvice();
+    const jobs = listJobs(state, nowMs, advice);
     const due = this.#queue.findDue(jobs, nowMs, clock.elapsedMs());
     const isBusy = due.length + this.#running.size > 0;
     const leads = isBusy && claimLead();
@@ -77,6 +84,18 @@ export class JobRunner {
     const waitsMs = jobs.map(({ dueAtMs }) => dueAtMs - nowMs).filter((waitMs) => waitMs > 0);
     if (isBusy) this.#checkAfter(BUSY_CHECK_MS);
     else if (jobs.length > 0) this.#checkAfter(Math.min(IDLE_CHECK_MS, ...waitsMs));
+  }
+
+  #refreshAdvice(): void {
+    const { advice, checkAdvice, clock, state } = this.#components;
+    const isCurrent = () =>
+      advice.findUnchecked(state, { nowMs: clock.nowMs(), elapsedMs: clock.elapsedMs() }).length ===
+      0;
+    if (this.#adviceCheck || isCurrent()) return;
+    this.#adviceCheck = checkAdvice(this.#stopping.signal).then(() => {
+      this.#adviceCheck = null;
+      if (isCurrent()) this.wake(); // a replica that cannot open secrets must not spin
+    });
   }
 
   #start(job: AcmeJob): void {

@@ -4,8 +4,10 @@ import type {
   ReplicaFeature,
   ReplicaFeatureComponents,
 } from '../../../server/orchestrator/replica-feature.ts';
+import { systemRandom } from '../../../server/random.ts';
 import type { NodeSettings } from '../../../server/up/run-node.ts';
 import { createCertificateApi } from '../api/index.ts';
+import { RenewalAdvice } from '../core/renewal-advice.ts';
 import { CertificateTable } from '../core/state.ts';
 import { certificateViews } from '../core/views.ts';
 import type { AcmeJobs } from './acme-jobs.ts';
@@ -37,18 +39,25 @@ async function createRunner(components: ReplicaFeatureComponents, { profile }: N
   const { clock, core, driver, identity, logger } = components;
   const { state } = core;
   const { JobRunner } = await import('./job-runner.ts');
+  const { checkAdvice } = await import('./advice-checker.ts');
+  const advice = new RenewalAdvice(systemRandom);
+  const allowedHosts = process.env.TENDRIL_ACME_HOSTS;
+  const cipher = () => identity.cipher;
   let jobs: AcmeJobs | undefined;
   const loadJobs = async () => {
     const { AcmeJobs } = await import('./acme-jobs.ts');
     jobs ??= new AcmeJobs(
-      { clock, state, cipher: () => identity.cipher, submit: (request) => driver.submit(request) },
-      { dnsZone: profile.dns?.zone, allowedHosts: process.env.TENDRIL_ACME_HOSTS },
+      { clock, state, cipher, submit: (request) => driver.submit(request) },
+      { dnsZone: profile.dns?.zone, allowedHosts },
     );
     return jobs;
   };
   return new JobRunner({
+    advice,
     clock,
     state,
+    checkAdvice: (signal) =>
+      checkAdvice({ advice, cipher, clock, logger, state }, allowedHosts, signal),
     claimLead: () => identity.cipher !== null && claimLead(components, profile.leadership),
     run: (job, signal) =>
       loadJobs()
