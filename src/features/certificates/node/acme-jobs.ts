@@ -1,4 +1,5 @@
 /** Carries out one order or revocation, and records each of its steps in the log. */
+import { identifyCertificate } from '../../../adapters/tls/certificate-id.ts';
 import { makeKey } from '../../../adapters/tls/certificate-request.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { sleep } from '../../../async/sleep.ts';
@@ -22,7 +23,6 @@ import {
 import { AcmeSession, type AcmeSessionInit, type NewCertificate } from './acme-session.ts';
 import { AcmeFailure } from './acme-transport.ts';
 import type { JobOutcome } from './job-runner.ts';
-import { identifyCertificate } from './renewal-info.ts';
 
 /**
  * The time for a committed challenge to reach the other replicas and the sites, and for resolvers

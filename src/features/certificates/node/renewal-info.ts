@@ -1,5 +1,6 @@
 /** Asks a CA when to renew a certificate (RFC 9773). These requests need no account. */
 import * as z from 'zod/mini';
+import { identifyCertificate } from '../../../adapters/tls/certificate-id.ts';
 import type { RenewalInfo } from '../core/renewal-advice.ts';
 import { type AcmeConnection, parseRetryAfter, requestAcme } from './acme-transport.ts';
 
@@ -11,19 +12,6 @@ const renewalInfoSchema = z.object({
 /** The URL below which a CA with this directory object gives advice, if it does. */
 export function findRenewalInfoUrl(directory: unknown): string | undefined {
   return directorySchema.safeParse(directory).data?.renewalInfo.replace(/\/$/, '');
-}
-
-/** Section 4.1. Undefined for a certificate without an authority key identifier. */
-export async function identifyCertificate(leafPem: string): Promise<string | undefined> {
-  await import('reflect-metadata'); // the X.509 library needs it
-  const { AuthorityKeyIdentifierExtension, X509Certificate } = await import('@peculiar/x509');
-  const leaf = new X509Certificate(leafPem);
-  const keyId = leaf.getExtension(AuthorityKeyIdentifierExtension)?.keyId;
-  // DER puts a zero before a number whose first bit is set.
-  const serial = leaf.serialNumber.replace(/^(?=[89a-f])/i, '00');
-  return (
-    keyId && [keyId, serial].map((hex) => Buffer.from(hex, 'hex').toString('base64url')).join('.')
-  );
 }
 
 /** Reads the directory once, for any number of certificates. */
