@@ -159,7 +159,7 @@ describe.each<[string, 'pull' | 'load', () => Promise<EngineRig>]>([
         await unsynced.begin(deliveredNameOf(image.config.sha256), null);
       }
       await runtime.close();
-      const init = { node: 'n1', dockerHost: rig.dockerHost };
+      const init = { node: 'n1', directory: filesDirectory, dockerHost: rig.dockerHost };
       runtime = new ContainerRuntime({ ...components, images: new PulledImages(store) }, init);
       await runtime.open({ exited: () => undefined });
     };
