@@ -75,6 +75,7 @@ import { EngineApi, type EngineInfo } from './engine/engine-api.ts';
 import { EngineExecs } from './engine/engine-execs.ts';
 import { engineSocketPath } from './engine/engine-socket.ts';
 import { EngineWatch } from './engine/engine-watch.ts';
+import { withHostSources } from './engine/host-sources.ts';
 import type { PulledImages } from './images/pulled-images.ts';
 import { InstanceQueue } from './instance-queue.ts';
 import { ContainerNetworks } from './networks/container-networks.ts';
@@ -98,7 +99,7 @@ export interface ContainerRuntimeInit {
    * across restarts.
    */
   readonly node: string;
-  /** Holds the sources of each container's single files. The engine must see it at this path. */
+  /** Holds the sources of each container's single files. */
   readonly directory: string;
   /** For the runtime of tasks: the `node` of the services, whose networks it joins. */
   readonly servicesNode?: string | undefined;
@@ -262,7 +263,8 @@ export class ContainerRuntime implements Runtime {
         await admitRunning(this, request);
         return known.endpoints;
       }
-      const files = new MountedFiles(this.#folderOf(id), spec.files, request.secrets).provide();
+      const sources = new MountedFiles(this.#folderOf(id), spec.files, request.secrets).provide();
+      const files = await withHostSources(this.#engine, sources);
       request.devices?.allow(DEVICE_GROUP);
       const info = await this.#engineInfo();
       if (info.isPodman && spec.macAddress) request.onWarning?.('Podman may ignore macAddress');

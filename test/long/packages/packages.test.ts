@@ -105,7 +105,8 @@ test('the image runs containers, and keeps an upgrade in its volume', async () =
   await engine.makeBusyboxImage('busybox:test');
   const loaded = await engine.docker('load', '--input', await buildPackage('image', folder));
   const manifest = join(folder, 'box.yaml');
-  await writeFile(manifest, SERVICE.replace('process', 'container, image: "busybox:test"'));
+  const fields = 'container, image: "busybox:test", files: [{ path: /menu, text: soup }]';
+  await writeFile(manifest, SERVICE.replace('process', fields));
   const mounts = [
     ...['tendril:/var/lib/tendril', `${engine.socketPath}:/var/run/docker.sock`],
     ...[`${upgrade}:/upgrade.tgz`, `${manifest}:/box.yaml`],
@@ -118,7 +119,7 @@ test('the image runs containers, and keeps an upgrade in its volume', async () =
   await start();
   await until('it answers', () => tendril('apply', '-f', '/box.yaml', '--wait'), LIMIT_MS);
   const first = await containers();
-  expect(first).not.toBe('');
+  expect(await engine.docker('exec', first.trim(), 'cat', '/menu')).toBe('soup');
   expect(await tendril('upgrade', '--file', '/upgrade.tgz')).toContain('to 9.0.0\n1 upgraded');
 
   await engine.docker('rm', '--force', 'tendril');
