@@ -34,7 +34,13 @@ export function isSameProgram(before: ServiceSpec, after: ServiceSpec): boolean 
 /** Whether an instance can switch from one spec to the other without a restart. */
 export function isSameProcess(before: ServiceSpec, after: ServiceSpec): boolean {
   if (isAbsent(before) || isAbsent(after)) return isAbsent(before) === isAbsent(after);
-  return isEqual(programOf(before), programOf(after));
+  return isEqual(programOf(before), programOf(after)) && isEqual(mountsOf(before), mountsOf(after));
+}
+
+/** A running container cannot get or lose the mount of a file (containers/files-are-mounts). */
+function mountsOf({ files, runtime }: ServiceSpec): unknown {
+  if (runtime !== 'container') return null;
+  return files.map(({ path, readOnly = false }) => `${readOnly} ${path}`).sort();
 }
 
 /** Whether both specs accept the same nodes. */

@@ -11,7 +11,7 @@ import { printable, type Shell } from '../../../cli/shell.ts';
 import { splitLevel } from '../../../core/base/ids.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
 import type { VolumeJob } from '../core/node-calls.ts';
-import { isBackup } from '../core/policy.ts';
+import { findNewerThanLatest, isBackup } from '../core/policy.ts';
 import type { ListedSnapshot } from '../core/snapshot.ts';
 import { ON_OPTION, type VolumeClient, withVolumes } from './volume-client.ts';
 
@@ -72,7 +72,7 @@ export function addSnapshotCommands(group: Command, shell: Shell): void {
   addExamples(verify, 'tendril volume verify shop --on ulm').action(
     (name: string, id: string | undefined, _flags: unknown, called: Command) =>
       withVolumes(shell, called, name, async (client) => {
-        const chosen = await chooseSnapshot(client, id);
+        const chosen = await chooseSnapshot(shell, client, id);
         await atOrigin(client, chosen).runJob({ type: 'verify', snapshot: chosen.id });
         shell.stdout.write(`snapshot ${shorten(chosen.id)} of ${name} can be restored\n`);
       }),
@@ -104,7 +104,7 @@ function addRestore(group: Command, shell: Shell): void {
         const { discardCurrent: discardsCurrent, from } = flags;
         if (from !== undefined && client.target.on === undefined)
           throw new InvalidArgumentError('--from needs --on, the site that gets the data');
-        const chosen = await chooseSnapshot(client.at(from ?? client.target.on), id);
+        const chosen = await chooseSnapshot(shell, client.at(from ?? client.target.on), id);
         const target = atOrigin(client, chosen, chosen.dataOn && currentPathOf(chosen));
         const place = target.target.on ? ` on ${target.target.on}` : '';
         const source = `snapshot ${shorten(chosen.id)}, taken on ${placeOf(chosen)} at ${formatTime(chosen.createdAtMs)}`;
@@ -123,7 +123,7 @@ function addRestore(group: Command, shell: Shell): void {
 }
 
 export async function forgetLocally(shell: Shell, client: VolumeClient, id: string): Promise<void> {
-  const chosen = await chooseSnapshot(client, id);
+  const chosen = await chooseSnapshot(shell, client, id);
   const { on } = await client.at(keeperOf(chosen)).runJob({ type: 'forget', snapshot: chosen.id });
   shell.stdout.write(`snapshot ${shorten(chosen.id)} deleted on ${on}\n`);
 }
@@ -149,6 +149,7 @@ export function describeUndo(
 
 /** Never guesses between sites, or between the nodes of a service with several replicas. */
 async function chooseSnapshot(
+  shell: Shell,
   client: VolumeClient,
   id: string | undefined,
 ): Promise<ListedSnapshot> {
@@ -172,7 +173,14 @@ async function chooseSnapshot(
     const what = `${name} has snapshots from ${places.slice(0, 10).join(', ')}`;
     throw new HintedError('conflict', what, [], 'Choose a place with --on, or name a snapshot.');
   }
-  return latest;
+  const newer = findNewerThanLatest(latest, others, shell.nowMs());
+  if (!newer) return latest;
+  throw new HintedError(
+    'conflict',
+    `a clock was wrong, so ${shorten(latest.id)} is listed first although ${shorten(newer.id)} is newer`,
+    [],
+    `Name the snapshot that you want. ${hint}`,
+  );
 }
 
 /** Unless the operator names a place, a snapshot goes to `preferred`, or back to its origin. */

@@ -31,6 +31,11 @@ test.each([
     'older',
   ],
   ['a backup from the future', [snapshotAt(ago(-1)), snapshotAt(ago(2))], 'clock'],
+  [
+    "a former box's backup from a fast clock",
+    [snapshotAt(ago(-9_000), { storedAtMs: ago(9) }), snapshotAt(ago(2), { storedAtMs: ago(2) })],
+    'clock',
+  ],
   ['a false order', [snapshotAt(ago(9), { order: NOW_MS }), snapshotAt(ago(2))], 'clock'],
   [
     'a backup of a former node',

@@ -15,7 +15,7 @@ import { applicationOfUser } from '../../../services/volumes/core/application-da
 import { findAbsent } from '../../../services/volumes/core/volume-ids.ts';
 import { hasSingleCopy, listMembers, locateData } from './locate.ts';
 import type { DataLayout, JobOrder, SnapshotList } from './node-calls.ts';
-import { isBackup, policyOf, sortNewestFirst } from './policy.ts';
+import { findNewerThanLatest, isBackup, policyOf, sortNewestFirst } from './policy.ts';
 import type { ListedSnapshot } from './snapshot.ts';
 
 export type RestoreTerms = NonNullable<JobOrder['automatic']>;
@@ -81,6 +81,7 @@ export function chooseBackup(
   const takenAtMs = timeOf(latest);
   if (
     takenAtMs > nowMs + CLOCK_SKEW_MAX_MS ||
+    own.some((one) => one.id === latest.id && findNewerThanLatest(one, own, nowMs)) ||
     own.some((one) => one.createdAtMs > latest.createdAtMs && timeOf(one) > takenAtMs)
   )
     return refused('the times of the backups show that a clock is or was wrong');

@@ -1,8 +1,9 @@
 /** The backup policy of an application, and what it means for its snapshots. */
+import { CLOCK_SKEW_MAX_MS, isClockSet } from '../../../core/base/clock-history.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { BackupSettings, CopyDestination } from '../../../core/model/spec/volume.ts';
 import { backupSettingsOf } from '../../../services/volumes/core/backup-settings.ts';
-import type { VolumeSnapshot } from './snapshot.ts';
+import type { ListedSnapshot, VolumeSnapshot } from './snapshot.ts';
 
 const DEFAULT_KEEP = 7;
 /** No clock reaches this. A forged `order` above it would leave no room for later snapshots. */
@@ -63,6 +64,26 @@ export function isBackup({ trigger }: VolumeSnapshot): boolean {
 
 export function sortNewestFirst<T extends VolumeSnapshot>(snapshots: readonly T[]): T[] {
   return snapshots.toSorted((a, b) => b.order - a.order);
+}
+
+/**
+ * Finds a snapshot that was taken after `latest` had been copied, although it is sorted below.
+ * A clock that was ahead raises the `order` of one box, which its successor inherits only when it
+ * uploads a copy.
+ */
+export function findNewerThanLatest(
+  latest: ListedSnapshot,
+  others: readonly ListedSnapshot[],
+  nowMs: number,
+): ListedSnapshot | undefined {
+  const { storedAtMs = 0 } = latest;
+  if (!isClockSet(storedAtMs)) return undefined;
+  return others.find(
+    (one) =>
+      one.id !== latest.id &&
+      one.createdAtMs > storedAtMs &&
+      one.createdAtMs <= (one.storedAtMs ?? nowMs) + CLOCK_SKEW_MAX_MS,
+  );
 }
 
 /**

@@ -72,7 +72,8 @@ function useExternal(
   item.note(
     `uses the ${kind} ${name}, which must exist and have a value named ${fileNameOf(target)}`,
   );
-  draft.add(section, { name, folder: folderOf(target) || '/', ...readAccess(item) }, item);
+  const access = application.isFirstRevision ? {} : readAccess(item);
+  draft.add(section, { name, folder: folderOf(target) || '/', ...access }, item);
 }
 
 function readAccess(item: ComposeField, defaultMode?: number): object {
@@ -102,7 +103,8 @@ function readVariable(field: ComposeField): VariableValue | undefined {
 function convertSecret(grant: ContentsGrant, application: ApplicationDraft): void {
   const { declared, draft, item, key, target } = grant;
   const file = fileNameOf(target);
-  const place = { folder: folderOf(target) || '/', ...secretAccessOf(grant, application) };
+  const access = application.isFirstRevision ? {} : secretAccessOf(grant, application);
+  const place = { folder: folderOf(target) || '/', ...access };
   const variable = declared.at('file').isSet ? undefined : readVariable(declared.at('environment'));
   if (variable?.isSecret) {
     const templates = { [file]: toTemplate(variable.text) };

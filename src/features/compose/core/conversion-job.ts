@@ -42,6 +42,7 @@ export type ConversionSteps<Value> = Generator<ConversionJob, Value, ConversionR
 
 export function runConversionJob({ source, variables }: ConversionJob): ConversionResult {
   const input = {
+    isFirstRevision: source.revision === undefined,
     tree: unpackTree(source),
     files: source.files,
     envFiles: source.envFiles,

@@ -52,6 +52,8 @@ export interface ComposeInput extends VariableSources {
   readonly tree: FileTree | null;
   /** The files of `-f`, in order. Relative paths in all of them start at the project's folder. */
   readonly files: readonly ComposeText[];
+  /** For a stored project: gives files no owners, and services no derived names. */
+  readonly isFirstRevision?: boolean;
   /** For a site: the result of the conversion on the user's machine. */
   readonly fileSettings?: FileSettings | undefined;
   /** Replaces the variable `COMPOSE_PROFILES`. `*` activates all profiles. */
@@ -157,12 +159,10 @@ function convertProject(input: ComposeInput, findings: ComposeFindings, used: Se
   const root = loader.load(input.files, { ...context, variables: scope });
   stopAtProblems(root);
 
-  const application = new ApplicationDraft(
-    toName(project),
-    root,
-    files,
-    input.variables.secret?.name,
-  );
+  const application = new ApplicationDraft(toName(project), root, files, {
+    variableSecret: input.variables.secret?.name,
+    isFirstRevision: input.isFirstRevision === true,
+  });
   const target = readTarget(root, input.target ?? {});
   selectServices(application, profiles);
   const builds = convertServices(application, target, naming);

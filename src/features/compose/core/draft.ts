@@ -149,10 +149,13 @@ export class ApplicationDraft {
   readonly isSpread: boolean;
   /** The name of the Secret whose keys are variables, if there is one. */
   readonly variableSecret: string | undefined;
+  /** See `ProjectSource.revision`. */
+  readonly isFirstRevision: boolean;
   readonly #claims = new Map<string, string>();
 
-  constructor(name: string, root: ComposeField, files: ProjectFiles, variableSecret?: string) {
-    this.variableSecret = variableSecret;
+  constructor(name: string, root: ComposeField, files: ProjectFiles, init: Pick<ApplicationDraft, 'isFirstRevision' | 'variableSecret'>) {
+    this.variableSecret = init.variableSecret;
+    this.isFirstRevision = init.isFirstRevision;
     this.name = name;
     this.root = root;
     this.files = files;

@@ -72,8 +72,11 @@ export function convertNetworks(application: ApplicationDraft, naming: ProjectNa
   const linked = findLinkAliases(application);
   const networks = new Map<string, NetworkMember[]>();
   for (const [key, draft] of application.services) {
-    const containers = containerNamesOf(key, draft, naming);
-    convertMode(draft, application, containers);
+    const { isFirstRevision } = application;
+    const containers = isFirstRevision
+      ? [draft.field.at('container_name').word() ?? `${draft.name}-1`]
+      : containerNamesOf(key, draft, naming);
+    convertMode(draft, application, isFirstRevision ? [] : containers);
     const more = [...(linked.get(key) ?? []), draft.field.at('hostname').word() ?? key];
     for (const [network, field] of membershipsOf(draft.field)) {
       const declared =
@@ -92,7 +95,7 @@ export function convertNetworks(application: ApplicationDraft, naming: ProjectNa
         (name) => `${name}.${domain}`,
       );
       const derived = [...containers, ...qualified].filter(
-        (name) => hostNameSchema.safeParse(name).success,
+        (name) => !isFirstRevision && hostNameSchema.safeParse(name).success,
       );
       for (const alias of new Set([...written, ...derived])) field.count(alias);
       const member = { draft, field, written, derived };

@@ -40,6 +40,7 @@ export function packProject(input: ComposeInput): Result<PackedProject, readonly
     return value === undefined ? [] : [[name, value] as const];
   });
   const source = {
+    revision: 2 as const,
     project,
     files: input.files.map(({ path, text }) => ({ path, text })),
     envFiles: input.envFiles && [...input.envFiles],

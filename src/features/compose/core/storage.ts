@@ -272,8 +272,11 @@ export function sendAlong(
   application: ApplicationDraft,
 ): void {
   const { facts, path } = found;
-  const access = accessOf(found, draft);
-  const file = application.files.readText(found, composeLimits.composeInlineBytes);
+  const { files, isFirstRevision } = application;
+  const owned = accessOf(found, draft);
+  const access = isFirstRevision ? { mode: owned.mode } : owned;
+  const isInline = !(isFirstRevision && draft.get('readOnlyRoot'));
+  const file = isInline ? files.readText(found, composeLimits.composeInlineBytes) : undefined;
   if (facts?.type === 'file' && !readOnly)
     item.note(
       `is sent with the application, so ${file ? 'what the container writes to it is lost' : 'the container cannot write to it'}`,
@@ -281,7 +284,8 @@ export function sendAlong(
   if (file) {
     item.count(file.text);
     const text = escapeTemplates(file.text);
-    draft.add('files', { path: target, text, ...access, readOnly: readOnly || undefined }, item);
+    const mount = readOnly && !isFirstRevision && { readOnly };
+    draft.add('files', { path: target, text, ...access, ...mount }, item);
     return;
   }
   const artifact = application.claimMember('artifact', `files-${path}`, item, `./${path}`);
@@ -292,7 +296,7 @@ export function sendAlong(
 }
 
 /** A file keeps its mode and its owner. Without a known owner, it gets a numeric `user`. */
-export function accessOf({ facts }: ProjectPath, draft: ManifestDraft): object {
+export function accessOf({ facts }: ProjectPath, draft: ManifestDraft) {
   if (facts?.type !== 'file') return {};
   const [user, group] = (draft.field.at('user').text() ?? '').split(':').map(Number);
   const { gid = group, mode, uid = user } = facts;

@@ -27,6 +27,11 @@ const HIDDEN_SOURCE =
 export const projectSourceSchema = z
   .strictObject(
     {
+      /**
+       * The rules by which the project is converted, 1 by default. They stay the same until the
+       * next `apply`, because a site that is converted later must match the others.
+       */
+      revision: z.optional(z.literal(2)),
       /** The name of the project, before it is converted to the name of the application. */
       project: z.string(),
       /** The Compose files, in order. */
