@@ -2,7 +2,12 @@
 import { isUtf8 } from 'node:buffer';
 import { lstatSync, opendirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { dirname, isAbsolute, join, relative } from 'node:path';
-import { type FileTree, INVALID_BYTE, isOutside, type PathFacts } from '../../core/model/file-tree.ts';
+import {
+  type FileTree,
+  INVALID_BYTE,
+  isOutside,
+  type PathFacts,
+} from '../../core/model/file-tree.ts';
 import { hasLocalSyntax, toLinuxMode, toSlashes } from '../../io/local-paths.ts';
 
 export class DiskTree implements FileTree {

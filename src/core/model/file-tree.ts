@@ -1,8 +1,7 @@
 /** A folder of files that pure code can read, whether it is on a disk or in memory. */
 import { limits } from '../base/limits/limits.ts';
-import { partsOf } from './spec/paths.ts';
-
 import type { FileAccess } from './spec/fields.ts';
+import { partsOf } from './spec/paths.ts';
 
 /** What is at a path. `mode` has the permission bits, such as 0o755. The owner may be unknown. */
 export type PathFacts =

@@ -153,7 +153,12 @@ export class ApplicationDraft {
   readonly isFirstRevision: boolean;
   readonly #claims = new Map<string, string>();
 
-  constructor(name: string, root: ComposeField, files: ProjectFiles, init: Pick<ApplicationDraft, 'isFirstRevision' | 'variableSecret'>) {
+  constructor(
+    name: string,
+    root: ComposeField,
+    files: ProjectFiles,
+    init: Pick<ApplicationDraft, 'isFirstRevision' | 'variableSecret'>,
+  ) {
     this.variableSecret = init.variableSecret;
     this.isFirstRevision = init.isFirstRevision;
     this.name = name;

@@ -1,10 +1,9 @@
 import { expect, test } from 'vitest';
-import { must } from '../../../core/base/assert.ts';
+import { assert, must } from '../../../core/base/assert.ts';
 import type { ProjectSource } from '../../../services/applications/core/project-source.ts';
 import { runConversionJob } from './conversion-job.ts';
-import { packShop } from './testing/per-site.ts';
-import { assert } from '../../../core/base/assert.ts';
 import { packProject } from './pack-project.ts';
+import { packShop } from './testing/per-site.ts';
 
 test.each([
   { extra_hosts: ['printer:$PRINTER'] },
@@ -41,7 +40,10 @@ test('a project that was stored without a revision is converted as it was then',
   const text = `
 services:
   order_db: { image: a, user: "7", read_only: true, volumes: ["./conf:/conf:ro"] }`;
-  const { revision, ...stored } = must(packShop(text, { entries: { conf: 'a' } }).spec.source, 'it');
+  const { revision, ...stored } = must(
+    packShop(text, { entries: { conf: 'a' } }).spec.source,
+    'it',
+  );
   const specOf = (source: ProjectSource) => {
     const { outcome } = runConversionJob({ source, variables: { site: {} } });
     return outcome.ok && outcome.value.manifests[0]?.resource.spec;

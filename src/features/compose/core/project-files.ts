@@ -7,7 +7,12 @@
 
 import { limits } from '../../../core/base/limits/limits.ts';
 import { formatBytes } from '../../../core/base/quantity.ts';
-import { type FileTree, INVALID_BYTE, isOutside, type PathFacts } from '../../../core/model/file-tree.ts';
+import {
+  type FileTree,
+  INVALID_BYTE,
+  isOutside,
+  type PathFacts,
+} from '../../../core/model/file-tree.ts';
 import type { ComposeField } from './field.ts';
 import { composeLimits } from './limits.ts';
 
