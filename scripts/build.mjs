@@ -380,8 +380,7 @@ if (due.length > 0) {
   const failures = results
     .filter(({ status }) => status === 'rejected')
     .map(({ reason }) => reason);
-  // esbuild has already printed the errors in the sources.
-  for (const failure of failures) if (failure.errors === undefined) console.error(failure.message);
+  for (const failure of failures) console.error(failure.message);
   if (failures.length > 0) process.exitCode = 1;
   else if (!ifNeeded && chosen.length === 0) removeLeftovers(present.map(({ name }) => name));
 }

@@ -78,6 +78,7 @@ const MANIFEST_LIMITS = [
   'publishedPlaces',
   'publishedAddresses',
   'routePathLength',
+  'trustedProxies',
 ];
 
 /** Removes the limits that only nodes use, and fails the build if the bundle reads one. */

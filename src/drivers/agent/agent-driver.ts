@@ -126,7 +126,8 @@ export class AgentDriver {
     this.#init = init;
     this.output = output;
     this.#findAddress = address;
-    this.core = new Agent(init);
+    const core = new Agent(init);
+    this.core = core;
     this.#needs = new NeedLog(logger);
     this.#starts = new StartTracker(clock, startNotes);
     this.#secrets = new SecretOpener(secrets);
@@ -153,11 +154,9 @@ export class AgentDriver {
       ...this.#hooks.variablesOf(assignment),
     }));
     this.complete = complete;
-    this.#surroundings = new ContainerSurroundings({
-      ...components,
-      core: this.core,
-      restartNeeded: (id, reason) => this.#handle({ type: 'restartNeeded', id, reason }),
-    });
+    const restartNeeded = (id: string, reason: string | null) =>
+      this.#handle({ type: 'restartNeeded', id, reason });
+    this.#surroundings = new ContainerSurroundings({ ...components, core, restartNeeded });
     this.#hooks = this.#createHooks();
     this.#runner = this.#createRunner(output, () => this.#checkAddress());
     this.#health = new HealthChecker({ ...components, runtimes: this.#runtimes, complete, output });
@@ -184,8 +183,7 @@ export class AgentDriver {
       changed: (reports) => this.#handle({ type: 'contentsChanged', reports }),
       failed: this.#failed,
     });
-    const { core, workloads } = this;
-    const watched = { ...components, core, runtimes: this.#runtimes, workloads };
+    const watched = { ...components, core, runtimes: this.#runtimes, workloads: this.workloads };
     this.#disk = new DiskGuard({ ...watched, failed: this.#failed }, (one) => this.#handle(one));
     this.#conditions = this.#createConditionMonitor();
     this.#parentLink = this.#createParentLink();
