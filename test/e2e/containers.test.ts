@@ -160,7 +160,7 @@ spec:
   expect(kept.stdout.match(/^[\d:.T-]{23}Z hello edge at 8080$/gm)).toHaveLength(2);
 });
 
-test('a container has its secrets in a folder that it cannot change', async () => {
+test('a container has its secrets in files that it cannot change', async () => {
   await engine.makeBusyboxImage('tendril-test/reader:1');
   await applyFile(
     'reader.yaml',
@@ -175,7 +175,7 @@ metadata: {name: reader}
 spec:
   runtime: container
   image: tendril-test/reader:1
-  command: [sh, -c, 'cat /etc/keys/key.pem; touch /etc/keys/new 2> /dev/null || echo read-only; sleep 1000000']
+  command: [sh, -c, 'cat /etc/keys/key.pem; touch /etc/keys/key.pem 2> /dev/null || echo read-only; sleep 1000000']
   secrets: [{name: keys, folder: /etc/keys}]
   resources: {memory: 64Mi}
   stopGrace: 100ms
