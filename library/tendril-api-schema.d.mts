@@ -1,5 +1,5 @@
 // Generated from /openapi.json. To update: npx vitest run test/e2e/api-types.test.ts -u
-// d416fdc3656bc884593280f7f4d9d6500c6b0c06603005196b1844ca8856af53
+// 74e43e66f3c1fc1e65601651e3418ce57517c1fbfb90738491f6f82a445f5350
 export interface paths {
   "/v1/health": {
     /** Checks whether the server is responding */
@@ -1217,7 +1217,6 @@ export interface components {
         env?: {
           [key: string]: string;
         };
-        /** @default [] */
         configs?: {
           /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
           name: string;
@@ -1227,8 +1226,11 @@ export interface components {
            * @enum {string}
            */
           onChange?: "restart" | "signal" | "none";
+          /** @description an octal mode in quotes, such as "0644" */
+          mode?: number | string;
+          uid?: number;
+          gid?: number;
         }[];
-        /** @default [] */
         secrets?: {
           /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
           name: string;
@@ -1238,6 +1240,10 @@ export interface components {
            * @enum {string}
            */
           onChange?: "restart" | "signal" | "none";
+          /** @description an octal mode in quotes, such as "0644" */
+          mode?: number | string;
+          uid?: number;
+          gid?: number;
           templates?: {
             [key: string]: string;
           };
@@ -1254,6 +1260,7 @@ export interface components {
           mode?: number | string;
           uid?: number;
           gid?: number;
+          readOnly?: boolean;
         }[];
         artifacts?: {
           /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -1324,20 +1331,7 @@ export interface components {
           reach?: "network" | "node" | "services";
         }[];
         /** @default [] */
-        publish?: {
-          /** @default [] */
-          at?: string[] | "per-site";
-          port?: number;
-          host?: string;
-          tls?: "auto";
-          path?: string;
-          httpPort?: number | "none";
-          /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-          certificate?: string;
-          /** @default false */
-          proxyProtocol?: boolean;
-          scope?: "anywhere";
-        }[];
+        publish?: components["schemas"]["Shared_75624868"][];
         resources?: components["schemas"]["Shared_17cb8a5a"];
         placement?: components["schemas"]["Shared_bef13abb"];
         priority?: number;
@@ -1441,7 +1435,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -1451,8 +1444,11 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -1462,6 +1458,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -1478,6 +1478,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -1548,20 +1549,7 @@ export interface components {
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_75624868"][];
       resources?: components["schemas"]["Shared_17cb8a5a"];
       placement?: components["schemas"]["Shared_bef13abb"];
       priority?: number;
@@ -1664,7 +1652,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -1674,8 +1661,11 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -1685,6 +1675,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -1701,6 +1695,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -1771,20 +1766,7 @@ export interface components {
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_75624868"][];
       resources?: components["schemas"]["Shared_17cb8a5a"];
       placement?: components["schemas"]["Shared_bef13abb"];
       priority?: number;
@@ -1966,7 +1948,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -1976,8 +1957,11 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -1987,6 +1971,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -2003,6 +1991,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -2073,20 +2062,7 @@ export interface components {
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_75624868"][];
       resources?: components["schemas"]["Shared_17cb8a5a"];
       placement?: components["schemas"]["Shared_bef13abb"];
       priority?: number;
@@ -2191,7 +2167,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -2201,8 +2176,11 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -2212,6 +2190,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -2228,6 +2210,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -2298,20 +2281,7 @@ export interface components {
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_75624868"][];
       resources?: components["schemas"]["Shared_17cb8a5a"];
       placement?: components["schemas"]["Shared_bef13abb"];
       priority?: number;
@@ -2414,7 +2384,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -2424,8 +2393,11 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -2435,6 +2407,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -2451,6 +2427,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -2521,20 +2498,7 @@ export interface components {
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_75624868"][];
       resources?: components["schemas"]["Shared_17cb8a5a"];
       placement?: components["schemas"]["Shared_bef13abb"];
       priority?: number;
@@ -2684,6 +2648,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
       }[];
       /** @default [] */
       secrets: {
@@ -2695,6 +2663,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -2712,6 +2684,7 @@ export interface components {
         mode?: number;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       /** @default [] */
       artifacts: {
@@ -2785,7 +2758,7 @@ export interface components {
         reach: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish: components["schemas"]["Shared_b3b3c616"][];
+      publish: components["schemas"]["Shared_920d53dd"][];
       resources: components["schemas"]["Shared_eeb06d17"];
       placement: components["schemas"]["Shared_b32d11e4"];
       priority?: number;
@@ -2898,6 +2871,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
       }[];
       /** @default [] */
       secrets: {
@@ -2909,6 +2886,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -2926,6 +2907,7 @@ export interface components {
         mode?: number;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       /** @default [] */
       artifacts: {
@@ -2999,7 +2981,7 @@ export interface components {
         reach: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish: components["schemas"]["Shared_b3b3c616"][];
+      publish: components["schemas"]["Shared_920d53dd"][];
       resources: components["schemas"]["Shared_eeb06d17"];
       placement: components["schemas"]["Shared_b32d11e4"];
       priority?: number;
@@ -3191,6 +3173,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
       }[];
       /** @default [] */
       secrets: {
@@ -3202,6 +3188,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -3219,6 +3209,7 @@ export interface components {
         mode?: number;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       /** @default [] */
       artifacts: {
@@ -3292,7 +3283,7 @@ export interface components {
         reach: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish: components["schemas"]["Shared_b3b3c616"][];
+      publish: components["schemas"]["Shared_920d53dd"][];
       resources: components["schemas"]["Shared_eeb06d17"];
       placement: components["schemas"]["Shared_b32d11e4"];
       priority?: number;
@@ -3407,6 +3398,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
       }[];
       /** @default [] */
       secrets: {
@@ -3418,6 +3413,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -3435,6 +3434,7 @@ export interface components {
         mode?: number;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       /** @default [] */
       artifacts: {
@@ -3508,7 +3508,7 @@ export interface components {
         reach: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish: components["schemas"]["Shared_b3b3c616"][];
+      publish: components["schemas"]["Shared_920d53dd"][];
       resources: components["schemas"]["Shared_eeb06d17"];
       placement: components["schemas"]["Shared_b32d11e4"];
       priority?: number;
@@ -3621,6 +3621,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
       }[];
       /** @default [] */
       secrets: {
@@ -3632,6 +3636,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -3649,6 +3657,7 @@ export interface components {
         mode?: number;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       /** @default [] */
       artifacts: {
@@ -3722,7 +3731,7 @@ export interface components {
         reach: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish: components["schemas"]["Shared_b3b3c616"][];
+      publish: components["schemas"]["Shared_920d53dd"][];
       resources: components["schemas"]["Shared_eeb06d17"];
       placement: components["schemas"]["Shared_b32d11e4"];
       priority?: number;
@@ -3852,6 +3861,10 @@ export interface components {
            * @enum {string}
            */
           onChange: "restart" | "signal" | "none";
+          /** @description an octal mode in quotes, such as "0644" */
+          mode?: number;
+          uid?: number;
+          gid?: number;
         }[];
         /** @default [] */
         secrets: {
@@ -3863,6 +3876,10 @@ export interface components {
            * @enum {string}
            */
           onChange: "restart" | "signal" | "none";
+          /** @description an octal mode in quotes, such as "0644" */
+          mode?: number;
+          uid?: number;
+          gid?: number;
           templates?: {
             [key: string]: string;
           };
@@ -3880,6 +3897,7 @@ export interface components {
           mode?: number;
           uid?: number;
           gid?: number;
+          readOnly?: boolean;
         }[];
         /** @default [] */
         artifacts: {
@@ -3953,7 +3971,7 @@ export interface components {
           reach: "network" | "node" | "services";
         }[];
         /** @default [] */
-        publish: components["schemas"]["Shared_b3b3c616"][];
+        publish: components["schemas"]["Shared_920d53dd"][];
         resources: components["schemas"]["Shared_eeb06d17"];
         placement: components["schemas"]["Shared_b32d11e4"];
         priority?: number;
@@ -4618,26 +4636,25 @@ export interface components {
       };
       spec: components["schemas"]["Shared_20c0b2be"];
     };
-    Shared_6c48e7fe: {
-      /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-      role: string;
-      /** @default [] */
-      users: string[];
-      /** @default [] */
-      groups: string[];
-      /** @default [] */
-      namespaces: string[];
-      /** @default [] */
-      clusters: string[];
-    };
-    Shared_ade827d2: {
+    Shared_12891d77: {
       name: string;
       labels: {
         [key: string]: string;
       };
       createdAtMs: number;
       updatedAtMs: number;
-      spec: components["schemas"]["Shared_6c48e7fe"];
+      spec: {
+        /** @description lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+        role: string;
+        /** @default [] */
+        users: string[];
+        /** @default [] */
+        groups: string[];
+        /** @default [] */
+        namespaces: string[];
+        /** @default [] */
+        clusters: string[];
+      };
     };
     Shared_51c01c99: {
       name: string;
@@ -5023,7 +5040,7 @@ export interface components {
         prefer?: string;
       };
     };
-    Shared_1a249fdc: {
+    Shared_cbe92cf2: {
       name: string;
       labels: {
         [key: string]: string;
@@ -5042,7 +5059,7 @@ export interface components {
         above?: string;
         for?: string;
         webhook?: string;
-        format?: "json" | "alertmanager";
+        format?: "json" | "alertmanager" | "teams" | "discord" | "google-chat";
       };
     };
     Shared_764d7fbb: {
@@ -5065,7 +5082,7 @@ export interface components {
         sharedWith?: string[];
       };
     };
-    Shared_889e82dc: {
+    Shared_55163b55: {
       /** @default [] */
       at: string[] | "per-site";
       port?: number;
@@ -5077,6 +5094,7 @@ export interface components {
       certificate?: string;
       /** @default false */
       proxyProtocol: boolean;
+      trustedProxies?: string[];
       scope?: "anywhere";
     };
     Shared_dfdcac11: {
@@ -5106,7 +5124,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_c8757fcc: {
+    Shared_ecff26f2: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -5126,6 +5144,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
       }[];
       /** @default [] */
       secrets: {
@@ -5137,6 +5159,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -5154,6 +5180,7 @@ export interface components {
         mode?: number;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       /** @default [] */
       artifacts: {
@@ -5188,7 +5215,7 @@ export interface components {
         allPorts?: boolean;
       }[];
       /** @default [] */
-      publish: components["schemas"]["Shared_889e82dc"][];
+      publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
@@ -5262,7 +5289,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_1e5f94c6: {
+    Shared_ab756d50: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -5283,6 +5310,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
       }[];
       /** @default [] */
       secrets: {
@@ -5294,6 +5325,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -5311,6 +5346,7 @@ export interface components {
         mode?: number;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       /** @default [] */
       artifacts: {
@@ -5345,7 +5381,7 @@ export interface components {
         allPorts?: boolean;
       }[];
       /** @default [] */
-      publish: components["schemas"]["Shared_889e82dc"][];
+      publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
@@ -5438,7 +5474,7 @@ export interface components {
         range?: string;
       }[];
     };
-    Shared_5b8f6048: {
+    Shared_2881b2c3: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -5538,6 +5574,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
       }[];
       /** @default [] */
       secrets: {
@@ -5549,6 +5589,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -5566,6 +5610,7 @@ export interface components {
         mode?: number;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       /** @default [] */
       artifacts: {
@@ -5600,7 +5645,7 @@ export interface components {
         allPorts?: boolean;
       }[];
       /** @default [] */
-      publish: components["schemas"]["Shared_889e82dc"][];
+      publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
@@ -5674,7 +5719,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_49fc7e08: {
+    Shared_f144cb50: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -5697,6 +5742,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
       }[];
       /** @default [] */
       secrets: {
@@ -5708,6 +5757,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -5725,6 +5778,7 @@ export interface components {
         mode?: number;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       /** @default [] */
       artifacts: {
@@ -5759,7 +5813,7 @@ export interface components {
         allPorts?: boolean;
       }[];
       /** @default [] */
-      publish: components["schemas"]["Shared_889e82dc"][];
+      publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
@@ -5833,7 +5887,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_babe6149: {
+    Shared_e9e8bd9a: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -5854,6 +5908,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
       }[];
       /** @default [] */
       secrets: {
@@ -5865,6 +5923,10 @@ export interface components {
          * @enum {string}
          */
         onChange: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -5882,6 +5944,7 @@ export interface components {
         mode?: number;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       /** @default [] */
       artifacts: {
@@ -5916,7 +5979,7 @@ export interface components {
         allPorts?: boolean;
       }[];
       /** @default [] */
-      publish: components["schemas"]["Shared_889e82dc"][];
+      publish: components["schemas"]["Shared_55163b55"][];
       resources: components["schemas"]["Shared_dfdcac11"];
       /**
        * @description a duration such as 500ms, 10s, 5m or 1h
@@ -5990,7 +6053,7 @@ export interface components {
         overlap: "skip" | "queue" | "replace";
       };
     };
-    Shared_b84a16f8: {
+    Shared_da5e4825: {
       name: string;
       labels: {
         [key: string]: string;
@@ -6002,7 +6065,22 @@ export interface components {
         state: "QUEUED" | "RUNNING" | "SUCCEEDED" | "FAILED" | "TIMED_OUT" | "MISSED" | "CANCELLED";
         createdAtMs: number;
       } | null;
-      spec: components["schemas"]["Shared_c8757fcc"] | components["schemas"]["Shared_1e5f94c6"] | components["schemas"]["Shared_5b8f6048"] | components["schemas"]["Shared_49fc7e08"] | components["schemas"]["Shared_babe6149"];
+      spec: components["schemas"]["Shared_ecff26f2"] | components["schemas"]["Shared_ab756d50"] | components["schemas"]["Shared_2881b2c3"] | components["schemas"]["Shared_f144cb50"] | components["schemas"]["Shared_e9e8bd9a"];
+    };
+    Shared_fb3006db: {
+      /** @default [] */
+      at?: string[] | "per-site";
+      port?: number;
+      host?: string;
+      tls?: "auto";
+      path?: string;
+      httpPort?: number | "none";
+      /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+      certificate?: string;
+      /** @default false */
+      proxyProtocol?: boolean;
+      trustedProxies?: string[];
+      scope?: "anywhere";
     };
     /** @default {} */
     Shared_5504d3d5: {
@@ -6026,7 +6104,7 @@ export interface components {
         cpuShares?: number;
       };
     };
-    Shared_7fd3da78: {
+    Shared_93a9be59: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -6036,7 +6114,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -6046,8 +6123,11 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -6057,6 +6137,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -6073,6 +6157,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -6105,20 +6190,7 @@ export interface components {
         allPorts?: boolean;
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
@@ -6182,7 +6254,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_85efc7ec: {
+    Shared_cf778203: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -6193,7 +6265,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -6203,8 +6274,11 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -6214,6 +6288,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -6230,6 +6308,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -6262,20 +6341,7 @@ export interface components {
         allPorts?: boolean;
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
@@ -6339,7 +6405,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_7960564a: {
+    Shared_a8a05900: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -6429,7 +6495,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -6439,8 +6504,11 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -6450,6 +6518,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -6466,6 +6538,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -6498,20 +6571,7 @@ export interface components {
         allPorts?: boolean;
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
@@ -6575,7 +6635,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_a2ba8e3c: {
+    Shared_b2a4fbd5: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -6588,7 +6648,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -6598,8 +6657,11 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -6609,6 +6671,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -6625,6 +6691,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -6657,20 +6724,7 @@ export interface components {
         allPorts?: boolean;
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
@@ -6734,7 +6788,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_53ba01e8: {
+    Shared_d00653f2: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -6745,7 +6799,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -6755,8 +6808,11 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -6766,6 +6822,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        /** @description an octal mode in quotes, such as "0644" */
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -6782,6 +6842,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -6814,20 +6875,7 @@ export interface components {
         allPorts?: boolean;
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_fb3006db"][];
       resources?: components["schemas"]["Shared_5504d3d5"];
       /** @description a duration such as 500ms, 10s, 5m or 1h */
       stopGrace?: number;
@@ -6891,7 +6939,7 @@ export interface components {
         overlap?: "skip" | "queue" | "replace";
       };
     };
-    Shared_20098cdb: {
+    Shared_c5da651d: {
       apiVersion: "tendril/v1";
       kind: "Task";
       metadata: {
@@ -6903,7 +6951,7 @@ export interface components {
           [key: string]: string;
         };
       };
-      spec: components["schemas"]["Shared_7fd3da78"] | components["schemas"]["Shared_85efc7ec"] | components["schemas"]["Shared_7960564a"] | components["schemas"]["Shared_a2ba8e3c"] | components["schemas"]["Shared_53ba01e8"];
+      spec: components["schemas"]["Shared_93a9be59"] | components["schemas"]["Shared_cf778203"] | components["schemas"]["Shared_a8a05900"] | components["schemas"]["Shared_b2a4fbd5"] | components["schemas"]["Shared_d00653f2"];
     };
     Shared_c2fef7bd: {
       repository: string;
@@ -7378,6 +7426,21 @@ export interface components {
         freeze?: boolean;
       };
     };
+    Shared_5fc1d299: {
+      /** @default [] */
+      at?: string[] | "per-site";
+      port?: number;
+      host?: string;
+      tls?: "auto";
+      path?: string;
+      httpPort?: number | "none";
+      /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+      certificate?: string;
+      /** @default false */
+      proxyProtocol?: boolean;
+      trustedProxies?: string[];
+      scope?: "anywhere";
+    };
     /** @default {} */
     Shared_25a87e6f: {
       policy?: "first-fit" | "least-loaded" | "best-fit" | "spread" | "nearest";
@@ -7461,7 +7524,7 @@ export interface components {
         disable?: boolean;
       };
     };
-    Shared_6ddcd939: {
+    Shared_0b6a6e0e: {
       inputs: string[];
       uses: {
         name: string;
@@ -7471,6 +7534,9 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -7489,7 +7555,7 @@ export interface components {
         source?: string;
       })[];
     };
-    Shared_468d2df5: {
+    Shared_be586e4a: {
       runtime: "process";
       command: string[];
       workingDir?: string;
@@ -7510,7 +7576,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -7520,8 +7585,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -7531,6 +7598,9 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -7546,6 +7616,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -7614,20 +7685,7 @@ export interface components {
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_5fc1d299"][];
       /** @default {} */
       resources?: {
         cpu?: number;
@@ -7744,6 +7802,9 @@ export interface components {
            * @enum {string}
            */
           onChange?: "restart" | "signal" | "none";
+          mode?: number | string;
+          uid?: number;
+          gid?: number;
           templates?: {
             [key: string]: string;
           };
@@ -7755,7 +7816,7 @@ export interface components {
         }[];
         texts: string[];
       };
-      siteTable?: components["schemas"]["Shared_6ddcd939"];
+      siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
         paths: string[];
@@ -7775,7 +7836,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_446c0b8a: {
+    Shared_1feb942c: {
       runtime: "python" | "javascript";
       script: string;
       /** @default [] */
@@ -7797,7 +7858,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -7807,8 +7867,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -7818,6 +7880,9 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -7833,6 +7898,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -7901,20 +7967,7 @@ export interface components {
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_5fc1d299"][];
       /** @default {} */
       resources?: {
         cpu?: number;
@@ -8031,6 +8084,9 @@ export interface components {
            * @enum {string}
            */
           onChange?: "restart" | "signal" | "none";
+          mode?: number | string;
+          uid?: number;
+          gid?: number;
           templates?: {
             [key: string]: string;
           };
@@ -8042,7 +8098,7 @@ export interface components {
         }[];
         texts: string[];
       };
-      siteTable?: components["schemas"]["Shared_6ddcd939"];
+      siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
         paths: string[];
@@ -8062,7 +8118,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_0269f6b7: {
+    Shared_ce47788a: {
       runtime: "container";
       image: string;
       /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -8179,7 +8235,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -8189,8 +8244,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -8200,6 +8257,9 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -8215,6 +8275,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -8283,20 +8344,7 @@ export interface components {
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_5fc1d299"][];
       /** @default {} */
       resources?: {
         cpu?: number;
@@ -8413,6 +8461,9 @@ export interface components {
            * @enum {string}
            */
           onChange?: "restart" | "signal" | "none";
+          mode?: number | string;
+          uid?: number;
+          gid?: number;
           templates?: {
             [key: string]: string;
           };
@@ -8424,7 +8475,7 @@ export interface components {
         }[];
         texts: string[];
       };
-      siteTable?: components["schemas"]["Shared_6ddcd939"];
+      siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
         paths: string[];
@@ -8444,7 +8495,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_213a2f4f: {
+    Shared_6fa05cc6: {
       runtime: "vm";
       kernel?: string;
       initrd?: string;
@@ -8468,7 +8519,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -8478,8 +8528,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -8489,6 +8541,9 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -8504,6 +8559,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -8572,20 +8628,7 @@ export interface components {
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_5fc1d299"][];
       /** @default {} */
       resources?: {
         cpu?: number;
@@ -8702,6 +8745,9 @@ export interface components {
            * @enum {string}
            */
           onChange?: "restart" | "signal" | "none";
+          mode?: number | string;
+          uid?: number;
+          gid?: number;
           templates?: {
             [key: string]: string;
           };
@@ -8713,7 +8759,7 @@ export interface components {
         }[];
         texts: string[];
       };
-      siteTable?: components["schemas"]["Shared_6ddcd939"];
+      siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
         paths: string[];
@@ -8733,7 +8779,7 @@ export interface components {
       }[];
       variant?: string;
     };
-    Shared_19f28f20: {
+    Shared_a08459f9: {
       runtime: "wasm";
       module: string;
       /** @default [] */
@@ -8755,7 +8801,6 @@ export interface components {
       env?: {
         [key: string]: string;
       };
-      /** @default [] */
       configs?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -8765,8 +8810,10 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
       }[];
-      /** @default [] */
       secrets?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
         name: string;
@@ -8776,6 +8823,9 @@ export interface components {
          * @enum {string}
          */
         onChange?: "restart" | "signal" | "none";
+        mode?: number | string;
+        uid?: number;
+        gid?: number;
         templates?: {
           [key: string]: string;
         };
@@ -8791,6 +8841,7 @@ export interface components {
         mode?: number | string;
         uid?: number;
         gid?: number;
+        readOnly?: boolean;
       }[];
       artifacts?: {
         /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -8859,20 +8910,7 @@ export interface components {
         reach?: "network" | "node" | "services";
       }[];
       /** @default [] */
-      publish?: {
-        /** @default [] */
-        at?: string[] | "per-site";
-        port?: number;
-        host?: string;
-        tls?: "auto";
-        path?: string;
-        httpPort?: number | "none";
-        /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-        certificate?: string;
-        /** @default false */
-        proxyProtocol?: boolean;
-        scope?: "anywhere";
-      }[];
+      publish?: components["schemas"]["Shared_5fc1d299"][];
       /** @default {} */
       resources?: {
         cpu?: number;
@@ -8989,6 +9027,9 @@ export interface components {
            * @enum {string}
            */
           onChange?: "restart" | "signal" | "none";
+          mode?: number | string;
+          uid?: number;
+          gid?: number;
           templates?: {
             [key: string]: string;
           };
@@ -9000,7 +9041,7 @@ export interface components {
         }[];
         texts: string[];
       };
-      siteTable?: components["schemas"]["Shared_6ddcd939"];
+      siteTable?: components["schemas"]["Shared_0b6a6e0e"];
       sitePatches?: {
         patch: string;
         paths: string[];
@@ -9116,6 +9157,21 @@ export interface components {
         }[];
       }[];
     };
+    Shared_75624868: {
+      /** @default [] */
+      at?: string[] | "per-site";
+      port?: number;
+      host?: string;
+      tls?: "auto";
+      path?: string;
+      httpPort?: number | "none";
+      /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
+      certificate?: string;
+      /** @default false */
+      proxyProtocol?: boolean;
+      trustedProxies?: string[];
+      scope?: "anywhere";
+    };
     /** @default {} */
     Shared_17cb8a5a: {
       /** @description an amount of CPU such as 0.5 or 250m */
@@ -9219,7 +9275,7 @@ export interface components {
       };
       engine?: components["schemas"]["Shared_a02d26b4"];
     };
-    Shared_b3b3c616: {
+    Shared_920d53dd: {
       /** @default [] */
       at: string[] | "per-site";
       port?: number;
@@ -9231,6 +9287,7 @@ export interface components {
       certificate?: string;
       /** @default false */
       proxyProtocol: boolean;
+      trustedProxies?: string[];
       scope?: "anywhere";
     };
     Shared_eeb06d17: {
@@ -9974,7 +10031,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_ade827d2"][];
+            items: components["schemas"]["Shared_12891d77"][];
             next?: string;
           };
         };
@@ -9997,7 +10054,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_ade827d2"];
+          "application/json": components["schemas"]["Shared_12891d77"];
         };
       };
       default: {
@@ -10988,7 +11045,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_1a249fdc"][];
+            items: components["schemas"]["Shared_cbe92cf2"][];
             next?: string;
           };
         };
@@ -11011,7 +11068,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_1a249fdc"];
+          "application/json": components["schemas"]["Shared_cbe92cf2"];
         };
       };
       default: {
@@ -11051,7 +11108,7 @@ export interface operations {
             /** @description a duration such as 5m, at most 1d */
             for?: number | string;
             webhook?: string;
-            format?: "json" | "alertmanager";
+            format?: "json" | "alertmanager" | "teams" | "discord" | "google-chat";
           };
         };
       };
@@ -11232,7 +11289,7 @@ export interface operations {
       200: {
         content: {
           "application/json": {
-            items: components["schemas"]["Shared_b84a16f8"][];
+            items: components["schemas"]["Shared_da5e4825"][];
             next?: string;
           };
         };
@@ -11255,7 +11312,7 @@ export interface operations {
     responses: {
       200: {
         content: {
-          "application/json": components["schemas"]["Shared_b84a16f8"];
+          "application/json": components["schemas"]["Shared_da5e4825"];
         };
       };
       default: {
@@ -11275,7 +11332,7 @@ export interface operations {
     };
     requestBody: {
       content: {
-        "application/json": components["schemas"]["Shared_20098cdb"];
+        "application/json": components["schemas"]["Shared_c5da651d"];
       };
     };
     responses: {
@@ -12018,19 +12075,33 @@ export interface operations {
               };
             };
             rollout?: components["schemas"]["Shared_5e901a29"];
-            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_20098cdb"] | components["schemas"]["ServiceInput"])[];
+            resources?: (components["schemas"]["Shared_5bf7c482"] | components["schemas"]["Shared_7cb0ff40"] | components["schemas"]["Shared_764d7fbb"] | components["schemas"]["Shared_c5da651d"] | components["schemas"]["ServiceInput"])[];
             source?: {
+              revision?: 2;
               project: string;
               files: {
                 path: string;
                 text: string;
               }[];
+              envFiles?: {
+                path: string;
+                text: string;
+              }[];
+              outerEnvFile?: {
+                path: string;
+                text: string;
+              };
+              fileSettings?: {
+                [key: string]: string;
+              };
               tree?: {
                 path: string;
                 facts: ({
                   type: "file";
                   mode: number;
                   bytes: number;
+                  uid?: number;
+                  gid?: number;
                 } | {
                   type: "folder";
                   isEmpty: boolean;
@@ -12295,6 +12366,10 @@ export interface operations {
                    * @enum {string}
                    */
                   onChange: "restart" | "signal" | "none";
+                  /** @description an octal mode in quotes, such as "0644" */
+                  mode?: number;
+                  uid?: number;
+                  gid?: number;
                 }[];
                 /** @default [] */
                 secrets: {
@@ -12306,6 +12381,10 @@ export interface operations {
                    * @enum {string}
                    */
                   onChange: "restart" | "signal" | "none";
+                  /** @description an octal mode in quotes, such as "0644" */
+                  mode?: number;
+                  uid?: number;
+                  gid?: number;
                   templates?: {
                     [key: string]: string;
                   };
@@ -12323,6 +12402,7 @@ export interface operations {
                   mode?: number;
                   uid?: number;
                   gid?: number;
+                  readOnly?: boolean;
                 }[];
                 /** @default [] */
                 artifacts: {
@@ -12396,7 +12476,7 @@ export interface operations {
                   reach: "network" | "node" | "services";
                 }[];
                 /** @default [] */
-                publish: components["schemas"]["Shared_889e82dc"][];
+                publish: components["schemas"]["Shared_55163b55"][];
                 resources: components["schemas"]["Shared_dfdcac11"];
                 placement: components["schemas"]["Shared_b32d11e4"];
                 priority?: number;
@@ -15822,7 +15902,6 @@ export interface operations {
               env?: {
                 [key: string]: string;
               };
-              /** @default [] */
               configs?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 name: string;
@@ -15832,8 +15911,11 @@ export interface operations {
                  * @enum {string}
                  */
                 onChange?: "restart" | "signal" | "none";
+                /** @description an octal mode in quotes, such as "0644" */
+                mode?: number | string;
+                uid?: number;
+                gid?: number;
               }[];
-              /** @default [] */
               secrets?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 name: string;
@@ -15843,6 +15925,10 @@ export interface operations {
                  * @enum {string}
                  */
                 onChange?: "restart" | "signal" | "none";
+                /** @description an octal mode in quotes, such as "0644" */
+                mode?: number | string;
+                uid?: number;
+                gid?: number;
                 templates?: {
                   [key: string]: string;
                 };
@@ -15859,6 +15945,7 @@ export interface operations {
                 mode?: number | string;
                 uid?: number;
                 gid?: number;
+                readOnly?: boolean;
               }[];
               artifacts?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -15891,20 +15978,7 @@ export interface operations {
                 allPorts?: boolean;
               }[];
               /** @default [] */
-              publish?: {
-                /** @default [] */
-                at?: string[] | "per-site";
-                port?: number;
-                host?: string;
-                tls?: "auto";
-                path?: string;
-                httpPort?: number | "none";
-                /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-                certificate?: string;
-                /** @default false */
-                proxyProtocol?: boolean;
-                scope?: "anywhere";
-              }[];
+              publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
@@ -15962,7 +16036,6 @@ export interface operations {
               env?: {
                 [key: string]: string;
               };
-              /** @default [] */
               configs?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 name: string;
@@ -15972,8 +16045,11 @@ export interface operations {
                  * @enum {string}
                  */
                 onChange?: "restart" | "signal" | "none";
+                /** @description an octal mode in quotes, such as "0644" */
+                mode?: number | string;
+                uid?: number;
+                gid?: number;
               }[];
-              /** @default [] */
               secrets?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 name: string;
@@ -15983,6 +16059,10 @@ export interface operations {
                  * @enum {string}
                  */
                 onChange?: "restart" | "signal" | "none";
+                /** @description an octal mode in quotes, such as "0644" */
+                mode?: number | string;
+                uid?: number;
+                gid?: number;
                 templates?: {
                   [key: string]: string;
                 };
@@ -15999,6 +16079,7 @@ export interface operations {
                 mode?: number | string;
                 uid?: number;
                 gid?: number;
+                readOnly?: boolean;
               }[];
               artifacts?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -16031,20 +16112,7 @@ export interface operations {
                 allPorts?: boolean;
               }[];
               /** @default [] */
-              publish?: {
-                /** @default [] */
-                at?: string[] | "per-site";
-                port?: number;
-                host?: string;
-                tls?: "auto";
-                path?: string;
-                httpPort?: number | "none";
-                /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-                certificate?: string;
-                /** @default false */
-                proxyProtocol?: boolean;
-                scope?: "anywhere";
-              }[];
+              publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
@@ -16181,7 +16249,6 @@ export interface operations {
               env?: {
                 [key: string]: string;
               };
-              /** @default [] */
               configs?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 name: string;
@@ -16191,8 +16258,11 @@ export interface operations {
                  * @enum {string}
                  */
                 onChange?: "restart" | "signal" | "none";
+                /** @description an octal mode in quotes, such as "0644" */
+                mode?: number | string;
+                uid?: number;
+                gid?: number;
               }[];
-              /** @default [] */
               secrets?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 name: string;
@@ -16202,6 +16272,10 @@ export interface operations {
                  * @enum {string}
                  */
                 onChange?: "restart" | "signal" | "none";
+                /** @description an octal mode in quotes, such as "0644" */
+                mode?: number | string;
+                uid?: number;
+                gid?: number;
                 templates?: {
                   [key: string]: string;
                 };
@@ -16218,6 +16292,7 @@ export interface operations {
                 mode?: number | string;
                 uid?: number;
                 gid?: number;
+                readOnly?: boolean;
               }[];
               artifacts?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -16250,20 +16325,7 @@ export interface operations {
                 allPorts?: boolean;
               }[];
               /** @default [] */
-              publish?: {
-                /** @default [] */
-                at?: string[] | "per-site";
-                port?: number;
-                host?: string;
-                tls?: "auto";
-                path?: string;
-                httpPort?: number | "none";
-                /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-                certificate?: string;
-                /** @default false */
-                proxyProtocol?: boolean;
-                scope?: "anywhere";
-              }[];
+              publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
@@ -16323,7 +16385,6 @@ export interface operations {
               env?: {
                 [key: string]: string;
               };
-              /** @default [] */
               configs?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 name: string;
@@ -16333,8 +16394,11 @@ export interface operations {
                  * @enum {string}
                  */
                 onChange?: "restart" | "signal" | "none";
+                /** @description an octal mode in quotes, such as "0644" */
+                mode?: number | string;
+                uid?: number;
+                gid?: number;
               }[];
-              /** @default [] */
               secrets?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 name: string;
@@ -16344,6 +16408,10 @@ export interface operations {
                  * @enum {string}
                  */
                 onChange?: "restart" | "signal" | "none";
+                /** @description an octal mode in quotes, such as "0644" */
+                mode?: number | string;
+                uid?: number;
+                gid?: number;
                 templates?: {
                   [key: string]: string;
                 };
@@ -16360,6 +16428,7 @@ export interface operations {
                 mode?: number | string;
                 uid?: number;
                 gid?: number;
+                readOnly?: boolean;
               }[];
               artifacts?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -16392,20 +16461,7 @@ export interface operations {
                 allPorts?: boolean;
               }[];
               /** @default [] */
-              publish?: {
-                /** @default [] */
-                at?: string[] | "per-site";
-                port?: number;
-                host?: string;
-                tls?: "auto";
-                path?: string;
-                httpPort?: number | "none";
-                /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-                certificate?: string;
-                /** @default false */
-                proxyProtocol?: boolean;
-                scope?: "anywhere";
-              }[];
+              publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
@@ -16463,7 +16519,6 @@ export interface operations {
               env?: {
                 [key: string]: string;
               };
-              /** @default [] */
               configs?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 name: string;
@@ -16473,8 +16528,11 @@ export interface operations {
                  * @enum {string}
                  */
                 onChange?: "restart" | "signal" | "none";
+                /** @description an octal mode in quotes, such as "0644" */
+                mode?: number | string;
+                uid?: number;
+                gid?: number;
               }[];
-              /** @default [] */
               secrets?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 name: string;
@@ -16484,6 +16542,10 @@ export interface operations {
                  * @enum {string}
                  */
                 onChange?: "restart" | "signal" | "none";
+                /** @description an octal mode in quotes, such as "0644" */
+                mode?: number | string;
+                uid?: number;
+                gid?: number;
                 templates?: {
                   [key: string]: string;
                 };
@@ -16500,6 +16562,7 @@ export interface operations {
                 mode?: number | string;
                 uid?: number;
                 gid?: number;
+                readOnly?: boolean;
               }[];
               artifacts?: {
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -16532,20 +16595,7 @@ export interface operations {
                 allPorts?: boolean;
               }[];
               /** @default [] */
-              publish?: {
-                /** @default [] */
-                at?: string[] | "per-site";
-                port?: number;
-                host?: string;
-                tls?: "auto";
-                path?: string;
-                httpPort?: number | "none";
-                /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-                certificate?: string;
-                /** @default false */
-                proxyProtocol?: boolean;
-                scope?: "anywhere";
-              }[];
+              publish?: components["schemas"]["Shared_fb3006db"][];
               resources?: components["schemas"]["Shared_5504d3d5"];
               /** @description a duration such as 500ms, 10s, 5m or 1h */
               stopGrace?: number;
@@ -17040,7 +17090,7 @@ export interface operations {
                 id: string;
                 /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                 service: string;
-                spec: components["schemas"]["Shared_468d2df5"] | components["schemas"]["Shared_446c0b8a"] | components["schemas"]["Shared_0269f6b7"] | components["schemas"]["Shared_213a2f4f"] | components["schemas"]["Shared_19f28f20"] | {
+                spec: components["schemas"]["Shared_be586e4a"] | components["schemas"]["Shared_1feb942c"] | components["schemas"]["Shared_ce47788a"] | components["schemas"]["Shared_6fa05cc6"] | components["schemas"]["Shared_a08459f9"] | {
                   runtime?: unknown;
                   variants: ({
                     runtime: string;
@@ -17063,7 +17113,6 @@ export interface operations {
                   env?: {
                     [key: string]: string;
                   };
-                  /** @default [] */
                   configs?: {
                     /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                     name: string;
@@ -17073,8 +17122,10 @@ export interface operations {
                      * @enum {string}
                      */
                     onChange?: "restart" | "signal" | "none";
+                    mode?: number | string;
+                    uid?: number;
+                    gid?: number;
                   }[];
-                  /** @default [] */
                   secrets?: {
                     /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
                     name: string;
@@ -17084,6 +17135,9 @@ export interface operations {
                      * @enum {string}
                      */
                     onChange?: "restart" | "signal" | "none";
+                    mode?: number | string;
+                    uid?: number;
+                    gid?: number;
                     templates?: {
                       [key: string]: string;
                     };
@@ -17099,6 +17153,7 @@ export interface operations {
                     mode?: number | string;
                     uid?: number;
                     gid?: number;
+                    readOnly?: boolean;
                   }[];
                   artifacts?: {
                     /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
@@ -17167,20 +17222,7 @@ export interface operations {
                     reach?: "network" | "node" | "services";
                   }[];
                   /** @default [] */
-                  publish?: {
-                    /** @default [] */
-                    at?: string[] | "per-site";
-                    port?: number;
-                    host?: string;
-                    tls?: "auto";
-                    path?: string;
-                    httpPort?: number | "none";
-                    /** @description NAME or NAME.NAMESPACE: lower-case letters, digits and "-", at most 63 characters, starting and ending with a letter or digit */
-                    certificate?: string;
-                    /** @default false */
-                    proxyProtocol?: boolean;
-                    scope?: "anywhere";
-                  }[];
+                  publish?: components["schemas"]["Shared_5fc1d299"][];
                   /** @default {} */
                   resources?: {
                     cpu?: number;
@@ -17297,6 +17339,9 @@ export interface operations {
                        * @enum {string}
                        */
                       onChange?: "restart" | "signal" | "none";
+                      mode?: number | string;
+                      uid?: number;
+                      gid?: number;
                       templates?: {
                         [key: string]: string;
                       };
@@ -17308,7 +17353,7 @@ export interface operations {
                     }[];
                     texts: string[];
                   };
-                  siteTable?: components["schemas"]["Shared_6ddcd939"];
+                  siteTable?: components["schemas"]["Shared_0b6a6e0e"];
                   sitePatches?: {
                     patch: string;
                     paths: string[];
@@ -17514,6 +17559,7 @@ export interface operations {
                   digest: string;
                   texts: string[];
                 };
+                trustedProxies?: string[];
                 challenges?: {
                   token: string;
                   response: string;
@@ -17575,7 +17621,7 @@ export interface operations {
               tasks?: {
                 works?: {
                   number: number;
-                  program: components["schemas"]["Shared_468d2df5"] | components["schemas"]["Shared_446c0b8a"] | components["schemas"]["Shared_0269f6b7"] | components["schemas"]["Shared_213a2f4f"] | components["schemas"]["Shared_19f28f20"];
+                  program: components["schemas"]["Shared_be586e4a"] | components["schemas"]["Shared_1feb942c"] | components["schemas"]["Shared_ce47788a"] | components["schemas"]["Shared_6fa05cc6"] | components["schemas"]["Shared_a08459f9"];
                   rules: {
                     select?: string;
                     parallel?: number | (("per-node" | "per-site") | "per-cluster");
@@ -17840,6 +17886,7 @@ export interface operations {
                   isDownloading?: true;
                   isDeferred?: true;
                   isSuspect?: true;
+                  hasLostNode?: true;
                   awaitedChild?: string;
                   copies?: {
                     present: number;
