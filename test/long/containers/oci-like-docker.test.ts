@@ -70,7 +70,9 @@ inOwnNetwork('containers without an engine are like those of Docker', import.met
     const { lines } = await node.execute(request, `exec 2>&1; ${VIEWS.join(';')}`);
     const { lines: calls } = await node.execute(request, '/probe');
     await node.runtime.remove('a-1');
-    return { calls, view: lines.filter((line) => !STRICTER.test(line)) };
+    // Under Docker, old versions of runc give a tmpfs the mode of the folder below it.
+    const isCompared = (line: string) => !('tmpfs' in fields && line.startsWith('/tmp directory'));
+    return { calls, view: lines.filter((line) => !STRICTER.test(line) && isCompared(line)) };
   }
 
   test.each([
