@@ -69,43 +69,29 @@ const withOwnErrors = {
   },
 };
 
-const NODE_LIMITS = /\/(connection|disk|etcd|gossip|migration|oidc|quota|version)-limits\.ts$/;
-/** The limits in those files that manifests are validated against. */
-const MANIFEST_LIMITS = [
-  'usedServices',
-  'usedServiceNames',
-  'servicePublishedPorts',
-  'publishedPlaces',
-  'publishedAddresses',
-  'routePathLength',
-  'trustedProxies',
-];
+const LIMITS = /\/(base\/limits\/[\w-]+|limits)\.ts$/;
 
-/** Removes the limits that only nodes use, and fails the build if the bundle reads one. */
-const withoutNodeLimits = {
-  name: 'without-node-limits',
-  setup({ onEnd, onLoad }) {
-    const removed = [];
-    onLoad({ filter: NODE_LIMITS }, ({ path }) => {
-      const contents = readFileSync(path, 'utf8').replace(/^ {2}(\w+): .*,$/gm, (line, name) => {
-        if (MANIFEST_LIMITS.includes(name)) return line;
-        removed.push(name);
-        return '';
-      });
-      return { contents, loader: 'ts' };
-    });
-    onEnd(({ outputFiles = [] }) => ({
-      errors: removed
-        .filter((name) => outputFiles.some(({ text }) => text.includes(name)))
-        .map((name) => ({ text: `the dashboard reads limits.${name}: change NODE_LIMITS` })),
-    }));
-  },
-};
+/** Removes each limit that a first bundle names only once, which is where it is defined. */
+function withoutUnreadLimits({ outputFiles }) {
+  const code = outputFiles.map(({ text }) => text).join();
+  const isRead = (name) => code.indexOf(name) !== code.lastIndexOf(name);
+  return {
+    name: 'without-unread-limits',
+    setup({ onLoad }) {
+      onLoad({ filter: LIMITS }, ({ path }) => ({
+        contents: readFileSync(path, 'utf8').replace(/^ {2}(\w+): .*,$/gm, (line, name) =>
+          isRead(name) ? line : '',
+        ),
+        loader: 'ts',
+      }));
+    },
+  };
+}
 
 /** `files`: the page is the last one. `inputs` and `packages`: those that esbuild does not know. */
 export async function bundleWeb(entry) {
   const schema = await generateEditorSchema();
-  const { outputFiles, metafile } = await build({
+  const options = {
     absWorkingDir: root,
     entryPoints: [entry],
     outdir: OUT,
@@ -126,9 +112,11 @@ export async function bundleWeb(entry) {
       WORLD_OUTLINES: JSON.stringify(JSON.stringify(projectOutlines())),
       MANIFEST_REFERENCE: JSON.stringify(schema.json),
     },
-    plugins: [withoutOrchestrator, withoutNodeLimits, withOwnErrors],
+    plugins: [withoutOrchestrator, withOwnErrors],
     logLevel: 'warning',
-  });
+  };
+  const plugins = [...options.plugins, withoutUnreadLimits(await build(options))];
+  const { outputFiles, metafile } = await build({ ...options, plugins });
   const page = { path: join(root, OUT, 'index.html'), contents: pageOf(metafile, entry) };
   // The stylesheet that the page names also has the styles of all chunks, so theirs are never read.
   const used = outputFiles.filter(
