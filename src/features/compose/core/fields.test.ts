@@ -262,7 +262,7 @@ secrets: { own: { file: own }, unknown: { file: unknown }, token: { environment:
       ],
     });
     expect(convert(text, { '../files/data/rows': '1' }).problems).toEqual([
-      expect.stringContaining('../files/data is outside the project'),
+      expect.stringMatching(/files.data is outside the project .* empty it to use a volume/),
     ]);
   });
 

@@ -102,9 +102,12 @@ export class ProjectFiles {
       if (part === '..' && (parts.at(-1) ?? '..') !== '..') parts.pop();
       else if (part !== '' && part !== '.') parts.push(part);
     const path = parts.join('/');
-    const isVacant = (tree: FileTree) => tree.covers?.(path) !== false && !tree.factsOf(path);
-    const isData = isOutside(path) && !/^[/~]/.test(written) && this.#tree && isVacant(this.#tree);
-    return isData ? { path, facts: null } : this.find(field);
+    const tree = isOutside(path) && !/^[/~]/.test(written) ? this.#tree : null;
+    if (!tree || tree.covers?.(path) === false) return this.find(field);
+    if (!tree.factsOf(path)) return { path, facts: null };
+    return field.refuse(
+      `${written} is outside the project and has contents: move it into the project's folder to send them, or empty it to use a volume`,
+    );
   }
 
   /**
