@@ -32,7 +32,7 @@ import { prometheusRoutes } from '../services/connections/api/prometheus.ts';
 import { decisionRoutes } from '../services/scheduling/api/decisions.ts';
 import { rebalanceRoute } from '../services/scheduling/api/rebalance.ts';
 import { directoryRoutes, resolveRoute } from '../services/self-organising/api/directories.ts';
-import { volumeRoutes } from '../services/volumes/api/routes.ts';
+import { volumeRoutes } from '../data/api/routes.ts';
 import {
   assertAccessIsNamed,
   authenticateUser,

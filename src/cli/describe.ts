@@ -16,7 +16,7 @@ import { formatScaling } from '../services/autoscaling/cli/scaling-section.ts';
 import { connectionTable, openPortTable } from '../services/connections/cli/connection-table.ts';
 import { linkSection } from '../services/links/cli/link-fields.ts';
 import { userSections } from '../services/self-organising/cli/user-sections.ts';
-import { describeUndoOffers } from '../services/volumes/cli/undo-offers.ts';
+import { describeUndoOffers } from '../data/cli/undo-offers.ts';
 import type { ApiClient } from './api/api-client.ts';
 import { inCluster } from './api/in-cluster.ts';
 import { unlessForbidden } from './api/unless-forbidden.ts';

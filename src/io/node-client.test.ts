@@ -8,7 +8,7 @@ import { VirtualClock } from '../adapters/memory/clock.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { READ_LOGS } from '../core/model/messages/logs-call.ts';
 import type { NodeCall } from '../core/model/messages/node-call.ts';
-import { DELETE_VOLUME } from '../services/volumes/core/node-calls.ts';
+import { DELETE_VOLUME } from '../data/core/node-calls.ts';
 import { callNode } from './node-client.ts';
 import { handle, type NodeCallHandler, NodeServer } from './node-server.ts';
 

@@ -29,7 +29,7 @@ export const FORGETS_UNAVAILABLE_NODES: SourceFault = {
 };
 
 export const REPLACES_MISSING_VOLUMES: SourceFault = {
-  file: 'src/services/volumes/core/volume-check.ts',
+  file: 'src/data/core/volume-check.ts',
   find: "return { action: 'wait', problem: describeProblem(disk) };",
   replace: "return { action: 'create' };",
 };
@@ -88,7 +88,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
     round: { steps: ['restoreVolume'], site: 'jena' },
     reverts: [
       {
-        file: 'src/services/volumes/node/volume-holds.ts',
+        file: 'src/data/node/volume-holds.ts',
         find: "if (hold.mode === 'stop') {",
         replace: 'if (false) {',
       },
@@ -120,7 +120,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
         replace: '!one.lost',
       },
       {
-        file: 'src/services/volumes/core/volume-table.ts',
+        file: 'src/data/core/volume-table.ts',
         find: 'hasAnyAt(child: string): boolean {',
         replace: 'hasAnyAt(child: string): boolean { return false;',
       },

@@ -13,7 +13,7 @@ import { type MountEntry, parseMountTable } from '../../formats/mount-table.ts';
 import type {
   FolderLocation,
   HostFolderOnDisk,
-} from '../../services/volumes/core/host-folder-check.ts';
+} from '../../data/core/host-folder-check.ts';
 import { ioErrorCode } from '../shared/linux/io-errors.ts';
 import { readMountLines } from '../shared/linux/mount-lines.ts';
 

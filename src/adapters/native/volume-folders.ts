@@ -56,8 +56,8 @@ import {
   checkHostFolder,
   isOtherVolumeFolder,
   isPersistent,
-} from '../../services/volumes/core/host-folder-check.ts';
-import { checkVolume, type VolumeOnDisk } from '../../services/volumes/core/volume-check.ts';
+} from '../../data/core/host-folder-check.ts';
+import { checkVolume, type VolumeOnDisk } from '../../data/core/volume-check.ts';
 import { fileFailure, ioErrorCode } from '../shared/linux/io-errors.ts';
 import { makePrivate } from '../shared/linux/private-folder.ts';
 import { findLocation, HostFolderProbe } from './host-folder-probe.ts';

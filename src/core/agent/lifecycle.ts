@@ -15,8 +15,8 @@ import {
 } from '../../services/live-migration/core/migration-orders.ts';
 import { describeStop } from '../../services/rollouts/core/stops.ts';
 import type { NodeLocks } from '../../services/update-locks/core/node-locks.ts';
-import { dataUserOf } from '../../services/volumes/core/application-data.ts';
-import { isHeldBy, type VolumeHold } from '../../services/volumes/core/holds.ts';
+import { dataUserOf } from '../../data/core/application-data.ts';
+import { isHeldBy, type VolumeHold } from '../../data/core/holds.ts';
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits/limits.ts';
 import type { Random } from '../base/prng.ts';

@@ -37,7 +37,7 @@ import { SiblingGrids } from '../../services/self-organising/core/sibling-grids.
 import { serviceUsersView } from '../../services/self-organising/core/user-views.ts';
 import { chooseMoveTarget } from '../../services/volume-moves/core/choose-target.ts';
 import type { VolumeMove } from '../../services/volume-moves/core/records.ts';
-import { VolumeDecider } from '../../services/volumes/core/volume-decider.ts';
+import { VolumeDecider } from '../../data/core/volume-decider.ts';
 import type { Result } from '../base/result.ts';
 import { ALONE, type Leadership } from '../model/messages/leadership.ts';
 import type { DesiredMessage } from '../model/messages/messages.ts';

@@ -6,7 +6,7 @@
  *  - state/bounded-instances: A namespace with `limits.instances` instances only gets instances
  *    that replace others. The round that reaches the limit may exceed it.
  */
-import { explainNoRoomForVolumes } from '../../services/volumes/core/volume-counts.ts';
+import { explainNoRoomForVolumes } from '../../data/core/volume-counts.ts';
 import { limits } from '../base/limits/limits.ts';
 import { namespaceOfService } from '../base/parent-key.ts';
 import { isForEachPlace } from '../model/spec/replica-count.ts';

@@ -32,9 +32,9 @@ import { createNetworkHook } from '../../services/connections/node/network-hook.
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
 import { UsageMeter } from '../../services/self-organising/node/usage-meter.ts';
 import type { LockRequest } from '../../services/update-locks/core/node-locks.ts';
-import { NodeVolumes } from '../../services/volumes/node/node-volumes.ts';
-import { VolumeHolds } from '../../services/volumes/node/volume-holds.ts';
-import { createVolumeHook } from '../../services/volumes/node/volume-hook.ts';
+import { NodeVolumes } from '../../data/node/node-volumes.ts';
+import { VolumeHolds } from '../../data/node/volume-holds.ts';
+import { createVolumeHook } from '../../data/node/volume-hook.ts';
 import { closeAll } from '../close-all.ts';
 import { ParentLink } from '../parent-link.ts';
 import { Retries } from '../retries.ts';

@@ -13,8 +13,8 @@ import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { PlaceValues } from '../../core/model/spec/templates.ts';
 import type { LogQuery, Runtime } from '../../ports/runtime.ts';
 import type { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
-import type { DataAccess, VolumeHold } from '../../services/volumes/core/holds.ts';
-import type { NodeVolumes } from '../../services/volumes/node/node-volumes.ts';
+import type { DataAccess, VolumeHold } from '../../data/core/holds.ts';
+import type { NodeVolumes } from '../../data/node/node-volumes.ts';
 import type { NodeDevices } from './node-devices.ts';
 
 /** What the agent offers to a `WorkloadDriver`. */

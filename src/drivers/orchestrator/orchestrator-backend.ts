@@ -44,11 +44,11 @@ import { locateUser, type UserPositions } from '../../ports/user-positions.ts';
 import { findApplicationKeys } from '../../services/applications/core/records.ts';
 import { serviceView, versionViews } from '../../services/reconcile/core/service-views.ts';
 import { chooseDestination } from '../../services/self-organising/core/choose-destination.ts';
-import { volumeViews } from '../../services/volumes/core/volume-requests.ts';
+import { volumeViews } from '../../data/core/volume-requests.ts';
 import {
   deleteVolume,
   type VolumeDeletionComponents,
-} from '../../services/volumes/node/volume-deletion.ts';
+} from '../../data/node/volume-deletion.ts';
 import { Authenticator, type AuthenticatorComponents } from './authenticator.ts';
 import {
   InstanceOutputs,

@@ -4,7 +4,7 @@ import type { AgentDriver } from '../../drivers/agent/agent-driver.ts';
 import { handle, type NodeCallHandler } from '../../io/node-server.ts';
 import { LIST_CONNECTIONS } from '../../services/connections/core/node-calls.ts';
 import type { AgentConnections } from '../../services/connections/node/agent-connections.ts';
-import { DELETE_VOLUME } from '../../services/volumes/core/node-calls.ts';
+import { DELETE_VOLUME } from '../../data/core/node-calls.ts';
 import type { NodeLogs } from './node-logs.ts';
 
 interface CallHandlerComponents {

@@ -23,7 +23,7 @@ import { activeAssignments } from '../../services/reconcile/core/assignments.ts'
 import { isUpdatingCopies } from '../../services/rollouts/core/site-progress.ts';
 import { currentVersion, lastWorking, versionOf } from '../../services/rollouts/core/versions.ts';
 import { SiteStore } from '../../services/sites/core/site-store.ts';
-import { hasVolumes, volumePlaces } from '../../services/volumes/core/volumes.ts';
+import { hasVolumes, volumePlaces } from '../../data/core/volumes.ts';
 import type { NodeMachine, OrchestratorMachine } from '../node-machine.ts';
 import type { DeploymentWorld } from './deployment-world.ts';
 

@@ -4,7 +4,7 @@
  */
 import { chance } from '../../core/base/prng.ts';
 import { CodedError } from '../../core/model/errors.ts';
-import type { VolumeHold } from '../../services/volumes/core/holds.ts';
+import type { VolumeHold } from '../../data/core/holds.ts';
 import type { Round } from './round.ts';
 
 export async function holdDatabase(round: Round, mode: VolumeHold['mode']): Promise<void> {

@@ -11,7 +11,7 @@ import type { ViewContext } from '../../core/orchestrator/views/views.ts';
 import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import { serviceView } from '../../services/reconcile/core/service-views.ts';
 import { siteView } from '../../services/sites/core/site-views.ts';
-import { volumeViews } from '../../services/volumes/core/volume-requests.ts';
+import { volumeViews } from '../../data/core/volume-requests.ts';
 import { memberOf } from './shop-application.ts';
 import { SERVICES } from './shop-services.ts';
 import type { ShopWorld } from './shop-world.ts';

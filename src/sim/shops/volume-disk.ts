@@ -9,7 +9,7 @@ import type { VolumeReport } from '../../core/model/messages/volume-ids.ts';
 import { fullVolumeName, volumeOwner } from '../../core/model/spec/volume.ts';
 import type { PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
 import type { MoveDrafts } from '../../services/volume-moves/node/node-transfer.ts';
-import { checkVolume } from '../../services/volumes/core/volume-check.ts';
+import { checkVolume } from '../../data/core/volume-check.ts';
 
 interface SalesFolder {
   readonly id: string;

@@ -9,8 +9,8 @@ import {
 } from '../../../services/values/core/reserved-names.ts';
 import { returnToSources } from '../../../services/volume-moves/core/last-copy.ts';
 import { queueDrainMoves } from '../../../services/volume-moves/core/queue.ts';
-import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
-import { forgetVolumesOf } from '../../../services/volumes/core/volume-requests.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
+import { forgetVolumesOf } from '../../../data/core/volume-requests.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';

@@ -20,7 +20,7 @@ import { reportStop } from '../../../services/rollouts/core/stops.ts';
 import { isOnTrial } from '../../../services/rollouts/core/versions.ts';
 import { clusterUsage } from '../../../services/self-organising/core/cluster-usage.ts';
 import type { UserContext } from '../../../services/self-organising/core/user-context.ts';
-import { WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
+import { WAITS_FOR_VOLUMES } from '../../../data/core/volumes.ts';
 import { reportWaiting } from '../../../services/waves/core/held-sites.ts';
 import { reportOutcomes } from '../../../services/waves/core/site-states.ts';
 import { isEqual } from '../../base/equal.ts';

@@ -22,9 +22,9 @@ import {
   DecisionChain,
   type StoredChain,
 } from '../../../services/scheduling/core/decision-chain.ts';
-import type { StoredVolumeIds } from '../../../services/volumes/core/volume-id-table.ts';
-import { VolumeTable } from '../../../services/volumes/core/volume-table.ts';
-import { assertVolumes } from '../../../services/volumes/core/volumes.ts';
+import type { StoredVolumeIds } from '../../../data/core/volume-id-table.ts';
+import { VolumeTable } from '../../../data/core/volume-table.ts';
+import { assertVolumes } from '../../../data/core/volumes.ts';
 import { AccessTable } from '../../access/access-table.ts';
 import { assert, must } from '../../base/assert.ts';
 import { addTo, removeFrom } from '../../base/collections/set-index.ts';

@@ -9,8 +9,8 @@ import {
   explainDisplaced,
 } from '../../../services/preemption/core/displaced.ts';
 import { describeRollback } from '../../../services/rollouts/core/describe-rollback.ts';
-import { isBoundToData } from '../../../services/volumes/core/shared-folders.ts';
-import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../services/volumes/core/volumes.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
+import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../data/core/volumes.ts';
 import { nameOfUser } from '../../access/access-index.ts';
 import { must } from '../../base/assert.ts';
 import { assignmentIdOf } from '../../base/ids.ts';

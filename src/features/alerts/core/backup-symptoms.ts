@@ -17,11 +17,11 @@ import {
 } from '../../../core/model/spec/volume.ts';
 import { hasLostSchedule } from '../../../core/model/views/lost-schedule.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { applicationOfUser } from '../../../services/volumes/core/application-data.ts';
-import { backupSettingsOf } from '../../../services/volumes/core/backup-settings.ts';
-import { correctedBackupOf } from '../../../services/volumes/core/backup-status.ts';
-import { pathOfNode } from '../../../services/volumes/core/volume-id-table.ts';
-import { ownerOfService } from '../../../services/volumes/core/volumes.ts';
+import { applicationOfUser } from '../../../data/core/application-data.ts';
+import { backupSettingsOf } from '../../../data/core/backup-settings.ts';
+import { correctedBackupOf } from '../../../data/core/backup-status.ts';
+import { pathOfNode } from '../../../data/core/volume-id-table.ts';
+import { ownerOfService } from '../../../data/core/volumes.ts';
 import type { Symptom } from './symptoms.ts';
 
 /** Lets the children of an orchestrator that was off report their newer backups. */

@@ -1,7 +1,7 @@
 /** `tendril volume` */
 import type { Command } from 'commander';
 import type { Shell } from '../../../cli/shell.ts';
-import { addAcceptLoss } from '../../../services/volumes/cli/accept-loss.ts';
+import { addAcceptLoss } from '../../../data/cli/accept-loss.ts';
 import { addCopyCommands } from './copies/commands.ts';
 import { addFileCommands } from './file-commands.ts';
 import { addSnapshotCommands } from './snapshot-commands.ts';

@@ -12,8 +12,8 @@ import {
   type DataUser,
   foldersOfApplication,
   foldersWrittenBy,
-} from '../../../services/volumes/core/application-data.ts';
-import { ownerOfService } from '../../../services/volumes/core/volumes.ts';
+} from '../../../data/core/application-data.ts';
+import { ownerOfService } from '../../../data/core/volumes.ts';
 import type { DataLayout } from './node-calls.ts';
 
 /** In a deeper tree, a user at a site has to add the level to a name, as in `shop.4`. */

@@ -2,7 +2,7 @@
 import { CLOCK_SKEW_MAX_MS, isClockSet } from '../../../core/base/clock-history.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { BackupSettings, CopyDestination } from '../../../core/model/spec/volume.ts';
-import { backupSettingsOf } from '../../../services/volumes/core/backup-settings.ts';
+import { backupSettingsOf } from '../../../data/core/backup-settings.ts';
 import type { ListedSnapshot, VolumeSnapshot } from './snapshot.ts';
 
 const DEFAULT_KEEP = 7;

@@ -19,7 +19,7 @@ import {
   type DataFolders,
   dataUserOf,
   foldersOfApplication,
-} from '../../../services/volumes/core/application-data.ts';
+} from '../../../data/core/application-data.ts';
 import { backupLimits } from '../core/limits.ts';
 import { type BackupPolicy, isBackup, policyOf } from '../core/policy.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';

@@ -7,8 +7,8 @@ import { unreachable } from '../../../core/base/assert.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type { ByteStream } from '../../../core/model/messages/node-call.ts';
-import { applicationOfUser, dataUserOf } from '../../../services/volumes/core/application-data.ts';
-import { backupSettingsOf } from '../../../services/volumes/core/backup-settings.ts';
+import { applicationOfUser, dataUserOf } from '../../../data/core/application-data.ts';
+import { backupSettingsOf } from '../../../data/core/backup-settings.ts';
 import { backupLimits } from '../core/limits.ts';
 import type {
   DataLayout,

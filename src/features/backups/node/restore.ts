@@ -33,9 +33,9 @@ import {
   applicationOfUser,
   type DataFolders,
   dataUserOf,
-} from '../../../services/volumes/core/application-data.ts';
-import { createReplacementHold } from '../../../services/volumes/core/holds.ts';
-import { requireSpace, whileSpaceLasts } from '../../../services/volumes/node/disk-space.ts';
+} from '../../../data/core/application-data.ts';
+import { createReplacementHold } from '../../../data/core/holds.ts';
+import { requireSpace, whileSpaceLasts } from '../../../data/node/disk-space.ts';
 import { findBrokenTerm } from '../core/automatic-restore.ts';
 import type { DataLayout, JobAction, JobOrder } from '../core/node-calls.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';

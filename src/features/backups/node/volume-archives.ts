@@ -11,7 +11,7 @@ import { partsOf } from '../../../core/model/spec/paths.ts';
 import { IMAGE_VOLUMES, VOLUME_PATTERN } from '../../../core/model/spec/volume.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import { draftPathOf } from '../../../ports/volume-folders.ts';
-import { requireSpace, whileSpaceLasts } from '../../../services/volumes/node/disk-space.ts';
+import { requireSpace, whileSpaceLasts } from '../../../data/node/disk-space.ts';
 import type { FilesQuery, JobAction } from '../core/node-calls.ts';
 import type { LocalApplication } from './application.ts';
 import type { RunningJob } from './job.ts';

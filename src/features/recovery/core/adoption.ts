@@ -15,8 +15,8 @@ import { applyDecision } from '../../../services/reconcile/core/apply-decision.t
 import { wantedCopies, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
 import { placeOfInstance } from '../../../services/reconcile/core/instance-place.ts';
 import { reviseAssignment } from '../../../services/reconcile/core/services.ts';
-import { findVolumeConflict } from '../../../services/volumes/core/volume-conflict.ts';
-import { claimVolumes } from '../../../services/volumes/core/volumes.ts';
+import { findVolumeConflict } from '../../../data/core/volume-conflict.ts';
+import { claimVolumes } from '../../../data/core/volumes.ts';
 
 /** An instance that a child runs, with the generation that it is recorded under. */
 export type KeptInstance = Pick<InstanceRecord, 'id' | 'service' | 'generation'>;

@@ -25,7 +25,7 @@ import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/a
 import { PlaceFinder } from '../../../services/reconcile/core/places.ts';
 import { DemandCache } from '../../../services/scheduling/core/demands.ts';
 import { pathOfChild, problemAtChild } from '../../../services/values/core/child-specs.ts';
-import { mergeReports, type VolumeRecord } from '../../../services/volumes/core/volume-id-table.ts';
+import { mergeReports, type VolumeRecord } from '../../../data/core/volume-id-table.ts';
 import { type KeptInstance, newRecord } from './adoption.ts';
 import type { Inventory } from './held-children.ts';
 import { recoveryLimits } from './limits.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { OTHER_TENANT, type Tenant } from '../../../core/access/tenants.ts';
-import type { VolumeHold } from '../../../services/volumes/core/holds.ts';
+import type { VolumeHold } from '../../../data/core/holds.ts';
 import { type NodeTaskEffect, type NodeTaskInput, NodeTasks } from './node-tasks.ts';
 import { taskSpecSchema, workOf } from './task.ts';
 import type { TaskOrders } from './task-messages.ts';

@@ -24,7 +24,7 @@ import {
   type DataAccess,
   isAccessHeldBy,
   type VolumeHold,
-} from '../../../services/volumes/core/holds.ts';
+} from '../../../data/core/holds.ts';
 import type { TaskOrders, TaskReport, TaskRules } from './task-messages.ts';
 import { accessOfTask } from './task-volumes.ts';
 

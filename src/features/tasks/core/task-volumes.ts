@@ -8,8 +8,8 @@ import { fullName } from '../../../core/base/namespaces.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { isNode } from '../../../services/connections/core/site-scope.ts';
-import { accessOf, type DataAccess } from '../../../services/volumes/core/holds.ts';
-import { ownerOf } from '../../../services/volumes/core/volumes.ts';
+import { accessOf, type DataAccess } from '../../../data/core/holds.ts';
+import { ownerOf } from '../../../data/core/volumes.ts';
 
 /** The folders that a task mounts. Unlike a service, it keeps no `VOLUME`s of its image. */
 export function accessOfTask({ level, namespace }: Scope, spec: ServiceSpec): DataAccess {

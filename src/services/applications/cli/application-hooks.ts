@@ -3,7 +3,7 @@
 import type { ResourceHooks } from '../../../cli/feature.ts';
 import { waitUntilDeleted } from '../../../cli/wait-stopped.ts';
 import { splitServiceKey } from '../../../core/base/parent-key.ts';
-import { describeUndoOffers } from '../../volumes/cli/undo-offers.ts';
+import { describeUndoOffers } from '../../../data/cli/undo-offers.ts';
 import { readApplication } from './application-client.ts';
 import { formatApplication } from './format-application.ts';
 import { waitForApplication } from './wait-for-application.ts';

@@ -2,7 +2,7 @@
 import { writableFoldersOf } from '../../../core/model/spec/host-folders.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { BackupSettings } from '../../../core/model/spec/volume.ts';
-import { backupSettingsOf } from '../../volumes/core/backup-settings.ts';
+import { backupSettingsOf } from '../../../data/core/backup-settings.ts';
 
 /** The services of an application, or a single service. */
 type Services = readonly { readonly spec: ServiceSpec }[];

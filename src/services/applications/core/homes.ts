@@ -28,8 +28,8 @@ import { stopOf } from '../../rollouts/core/stops.ts';
 import type { DemandCache } from '../../scheduling/core/demands.ts';
 import type { PlacementRequest } from '../../scheduling/core/placer.ts';
 import { excludeLackingChildren } from '../../values/core/child-specs.ts';
-import { isBoundToData } from '../../volumes/core/shared-folders.ts';
-import { isStateful, ownerOfService } from '../../volumes/core/volumes.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
+import { isStateful, ownerOfService } from '../../../data/core/volumes.ts';
 import { currentSpecOf, isColocated, isRemoved, sharesSite, siblingsOf } from './members.ts';
 
 type Exclusions = ReadonlyMap<string, string>;

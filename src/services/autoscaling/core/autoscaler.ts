@@ -7,7 +7,7 @@ import type { OrchestratorContext } from '../../../core/orchestrator/context.ts'
 import type { AssignmentRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import { activeAssignments, wantedGeneration } from '../../reconcile/core/assignments.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
-import { hasData } from '../../volumes/core/reported-data.ts';
+import { hasData } from '../../../data/core/reported-data.ts';
 import {
   downWindowMs,
   type Recommendation,

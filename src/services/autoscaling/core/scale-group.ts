@@ -34,8 +34,8 @@ import { isAvailable } from '../../rollouts/core/availability.ts';
 import { findHeldCapacity } from '../../rollouts/core/rollback-capacity.ts';
 import { isRecreating } from '../../rollouts/core/update-progress.ts';
 import { specOf } from '../../rollouts/core/versions.ts';
-import { hasData } from '../../volumes/core/reported-data.ts';
-import { isStateful } from '../../volumes/core/volumes.ts';
+import { hasData } from '../../../data/core/reported-data.ts';
+import { isStateful } from '../../../data/core/volumes.ts';
 import { countReversals, type Recommendation } from './recommendation.ts';
 import { findGroup, groupCountOf, type ScalingGroup } from './scaling-groups.ts';
 

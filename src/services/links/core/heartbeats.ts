@@ -16,7 +16,7 @@ import { replicaNamed } from '../../../core/orchestrator/state/apply-replicas.ts
 import { managedClusterOf } from '../../../core/orchestrator/state/queries.ts';
 import type { ChildState, InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { isBoundToData } from '../../volumes/core/shared-folders.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { isMetered } from './declared-links.ts';
 
 /** How long a child is watched closely after it was sent work, in case it has just failed. */

@@ -20,7 +20,7 @@ import { explainFault } from '../../conditions/core/steering.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
-import { hasData } from '../../volumes/core/reported-data.ts';
+import { hasData } from '../../../data/core/reported-data.ts';
 import { isStaying, mayPreempt, occupantsOf } from './occupants.ts';
 
 /** Evicts the victims of staged instances, and ends preemptions whose victims have places again. */

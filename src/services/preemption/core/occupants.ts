@@ -24,7 +24,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { hostPortsOf } from '../../../core/placement/requirement.ts';
 import { isColocated } from '../../applications/core/members.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
-import { isBoundToData } from '../../volumes/core/shared-folders.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
 
 /** Instances on one node that can only be preempted together. */
 export interface Occupant {

@@ -21,7 +21,7 @@ import { evaluate } from '../../../core/placement/filter.ts';
 import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
 import { findImpaired } from '../../conditions/core/steering.ts';
 import type { Candidates } from '../../scheduling/core/candidates.ts';
-import { hasData } from '../../volumes/core/reported-data.ts';
+import { hasData } from '../../../data/core/reported-data.ts';
 import { isStaying, mayPreempt, occupantsOf, reservedBy, withReclaimable } from './occupants.ts';
 import { chooseVictims, compareCosts, costOf, type PreemptionCost } from './victims.ts';
 

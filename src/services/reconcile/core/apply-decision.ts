@@ -50,8 +50,8 @@ import {
 } from '../../self-organising/core/apply-users.ts';
 import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { setLock } from '../../update-locks/core/closings.ts';
-import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
-import { claimVolumes, keepVolumes, leaveVolumes } from '../../volumes/core/volumes.ts';
+import { findVolumeConflict } from '../../../data/core/volume-conflict.ts';
+import { claimVolumes, keepVolumes, leaveVolumes } from '../../../data/core/volumes.ts';
 import { setDeselected } from '../../waves/core/deselected-sites.ts';
 import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
 

@@ -18,7 +18,7 @@ import type { Observations } from '../../../core/orchestrator/children/observati
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import type { PlacementRequest, PlacementResult, Placer } from '../../scheduling/core/placer.ts';
-import { isStateful } from '../../volumes/core/volumes.ts';
+import { isStateful } from '../../../data/core/volumes.ts';
 
 interface FailedSearchesComponents {
   readonly state: OrchestratorState;

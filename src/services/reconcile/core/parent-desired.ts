@@ -28,7 +28,7 @@ import {
 import { findRejectedFallback, followParentVersions } from '../../rollouts/core/site-versions.ts';
 import { followParentStop } from '../../rollouts/core/stop-requests.ts';
 import { isOnTrial, isRollbackManual } from '../../rollouts/core/versions.ts';
-import { takeKnownVolumes } from '../../volumes/core/volume-ids.ts';
+import { takeKnownVolumes } from '../../../data/core/volume-ids.ts';
 import { activeAssignments, recountReplicas } from './assignments.ts';
 import {
   addService,

@@ -30,7 +30,7 @@ import type { ModuleScores } from '../../scheduling/core/module-scores.ts';
 import type { PlacementRequest, PlacementResult, Placer } from '../../scheduling/core/placer.ts';
 import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { hasClosedLocks } from '../../update-locks/core/handshake.ts';
-import { describeVolumes, refusalsOfKeepers } from '../../volumes/core/volumes.ts';
+import { describeVolumes, refusalsOfKeepers } from '../../../data/core/volumes.ts';
 import { isSoaking } from '../../waves/core/soak-failures.ts';
 import { FailedSearches } from './failed-searches.ts';
 import { LoopBackOff } from './loop-back-off.ts';

@@ -81,7 +81,7 @@ import {
 } from '../../rollouts/core/update-progress.ts';
 import { organiseForUsers } from '../../self-organising/core/self-organisation.ts';
 import { settleLocks } from '../../update-locks/core/handshake.ts';
-import { hasVolumes, isStateful, unusedVolumes } from '../../volumes/core/volumes.ts';
+import { hasVolumes, isStateful, unusedVolumes } from '../../../data/core/volumes.ts';
 import { markDeselected } from '../../waves/core/deselected-sites.ts';
 import {
   needsPreviousVersion,

@@ -36,8 +36,8 @@ import type { PlacementRequest, PlacementResult } from '../../scheduling/core/pl
 import { positionOfInstance } from '../../self-organising/core/destinations.ts';
 import { holdersOf } from '../../update-locks/core/handshake.ts';
 import { isUnaffected } from '../../values/core/rollouts.ts';
-import { isBoundToData } from '../../volumes/core/shared-folders.ts';
-import { isStateful } from '../../volumes/core/volumes.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
+import { isStateful } from '../../../data/core/volumes.ts';
 import { isFailureAccepted } from '../../waves/core/held-sites.ts';
 import { keptOwnGeneration } from '../../waves/core/orders.ts';
 import {

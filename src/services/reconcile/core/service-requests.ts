@@ -48,9 +48,9 @@ import {
 import { noteVersion } from '../../rollouts/core/versions.ts';
 import { refuseGrowth, sizeOfSpec } from '../../scheduling/core/assignment-sizes.ts';
 import { migrateWithData } from '../../volume-moves/core/queue.ts';
-import { isBoundToData } from '../../volumes/core/shared-folders.ts';
-import { describeUnsharedVolume } from '../../volumes/core/shared-volumes.ts';
-import { explainTooManyVolumes } from '../../volumes/core/volume-counts.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
+import { describeUnsharedVolume } from '../../../data/core/shared-volumes.ts';
+import { explainTooManyVolumes } from '../../../data/core/volume-counts.ts';
 import { stopDeletedInstances } from './apply-decision.ts';
 import {
   explainMissing,

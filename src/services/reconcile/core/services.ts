@@ -29,8 +29,8 @@ import {
 import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { changeAtChild, isChangedElsewhere, pathOfChild } from '../../values/core/child-specs.ts';
 import { withSharedTable } from '../../values/core/site-table.ts';
-import { stopKeepersOf } from '../../volumes/core/shared-sets.ts';
-import { ownerOfService } from '../../volumes/core/volumes.ts';
+import { stopKeepersOf } from '../../../data/core/shared-sets.ts';
+import { ownerOfService } from '../../../data/core/volumes.ts';
 import { withContents } from './contents.ts';
 
 /**

@@ -18,7 +18,7 @@ import { findLostBackupSetting } from '../../applications/cli/ended-backups.ts';
 import { findTarget } from '../../applications/cli/find-target.ts';
 import { servicesOf } from '../../applications/cli/listed-members.ts';
 import type { ApplicationView } from '../../applications/core/schema.ts';
-import { printUndoOffers, readUndoOffers } from '../../volumes/cli/undo-offers.ts';
+import { printUndoOffers, readUndoOffers } from '../../../data/cli/undo-offers.ts';
 import { steerRollout } from '../../waves/cli/rollout-client.ts';
 
 /**

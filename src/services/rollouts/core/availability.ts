@@ -14,7 +14,7 @@ import { isDisplaced } from '../../preemption/core/displaced.ts';
 import { wantedSpec } from '../../reconcile/core/assignments.ts';
 import { placeOfInstance } from '../../reconcile/core/instance-place.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
-import { isBoundToData } from '../../volumes/core/shared-folders.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { stopOf, stoppedBy } from './stops.ts';
 import { awaitsSuitableNode } from './unsuitable-nodes.ts';
 

@@ -25,7 +25,7 @@ import {
 } from '../../applications/core/members.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
-import { isBoundToData } from '../../volumes/core/shared-folders.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { ordersOf } from '../../waves/core/orders.ts';
 import { parentVersionOf } from './site-versions.ts';
 import { currentVersion, isFallback } from './versions.ts';

@@ -25,7 +25,7 @@ import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
-import { hasData } from '../../volumes/core/reported-data.ts';
+import { hasData } from '../../../data/core/reported-data.ts';
 import {
   awaitsOwnMoment,
   isFailureAccepted,

@@ -12,7 +12,7 @@ import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/s
 import type { MovableInstances, RebalanceInput } from '../../../core/placement/rebalance.ts';
 import { isColocated, siblingsOf } from '../../applications/core/members.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
-import { isBoundToData } from '../../volumes/core/shared-folders.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { describeService } from './module-placer.ts';
 import type { Placer } from './placer.ts';
 

@@ -51,9 +51,9 @@ import {
   pathOfChild,
   specForPlacement,
 } from '../../values/core/child-specs.ts';
-import { excludeClosedChildren } from '../../volumes/core/closed-children.ts';
-import { findVolumeConflict } from '../../volumes/core/volume-conflict.ts';
-import { VolumePlacer } from '../../volumes/core/volume-placer.ts';
+import { excludeClosedChildren } from '../../../data/core/closed-children.ts';
+import { findVolumeConflict } from '../../../data/core/volume-conflict.ts';
+import { VolumePlacer } from '../../../data/core/volume-placer.ts';
 import { excludeOmittingChildren } from '../../waves/core/orders.ts';
 import { AssignmentSizes } from './assignment-sizes.ts';
 import { Candidates } from './candidates.ts';

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { must } from '../../../core/base/assert.ts';
 import { encodeCommand } from '../../../core/orchestrator/state/commands.ts';
 import { TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
-import { volumeViews } from '../../volumes/core/volume-requests.ts';
+import { volumeViews } from '../../../data/core/volume-requests.ts';
 import type { MoveTransition } from './advance.ts';
 import { findCurrentHolder } from './last-copy.ts';
 import { isInvalidCopy, movesOf } from './records.ts';

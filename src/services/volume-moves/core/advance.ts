@@ -20,8 +20,8 @@ import type { Changes, RequestResult } from '../../../core/orchestrator/state/ch
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { applyDecision } from '../../reconcile/core/apply-decision.ts';
-import { dropVolume } from '../../volumes/core/volume-requests.ts';
-import { hasVolumes } from '../../volumes/core/volumes.ts';
+import { dropVolume } from '../../../data/core/volume-requests.ts';
+import { hasVolumes } from '../../../data/core/volumes.ts';
 import { findGroupObstacle, findMoveGroup, type MoveGroup, volumesOfSet } from './group.ts';
 import { hasVolumesAt } from './last-copy.ts';
 import { type MoveSide, movesOf, type VolumeMove } from './records.ts';

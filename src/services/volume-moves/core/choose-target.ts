@@ -6,7 +6,7 @@ import { findImpaired } from '../../conditions/core/steering.ts';
 import { findGroupPlaces, type StartingService } from '../../connections/core/near-groups.ts';
 import type { Placer } from '../../scheduling/core/placer.ts';
 import { excludeLackingChildren } from '../../values/core/child-specs.ts';
-import { excludeClosedChildren } from '../../volumes/core/closed-children.ts';
+import { excludeClosedChildren } from '../../../data/core/closed-children.ts';
 import { findOtherCopy, findRemainingGroup } from './advance.ts';
 import type { VolumeMove } from './records.ts';
 

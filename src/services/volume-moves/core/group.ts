@@ -13,8 +13,8 @@ import {
   applicationOfUser,
   type DataUser,
   foldersWrittenBy,
-} from '../../volumes/core/application-data.ts';
-import { ownerOf } from '../../volumes/core/volumes.ts';
+} from '../../../data/core/application-data.ts';
+import { ownerOf } from '../../../data/core/volumes.ts';
 import { moveLimits } from './limits.ts';
 import type { MovedData } from './schema.ts';
 

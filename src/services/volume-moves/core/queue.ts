@@ -4,7 +4,7 @@ import { refuseRequest } from '../../../core/orchestrator/requests/request-handl
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { InstanceRecord, MigrationTarget } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { isBoundToData } from '../../volumes/core/shared-folders.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { findGroupObstacle, findMoveGroup, type MoveGroup } from './group.ts';
 import { moveLimits } from './limits.ts';
 import { findMoveOf, isFinished, movesOf, type VolumeMove, VolumeMoveTable } from './records.ts';

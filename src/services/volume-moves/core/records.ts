@@ -2,7 +2,7 @@
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { MigrationTarget } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState, StatePart } from '../../../core/orchestrator/state/state.ts';
-import { foldersWrittenBy, haveCommonFolder } from '../../volumes/core/application-data.ts';
+import { foldersWrittenBy, haveCommonFolder } from '../../../data/core/application-data.ts';
 import { moveLimits } from './limits.ts';
 import type { MovedData, VolumeMoveView } from './schema.ts';
 

@@ -3,7 +3,7 @@ import { SerialQueue } from '../../../async/serial-queue.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { VolumeHold } from '../../volumes/core/holds.ts';
+import type { VolumeHold } from '../../../data/core/holds.ts';
 import { moveLimits } from '../core/limits.ts';
 import type { MovedData, MoveOrder } from '../core/schema.ts';
 

@@ -3,7 +3,7 @@ import { must } from '../../../core/base/assert.ts';
 import { instanceView } from '../../../core/orchestrator/views/views.ts';
 import { claimLead } from '../../../server/orchestrator/claim-lead.ts';
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
-import { ownerOf } from '../../volumes/core/volumes.ts';
+import { ownerOf } from '../../../data/core/volumes.ts';
 import { createMoveApi } from '../api/routes.ts';
 import { MOVE_HEADER } from '../core/names.ts';
 import { moveView } from '../core/progress.ts';

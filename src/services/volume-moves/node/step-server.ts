@@ -10,7 +10,7 @@ import { reportedReason } from '../../../core/model/messages/messages.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { draftPathOf } from '../../../ports/volume-folders.ts';
-import { whileSpaceLasts } from '../../volumes/node/disk-space.ts';
+import { whileSpaceLasts } from '../../../data/node/disk-space.ts';
 import { MOVE_HEADER } from '../core/names.ts';
 import type { CopyOrder, MovedData } from '../core/schema.ts';
 import { runCopyProgram } from './copy-programs.ts';

@@ -14,7 +14,7 @@ import { canProgress } from '../../rollouts/core/availability.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { pathOfChild, problemAtChild } from '../../values/core/child-specs.ts';
 import { withCurrentValues } from '../../values/core/earlier-specs.ts';
-import { hasVolumes } from '../../volumes/core/volumes.ts';
+import { hasVolumes } from '../../../data/core/volumes.ts';
 import {
   clusterOfInstance,
   heldGenerationOf,

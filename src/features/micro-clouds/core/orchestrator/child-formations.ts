@@ -4,8 +4,8 @@ import type { Observations } from '../../../../core/orchestrator/children/observ
 import { replicaNamed } from '../../../../core/orchestrator/state/apply-replicas.ts';
 import type { ChildState } from '../../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
-import { mayStillGetData } from '../../../../services/volumes/core/closed-children.ts';
-import { hasVolumes } from '../../../../services/volumes/core/volumes.ts';
+import { mayStillGetData } from '../../../../data/core/closed-children.ts';
+import { hasVolumes } from '../../../../data/core/volumes.ts';
 import type { Formation, FormationReport } from '../formation.ts';
 import type { ClusterGossip } from '../formed-cluster/cluster-gossip.ts';
 import { Formations } from './formations.ts';

@@ -1,0 +1,69 @@
+/** Volumes: folders that nodes keep for services. */
+
+import * as z from 'zod/mini';
+import { type Api, submit } from '../../api/context.ts';
+import { outcomeSchema, volumeListSchema, volumeParamsSchema } from '../../api/schemas.ts';
+import { nameSchema } from '../../core/model/spec/service.ts';
+
+const tags = ['volumes'];
+
+const acceptLossBodySchema = z.strictObject({
+  /**
+   * The node or cluster that lost the volume. Only required if the volume is missing on several.
+   */
+  child: z.optional(nameSchema),
+});
+
+export function volumeRoutes(api: Api): void {
+  api.get(
+    '/v1/volumes',
+    {
+      schema: {
+        operationId: 'listVolumes',
+        summary: 'Lists the volumes of all services, including deleted services',
+        tags,
+        response: { 200: volumeListSchema },
+      },
+      config: { permission: 'services.read' },
+    },
+    ({ backend }) => ({ items: [...backend.volumes()] }),
+  );
+
+  api.post(
+    '/v1/volumes/:name/accept-loss',
+    {
+      schema: {
+        operationId: 'acceptVolumeLoss',
+        summary:
+          'Accepts the loss of a missing volume, so that its service starts without the data',
+        tags,
+        params: volumeParamsSchema,
+        body: acceptLossBodySchema,
+        response: { 200: outcomeSchema },
+      },
+      config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
+    },
+    (request) => {
+      const [owner = '', name = ''] = request.params.name.split('/');
+      return submit(request, { type: 'acceptVolumeLoss', owner, name, child: request.body.child });
+    },
+  );
+
+  api.delete(
+    '/v1/volumes/:name',
+    {
+      schema: {
+        operationId: 'deleteVolume',
+        summary: 'Deletes a volume with its data, on all nodes where no instance needs it',
+        tags,
+        params: volumeParamsSchema,
+        response: { 200: outcomeSchema },
+      },
+      config: { permission: 'services.write', errors: ['not_found', 'conflict', 'unreachable'] },
+    },
+    (request) => {
+      const [owner = '', volume = ''] = request.params.name.split('/');
+      return request.backend.deleteVolume(owner, volume);
+    },
+  );
+}
