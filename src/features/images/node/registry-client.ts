@@ -353,10 +353,12 @@ interface TokenChallenge {
 
 /** Returns null unless the server at `url` asks for a token. */
 function parseChallenge(header: string, url: URL): TokenChallenge | null {
-  const read = (name: string) => new RegExp(`\\b${name}="([^"]*)"`, 'i').exec(header)?.[1] ?? '';
+  const fields = [...header.matchAll(/\b(realm|service|scope)="([^"]*)"/gi)];
+  const read = (name: string) => fields.find(([, key]) => key?.toLowerCase() === name)?.[2] ?? '';
   if (!/^bearer /i.test(header) || !URL.canParse(read('realm'))) return null;
   // After a redirect, the repository may have another name than in the image.
-  const [, path] = /\/v2\/(.+)\/(?:manifests|blobs|referrers)\/[^/]+$/.exec(url.pathname) ?? [];
+  const route = url.pathname.slice(url.pathname.indexOf('/v2/'));
+  const [, path] = /^\/v2\/(.+)\/(?:manifests|blobs|referrers)\/[^/]+$/.exec(route) ?? [];
   const scopes = new Set([path && `repository:${path}:pull`, ...read('scope').split(' ')]);
   return {
     realm: new URL(read('realm')),
