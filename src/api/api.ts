@@ -25,6 +25,7 @@ import { limits as defaultLimits } from '../core/base/limits/limits.ts';
 import { CodedError } from '../core/model/errors.ts';
 import { TUNNEL_PATH } from '../core/model/messages/connections.ts';
 import { REPLICAS_HEADER } from '../core/model/messages/leadership.ts';
+import { volumeRoutes } from '../data/api/routes.ts';
 import { asRequest } from '../io/web-socket-proxy.ts';
 import { applicationRoutes } from '../services/applications/api/routes.ts';
 import { nodeConnectionRoutes } from '../services/connections/api/node-connections.ts';
@@ -32,7 +33,6 @@ import { prometheusRoutes } from '../services/connections/api/prometheus.ts';
 import { decisionRoutes } from '../services/scheduling/api/decisions.ts';
 import { rebalanceRoute } from '../services/scheduling/api/rebalance.ts';
 import { directoryRoutes, resolveRoute } from '../services/self-organising/api/directories.ts';
-import { volumeRoutes } from '../data/api/routes.ts';
 import {
   assertAccessIsNamed,
   authenticateUser,

@@ -95,7 +95,7 @@ export function registerChildCommands(program: Command, shell: Shell, init: Chil
   }
   verb(
     'remove',
-    `Removes the ${word} and revokes its certificate. Its instances are replaced elsewhere. To avoid downtime, drain it first. If it has volumes or host folders, the command lists them and fails, unless you add --accept-loss.`,
+    `Removes the ${word} and revokes its certificate. Its instances are replaced elsewhere. To avoid downtime, drain it first. ${kind === 'node' ? 'Services with data on it wait until you restore that data or accept its loss.' : 'If it has volumes or host folders, the command lists them and fails, unless you add --accept-loss.'}`,
     'removed',
     (client, child, flags) => removeChild(shell, client, { ...flags, kind, child }),
   ).option('--accept-loss', 'give up its data: services start elsewhere with empty volumes');

@@ -131,7 +131,7 @@ export interface StartRequest {
    * Returns the folder in which the service keeps the data of its image's `VOLUME`s. Call it only
    * if the image has any. If undefined, that data is deleted with the instance.
    */
-  readonly placeImageVolumes?: (() => Promise<string>) | undefined;
+  readonly placeImageVolumes?: ((paths: readonly string[]) => Promise<string>) | undefined;
   /** The devices that the adapter lets the instance's user open. Undefined if there are none. */
   readonly devices?: ClaimedDevices | undefined;
   /** Undefined if the instance has none. */
@@ -169,7 +169,7 @@ export type StageRequest = Pick<
    * A dry run of `placeImageVolumes` for an image with `VOLUME`s. It rejects in the same cases, but
    * creates nothing.
    */
-  readonly checkImageVolumes?: (() => Promise<void>) | undefined;
+  readonly checkImageVolumes?: ((paths: readonly string[]) => Promise<void>) | undefined;
 };
 
 export interface FoundInstance {

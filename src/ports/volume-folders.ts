@@ -68,27 +68,38 @@ export interface VolumeFiles {
   finishReplacement(application: string): Promise<void>;
 }
 
+/** An instance, with the `VOLUME`s of its image once its runtime has named them. */
+export interface DataAssignment extends Assignment {
+  readonly imagePaths?: readonly string[] | undefined;
+}
+
 export interface VolumeFolders {
   readonly files?: VolumeFiles;
   /**
    * A dry run of `place` before an update. It creates nothing, and also rejects if the update could
    * not be rolled back.
    */
-  check(assignment: Assignment): Promise<void>;
+  check(assignment: DataAssignment): Promise<void>;
   /**
    * Returns the folders of an instance's volumes, creating new ones empty and writable by any of
    * its users. Rejects with `volume_missing`, without creating anything, if a previously used
-   * volume or host folder is gone, and with `conflict` if a process may still have access to the
+   * volume or host folder is gone or other data may be meant, and with `conflict` if a process may still have access to the
    * volumes of a container. An empty volume gets all files of its seed, once. `isBorrowed`: a
    * task mounts the volumes, which does not make them shared.
    */
   place(
-    assignment: Assignment,
+    assignment: DataAssignment,
     seeds?: readonly PlacedSeed[],
     isBorrowed?: boolean,
   ): Promise<readonly PlacedVolume[]>;
   /** Records on disk that the instance has used its volumes and host folders. Never rejects. */
-  markUsed(assignment: Assignment): Promise<void>;
+  markUsed(assignment: DataAssignment): Promise<void>;
+  /** Watches the volumes of a running program, which may empty them, until `markUnused`. */
+  watch?(id: string, volumes: readonly string[]): void;
+  /** Like `markUsed`, for an instance that was already running. Accepts no other folder. */
+  resume?(assignment: Assignment): Promise<void>;
+  /** The program has ended, so a volume that becomes empty from now on is not its doing. */
+  markUnused?(id: string): Promise<void>;
   /** The volumes that have been used here or have data here, sorted by name. Never rejects. */
   list(): Promise<readonly VolumeReport[]>;
   /** The disk space of a volume, or of its host folders. Rejects unless all files can be seen. */

@@ -120,7 +120,7 @@ export const SHOP_CASES: Readonly<Record<string, ShopCase>> = {
         replace: '!one.lost',
       },
       {
-        file: 'src/data/core/volume-table.ts',
+        file: 'src/data/core/data-table.ts',
         find: 'hasAnyAt(child: string): boolean {',
         replace: 'hasAnyAt(child: string): boolean { return false;',
       },

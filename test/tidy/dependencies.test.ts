@@ -311,7 +311,7 @@ function featureOf(path: string): string | undefined {
 function moduleOf(path: string): string {
   const [, first = '', second = '', third] = path.split('/');
   if (first === 'core' || first === 'adapters') return `${first}/${second}`;
-  if (first !== 'features' && first !== 'services') return first;
-  const layer = third ?? LAYER_OF_LIST[second] ?? 'core';
+  if (!['data', 'features', 'services'].includes(first)) return first;
+  const layer = (first === 'data' ? second : third) ?? LAYER_OF_LIST[second] ?? 'core';
   return layer === 'core' ? 'core/feature' : layer;
 }

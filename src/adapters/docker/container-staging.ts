@@ -9,8 +9,8 @@ import { syncFileSystem } from '../../io/sync-files.ts';
 import type { StageRequest } from '../../ports/runtime.ts';
 import {
   hasSubpaths,
-  hasUncoveredVolume,
   isVisible,
+  listUncoveredVolumes,
   missingSource,
 } from '../shared/containers/container-mounts.ts';
 import type { ContainerSpec } from '../shared/containers/container-settings.ts';
@@ -38,8 +38,8 @@ export interface MountCheck
 export async function checkMounts(engine: EngineApi, check: MountCheck): Promise<void> {
   const { checkImageVolumes, container, image, spec } = check;
   const pathCheck = { container, image: image.Id };
-  if (hasUncoveredVolume(Object.keys(image.Config?.Volumes ?? {}), spec))
-    await checkImageVolumes?.();
+  const imagePaths = listUncoveredVolumes(Object.keys(image.Config?.Volumes ?? {}), spec);
+  if (imagePaths.length > 0) await checkImageVolumes?.(imagePaths);
   if (hasSubpaths(spec)) {
     await mountSubpaths(`${container}-check`, []); // rejects if the node cannot mount
     await unmountSubpaths(`${container}-check`);

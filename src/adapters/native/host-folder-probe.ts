@@ -9,11 +9,8 @@ import { SerialQueue } from '../../async/serial-queue.ts';
 import { isEqual } from '../../core/base/equal.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import type { FolderLocation, HostFolderOnDisk } from '../../data/core/host-folder-check.ts';
 import { type MountEntry, parseMountTable } from '../../formats/mount-table.ts';
-import type {
-  FolderLocation,
-  HostFolderOnDisk,
-} from '../../data/core/host-folder-check.ts';
 import { ioErrorCode } from '../shared/linux/io-errors.ts';
 import { readMountLines } from '../shared/linux/mount-lines.ts';
 

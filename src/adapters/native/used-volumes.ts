@@ -2,11 +2,17 @@
  * The volumes with which a node has started an instance. The list is a document of the node, so it
  * survives the loss of the disk that has the volumes.
  */
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, rename } from 'node:fs/promises';
+import { join } from 'node:path';
 import * as z from 'zod/mini';
 import { isEqual } from '../../core/base/equal.ts';
+import { limits } from '../../core/base/limits/limits.ts';
 import { parseJson } from '../../core/base/parse-json.ts';
-import { VOLUME_ID_PATTERN } from '../../core/model/messages/volume-ids.ts';
+import { VOLUME_ID_PATTERN, type VolumeReport } from '../../core/model/messages/volume-ids.ts';
 import { VOLUME_PATTERN } from '../../core/model/spec/volume.ts';
+import { syncFolder } from '../../io/replace-file.ts';
 import { readEvenIfDamaged, type Store } from '../../ports/store.ts';
 
 const DOCUMENT = 'volumes.json';
@@ -19,16 +25,32 @@ const locationSchema = z.object({
   folderId: z.nullable(z.string()),
 });
 
+const idSchema = z.string().check(z.regex(VOLUME_ID_PATTERN));
+const flag = z.optional(z.literal(true));
+
 const watchedFolderSchema = z.object({
   path: z.string(),
+  id: z.optional(idSchema),
+  /** Where the latest instance has mounted the folder. */
+  paths: z.optional(z.array(z.string())),
   filesAt: z.optional(locationSchema),
   /** An instance has used the folder, so `mounts[].create` must not create it again. */
-  mustExist: z.optional(z.literal(true)),
+  mustExist: flag,
+  hadFiles: flag,
+  /** The folder has lost its files in place since the last start. */
+  isEmptied: flag,
+  /** When an instance last started with the folder emptied. */
+  emptiedAtMs: z.optional(z.number()),
+  isCache: flag,
+  /** The latest instance does not mount the folder. */
+  isFormer: flag,
+  /** The folder was used while the machine had another name. */
+  isForeign: flag,
 });
 export type WatchedFolder = z.output<typeof watchedFolderSchema>;
 
 const usedVolumeSchema = z.object({
-  id: z.string().check(z.regex(VOLUME_ID_PATTERN)),
+  id: idSchema,
   /**
    * Identifies the volume's folder. It changes if the folder is recreated or is on a different file
    * system.
@@ -36,13 +58,50 @@ const usedVolumeSchema = z.object({
   inode: z.string(),
   /** Where the volume's folder was when an instance last started with it. */
   location: z.optional(locationSchema),
-  /** See `VolumeReport`. Host folders have no folder in the data directory, so `inode` is empty. */
+  /** The paths at which each service has last mounted the volume. */
+  paths: z.optional(z.record(z.string(), z.array(z.string()))),
+  /** `files`: it has had files. `varying`: a program has also been seen to empty it. */
+  content: z.optional(z.enum(['files', 'varying'])),
+  isCache: flag,
+  /** The host folders, newest first. They have no folder in the data directory, so `inode` is empty. */
   folders: z.optional(z.array(z.string())),
-  /** The host folders of the latest instance, and where each of them last had files. */
   watched: z.optional(z.array(watchedFolderSchema)),
 });
 export type UsedVolume = z.output<typeof usedVolumeSchema>;
 const documentSchema = z.record(z.string().check(z.regex(VOLUME_PATTERN)), usedVolumeSchema);
+
+export function createVolumeId(): string {
+  return randomBytes(8).toString('hex');
+}
+
+/** The field `paths` of a report. */
+export function reportPaths(all: readonly string[] = []): Pick<VolumeReport, 'paths'> {
+  const paths = [...new Set(all)].filter(({ length }) => length <= limits.dataPathLength);
+  return paths.length > 0 ? { paths: paths.slice(0, limits.dataPaths) } : {};
+}
+
+/**
+ * Moves the volumes of a machine that gets another name to `volumes/.former-ID`. Host folders cannot be
+ * moved, so the next list, in `nextStore`, makes their services wait for a person.
+ */
+export async function setVolumesAside(
+  directory: string,
+  { id: joinId, nextStore, store }: { id: string; nextStore: Store; store: Store },
+): Promise<void> {
+  const next = new UsedVolumes(nextStore);
+  for (const [volume, { folders, id }] of await new UsedVolumes(store).read()) {
+    const watched = folders?.map((path) => ({ path, isForeign: true as const }));
+    if (watched) await next.set(volume, { id, inode: '', folders, watched });
+  }
+  const volumes = join(directory, 'volumes');
+  if (!existsSync(volumes)) return;
+  const aside = join(volumes, `.former-${joinId}`);
+  await mkdir(aside, { recursive: true, mode: 0o700 });
+  for (const name of await readdir(volumes))
+    if (name !== 'lost+found' && !name.startsWith('.former-'))
+      await rename(join(volumes, name), join(aside, name));
+  for (const folder of [aside, volumes]) await syncFolder(folder);
+}
 
 export class UsedVolumes {
   readonly #store: Store;

@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
-import { removeFolder } from '../../io/remove-folder.ts';
-import { DRAFTS, type VolumeFiles, type VolumeReplacement } from '../../ports/volume-folders.ts';
 import { dataUserOf } from '../../data/core/application-data.ts';
 import { createReplacementHold, isHeldBy } from '../../data/core/holds.ts';
+import { removeFolder } from '../../io/remove-folder.ts';
+import { DRAFTS, type VolumeFiles, type VolumeReplacement } from '../../ports/volume-folders.ts';
 import { fileFailure } from '../shared/linux/io-errors.ts';
 
 const COMMITTED = '.committed';

@@ -8,32 +8,28 @@
  *  - volumes/hang-stays-local: A volume whose file system hangs delays only its own instances.
  */
 
-import { randomBytes } from 'node:crypto';
-import { chmod, mkdir, open, readdir, rmdir, stat } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { chmod, mkdir, open, readdir, rename, rmdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { KeyedQueue } from '../../async/keyed-queue.ts';
-import { splitLevel } from '../../core/base/ids.ts';
 import { limits } from '../../core/base/limits/limits.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
 import {
   describeRemedy,
-  expectsHostFolders,
+  type KnownVolume,
   limitFolders,
   VOLUME_ID_PATTERN,
   type VolumeReport,
 } from '../../core/model/messages/volume-ids.ts';
-import {
-  creatableFoldersOf,
-  overlaps,
-  writableFoldersOf,
-} from '../../core/model/spec/host-folders.ts';
+import type { RuntimeName } from '../../core/model/spec/service.ts';
 import {
   type DeclaredVolume,
   fullVolumeName,
   HOST_FOLDERS,
   IMAGE_VOLUMES,
   isHostFolders,
+  isImageVolumes,
   isShared,
   SHARED_MARK,
   sharesSockets,
@@ -41,32 +37,49 @@ import {
   type VolumeReference,
   volumeOwner,
 } from '../../core/model/spec/volume.ts';
+import {
+  type DataMount,
+  dataUserOf,
+  foldersWrittenBy,
+  listDataMounts,
+} from '../../data/core/application-data.ts';
+import { isOtherVolumeFolder } from '../../data/core/host-folder-check.ts';
+import {
+  checkVolume,
+  describeEmptyStart,
+  listMeantData,
+  type VolumeOnDisk,
+} from '../../data/core/volume-check.ts';
 import { copyFiles } from '../../io/copy-files.ts';
 import { discardFill, fillFolder, finishFill } from '../../io/fill-folder.ts';
 import { hasFiles } from '../../io/has-files.ts';
 import { emptyFolder } from '../../io/remove-folder.ts';
+import { syncFolder } from '../../io/replace-file.ts';
 import type { Store } from '../../ports/store.ts';
 import type {
+  DataAssignment,
   PlacedSeed,
   PlacedVolume,
   VolumeFolders,
   VolumeReplacement,
 } from '../../ports/volume-folders.ts';
-import {
-  checkHostFolder,
-  isOtherVolumeFolder,
-  isPersistent,
-} from '../../data/core/host-folder-check.ts';
-import { checkVolume, type VolumeOnDisk } from '../../data/core/volume-check.ts';
+import { folderNameOf } from '../shared/containers/image-volumes.ts';
 import { fileFailure, ioErrorCode } from '../shared/linux/io-errors.ts';
 import { makePrivate } from '../shared/linux/private-folder.ts';
-import { findLocation, HostFolderProbe } from './host-folder-probe.ts';
+import { findLocation } from './host-folder-probe.ts';
+import { HostFolders } from './host-folders.ts';
 import { VolumeKinds } from './linux/volume-kinds.ts';
-import { type UsedVolume, UsedVolumes, type WatchedFolder } from './used-volumes.ts';
+import { createVolumeId, reportPaths, type UsedVolume, UsedVolumes } from './used-volumes.ts';
 import { DraftedVolumeFiles } from './volume-files.ts';
 
 /** The extension of a file beside a volume, with the id that the volume had when it was seeded. */
 const SEEDED_MARK = '.seeded';
+
+/** The data that a volume takes over: its current name, such as `db/data`, and its id. */
+interface Adoption {
+  readonly from: string;
+  readonly id: string;
+}
 
 export class FileVolumeFolders implements VolumeFolders {
   readonly files: DraftedVolumeFiles;
@@ -74,7 +87,9 @@ export class FileVolumeFolders implements VolumeFolders {
   readonly #openStore: (directory: string) => Store;
   readonly #used: UsedVolumes;
   readonly #kinds: VolumeKinds;
-  readonly #probe = new HostFolderProbe();
+  readonly #hostFolders: HostFolders;
+  /** The volumes that each running program may write to. */
+  readonly #watched = new Map<string, readonly string[]>();
   /**
    * Actions on a volume run one at a time, so that no instance starts while its folder is being
    * deleted.
@@ -98,10 +113,11 @@ export class FileVolumeFolders implements VolumeFolders {
     this.#directory = join(dataDirectory, 'volumes');
     this.#openStore = openStore;
     this.#used = new UsedVolumes(openStore(join(dataDirectory, 'documents')));
+    this.#hostFolders = new HostFolders(this.#used);
     this.files = new DraftedVolumeFiles(this.#directory, (plan) => this.#markReplaced(plan));
   }
 
-  async check(assignment: Assignment): Promise<void> {
+  async check(assignment: DataAssignment): Promise<void> {
     const { id, service, spec } = assignment;
     await this.#requireData(assignment);
     const volumes = spec.volumes.map((one) => fullVolumeName(volumeOwner(id, service), one));
@@ -111,17 +127,106 @@ export class FileVolumeFolders implements VolumeFolders {
       );
   }
 
-  /** Rejects with `volume_missing` if a previously used volume or host folder is gone. */
-  async #requireData(assignment: Assignment): Promise<void> {
-    const service = volumeOwner(assignment.id, assignment.service);
+  /** Rejects with `volume_missing` if data is gone, or if new storage may not be what is meant. */
+  async #requireData(assignment: DataAssignment): Promise<void> {
+    const { id, imagePaths = [], knownVolumes, service, spec } = assignment;
+    const owner = volumeOwner(id, service);
     await this.files.requireFinished(assignment);
-    for (const declared of assignment.spec.volumes)
-      await this.#run(fullVolumeName(service, declared), () => this.#isNew(declared, assignment));
-    await this.#requireHostFolders(assignment);
+    const mounts = listDataMounts(owner, spec);
+    const fresh: DataMount[] = [];
+    for (const declared of spec.volumes) {
+      const name = fullVolumeName(owner, declared);
+      if (await this.#findAdopted(declared, assignment)) continue;
+      await this.#run(name, () => this.#isNew(declared, assignment));
+      if (declared.name === IMAGE_VOLUMES) {
+        for (const path of imagePaths)
+          if (!(await this.#hasImageData(name, path))) fresh.push({ name, path });
+      } else if (!declared.readOnly && (await this.#isUnused(name)))
+        fresh.push(...mounts.filter((mount) => mount.name === name));
+    }
+    fresh.push(...(await this.#hostFolders.requireData(assignment)));
+    for (const mount of fresh)
+      for (const meant of listMeantData(mount, knownVolumes))
+        if (await this.#wouldBeLeftBehind(meant, mount, assignment))
+          throw new CodedError('volume_missing', describeEmptyStart(service, mount, meant));
+  }
+
+  /** A folder that a failed start has left is as new as none. */
+  async #isUnused(volume: string): Promise<boolean> {
+    const used = await this.#used.read();
+    return !used.has(volume) && !(await hasFiles(join(this.#directory, volume)));
+  }
+
+  /** Whether `meant` may have files that the instance would not see at the path of `mount`. */
+  async #wouldBeLeftBehind(
+    meant: KnownVolume,
+    mount: DataMount,
+    { id, service, spec }: Assignment,
+  ): Promise<boolean> {
+    const owner = volumeOwner(id, service);
+    const volume = fullVolumeName(owner, meant);
+    const used = (await this.#used.read()).get(volume);
+    if (meant.folder !== undefined) return !used || this.#hostFolders.hasFiles(meant.folder);
+    if (used?.id !== meant.id) return true; // it is on another machine
+    // The runtime moves files between a service's own volumes and its image's `VOLUME`s
+    // (docker/move-before-start).
+    const declared = (name: string) =>
+      spec.volumes.find((one) => fullVolumeName(owner, one) === name);
+    const isOwn = dirname(volume) === owner && dirname(mount.name) === owner;
+    if (isImageVolumes(volume)) {
+      const { owner: sharedBy, subpath } = declared(mount.name) ?? { owner };
+      return !(isOwn && !sharedBy && !subpath) && this.#hasImageData(volume, mount.path);
+    }
+    const folder = join(this.#directory, volume);
+    const isMovable = !declared(volume) && !existsSync(folder + SHARED_MARK);
+    const isMoved = isOwn && isImageVolumes(mount.name) && isMovable;
+    return !isMoved && (!existsSync(folder) || hasFiles(folder));
+  }
+
+  /** Whether a volume such as `db/image-volumes` has files for the `VOLUME` at `path`. */
+  async #hasImageData(volume: string, path: string): Promise<boolean> {
+    const folder = join(this.#directory, volume);
+    for (const holder of await namesIn(folder))
+      if (await hasFiles(join(folder, holder, folderNameOf(path))).catch(() => false)) return true;
+    return false;
+  }
+
+  /** The data that a person has given to this volume, while it still has its other name. */
+  async #findAdopted(declared: VolumeReference, assignment: Assignment): Promise<Adoption | null> {
+    const nameOf = (one: VolumeReference) =>
+      fullVolumeName(volumeOwner(assignment.id, assignment.service), one);
+    const used = await this.#used.read();
+    for (const { from: reference, id, ...volume } of assignment.knownVolumes ?? []) {
+      const from = reference && nameOf(volume) === nameOf(declared) && nameOf(reference);
+      if (from && (used.get(from)?.id ?? (await this.#readId(from))) === id) return { from, id };
+    }
+    return null;
+  }
+
+  /** Each step can be repeated, and the earlier name keeps its id until the last one. */
+  async #adopt({ from, id }: Adoption, volume: string, runtime: RuntimeName): Promise<void> {
+    const [source, target] = [join(this.#directory, from), join(this.#directory, volume)];
+    if ([...this.#watched.values()].some((volumes) => volumes.includes(from)))
+      throw new CodedError('conflict', `volume ${from} is still in use`);
+    if (existsSync(source)) {
+      if (await hasFiles(target))
+        throw new CodedError('volume_missing', `${volume} has files, so it cannot adopt ${from}`);
+      this.#kinds.checkStart(dirname(source), runtime);
+      await this.#writeId(volume, id); // also creates the parents of the folder
+      await rename(source, target);
+      for (const folder of [target, source]) await syncFolder(dirname(folder));
+    } else if ((await this.#readId(volume)) !== id)
+      throw new CodedError('volume_missing', `volumes/${from} in the data directory is gone`);
+    for (const mark of [SEEDED_MARK, SHARED_MARK])
+      if (existsSync(source + mark)) await rename(source + mark, target + mark);
+    const used = (await this.#used.read()).get(from);
+    await this.#used.set(volume, used && { ...used, paths: undefined });
+    await this.#storeOf(from).remove(idFileOf(from));
+    await this.#used.set(from, undefined);
   }
 
   async place(
-    assignment: Assignment,
+    assignment: DataAssignment,
     seeds: readonly PlacedSeed[] = [],
     isBorrowed = false,
   ): Promise<readonly PlacedVolume[]> {
@@ -131,11 +236,14 @@ export class FileVolumeFolders implements VolumeFolders {
     const { runtime } = assignment.spec;
     if (sharesSockets(assignment.spec))
       await this.#run(service, async () => this.#kinds.recordSharing(this.#directory));
+    await this.#hostFolders.noteStart(assignment);
     const placed: PlacedVolume[] = [];
     for (const declared of assignment.spec.volumes) {
       const { name, path } = declared;
       const volume = fullVolumeName(service, declared);
       const source = join(this.#directory, volume);
+      const adopted = await this.#findAdopted(declared, assignment);
+      if (adopted) await this.#run(adopted.from, () => this.#adopt(adopted, volume, runtime));
       await this.#run(volume, async () => {
         this.#kinds.checkStart(dirname(source), runtime);
         if (await this.#isNew(declared, assignment)) await this.#create(volume, declared);
@@ -156,35 +264,48 @@ export class FileVolumeFolders implements VolumeFolders {
     return placed;
   }
 
-  async markUsed(assignment: Assignment): Promise<void> {
-    const { id: instance, service, spec } = assignment;
+  async markUsed(assignment: DataAssignment): Promise<void> {
+    const { id, service, spec } = assignment;
     for (const declared of spec.volumes)
-      await this.#run(fullVolumeName(volumeOwner(instance, service), declared), async (volume) => {
+      await this.#run(fullVolumeName(volumeOwner(id, service), declared), async (volume) => {
         // A container of the same service may have replaced the record before the process started.
         if (spec.runtime !== 'container')
           this.#kinds.record(join(this.#directory, dirname(volume)), spec.runtime);
         await this.#recordUse(volume);
       }).catch(() => undefined); // the disk fails; the next start marks the volume
-    const folders = writableFoldersOf(spec);
-    if (folders.length === 0) return;
-    await this.#run(`${volumeOwner(instance, service)}/${HOST_FOLDERS}`, async (volume) => {
-      const used = (await this.#used.read()).get(volume);
-      const all = [...new Set([...folders, ...(used?.folders ?? [])])].slice(0, limits.mounts);
-      const kept = used && !isLossAccepted(used, assignment) ? used : undefined;
-      const watched: WatchedFolder[] = [];
-      for (const path of new Set(folders)) {
-        const { filesAt } = kept?.watched?.find((one) => one.path === path) ?? {};
-        const isCreatable = creatableFoldersOf(spec).includes(path);
-        const mustExist = isCreatable && isPersistent(await this.#probe.inspect(path));
-        watched.push({ path, ...(filesAt && { filesAt }), ...(mustExist && { mustExist }) });
-      }
+    await this.resume(assignment);
+  }
+
+  async resume(assignment: DataAssignment): Promise<void> {
+    const { id, imagePaths, spec } = assignment;
+    const user = dataUserOf(assignment);
+    this.watch(id, foldersWrittenBy([user]).volumes);
+    const mounts = listDataMounts(user.owner, spec).filter(({ folders }) => !folders);
+    for (const volume of new Set(mounts.map(({ name }) => name))) {
+      const own = mounts.filter(({ name }) => name === volume);
+      const paths = isImageVolumes(volume) ? [...(imagePaths ?? [])] : own.map(({ path }) => path);
+      const used = (await this.#used.read().catch(() => undefined))?.get(volume);
+      if (!used) continue;
+      const others = Object.entries(used.paths ?? {}).filter(([owner]) => owner !== user.owner);
       await this.#used.set(volume, {
-        id: kept?.id ?? createId(),
-        inode: '',
-        folders: all,
-        watched,
+        ...used,
+        paths: Object.fromEntries([[user.owner, paths], ...others.slice(0, limits.dataPaths)]),
+        isCache: own.every(({ isDisposable }) => isDisposable) || undefined,
       });
-    }).catch(() => undefined);
+    }
+    await this.#hostFolders.markUsed(assignment).catch(() => undefined);
+  }
+
+  watch(id: string, volumes: readonly string[]): void {
+    this.#watched.set(id, volumes);
+  }
+
+  async markUnused(id: string): Promise<void> {
+    const volumes = this.#watched.get(id) ?? [];
+    this.#watched.delete(id);
+    // All are queued at once, so that the next start cannot overtake them.
+    const looks = volumes.map((volume) => this.#run(volume, () => this.#inspect(volume, true)));
+    await Promise.allSettled(looks);
   }
 
   async #recordUse(volume: string): Promise<void> {
@@ -192,42 +313,26 @@ export class FileVolumeFolders implements VolumeFolders {
     const inode = await inodeOf(join(this.#directory, volume));
     if (id === null || inode === null) return;
     const location = await findLocation(join(this.#directory, volume));
-    await this.#used.set(volume, location ? { id, inode, location } : { id, inode });
+    const before = (await this.#used.read()).get(volume);
+    await this.#used.set(volume, { ...(before?.id === id && before), id, inode, location });
   }
 
   /** Accepts the new folders as the data of their volumes, even if the old ones were missing. */
   async #markReplaced(plan: VolumeReplacement): Promise<void> {
-    const { hostFolders, hostVolumes = [], omittedFolders = [], seeded, volumes } = plan;
-    const isReplaced = (folder: string) =>
-      !omittedFolders.includes(folder) && hostFolders.some((path) => overlaps(path, folder));
     const all = await this.#used.read();
-    for (const volume of volumes)
+    for (const volume of plan.volumes)
       await this.#run(volume, async () => {
         await discardFill(join(this.#directory, volume));
-        const id = await this.#writeId(volume, all.get(volume)?.id);
-        if (seeded?.includes(volume))
+        const used = all.get(volume);
+        const id = await this.#writeId(volume, used?.id);
+        if (plan.seeded?.includes(volume))
           await this.#storeOf(volume).write(basename(volume) + SEEDED_MARK, Buffer.from(`${id}\n`));
+        // The new data may be empty.
+        if (used?.content === 'files')
+          await this.#used.set(volume, { ...used, content: undefined });
         await this.#recordUse(volume);
       });
-    for (const [volume, used] of all) {
-      const watched = used.watched?.map((one) => (isReplaced(one.path) ? { path: one.path } : one));
-      if (watched) await this.#used.set(volume, { ...used, watched });
-    }
-    for (const { folders, name } of hostVolumes) {
-      const restored = folders.filter(isReplaced);
-      if (all.has(name) || restored.length === 0) continue;
-      // Without a record, the service keeps waiting for the folders that it still lacks.
-      const omitted = folders.filter((one) => omittedFolders.includes(one));
-      if (await this.#findFolderWithoutFiles(omitted)) continue;
-      const watched = restored.map((path) => ({ path }));
-      await this.#used.set(name, { id: createId(), inode: '', folders: restored, watched });
-    }
-  }
-
-  async #findFolderWithoutFiles(paths: readonly string[]): Promise<string | undefined> {
-    for (const path of paths)
-      if (['absent', 'empty'].includes((await this.#probe.inspect(path)).content)) return path;
-    return undefined;
+    await this.#hostFolders.markReplaced(plan);
   }
 
   async list(): Promise<readonly VolumeReport[]> {
@@ -240,11 +345,12 @@ export class FileVolumeFolders implements VolumeFolders {
         if (VOLUME_PATTERN.test(`${owner}/${name}`)) volumes.add(`${owner}/${name}`);
     const reports: VolumeReport[] = [];
     for (const name of [...volumes].slice(0, limits.reportedVolumes).sort()) {
-      const report = await this.#reportInTime(name, used.get(name));
-      if (report) reports.push(report);
+      // The probe of host folders has its own timeout.
+      if (isHostFolders(name)) reports.push(...(await this.#hostFolders.report(name)));
+      else reports.push(...[await this.#reportInTime(name)].filter((one) => one !== null));
     }
     this.#listed = reports;
-    return limitFolders(reports);
+    return limitFolders(reports.slice(0, limits.reportedVolumes));
   }
 
   async measure({ folders, name }: VolumeReport): Promise<number> {
@@ -254,14 +360,18 @@ export class FileVolumeFolders implements VolumeFolders {
 
   isAnyHung(): boolean {
     const limitMs = performance.now() - limits.hostFolderTimeoutMs;
-    return this.#probe.isHanging || [...this.#statsSinceMs.values()].some((ms) => ms < limitMs);
+    return (
+      this.#hostFolders.probe.isHanging ||
+      [...this.#statsSinceMs.values()].some((ms) => ms < limitMs)
+    );
   }
 
   /**
    * Enforces volumes/hang-stays-local. A call that hangs blocks one of Node's four I/O threads, so
    * while one report is overdue, all volumes keep their previous reports.
    */
-  async #reportInTime(name: string, used: UsedVolume | undefined): Promise<VolumeReport | null> {
+  async #reportInTime(name: string): Promise<VolumeReport | null> {
+    const used = (await this.#used.read().catch(() => undefined))?.get(name);
     const reportAs = (state: VolumeReport['state']) => (used ? { name, id: used.id, state } : null);
     const assume = () => {
       const previous = this.#listed.find((one) => one.name === name);
@@ -269,9 +379,7 @@ export class FileVolumeFolders implements VolumeFolders {
         previous && (!used || (used.id === previous.id && previous.state !== 'found'));
       return isCurrent ? previous : reportAs('present');
     };
-    const report = () =>
-      this.#run(name, () => this.#report(name, used)).catch(() => reportAs('missing'));
-    if (isHostFolders(name)) return await report(); // the probe has its own timeout
+    const report = () => this.#run(name, () => this.#report(name)).catch(() => reportAs('missing'));
     if (this.#overdueReports > 0 || this.files.isReplacing(name)) return assume();
     return await new Promise((resolve) => {
       let isOverdue = false;
@@ -289,6 +397,7 @@ export class FileVolumeFolders implements VolumeFolders {
   }
 
   remove(owner: string, name: string): Promise<void> {
+    if (name === HOST_FOLDERS) return this.#hostFolders.forget(`${owner}/${name}`);
     return this.#run(`${owner}/${name}`, async (volume) => {
       await discardFill(join(this.#directory, volume));
       await removeData(join(this.#directory, volume));
@@ -309,106 +418,71 @@ export class FileVolumeFolders implements VolumeFolders {
   }
 
   /** Whether the volume has to be created. Rejects with `volume_missing`. */
-  async #isNew(declared: VolumeReference, assignment: Assignment): Promise<boolean> {
+  async #isNew(declared: DeclaredVolume, assignment: Assignment): Promise<boolean> {
     const { id, knownVolumes = [], service } = assignment;
     const nameOf = (one: VolumeReference) => fullVolumeName(volumeOwner(id, service), one);
     const volume = nameOf(declared);
     const used = (await this.#used.read()).get(volume);
-    const known = knownVolumes.filter((one) => nameOf(one) === volume);
-    const verdict = checkVolume(await this.#inspect(volume, used), used?.id ?? null, known);
-    if (verdict.action !== 'wait') return verdict.action === 'create';
+    const known = knownVolumes.filter((one) => nameOf(one) === volume && !one.paths);
+    const verdict = checkVolume(await this.#inspect(volume), used?.id ?? null, known);
+    if (verdict.action !== 'wait' || declared.cache) return verdict.action !== 'use';
     const problem = `volumes/${volume} in the data directory ${verdict.problem}`;
-    throw new CodedError('volume_missing', `${problem}; ${describeRemedy(service, declared)}`);
+    const remedy = describeRemedy(fullVolumeName(service, declared));
+    throw new CodedError('volume_missing', `${problem}; ${remedy}`);
   }
 
-  /**
-   * Rejects with `volume_missing` if a host folder that the service has used has lost its files, or
-   * if the start would create a folder that another service has lost
-   * (volumes/no-substitute-host-folder).
-   */
-  async #requireHostFolders(assignment: Assignment): Promise<void> {
-    const { id, service, spec } = assignment;
-    const [writable, creatable] = [writableFoldersOf(spec), creatableFoldersOf(spec)];
-    if (writable.length + creatable.length === 0) return;
-    const own = `${volumeOwner(id, service)}/${HOST_FOLDERS}`;
-    const all = await this.#used.read();
-    const used = all.get(own);
-    if (used && isLossAccepted(used, assignment)) return;
-    const empty =
-      !used && expectsHostFolders(assignment) && (await this.#findFolderWithoutFiles(writable));
-    if (empty) {
-      const wayOut = describeRemedy(service, { name: HOST_FOLDERS });
-      throw new CodedError('volume_missing', `${empty} has no files on this machine; ${wayOut}`);
-    }
-    const absent: string[] = [];
-    for (const path of creatable)
-      if ((await this.#probe.inspect(path)).content === 'absent') absent.push(path);
-    const checks = [...all].map(([volume, { folders = [] }]) => ({
-      volume,
-      paths: folders.filter((path) => absent.some((one) => overlaps(one, path))),
-    }));
-    for (const { paths, volume } of [{ volume: own, paths: writable }, ...checks]) {
-      if (paths.length === 0) continue;
-      const [problem] = await this.#run(volume, () => this.#inspectHostFolders(volume, paths));
-      if (problem === undefined) continue;
-      const wayOut = describeRemedy(splitLevel(dirname(volume)).name, { name: HOST_FOLDERS });
-      throw new CodedError('volume_missing', `${problem}; ${wayOut}`);
-    }
-  }
-
-  /** Records where the watched folders among `paths` have files, and returns their problems. */
-  async #inspectHostFolders(volume: string, paths: readonly string[]): Promise<string[]> {
-    const used = (await this.#used.read()).get(volume);
-    if (!used?.watched) return [];
-    const problems: string[] = [];
-    const watched = [...used.watched];
-    for (const [at, { filesAt: before, ...folder }] of watched.entries()) {
-      const { mustExist, path } = folder;
-      if (!paths.includes(path)) continue;
-      const disk = await this.#probe.inspect(path);
-      const { filesAt, problem } = checkHostFolder(disk, before, mustExist);
-      watched[at] = filesAt ? { ...folder, filesAt } : folder;
-      if (problem !== null) problems.push(`${path} ${problem}`);
-    }
-    await this.#used.set(volume, { ...used, watched });
-    return problems;
-  }
-
-  async #reportHostFolders(name: string): Promise<VolumeReport | null> {
-    const { folders, id } = (await this.#used.read()).get(name) ?? {};
-    if (!folders || !id) return null;
-    const problems = await this.#inspectHostFolders(name, folders);
-    return { name, id, state: problems.length > 0 ? 'missing' : 'present', folders };
-  }
-
-  /**
-   * Builds the report on one volume. Returns null for an unused folder without data, such as one
-   * left by a failed start.
-   */
-  async #report(name: string, used: UsedVolume | undefined): Promise<VolumeReport | null> {
-    if (isHostFolders(name)) return await this.#reportHostFolders(name);
-    const { folder, id } = await this.#inspect(name, used);
+  /** Returns null for an unused folder without data, such as one left by a failed start. */
+  async #report(name: string): Promise<VolumeReport | null> {
+    const { folder, id } = await this.#inspect(name);
+    const used = (await this.#used.read()).get(name);
     if (used) {
       const isPresent = folder === 'present' && id === used.id;
-      return { name, id: used.id, state: isPresent ? 'present' : 'missing' };
+      if (!isPresent && used.isCache) return null;
+      return {
+        name,
+        id: used.id,
+        state: isPresent ? 'present' : 'missing',
+        ...reportPaths(Object.values(used.paths ?? {}).flat()),
+        ...(used.isCache && { isDisposable: true }),
+      };
     }
     if (folder === 'absent' || !(await hasFiles(join(this.#directory, name)))) return null;
     return { name, id: id ?? (await this.#writeId(name)), state: 'found' };
   }
 
-  async #inspect(volume: string, used: UsedVolume | undefined): Promise<VolumeOnDisk> {
+  /** Also records whether the volume has files. `wasInUse`: a program has had it until now. */
+  async #inspect(volume: string, wasInUse = false): Promise<VolumeOnDisk> {
     const path = join(this.#directory, volume);
     const id = await this.#readId(volume);
     this.#statsSinceMs.set(volume, performance.now());
     const inode = await inodeOf(path).finally(() => this.#statsSinceMs.delete(volume));
     if (inode === null) return { id, folder: 'absent' };
-    // A program may empty its own folder, so the contents matter only if the inode has changed.
-    if (used === undefined || used.inode === inode) return { id, folder: 'present' };
+    const used = (await this.#used.read()).get(volume);
+    if (used === undefined) return { id, folder: 'present' };
+    if (used.inode === inode) {
+      const isEmptied = await this.#observeContent(volume, wasInUse);
+      return { id, folder: isEmptied ? 'emptied' : 'present' };
+    }
     if (!(await hasFiles(path))) return { id, folder: 'replaced' };
     const now = await findLocation(path);
     const idAt = await findLocation(join(dirname(path), idFileOf(volume)));
     const isOther = used.location && now && idAt && isOtherVolumeFolder(used.location, now, idAt);
     return { id, folder: isOther ? 'other' : 'present' };
+  }
+
+  /** Returns whether the volume has lost its files, although no program is known to empty it. */
+  async #observeContent(volume: string, wasInUse: boolean): Promise<boolean> {
+    const isEmpty = !(await hasFiles(join(this.#directory, volume)));
+    const used = (await this.#used.read()).get(volume);
+    if (!used || used.content === 'varying' || used.isCache) return false;
+    if (!isEmpty) await this.#used.set(volume, { ...used, content: 'files' });
+    if (!isEmpty || used.content === undefined) return false;
+    // The files may have moved to the `VOLUME` of the image, from which a rollback takes them back.
+    for (const path of Object.values(used.paths ?? {}).flat())
+      if (await this.#hasImageData(`${dirname(volume)}/${IMAGE_VOLUMES}`, path)) return false;
+    if (!wasInUse && ![...this.#watched.values()].some((all) => all.includes(volume))) return true;
+    await this.#used.set(volume, { ...used, content: 'varying' });
+    return false;
   }
 
   async #create(volume: string, { accessFromImage }: DeclaredVolume): Promise<void> {
@@ -463,7 +537,7 @@ export class FileVolumeFolders implements VolumeFolders {
     return VOLUME_ID_PATTERN.test(id) ? id : null;
   }
 
-  async #writeId(volume: string, id = createId()): Promise<string> {
+  async #writeId(volume: string, id = createVolumeId()): Promise<string> {
     await this.#storeOf(volume).write(idFileOf(volume), Buffer.from(`${id}\n`));
     return id;
   }
@@ -471,14 +545,6 @@ export class FileVolumeFolders implements VolumeFolders {
   #storeOf(volume: string): Store {
     return this.#openStore(join(this.#directory, dirname(volume)));
   }
-}
-
-function isLossAccepted(used: UsedVolume, { knownVolumes = [] }: Assignment): boolean {
-  return knownVolumes.some(({ id, isLost }) => isLost && id === used.id);
-}
-
-function createId(): string {
-  return randomBytes(8).toString('hex');
 }
 
 function idFileOf(volume: string): string {

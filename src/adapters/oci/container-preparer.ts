@@ -16,8 +16,8 @@ import type { PlacedVolume } from '../../ports/volume-folders.ts';
 import {
   bindMount,
   DEVICE_GROUP,
-  hasUncoveredVolume,
   isVisible,
+  listUncoveredVolumes,
   missingSource,
   mountsOf,
   volumeRequestOf,
@@ -73,8 +73,8 @@ export class ContainerPreparer {
 
   async stage(request: StageRequest): Promise<void> {
     const { image, settings, spec } = await checkRequest(request);
-    if (hasUncoveredVolume(Object.keys(settings.Volumes ?? {}), spec))
-      await request.checkImageVolumes?.();
+    const imagePaths = listUncoveredVolumes(Object.keys(settings.Volumes ?? {}), spec);
+    if (imagePaths.length > 0) await request.checkImageVolumes?.(imagePaths);
     await requireHostPaths(spec.mounts.filter(({ create }) => !create));
     findDevices(spec);
     await this.#components.networks.stage(request);

@@ -19,8 +19,10 @@ test('a host folder counts, unless it contains the data directory', async () => 
 });
 
 test('a folder that another instance can write to does not count, and none counts twice', () => {
-  const specOf = (...sources: string[]) => ({ mounts: sources.map((source) => ({ source })) });
-  const backup = { mounts: [{ source: '/srv', readOnly: true }] };
+  const specOf = (...sources: string[]) => ({
+    mounts: sources.map((source) => ({ source, target: source })),
+  });
+  const backup = { mounts: [{ source: '/srv', target: '/srv', readOnly: true }] };
   const db = specOf('/srv/db', '/srv/db/wal', '/srv/export');
   expect(exclusiveFoldersOf(db, [backup, specOf('/srv/export/daily')])).toEqual(['/srv/db']);
 });

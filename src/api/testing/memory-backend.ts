@@ -454,6 +454,7 @@ export class MemoryBackend implements Backend {
       case 'beginVolumeDeletion':
       case 'deleteVolume':
       case 'acceptVolumeLoss':
+      case 'adoptVolume':
       case 'advanceVolumeMove':
       case 'forgetMovedCopy':
       case 'accessVolumes':

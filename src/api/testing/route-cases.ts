@@ -221,6 +221,10 @@ const WORK_ROWS = [
     name: (one) => `${fullNameOf(one)}/data`,
     body: {},
   }),
+  row('POST /v1/volumes/:name/adopt', WRITERS, {
+    name: (one) => `${fullNameOf(one)}/data`,
+    body: (one) => ({ from: `${fullNameOf(one)}/old` }),
+  }),
   row('GET /v1/volumes/:name/snapshots', READERS, { name: fullNameOf }),
   row('GET /v1/volumes/:name/files', WRITERS, {
     name: (one) => `${fullNameOf(one)}/data`,

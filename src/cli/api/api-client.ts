@@ -292,6 +292,18 @@ export class ApiClient {
     return this.#write(outcomeSchema, 'POST', path, { child });
   }
 
+  adoptVolume(
+    name: string,
+    body: { from: string; child?: string | undefined },
+  ): Promise<ApplyOutcome> {
+    return this.#write(
+      outcomeSchema,
+      'POST',
+      `/v1/volumes/${encodeURIComponent(name)}/adopt`,
+      body,
+    );
+  }
+
   deleteVolume(name: string): Promise<ApplyOutcome> {
     return this.#write(outcomeSchema, 'DELETE', `/v1/volumes/${encodeURIComponent(name)}`);
   }

@@ -113,6 +113,7 @@ const FIELD_ACCESS: FieldTable<PlainSpec> = {
       pathAccess('mounts', source, readOnly && propagation.endsWith('private')),
     ],
     create: 'harmless', // the folder is within the allowed path
+    cache: 'harmless',
     propagation: 'harmless',
     target: 'harmless',
     readOnly: 'harmless',

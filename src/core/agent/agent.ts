@@ -48,10 +48,10 @@
  *    after a reboot without a parent.
  */
 
+import type { VolumeHold } from '../../data/core/holds.ts';
 import { LoadMonitor } from '../../services/autoscaling/core/load-monitor.ts';
 import { UsageMonitor } from '../../services/self-organising/core/usage-monitor.ts';
 import { NodeLocks } from '../../services/update-locks/core/node-locks.ts';
-import type { VolumeHold } from '../../data/core/holds.ts';
 import type { Tenant } from '../access/tenants.ts';
 import { unreachable } from '../base/assert.ts';
 import { ClockHistory } from '../base/clock-history.ts';

@@ -3,10 +3,10 @@
  * the driver must do. The driver carries out the effects of one input in order.
  */
 
+import type { VolumeHold } from '../../data/core/holds.ts';
 import type { FeatureStatus } from '../../features/messages.ts';
 import type { LoadSample } from '../../services/autoscaling/core/load-monitor.ts';
 import type { LockLease, LockRequest } from '../../services/update-locks/core/node-locks.ts';
-import type { VolumeHold } from '../../data/core/holds.ts';
 import type { Tenant } from '../access/tenants.ts';
 import type { Result } from '../base/result.ts';
 import type { ConditionFindings } from '../model/conditions.ts';

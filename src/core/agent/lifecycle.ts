@@ -8,6 +8,8 @@
  * agent/exclusive-volumes (volumes have one instance at a time).
  */
 
+import { dataUserOf } from '../../data/core/application-data.ts';
+import { isHeldBy, type VolumeHold } from '../../data/core/holds.ts';
 import {
   followOrder,
   isHeldByMigration,
@@ -15,8 +17,6 @@ import {
 } from '../../services/live-migration/core/migration-orders.ts';
 import { describeStop } from '../../services/rollouts/core/stops.ts';
 import type { NodeLocks } from '../../services/update-locks/core/node-locks.ts';
-import { dataUserOf } from '../../data/core/application-data.ts';
-import { isHeldBy, type VolumeHold } from '../../data/core/holds.ts';
 import { isEqual } from '../base/equal.ts';
 import { limits } from '../base/limits/limits.ts';
 import type { Random } from '../base/prng.ts';

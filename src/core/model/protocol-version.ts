@@ -10,7 +10,7 @@ import { writeSpec } from './spec/stored-spec.ts';
  * The protocol version of this program. Increase it for every change that an older program would
  * ignore or misread.
  */
-export const PROTOCOL_VERSION = 1;
+export const PROTOCOL_VERSION = 2;
 
 /** Every program supports this version, so it is assumed until a program announces its own. */
 export const FIRST_PROTOCOL_VERSION = 1;

@@ -122,13 +122,20 @@ export type ClientRequest =
       readonly name: string;
       readonly child?: string | undefined;
     }
+  /** Gives the data of `from`, such as `db/data`, to the volume `to`. */
+  | {
+      readonly type: 'adoptVolume';
+      readonly from: string;
+      readonly to: string;
+      readonly child?: string | undefined;
+    }
   /** Refuses the key of a site, which keeps its name, its instances and its volumes. */
   | { readonly type: 'revokeSite'; readonly child: string }
   /** Ends the membership of a child. Its certificate is refused, and its instances are replaced. */
   | {
       readonly type: 'removeChild';
       readonly child: string;
-      /** Remove the child even if it has volumes, whose data is then lost. */
+      /** Gives the child's data up, so that its services start elsewhere without it. */
       readonly acceptsLoss?: boolean | undefined;
     }
   | {

@@ -21,6 +21,7 @@
  *    orchestrator was able to hear it.
  */
 
+import { VolumeDecider } from '../../data/core/volume-decider.ts';
 import { ORCHESTRATOR_FEATURES } from '../../features/orchestrator.ts';
 import type { UplinkPhase } from '../../services/maintenance/core/parent-contact.ts';
 import { ReconcileQueue } from '../../services/reconcile/core/reconcile-queue.ts';
@@ -37,7 +38,6 @@ import { SiblingGrids } from '../../services/self-organising/core/sibling-grids.
 import { serviceUsersView } from '../../services/self-organising/core/user-views.ts';
 import { chooseMoveTarget } from '../../services/volume-moves/core/choose-target.ts';
 import type { VolumeMove } from '../../services/volume-moves/core/records.ts';
-import { VolumeDecider } from '../../data/core/volume-decider.ts';
 import type { Result } from '../base/result.ts';
 import { ALONE, type Leadership } from '../model/messages/leadership.ts';
 import type { DesiredMessage } from '../model/messages/messages.ts';

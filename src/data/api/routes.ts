@@ -14,7 +14,15 @@ const acceptLossBodySchema = z.strictObject({
   child: z.optional(nameSchema),
 });
 
+const adoptBodySchema = z.strictObject({
+  /** The volume that has the data, such as `db/data`. */
+  from: volumeParamsSchema.shape.name,
+  /** The node or cluster. By default, all that have the data. */
+  child: z.optional(nameSchema),
+});
+
 export function volumeRoutes(api: Api): void {
+  decisionRoutes(api);
   api.get(
     '/v1/volumes',
     {
@@ -27,26 +35,6 @@ export function volumeRoutes(api: Api): void {
       config: { permission: 'services.read' },
     },
     ({ backend }) => ({ items: [...backend.volumes()] }),
-  );
-
-  api.post(
-    '/v1/volumes/:name/accept-loss',
-    {
-      schema: {
-        operationId: 'acceptVolumeLoss',
-        summary:
-          'Accepts the loss of a missing volume, so that its service starts without the data',
-        tags,
-        params: volumeParamsSchema,
-        body: acceptLossBodySchema,
-        response: { 200: outcomeSchema },
-      },
-      config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
-    },
-    (request) => {
-      const [owner = '', name = ''] = request.params.name.split('/');
-      return submit(request, { type: 'acceptVolumeLoss', owner, name, child: request.body.child });
-    },
   );
 
   api.delete(
@@ -65,5 +53,42 @@ export function volumeRoutes(api: Api): void {
       const [owner = '', volume = ''] = request.params.name.split('/');
       return request.backend.deleteVolume(owner, volume);
     },
+  );
+}
+
+function decisionRoutes(api: Api): void {
+  api.post(
+    '/v1/volumes/:name/accept-loss',
+    {
+      schema: {
+        operationId: 'acceptVolumeLoss',
+        summary: 'Lets services start without a volume that is missing or no longer mounted',
+        tags,
+        params: volumeParamsSchema,
+        body: acceptLossBodySchema,
+        response: { 200: outcomeSchema },
+      },
+      config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
+    },
+    (request) => {
+      const [owner = '', name = ''] = request.params.name.split('/');
+      return submit(request, { type: 'acceptVolumeLoss', owner, name, child: request.body.child });
+    },
+  );
+
+  api.post(
+    '/v1/volumes/:name/adopt',
+    {
+      schema: {
+        operationId: 'adoptVolume',
+        summary: 'Gives a volume the data of another one that is no longer mounted',
+        tags,
+        params: volumeParamsSchema,
+        body: adoptBodySchema,
+        response: { 200: outcomeSchema },
+      },
+      config: { permission: 'services.write', errors: ['not_found', 'conflict'] },
+    },
+    (request) => submit(request, { type: 'adoptVolume', ...request.body, to: request.params.name }),
   );
 }

@@ -2,10 +2,13 @@
  * Groups services by application, whose volumes are snapshotted, restored and moved together. A
  * service outside an application counts as an application of one.
  */
-import { overlaps, writableFoldersOf } from '../../core/model/spec/host-folders.ts';
+import type { VolumeReport } from '../../core/model/messages/volume-ids.ts';
+import { hostFoldersOf, overlaps, writableFoldersOf } from '../../core/model/spec/host-folders.ts';
+import { toAbsolutePath } from '../../core/model/spec/paths.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import {
   fullVolumeName,
+  HOST_FOLDERS,
   ownerOfVolume,
   possibleVolumesOf,
   volumeOwner,
@@ -62,6 +65,30 @@ export function foldersOfApplication(members: readonly DataUser[]): DataFolders 
       .map((volume) => fullVolumeName(owner, volume)),
   );
   return { volumes: [...new Set([...volumes, ...own])].sort(), hostFolders };
+}
+
+/** A volume or a writable host folder of a spec, at one of its paths. */
+export interface DataMount extends Pick<VolumeReport, 'folders' | 'isDisposable' | 'name'> {
+  /** Absolute in a container, and relative to the working folder of a process. */
+  readonly path: string;
+}
+
+/** See `volumeOwner` for the format of `service`. The `VOLUME`s of the image are not included. */
+export function listDataMounts(service: string, spec: ServiceSpec): DataMount[] {
+  const volumes = spec.volumes.map((volume) => ({
+    name: fullVolumeName(service, volume),
+    path: volume.path.startsWith('/') ? toAbsolutePath(volume.path) : volume.path,
+    isDisposable: volume.cache || undefined,
+  }));
+  const folders = hostFoldersOf(spec)
+    .filter(({ isWritable }) => isWritable)
+    .map(({ isCache, path, target }) => ({
+      name: `${service}/${HOST_FOLDERS}`,
+      folders: [path],
+      path: target,
+      isDisposable: isCache || undefined,
+    }));
+  return [...volumes, ...folders];
 }
 
 export function haveCommonFolder(one: DataFolders, other: DataFolders): boolean {

@@ -6,23 +6,23 @@
  */
 import { CLOCK_SKEW_MAX_MS, isClockSet } from '../../core/base/clock-history.ts';
 import type { BackupStatus } from '../../core/model/messages/volume-ids.ts';
-import type { VolumeRecord } from './volume-id-table.ts';
+import type { DataRecord } from './data-table.ts';
 
 const PAST_TIMES = ['snapshotAtMs', 'copiedAtMs', 'verifiedAtMs', 'deadlineFromMs'] as const;
 
-/** `nowMs` is the root's time. */
-export function noteFutureTimes(record: VolumeRecord, nowMs: number): VolumeRecord {
+/** Returns the record's `futureTimes` after a report. `nowMs` is the root's time. */
+export function noteFutureTimes(record: DataRecord, nowMs: number): DataRecord['futureTimes'] {
   const { backup, futureTimes: known = [] } = record;
-  if (!backup || !isClockSet(nowMs)) return record;
+  if (!backup || !isClockSet(nowMs)) return record.futureTimes;
   const futureTimes = [...new Set(PAST_TIMES.flatMap((field) => backup[field] ?? []))].flatMap(
     (claimedMs) =>
       known.find((one) => one.claimedMs === claimedMs) ??
       (claimedMs > nowMs + CLOCK_SKEW_MAX_MS ? { claimedMs, seenMs: nowMs } : []),
   );
-  return futureTimes.length + known.length > 0 ? { ...record, futureTimes } : record;
+  return futureTimes.length > 0 ? futureTimes : undefined;
 }
 
-export function correctedBackupOf({ backup, futureTimes }: VolumeRecord): BackupStatus | undefined {
+export function correctedBackupOf({ backup, futureTimes }: DataRecord): BackupStatus | undefined {
   if (!backup || !futureTimes) return backup;
   const corrected = { ...backup };
   for (const { claimedMs, seenMs } of futureTimes) {
@@ -34,7 +34,7 @@ export function correctedBackupOf({ backup, futureTimes }: VolumeRecord): Backup
 }
 
 /** Merges the records of a volume on several nodes, so that a good backup hides no bad one. */
-export function worstBackupOf(records: readonly VolumeRecord[]): BackupStatus | undefined {
+export function worstBackupOf(records: readonly DataRecord[]): BackupStatus | undefined {
   const all = records.map(correctedBackupOf);
   if (all.length < 2 || !all.some(Boolean)) return all[0];
   const deadlines = all.flatMap((one) => one?.overdueAtMs ?? []);

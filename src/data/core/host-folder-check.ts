@@ -71,8 +71,9 @@ export function checkHostFolder(
     const found = disk.content === 'empty' ? 'is empty, and' : 'is a different folder now:';
     return { filesAt, problem: `${found} ${change}` };
   }
-  // A folder that was emptied in place is not treated as lost, because it may be a spool, a cache
-  // or a database that was reset.
+  if (disk.content === 'empty' && filesAt?.folderId && filesAt.folderId !== disk.location.folderId)
+    return { filesAt, problem: 'was replaced by an empty folder' };
+  // A folder that was emptied in place is not treated as lost, because it may be a spool.
   const hasData = disk.content === 'files' && !disk.isVolatile;
   return { filesAt: hasData ? disk.location : undefined, problem: null };
 }

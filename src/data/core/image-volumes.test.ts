@@ -1,4 +1,4 @@
-/** Services whose image has a `VOLUME`, which only a node can find out (volumes/reuse-latest). */
+/** Services whose image has a `VOLUME`, which only a node can find out (volumes/follow-own-data). */
 import { expect, test } from 'vitest';
 import type { ClientRequest } from '../../core/model/requests.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';

@@ -1,13 +1,13 @@
-/** The requests that delete volumes or accept the loss of their data. */
+/** The requests that delete volumes, adopt them, or accept the loss of their data. */
 
 import { scopeOfVolume } from '../../core/access/scopes.ts';
 import type { ClientRequest } from '../../core/model/requests.ts';
-import type {
-  RequestDefinitions,
-  RequiredPermission,
+import {
+  notAudited,
+  type RequestDefinitions,
+  type RequiredPermission,
 } from '../../core/orchestrator/requests/definition.ts';
-import { notAudited } from '../../core/orchestrator/requests/definition.ts';
-import { acceptVolumeLoss } from './volume-ids.ts';
+import { acceptVolumeLoss, adoptVolume } from './data-decisions.ts';
 import { beginVolumeDeletion, deleteVolume } from './volume-requests.ts';
 
 const needs = ({ owner }: { readonly owner: string }): RequiredPermission[] => [
@@ -47,5 +47,17 @@ export const VOLUME_REQUESTS = {
     quota: null,
     createsIn: null,
     apply: acceptVolumeLoss,
+  },
+  adoptVolume: {
+    since: 2,
+    needs: ({ from }) => needs({ owner: from }),
+    audit: ({ child, from, to }) => ({
+      action: 'adopt',
+      subject: `volume/${to}`,
+      details: { from, ...(child !== undefined && { node: child }) },
+    }),
+    quota: null,
+    createsIn: null,
+    apply: adoptVolume,
   },
 } satisfies Partial<RequestDefinitions<ClientRequest>>;

@@ -1,5 +1,5 @@
 /**
- * Services with host folders (state/exclusive-volumes, volumes/reuse-latest,
+ * Services with host folders (state/exclusive-volumes, volumes/follow-own-data,
  * volumes/follow-host-folders).
  */
 import { expect, test } from 'vitest';

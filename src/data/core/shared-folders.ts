@@ -19,11 +19,16 @@ import { findCommonVolumes, hasState, isShared } from '../../core/model/spec/vol
 import type { RefusalView } from '../../core/model/views/views.ts';
 import type { InstanceRecord, ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
-import { isColocated, type StateContext, someSiblingOn } from '../../services/applications/core/members.ts';
+import {
+  isColocated,
+  type StateContext,
+  someSiblingOn,
+} from '../../services/applications/core/members.ts';
+import { isConfirmed } from './data-table.ts';
 import {
   type GivenPlace,
+  hasRecordAt,
   hasVolumes,
-  latestSetsOf,
   ownerOf,
   ownerOfService,
   WAITS_FOR_VOLUMES,
@@ -62,7 +67,7 @@ export function findFolderHomes(
   const taken = hasState(query.spec) ? childrenOfReplicas(state, query) : new Set();
   const isOpen = (child: string) => !taken.has(child) && query.isEligible(child);
   const writes = [
-    ...state.volumes.all(),
+    ...state.volumes.all().filter(isConfirmed),
     ...query.given.map(({ child, spec }) => ({ child, folders: writableFoldersOf(spec) })),
   ];
   const written = folders.flatMap(({ path }) => {
@@ -159,10 +164,8 @@ function usesDataOfChild(state: OrchestratorState, instance: InstanceRecord): bo
   if (hasVolumes(state, instance)) return true;
   return hostFoldersOf(state.specOf(instance)).some(({ path }) =>
     state.volumes
-      .all()
-      .some(
-        (set) => set.child === instance.child && set.folders?.some((one) => overlaps(one, path)),
-      ),
+      .allAt(instance.child ?? '')
+      .some((record) => isConfirmed(record) && record.folders?.some((one) => overlaps(one, path))),
   );
 }
 
@@ -173,6 +176,6 @@ function usesDataOfChild(state: OrchestratorState, instance: InstanceRecord): bo
  */
 export function isRestoredWithoutData(state: OrchestratorState, instance: InstanceRecord): boolean {
   if (state.services.get(instance.service)?.restoredGeneration === undefined) return false;
-  if (latestSetsOf(state, instance).length > 0) return false;
+  if (hasRecordAt(state, instance)) return false;
   return hasVolumes(state, instance) || !isBoundToData(state, instance);
 }

@@ -209,7 +209,7 @@ test('a root keeps the services at one site, which keeps them on one node', () =
   expect(homeOf(site, 'parent:cron')).toBe(home);
   expect(['n1', 'n2']).toContain(home); // the site's own shop/media is another volume
   report(site, home, 'shop.1/media', 'present');
-  expect(site.core.state.volumes.ids.forParent).toMatchObject([{ name: 'shop/media', id: X }]);
+  expect(site.core.state.volumes.forParent).toMatchObject([{ name: 'shop/media', id: X }]);
 });
 
 test('a reinstalled site waits for a shared volume that its parent knows', () => {

@@ -18,16 +18,16 @@ import {
 import type { RefusalView } from '../../core/model/views/views.ts';
 import type { InstanceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import { compareCopies, isConfirmed } from './data-table.ts';
 import type { FolderHomes } from './shared-folders.ts';
-import { setsWith } from './shared-sets.ts';
 import {
+  freeCopies,
   type GivenPlace,
   instancesUsing,
   otherUsers,
   ownerOf,
   ownerOfService,
   WAITS_FOR_VOLUMES,
-  waitingSets,
 } from './volumes.ts';
 
 export interface SharedQuery extends Pick<InstanceRecord, 'id' | 'service' | 'place'> {
@@ -38,7 +38,7 @@ export interface SharedQuery extends Pick<InstanceRecord, 'id' | 'service' | 'pl
   readonly replaces?: string | undefined;
 }
 
-/** A volume, and the children whose copies no other replica is using, most recently used first. */
+/** A volume, and the children whose copies no other replica is using, in their order. */
 interface FreeCopies {
   readonly volume: string;
   readonly children: readonly string[];
@@ -100,21 +100,22 @@ function listFreeCopies(state: OrchestratorState, query: SharedQuery): readonly 
     place === undefined || state.children.get(child)?.record.kind !== 'cluster';
   return spec.volumes.flatMap((declared: VolumeReference) => {
     const volume = fullVolumeName(service, declared);
-    // A volume that was shared once keeps its own set, even if the spec has no `owner` any more.
-    const sets = setsWith(state, service, declared).filter(
-      ({ isUnconfirmed, users }) => !isUnconfirmed && (users || isShared(declared)),
-    );
-    if (sets.length === 0 && !isShared(declared)) return [];
+    // A volume that was shared once stays so, even if the spec has no `owner` any more.
+    const records = state.volumes
+      .named(volume)
+      .filter((record) => isConfirmed(record) && (record.users || isShared(declared)))
+      .sort(compareCopies);
+    if (records.length === 0 && !isShared(declared)) return [];
     const planned = [...given].flatMap(([other, { child, owner, spec }]) => {
       const isUser = spec.volumes.some((one) => fullVolumeName(owner, one) === volume);
-      return isUser && other !== id && !sets.some((set) => set.child === child) ? child : [];
+      return isUser && other !== id && !records.some((one) => one.child === child) ? child : [];
     });
-    const copies = [...sets, ...[...new Set(planned)].map((child) => ({ child }))];
+    const copies = [...records, ...[...new Set(planned)].map((child) => ({ child }))];
     const staying = otherUsers(state, query, given).filter(
       (one) => !one.isLeaving && one.id !== replaces,
     );
-    const free = waitingSets(copies.filter(isAllowed), staying).map(({ child }) => child);
-    const used = sets.filter(({ users }) => users?.some((user) => user.service === service));
+    const free = freeCopies(copies.filter(isAllowed), staying).map(({ child }) => child);
+    const used = records.filter(({ users }) => users?.some((user) => user.service === service));
     return free.length > 0
       ? { volume, children: [...new Set(free)], used: used.map(({ child }) => child) }
       : [];
@@ -122,8 +123,8 @@ function listFreeCopies(state: OrchestratorState, query: SharedQuery): readonly 
 }
 
 /**
- * Prefers the copies that the service has used (volumes/reuse-latest), then those that other
- * services are using, and then the most recent ones.
+ * Prefers the copies that the service has used (volumes/follow-own-data), then those that other
+ * services are using, and then the others.
  */
 function chooseCopies(
   state: OrchestratorState,

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { compareReports } from './reports.ts';
 import { SizeTracker } from './size-tracker.ts';
-import { mergeReports } from './volume-id-table.ts';
+import { dataRecord } from './testing.ts';
 
 const [HOUR_MS, MI] = [3_600_000, 2 ** 20];
 const data = { name: 'db/data', id: 'a', state: 'present' } as const;
@@ -33,6 +34,6 @@ test('missing volumes and host folders without a backup are not scanned', () => 
 });
 
 test('a restart of the node does not erase the recorded size', () => {
-  const records = [{ ...data, sizeBytes: MI }];
-  expect(mergeReports(records, [data])).toEqual(records);
+  const records = [dataRecord(data.name, 'a', { ...data, sizeBytes: MI })];
+  expect(compareReports(records, [data]).changed).toEqual([]);
 });

@@ -3,9 +3,14 @@
  *
  *  - volumes/no-substitute-folder: No instance starts with a different folder in place of a volume
  *    that has been used, unless an operator has accepted the loss of that volume.
+ *  - data/no-silent-empty-start: No instance gets new storage at a path where unmounted data of its
+ *    namespace and site was last mounted, unless a person has chosen that.
  */
 import { splitLevel } from '../../core/base/ids.ts';
 import type { KnownVolume, VolumeReport } from '../../core/model/messages/volume-ids.ts';
+import { fullVolumeName, isImageVolumes } from '../../core/model/spec/volume.ts';
+import type { DataMount } from './application-data.ts';
+import { ownerInName } from './data-table.ts';
 
 export interface VolumeOnDisk {
   /** The id stored beside the folder, or null if there is none. */
@@ -13,8 +18,9 @@ export interface VolumeOnDisk {
   /**
    * `replaced` means that the folder is empty and is not the one that was used, such as a bare
    * mount point. `other` means that it has files, but is not on the disk that had the volume.
+   * `emptied` means that its files are gone, and that no program has been seen to do that.
    */
-  readonly folder: 'present' | 'absent' | 'replaced' | 'other';
+  readonly folder: 'present' | 'absent' | 'replaced' | 'other' | 'emptied';
 }
 
 export type VolumeVerdict =
@@ -31,7 +37,7 @@ export type VolumeVerdict =
 export function checkVolume(
   disk: VolumeOnDisk,
   usedId: string | null,
-  known: readonly Omit<KnownVolume, 'name'>[],
+  known: readonly Pick<KnownVolume, 'id' | 'isLost'>[],
 ): VolumeVerdict {
   const isLost = (id: string) => known.some((one) => one.id === id && one.isLost);
   const expected = (usedId === null ? known.map(({ id }) => id) : [usedId]).filter(
@@ -47,8 +53,32 @@ export function checkVolume(
 function describeProblem({ folder, id }: VolumeOnDisk): string {
   if (folder === 'absent') return 'is gone';
   if (folder === 'replaced') return 'was replaced by an empty folder';
+  if (folder === 'emptied') return 'has lost all its files';
   if (folder === 'other') return 'has files, but is not on the disk that had the volume';
   return id === null ? 'has no id file next to it' : 'belongs to another volume';
+}
+
+/** The unmounted data that new storage could be meant to be (data/no-silent-empty-start). */
+export function listMeantData(
+  { isDisposable, path }: DataMount,
+  known: readonly KnownVolume[] = [],
+): KnownVolume[] {
+  return isDisposable ? [] : known.filter(({ isLost, paths }) => !isLost && paths?.includes(path));
+}
+
+/** Why an instance of `service` waits instead of getting new storage, and what a person can do. */
+export function describeEmptyStart(service: string, mount: DataMount, meant: KnownVolume): string {
+  const owner = ownerInName(mount.name);
+  const fresh = splitLevel(owner).name + mount.name.slice(owner.length);
+  const old = fullVolumeName(service, meant);
+  const isSameKind =
+    !mount.folders && !meant.folder && isImageVolumes(fresh) === isImageVolumes(old);
+  const use = isSameKind ? `tendril volume adopt ${old} ${fresh}` : 'apply the earlier mount again';
+  return [
+    `${mount.folders?.[0] ?? fresh} would start empty at ${mount.path}, where ${meant.folder ?? old} was last mounted;`,
+    `use that data (${use}), restore a snapshot (tendril volume restore),`,
+    `or start empty (tendril volume accept-loss ${old})`,
+  ].join(' ');
 }
 
 /**

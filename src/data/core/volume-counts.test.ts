@@ -69,7 +69,7 @@ test('volumes that a site invents do not use up the limit of the service', () =>
     root,
     Array.from({ length: 200 }, (_, at) => ({ name: `db/x${at}`, id: idOf(at), state: 'found' })),
   );
-  expect(root.core.state.volumes.findAt('db', 'a')?.names).toHaveLength(limits.ownedVolumes / 2);
+  expect(root.core.state.volumes.at('db', 'a')).toHaveLength(limits.ownedVolumes / 2);
   expect(root.request(database('db', 32))).toMatchObject(ACCEPTED);
 });
 
@@ -80,6 +80,6 @@ test('the folders of successive reports do not add up', () => {
     report(root, [{ name: `o${at}/data`, id: idOf(at), state: 'present', folders }]);
   }
   const { volumes } = root.core.state;
-  expect(volumes.ids.of('a')).toHaveLength(20);
-  expect(JSON.stringify([volumes, volumes.ids]).length).toBeLessThan(200_000);
+  expect(volumes.recordsAt('a')).toHaveLength(20);
+  expect(JSON.stringify(volumes).length).toBeLessThan(200_000);
 });

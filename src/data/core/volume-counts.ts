@@ -13,6 +13,7 @@ import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import { fullVolumeName, hasState } from '../../core/model/spec/volume.ts';
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import { ownCopiesOf } from './volumes.ts';
 
 /** Says which limit the services, all in one namespace, would exceed. Null if they fit. */
 export function explainTooManyVolumes(
@@ -61,10 +62,11 @@ function addsVolumes(state: OrchestratorState, { name, spec }: ServiceRequest): 
 }
 
 function hasTooManyNames(state: OrchestratorState, { name, spec }: ServiceRequest): boolean {
-  const wanted = spec.volumes.map((volume) => volume.name);
-  return state.volumes
-    .privateOf(name)
-    .some(({ names }) => new Set([...names, ...wanted]).size > limits.ownedVolumes);
+  const wanted = spec.volumes.map((volume) => `${name}/${volume.name}`);
+  return ownCopiesOf(state, name).some(({ child }) => {
+    const names = state.volumes.at(name, child).flatMap((one) => (one.users ? [] : one.name));
+    return new Set([...names, ...wanted]).size > limits.ownedVolumes;
+  });
 }
 
 function countInNamespace(state: OrchestratorState, namespace: string): number {

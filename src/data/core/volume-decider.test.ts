@@ -30,5 +30,5 @@ test.each<[string, (round: number) => Partial<VolumeReport>]>([
   }
   for (const entry of root.entries)
     expect(Buffer.byteLength(entry)).toBeLessThan(limits.logEntryBytes);
-  expect(root.core.state.volumes.ids.of('ulm')).toEqual([DATA]);
+  expect(root.core.state.volumes.recordsAt('ulm')).toMatchObject([DATA]);
 });

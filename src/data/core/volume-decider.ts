@@ -8,8 +8,8 @@ import type { OrchestratorContext } from '../../core/orchestrator/context.ts';
 import type { Decider } from '../../core/orchestrator/rounds.ts';
 import type { Command } from '../../core/orchestrator/state/commands.ts';
 import { claimOn } from '../../core/orchestrator/state/queries.ts';
-import type { VolumeRecord } from './volume-id-table.ts';
-import { isNews } from './volume-ids.ts';
+import type { DataRecord } from './data-table.ts';
+import { isNews } from './reports.ts';
 
 /** Once a log entry has this many volume reports, the remaining children go into a later entry. */
 const REPORTS_PER_ENTRY = 1_000;
@@ -25,7 +25,7 @@ export class VolumeDecider implements Decider {
   /** The reports and records that agreed at the last check, so that an idle check is cheap. */
   readonly #agreed = new WeakMap<
     ObservedChild,
-    { readonly reports: readonly VolumeReport[]; readonly records: readonly VolumeRecord[] }
+    { readonly reports: readonly VolumeReport[]; readonly records: readonly DataRecord[] }
   >();
   #isDue = false;
   /** The next entry begins after this child, so that no child can fill every entry. */
@@ -72,7 +72,7 @@ export class VolumeDecider implements Decider {
       const term = link.via === null ? leadership.term : observations.peerReportTerms.get(link.via);
       if (term !== leadership.term && !hasLeft) continue;
       const reports = (hasLeft ? NONE : link.volumes) ?? NONE;
-      const records = state.volumes.ids.of(child);
+      const records = state.volumes.recordsAt(child);
       const agreed = this.#agreed.get(link);
       if (agreed?.reports === reports && agreed.records === records) continue;
       const limited = isNews(state, child, reports) ? limitFolders(reports) : null;

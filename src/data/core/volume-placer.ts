@@ -1,6 +1,6 @@
 /**
  * Finds places for instances with volumes or host folders (state/exclusive-volumes,
- * volumes/reuse-latest, volumes/follow-host-folders, volumes/follow-shared-volumes).
+ * volumes/follow-own-data, volumes/follow-host-folders, volumes/follow-shared-volumes).
  */
 
 import { must } from '../../core/base/assert.ts';
@@ -15,9 +15,10 @@ import { explainPermanently } from '../../core/placement/explain.ts';
 import type { Candidate, Demand } from '../../core/placement/requirement.ts';
 import { placeOfInstance } from '../../services/reconcile/core/instance-place.ts';
 import type { PlacementRequest, PlacementResult } from '../../services/scheduling/core/placer.ts';
+import { findAwaitedVolumes, mayAwaitVolumes } from './known-data.ts';
 import { type FolderHomes, findFolderHomes, isRestoredWithoutData } from './shared-folders.ts';
 import { findSharedHomes, findVolumeElsewhere } from './shared-volumes.ts';
-import { findAwaitedVolumes, mayAwaitVolumes } from './volume-ids.ts';
+import { describeMeantData, findMeantData } from './unmounted-data.ts';
 import {
   deletingVolume,
   describeVolumes,
@@ -115,7 +116,7 @@ export class VolumePlacer {
     const place = children.length > 0 ? request.place : nearPlace;
     const found = findAmong({ ...request, place }, exclude, children);
     if (found.ok || children.length === 0) return found;
-    return refused(refusalsOfKeepers(children, found.error, what));
+    return refused(refusalsOfKeepers(this.#state, children, found.error, what));
   }
 
   /**
@@ -140,7 +141,8 @@ export class VolumePlacer {
     const { keepers } = isStateful(state, key, spec)
       ? volumePlaces(state, { id, service: key, place }, this.#given)
       : { keepers: [] };
-    if (keepers.length > 0) return refusalsOfKeepers(keepers, [], `its ${describeVolumes(spec)}`);
+    if (keepers.length > 0)
+      return refusalsOfKeepers(state, keepers, [], `its ${describeVolumes(spec)}`);
     const service = must(state.services.get(key), 'a service');
     const awaited = findAwaitedVolumes(state, { service, spec, demand, place, isNew: true });
     return awaited ? [awaited] : [];
@@ -158,7 +160,12 @@ export class VolumePlacer {
   ): Result<FolderHomes, readonly RefusalView[]> {
     if (place !== undefined && place !== OWN_NODES) return ok({ children: [], what: '' });
     const given = [...this.#given].flatMap(([other, one]) => (other === id ? [] : one));
-    return findFolderHomes(this.#state, { id, service, spec, given, isEligible });
+    const homes = findFolderHomes(this.#state, { id, service, spec, given, isEligible });
+    if (!homes.ok || homes.value.children.length > 0) return homes;
+    // Only the node that has unmounted data can hand it over, if a person asks for that.
+    const user = { owner: ownerOf(this.#state, { id, service }), spec };
+    const meant = findMeantData(this.#state, user).find(({ child }) => isEligible(child));
+    return meant ? ok({ children: [meant.child], what: describeMeantData(meant) }) : homes;
   }
 
   /** Returns a test of whether the service's own placement constraints allow a child. */

@@ -4,23 +4,25 @@ import { ok, type Result } from '../../core/base/result.ts';
 import type { RequestRefusal } from '../../core/model/requests.ts';
 import { isForEachPlace } from '../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
-import { fullVolumeName, HOST_FOLDERS, ownerOfVolume } from '../../core/model/spec/volume.ts';
+import { fullVolumeName, isHostFolders, ownerOfVolume } from '../../core/model/spec/volume.ts';
 import type { VolumeView } from '../../core/model/views/views.ts';
 import {
   type RequestHandler,
   refuseRequest,
 } from '../../core/orchestrator/requests/request-handler.ts';
-import type { Changes } from '../../core/orchestrator/state/changes.ts';
-import type {
-  InstanceRecord,
-  ServiceRecord,
-  VolumeSet,
-} from '../../core/orchestrator/state/records.ts';
+import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { worstBackupOf } from './backup-status.ts';
-import { dropFromSet } from './shared-sets.ts';
-import { pathOfNode } from './volume-id-table.ts';
-import { hasVolumes, instancesUsing, ownerOf, ownerOfService, usedVolumesOf } from './volumes.ts';
+import { type DataRecord, hasId, pathOfNode } from './data-table.ts';
+import { changeKnownData, childrenToldOf } from './known-data.ts';
+import {
+  hasVolumes,
+  instancesUsing,
+  isBeingDeleted,
+  ownerOf,
+  ownerOfService,
+  usedVolumesOf,
+} from './volumes.ts';
 
 /**
  * The first step of deleting a volume, before the child deletes the data. From now on, the volume
@@ -32,9 +34,9 @@ export const beginVolumeDeletion: RequestHandler<'beginVolumeDeletion'> = (
   changes,
 ) => {
   const { child, name, owner } = request;
-  const sets = deletableSets(state, request);
-  if (!sets.ok) return sets;
-  for (const set of sets.value) set.deleting = [...new Set([...(set.deleting ?? []), name])];
+  const records = findDeletable(state, request);
+  if (!records.ok) return records;
+  for (const record of records.value) state.volumes.update(record, { isDeleting: true });
   changes.event(`volume/${owner}/${name}`, `is being deleted on ${child}`);
   return ok({ effect: 'changed', name: `${owner}/${name}` });
 };
@@ -42,40 +44,35 @@ export const beginVolumeDeletion: RequestHandler<'beginVolumeDeletion'> = (
 /** The last step of deleting a volume, after the child has deleted the data. */
 export const deleteVolume: RequestHandler<'deleteVolume'> = (state, request, changes) => {
   const { child, name, owner } = request;
-  const sets = deletableSets(state, request);
-  if (!sets.ok) return sets;
+  const records = findDeletable(state, request);
+  if (!records.ok) return records;
   const what = `${owner}/${name}`;
-  dropVolume(state, child, what);
+  // An instance with new storage may be waiting because of this data.
+  changeKnownData(state, childrenToldOf(state, records.value), changes, () => {
+    dropVolume(state, child, what);
+  });
+  changes.capacityFreed = true;
   for (const service of servicesOf(state, owner)) changes.changedServices.add(service.key);
   changes.event(`volume/${what}`, `deleted on ${child}`);
   return ok({ effect: 'deleted', name: what });
 };
 
-/** Removes a volume, such as `db/data`, from the child's sets, and ignores its further reports. */
+/** Forgets a volume at the child, such as `db/data`, and ignores its further reports. */
 export function dropVolume(state: OrchestratorState, child: string, volume: string): void {
-  const [owner = '', name = ''] = volume.split('/');
-  for (const set of state.volumes.of(owner)) {
-    if (set.child !== child || !set.names.includes(name)) continue;
-    if (name === HOST_FOLDERS) set.folders = undefined;
-    dropFromSet(state, set, name);
-  }
-  const records = state.volumes.ids.of(child);
-  state.volumes.ids.set(
-    child,
-    records.map((record) => (record.name === volume ? { ...record, state: 'deleted' } : record)),
-  );
+  for (const record of state.volumes.recordsAt(child).filter(({ name }) => name === volume))
+    if (!hasId(record)) state.volumes.remove(record);
+    else state.volumes.update(record, { state: 'deleted', binding: 'none', isDeleting: undefined });
 }
 
-function deletableSets(
+function findDeletable(
   state: OrchestratorState,
   { child, name, owner }: { readonly child: string; readonly name: string; readonly owner: string },
-): Result<readonly VolumeSet[], RequestRefusal> {
-  const sets = state.volumes
-    .of(owner)
-    .filter((set) => set.child === child && set.names.includes(name));
-  if (sets.length === 0) return refuseRequest('not_found', `volume ${owner}/${name} on ${child}`);
+): Result<readonly DataRecord[], RequestRefusal> {
+  const volume = `${owner}/${name}`;
+  const records = state.volumes.at(owner, child).filter((record) => record.name === volume);
+  if (records.length === 0) return refuseRequest('not_found', `volume ${volume} on ${child}`);
   const reason = whyKept(state, owner, name, child);
-  return reason === null ? ok(sets) : refuseRequest('conflict', reason);
+  return reason === null ? ok(records) : refuseRequest('conflict', reason);
 }
 
 /** A human-readable reason why the volume cannot be deleted now, or null if it can. */
@@ -98,7 +95,7 @@ export function whyKept(
       return `volume ${owner}/${name} on ${child} is used by ${user.id}; ${next}`;
     }
     // A service that was applied in the meantime waits for the deletion to finish.
-    if (state.volumes.isDeleting(owner, name, child)) continue;
+    if (isBeingDeleted(state, `${owner}/${name}`, child)) continue;
     const spec = service.specs.get(service.generation);
     const placed = users.filter((one) => one.leaving === null && one.child !== null).length;
     const isComplete = placed >= service.replicas && spec && !isForEachPlace(spec);
@@ -118,93 +115,72 @@ export function servicesOf(state: OrchestratorState, owner: string): readonly Se
   });
 }
 
-/**
- * Forgets a child's volumes after an operator has removed it. The volume ids are kept, in case a
- * machine rejoins under the same name without the data.
- */
-export function forgetVolumesOf(state: OrchestratorState, child: string, changes: Changes): void {
-  state.volumes.ids.childRemoved(child);
-  for (const set of state.volumes.all()) {
-    if (set.child !== child) continue;
-    state.volumes.remove(set);
-    for (const { key } of servicesOf(state, set.owner)) changes.changedServices.add(key);
-    for (const name of set.names)
-      changes.event(`volume/${set.owner}/${name}`, `lost with ${child}`, 'warning');
-  }
-}
-
+/** One row for each copy of a volume. The host folders of a copy share a row. */
 export function volumeViews(state: OrchestratorState): VolumeView[] {
-  const users = new Map<string, InstanceRecord[]>();
-  const keyOf = ({ child, owner }: Pick<VolumeSet, 'child' | 'owner'>) => `${owner} ${child}`;
-  for (const instance of state.instances.values()) {
-    if (instance.child === null || !hasVolumes(state, instance)) continue;
-    const key = keyOf({ owner: ownerOf(state, instance), child: instance.child });
-    users.set(key, [...(users.get(key) ?? []), instance]);
-  }
+  const rows = new Map(
+    state.volumes.all().map((one) => [`${one.name} ${one.child} ${one.replica}`, one]),
+  );
+  /** The instances that earlier rows show, each with its volume. */
   const listed = new Set<string>();
-  return state.volumes.all().flatMap((set) => {
-    const [user, ...others] = set.users
-      ? takeSharers(state, set, listed)
-      : [users.get(keyOf(set))?.shift()];
-    const otherInstances = others.flatMap((one) => one?.id ?? []);
-    return set.names.map((name) => ({
-      name: `${set.owner}/${name}`,
-      child: set.child,
-      instance: user?.id ?? null,
+  return [...rows.values()].map((record) => {
+    const { child, createdAtMs, name } = record;
+    const [instance = null, ...otherInstances] = takeUsers(state, record, listed);
+    return {
+      name,
+      child,
+      instance,
       ...(otherInstances.length > 0 && { otherInstances }),
-      createdAtMs: set.createdAtMs,
-      ...identityOf(state, set, name),
-    }));
+      createdAtMs,
+      ...describeData(state, record),
+    };
   });
 }
 
-/**
- * Returns an instance of each service that uses a shared volume. A cluster can have several copies,
- * so `listed` collects the instances that earlier rows show.
- */
-function takeSharers(
+/** An instance of each service that uses the copy. A cluster can have several copies. */
+function takeUsers(
   state: OrchestratorState,
-  { child, names, owner }: VolumeSet,
+  { child, name, owner, users }: DataRecord,
   listed: Set<string>,
-): readonly InstanceRecord[] {
-  const volume = `${owner}/${names[0]}`;
-  const byService = new Map<string, InstanceRecord>();
-  for (const instance of instancesUsing(state, volume, child)) {
-    if (byService.has(instance.service) || listed.has(`${volume} ${instance.id}`)) continue;
-    byService.set(instance.service, instance);
-    listed.add(`${volume} ${instance.id}`);
+): string[] {
+  const instances = users
+    ? instancesUsing(state, name, child)
+    : state
+        .instancesOn(child)
+        .filter((one) => ownerOf(state, one) === owner && hasVolumes(state, one));
+  const byService = new Map<string, string>();
+  for (const { id, service } of instances) {
+    if (byService.has(service) || listed.has(`${name} ${id}`)) continue;
+    byService.set(service, id);
+    listed.add(`${name} ${id}`);
   }
   return [...byService.values()];
 }
 
-function identityOf(
+/** Merges the records with this name at the child, so that a good one hides no bad one. */
+function describeData(
   state: OrchestratorState,
-  { child, isUnknown, owner }: VolumeSet,
-  name: string,
+  { child, name }: DataRecord,
 ): Pick<VolumeView, 'backup' | 'beforeUpdate' | 'id' | 'problem' | 'sizeBytes'> {
-  const records = state.volumes.ids
-    .of(child)
-    .filter((record) => record.name === `${owner}/${name}` && record.state !== 'deleted');
+  const all = state.volumes.recordsAt(child).filter((one) => one.name === name);
+  const records = all.filter((one) => hasId(one) && one.state !== 'deleted');
   const sizes = records.flatMap(({ sizeBytes }) => sizeBytes ?? []);
+  const sizeBytes = isHostFolders(name) ? sizes.reduce((a, b) => a + b, 0) : Math.max(...sizes);
   const backup = worstBackupOf(records);
-  const data = {
-    ...(sizes.length > 0 && { sizeBytes: Math.max(...sizes) }),
-    ...(backup && { backup }),
-  };
-  const missing = records.find((record) => record.state === 'missing');
+  const data = { ...(sizes.length > 0 && { sizeBytes }), ...(backup && { backup }) };
+  const missing = all.find((record) => record.state === 'missing');
   if (missing) return { ...data, id: missing.id, problem: 'missing' };
-  const lost = records.find((record) => record.state === 'lost');
+  const lost = all.find((record) => record.state === 'lost');
   if (lost) return { ...data, id: lost.id, problem: 'loss-accepted' };
   const [first] = records;
   const [application] = records.flatMap(({ beforeUpdate }) => beforeUpdate?.application ?? []);
   const undo = records.flatMap((record) => {
     const snapshot = record.beforeUpdate?.undo;
-    return snapshot ? { node: pathOfNode(child, record), snapshot } : [];
+    return snapshot ? { node: pathOfNode(record), snapshot } : [];
   });
   return {
     ...(application !== undefined && { beforeUpdate: { application, undo } }),
     ...(first && { id: first.id }),
     ...data,
-    ...(isUnknown && { problem: 'unknown' }),
+    ...(all.every(({ binding }) => binding !== 'used') && { problem: 'unknown' }),
   };
 }

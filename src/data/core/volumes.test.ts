@@ -1,4 +1,4 @@
-/** Services with volumes (state/exclusive-volumes, volumes/reuse-latest). */
+/** Services with volumes (state/exclusive-volumes, volumes/follow-own-data). */
 import { expect, test } from 'vitest';
 import { assignment } from '../../core/agent/testing.ts';
 import { reportOf, TestOrchestrator, web } from '../../core/orchestrator/testing/site.ts';
@@ -146,7 +146,7 @@ test('a staging successor keeps the volumes of an instance that its node refuses
   site.pass(1_000, 'n1');
   expect(site.on('n1')).toEqual(['db-1', 'db-2']);
   site.report('n1', [reportOf('db-1', 'REFUSED', 'no such program')]);
-  expect(site.core.state.volumes.findAt('db', 'n1')).toBeDefined();
+  expect(site.core.state.volumes.at('db', 'n1')).toHaveLength(1);
 });
 
 test('a volume is deleted only if nothing needs it, and a removed node takes its volumes along', () => {

@@ -1,43 +1,34 @@
 /**
- * Tracks which children hold the volumes of which services. A volume set contains the volumes of
- * one instance. It stays on its child when the instance ends, and the service's next instance is
- * placed there. Writable host folders count as volumes (ADR 0056). Shared volumes have sets of
- * their own (shared-sets.ts).
+ * Which instances have data, and where that lets them run. Writable host folders and the `VOLUME`s
+ * of an image count as volumes (ADR 0056).
  *
  * Maintains state/exclusive-volumes (two instances of a service never share data) and
- * volumes/reuse-latest (an instance is placed where its data is).
+ * volumes/follow-own-data (an instance is placed where its data is).
  */
 
 import { assert, must } from '../../core/base/assert.ts';
-import { limits } from '../../core/base/limits/limits.ts';
 import { splitServiceKey } from '../../core/base/parent-key.ts';
-import { hostFoldersOf, writableFoldersOf } from '../../core/model/spec/host-folders.ts';
+import { describeRemedy } from '../../core/model/messages/volume-ids.ts';
+import { hostFoldersOf } from '../../core/model/spec/host-folders.ts';
 import { OWN_NODES } from '../../core/model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import {
   fullVolumeName,
-  HOST_FOLDERS,
   hasState,
   IMAGE_VOLUMES,
-  isShared,
+  isHostFolders,
+  isImageVolumes,
   keepsImageVolumes,
   listedVolumesOf,
-  ownerOfVolume,
   possibleVolumesOf,
   type VolumeReference,
   volumeOwner,
 } from '../../core/model/spec/volume.ts';
 import type { RefusalView } from '../../core/model/views/views.ts';
-import type {
-  InstanceRecord,
-  ServiceRecord,
-  VolumeSet,
-} from '../../core/orchestrator/state/records.ts';
+import type { InstanceRecord, ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { replacedInstances } from '../../services/rollouts/core/versions.ts';
-import { claimSharedVolume, sharedSetsAt } from './shared-sets.ts';
-
-const FOLDERS_MAX = limits.mounts * limits.variants;
+import { compareCopies, type DataRecord, isConfirmed, ownerInName } from './data-table.ts';
 
 export function hasVolumes(state: OrchestratorState, instance: InstanceRecord): boolean {
   return isStateful(state, instance.service, state.specOf(instance));
@@ -50,9 +41,7 @@ export function hasVolumes(state: OrchestratorState, instance: InstanceRecord): 
 export function isStateful(state: OrchestratorState, service: string, spec: ServiceSpec): boolean {
   // Any of the service's volumes counts, because the data of a volume that was removed from the
   // spec moves into the image's `VOLUME` at the same path.
-  return (
-    hasState(spec) || hasContainerVolume(state, service, spec, (name) => name !== HOST_FOLDERS)
-  );
+  return hasState(spec) || hasContainerVolume(state, service, spec, (one) => !isHostFolders(one));
 }
 
 /** Whether the spec may keep `VOLUME`s, and its service has a matching volume at any child. */
@@ -66,7 +55,7 @@ function hasContainerVolume(
   if (!service) return false;
   return state.volumes
     .of(ownerOfService(service))
-    .some((set) => !set.users && !set.isUnconfirmed && set.names.some(matches));
+    .some((record) => !record.users && isConfirmed(record) && matches(record.name));
 }
 
 /** The volumes that instances of a service with this spec use. */
@@ -76,7 +65,7 @@ export function usedVolumesOf(
   spec: ServiceSpec,
 ): readonly VolumeReference[] {
   const volumes = listedVolumesOf(spec);
-  const hasImageVolumes = hasContainerVolume(state, service, spec, (one) => one === IMAGE_VOLUMES);
+  const hasImageVolumes = hasContainerVolume(state, service, spec, isImageVolumes);
   return hasImageVolumes ? [...volumes, { name: IMAGE_VOLUMES }] : volumes;
 }
 
@@ -128,7 +117,7 @@ export function inheritsVolumes(
  * The instances with volumes of the same owner, including those that are stopping. A deleted one at
  * a cluster is left out: the cluster hands its volumes over by itself, without another round trip.
  */
-function instancesOfOwner(
+export function instancesOfOwner(
   state: OrchestratorState,
   asked: Pick<InstanceRecord, 'id' | 'service'>,
 ): readonly InstanceRecord[] {
@@ -142,104 +131,6 @@ function instancesOfOwner(
 }
 
 /**
- * Records the volumes of an instance that was assigned to its child. The child creates any that do
- * not exist yet.
- */
-export function claimVolumes(
-  state: OrchestratorState,
-  instance: InstanceRecord,
-  atMs: number,
-): void {
-  const volumes = usedVolumesOf(state, instance.service, state.specOf(instance));
-  const { child } = instance;
-  if (volumes.length === 0 || child === null || instance.awaitsData) return;
-  const owner = ownerOf(state, instance);
-  const copies = instancesOfOwner(state, instance).filter((one) => one.child === child).length;
-  const shared = volumes.filter(
-    (volume) => isShared(volume) || sharedSetsAt(state, owner, volume, child).length > 0,
-  );
-  for (const volume of shared)
-    claimSharedVolume(state, { service: owner, volume, child, copies, atMs });
-  const names = [...new Set(volumes.flatMap((one) => (shared.includes(one) ? [] : one.name)))];
-  if (names.length === 0) return;
-  const sets = state.volumes.privateAt(owner, child);
-  for (const set of sets) set.names = [...new Set([...set.names, ...names])];
-  for (const set of sets) [set.isUnknown, set.isUnconfirmed] = [undefined, undefined];
-  if (copies > sets.length)
-    state.volumes.put({ owner, child, names, createdAtMs: atMs, isUsed: false });
-  addFolders(state, owner, child, writableFoldersOf(state.specOf(instance)));
-}
-
-/**
- * Adds host folders to the owner's volume sets on this child. Earlier folders are kept because a
- * rollback needs them, but the oldest are dropped at the limit.
- */
-export function addFolders(
-  state: OrchestratorState,
-  owner: string,
-  child: string,
-  folders: readonly string[],
-): void {
-  if (folders.length === 0) return;
-  for (const set of state.volumes.privateAt(owner, child))
-    set.folders = [...new Set([...folders, ...(set.folders ?? [])])].slice(0, FOLDERS_MAX);
-}
-
-/**
- * Records that an instance releases its volumes. `isRefused` is true if its child has refused the
- * instance.
- */
-export function leaveVolumes(
-  state: OrchestratorState,
-  instance: InstanceRecord,
-  isRefused: boolean,
-): void {
-  if (instance.child === null || !hasVolumes(state, instance)) return;
-  if (inheritsVolumes(state, instance)) return;
-  const { child, id } = instance;
-  // A successor that is staging on the same child takes the volumes over.
-  const isInherited = state.successorOf(id)?.child === child;
-  const hasNeverRun = isRefused || (instance.isStaging && state.assignmentOf(instance)?.isStaging);
-  const hasOtherUser = ({ names, owner, users }: VolumeSet) =>
-    users && instancesUsing(state, `${owner}/${names[0]}`, child).some((one) => one.id !== id);
-  for (const set of latestSetsOf(state, instance))
-    if (hasNeverRun && !set.isUsed && !isInherited && !hasOtherUser(set)) state.volumes.remove(set);
-    else state.volumes.put(set);
-}
-
-/** The most recent sets at the instance's child: its service's, and those of its shared volumes. */
-export function latestSetsOf(state: OrchestratorState, instance: InstanceRecord): VolumeSet[] {
-  const service = ownerOf(state, instance);
-  const shared = state
-    .specOf(instance)
-    .volumes.flatMap((volume) => sharedSetsAt(state, service, volume, instance.child).slice(-1));
-  const own = state.volumes.findAt(service, instance.child ?? '');
-  return own ? [own, ...shared] : shared;
-}
-
-/**
- * Marks the instance's volumes as used. From now on, new instances are placed with them
- * (volumes/reuse-latest), even if that child refuses the instances.
- */
-export function keepVolumes(state: OrchestratorState, instance: InstanceRecord): void {
-  for (const set of unusedVolumes(state, instance)) set.isUsed = true;
-}
-
-/** The volume sets at the instance's child that no instance has run with yet. */
-export function unusedVolumes(
-  state: OrchestratorState,
-  instance: InstanceRecord,
-): readonly VolumeSet[] {
-  if (instance.child === null || !hasVolumes(state, instance)) return [];
-  const service = ownerOf(state, instance);
-  const shared = state
-    .specOf(instance)
-    .volumes.flatMap((volume) => sharedSetsAt(state, service, volume, instance.child));
-  const own = state.volumes.privateAt(service, instance.child);
-  return [...own, ...shared].filter(({ isUsed }) => !isUsed);
-}
-
-/**
  * A volume of `spec` that is being deleted at the child, such as `db/data`. Null if there is none.
  */
 export function deletingVolume(
@@ -249,9 +140,25 @@ export function deletingVolume(
   child: string,
 ): string | null {
   const volume = [...listedVolumesOf(spec), ...possibleVolumesOf(spec)].find((one) =>
-    state.volumes.isDeleting(ownerOfVolume(owner, one), one.name, child),
+    isBeingDeleted(state, fullVolumeName(owner, one), child),
   );
   return volume ? fullVolumeName(owner, volume) : null;
+}
+
+export function isBeingDeleted(state: OrchestratorState, volume: string, child: string): boolean {
+  const records = state.volumes.at(ownerInName(volume), child);
+  return records.some(({ isDeleting, name }) => isDeleting && name === volume);
+}
+
+/** One record for each copy of the data that the service shares with no other, in their order. */
+export function ownCopiesOf(state: OrchestratorState, service: string): DataRecord[] {
+  const records = state.volumes.of(service).filter((one) => !one.users && isConfirmed(one));
+  const copies = new Map<string, DataRecord>();
+  for (const record of records.sort(compareCopies)) {
+    const key = `${record.child} ${record.replica}`;
+    if (!copies.has(key)) copies.set(key, record);
+  }
+  return [...copies.values()];
 }
 
 export interface VolumePlaces {
@@ -262,7 +169,7 @@ export interface VolumePlaces {
   readonly keepers: readonly string[];
   /**
    * Returns an instance that is still using the volumes on this child. Null if there is none, or if
-   * the child has a spare volume set.
+   * the child has a spare copy.
    */
   userAt(child: string, kind: 'node' | 'cluster', spec: ServiceSpec): string | null;
 }
@@ -277,7 +184,7 @@ export interface GivenPlace {
 
 /**
  * Determines where the instance may run, given the existing volumes (state/exclusive-volumes,
- * volumes/reuse-latest). See places.ts for `place`. `given` has this round's placements, keyed by
+ * volumes/follow-own-data). See places.ts for `place`. `given` has this round's placements, keyed by
  * instance.
  */
 export function volumePlaces(
@@ -285,24 +192,24 @@ export function volumePlaces(
   asked: Pick<InstanceRecord, 'id' | 'service' | 'place'>,
   given: ReadonlyMap<string, GivenPlace> = new Map(),
 ): VolumePlaces {
-  const sets = state.volumes.confirmedOf(ownerOf(state, asked));
+  const copies = ownCopiesOf(state, ownerOf(state, asked));
   const others = otherUsers(state, asked, given);
   const staying = others.filter(({ isLeaving }) => !isLeaving);
-  const waiting = waitingSets(sets, staying);
+  const waiting = freeCopies(copies, staying);
   const { place } = asked;
-  const isNode = ({ child }: VolumeSet) => state.children.get(child)?.record.kind !== 'cluster';
+  const isNode = ({ child }: DataRecord) => state.children.get(child)?.record.kind !== 'cluster';
   const open = place === undefined ? waiting : place === OWN_NODES ? waiting.filter(isNode) : [];
-  // With N unplaced instances, each may take any of the N most recently used free volume sets.
+  // With N unplaced instances, each may take any of the first N free copies.
   const withoutPlace = 1 + staying.filter(({ child }) => child === null).length;
-  // `userAt` is called for every child, so it must not scan all instances or sets.
+  // `userAt` is called for every child, so it must not scan all instances or copies.
   const usersAt = new Map<string | null, VolumeHolder[]>();
   for (const one of others) {
     const present = usersAt.get(one.child) ?? [];
     present.push(one);
     usersAt.set(one.child, present);
   }
-  const setsAt = new Map<string, number>();
-  for (const { child } of sets) setsAt.set(child, (setsAt.get(child) ?? 0) + 1);
+  const copiesAt = new Map<string, number>();
+  for (const { child } of copies) copiesAt.set(child, (copiesAt.get(child) ?? 0) + 1);
   const waitedFor = new Set(waiting.map(({ child }) => child));
   return {
     keepers: [...new Set(open.slice(0, withoutPlace).map(({ child }) => child))],
@@ -312,7 +219,7 @@ export function volumePlaces(
       const isExclusive = kind === 'node' && hasState(spec);
       const rival = isExclusive && present.find((one) => hasState(one.spec));
       if (rival) return rival.id;
-      const isFull = present.length >= (setsAt.get(child) ?? 0);
+      const isFull = present.length >= (copiesAt.get(child) ?? 0);
       const isWaitedFor = waitedFor.has(child);
       return isFull && (isExclusive || isWaitedFor) ? (present[0]?.id ?? null) : null;
     },
@@ -348,15 +255,15 @@ export function otherUsers(
   return [...known, ...planned].filter(({ id }) => id !== asked.id);
 }
 
-/** Returns the volume sets that none of these instances is using, most recently used first. */
-export function waitingSets<Copy extends Pick<VolumeSet, 'child'>>(
-  sets: readonly Copy[],
+/** Returns the copies that none of these instances is using. */
+export function freeCopies<Copy extends Pick<DataRecord, 'child'>>(
+  copies: readonly Copy[],
   staying: readonly VolumeHolder[],
 ): readonly Copy[] {
-  /** For each child, how many of its instances have no set yet. */
+  /** For each child, how many of its instances have no copy yet. */
   const users = new Map<string | null, number>();
   for (const { child } of staying) users.set(child, (users.get(child) ?? 0) + 1);
-  return sets.toReversed().filter(({ child }) => {
+  return copies.filter(({ child }) => {
     const lacking = users.get(child) ?? 0;
     if (lacking > 0) users.set(child, lacking - 1);
     return lacking === 0;
@@ -375,7 +282,7 @@ export function describeVolumes(spec: ServiceSpec): string {
 
 /**
  * The refusal kind for a child that holds an instance's data but cannot run it now, so that the
- * instance must wait (volumes/reuse-latest).
+ * instance must wait (volumes/follow-own-data).
  */
 export const WAITS_FOR_VOLUMES = 'volumes';
 
@@ -384,15 +291,30 @@ export const WAITS_FOR_VOLUMES = 'volumes';
  * such as `its volume data`.
  */
 export function refusalsOfKeepers(
+  state: OrchestratorState,
   keepers: readonly string[],
   refusals: readonly RefusalView[],
   what: string,
 ): readonly RefusalView[] {
   return keepers.map((child) => {
     const own = refusals.find((one) => one.child === child);
-    const detail = `has ${what}, but ${own?.detail ?? 'is not connected'}`;
+    const detail =
+      state.volumes.isFormer(child) && !state.children.has(child)
+        ? `had ${what}, but was removed; ${describeRemedy('VOLUME')}`
+        : `has ${what}, but ${own?.detail ?? 'is not connected'}`;
     return { child, kind: WAITS_FOR_VOLUMES, cause: own?.kind, detail };
   });
+}
+
+/** Whether the instance's child has data of its service, or one of its shared volumes. */
+export function hasRecordAt(state: OrchestratorState, instance: InstanceRecord): boolean {
+  const service = ownerOf(state, instance);
+  const isThere = (volume: string) =>
+    state.volumes.at(ownerInName(volume), instance.child).some(({ name }) => name === volume);
+  return (
+    state.volumes.at(service, instance.child).some(({ users }) => !users) ||
+    state.specOf(instance).volumes.some((volume) => isThere(fullVolumeName(service, volume)))
+  );
 }
 
 /** Checks state/exclusive-volumes, for simulation and tests. */
@@ -415,9 +337,6 @@ export function assertVolumes(state: OrchestratorState): void {
       `state/exclusive-volumes: ${users.get(key)} and ${id} have the same volumes on ${child}`,
     );
     users.set(key, id);
-    assert(
-      latestSetsOf(state, instance).length > 0,
-      `state/exclusive-volumes: volumes of ${id} on ${child}`,
-    );
+    assert(hasRecordAt(state, instance), `state/exclusive-volumes: volumes of ${id} on ${child}`);
   }
 }

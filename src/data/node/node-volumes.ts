@@ -15,11 +15,14 @@ import {
 import type { RunningWorkload } from '../../drivers/agent/workload-driver.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type {
+  DataAssignment,
   PlacedSeed,
   PlacedVolume,
   VolumeFiles,
   VolumeFolders,
 } from '../../ports/volume-folders.ts';
+import { dataUserOf } from '../core/application-data.ts';
+import { accessOf } from '../core/holds.ts';
 import { SizeTracker } from '../core/size-tracker.ts';
 import { findVolumeOfOtherLevel } from '../core/volume-check.ts';
 
@@ -94,13 +97,13 @@ export class NodeVolumes {
     await this.refresh();
   }
 
-  async check(assignment: Assignment): Promise<void> {
+  async check(assignment: DataAssignment): Promise<void> {
     await this.#refuseOtherLevel(assignment);
     await this.#components.folders.check(assignment);
   }
 
   async place(
-    assignment: Assignment,
+    assignment: DataAssignment,
     seeds?: readonly PlacedSeed[],
   ): Promise<readonly PlacedVolume[]> {
     await this.#refuseOtherLevel(assignment);
@@ -111,7 +114,10 @@ export class NodeVolumes {
    * Like `place`, for a task that was declared `level` levels above. Rejects with `volume_missing`
    * unless a service has used each volume here (volumes/no-substitute-folder).
    */
-  async lend({ service, spec }: Assignment, level: number): Promise<readonly PlacedVolume[]> {
+  async lend(
+    { id: task, service, spec }: Assignment,
+    level: number,
+  ): Promise<readonly PlacedVolume[]> {
     const id = `task${'.0'.repeat(level)}`; // the id of an instance at that level
     const reports = await this.list();
     // With a known id, `place` never creates the volume.
@@ -124,7 +130,16 @@ export class NodeVolumes {
         throw new CodedError('conflict', `the service of ${volume} does not run in a container`);
       return { name, owner, id: report.id };
     });
-    return this.#components.folders.place({ id, service, spec, knownVolumes }, [], true);
+    const placed = await this.#components.folders.place(
+      { id, service, spec, knownVolumes },
+      [],
+      true,
+    );
+    this.#components.folders.watch?.(
+      task,
+      accessOf(dataUserOf({ id, service, spec })).written.volumes,
+    );
+    return placed;
   }
 
   #usersOf(volume: string): Assignment[] {
@@ -137,9 +152,20 @@ export class NodeVolumes {
       );
   }
 
-  async markUsed(assignment: Assignment): Promise<void> {
+  async markUsed(assignment: DataAssignment): Promise<void> {
     await this.#components.folders.markUsed(assignment);
     void this.refresh();
+  }
+
+  /** Tells of the instances that were already running when tendril started. */
+  async resume(running: readonly Assignment[]): Promise<void> {
+    for (const assignment of running) await this.#components.folders.resume?.(assignment);
+    await this.refresh();
+  }
+
+  /** Call this when the program of an instance or a task has ended. Never rejects. */
+  async programEnded(id: string): Promise<void> {
+    await this.#components.folders.markUnused?.(id);
   }
 
   /**

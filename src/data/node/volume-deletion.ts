@@ -28,8 +28,8 @@ export async function deleteVolume(
   isReachable: (child: string) => boolean,
 ): Promise<RequestOutcome> {
   const { state } = driver.core;
-  const sets = state.volumes.of(owner).filter(({ names }) => names.includes(name));
-  const children = [...new Set(sets.map(({ child }) => child))];
+  const records = state.volumes.of(owner).filter((one) => one.name === `${owner}/${name}`);
+  const children = [...new Set(records.map(({ child }) => child))];
   const reasons = children.flatMap((child) => whyKept(state, owner, name, child) ?? []);
   if (reasons.length === children.length)
     throw reasons[0] === undefined
@@ -37,13 +37,15 @@ export async function deleteVolume(
       : new CodedError('conflict', reasons[0]);
   for (const child of children) {
     if (whyKept(state, owner, name, child) !== null) continue;
-    const isCluster = state.children.get(child)?.record.kind === 'cluster';
+    const kind = state.children.get(child)?.record.kind;
     // Check that the child is reachable before marking the volume for deletion, because the mark
     // cannot be undone.
-    if (!isReachable(child)) throw new CodedError('unavailable', `${child} is not connected`);
+    if (kind && !isReachable(child))
+      throw new CodedError('unavailable', `${child} is not connected`);
     await submit(driver, { type: 'beginVolumeDeletion', owner, name, child }, sender);
-    const volume = `${isCluster ? ownerInCluster(owner) : owner}/${name}`;
-    await callNode(child, DELETE_VOLUME, { name: volume });
+    const volume = `${kind === 'cluster' ? ownerInCluster(owner) : owner}/${name}`;
+    // A removed machine keeps its files.
+    if (kind) await callNode(child, DELETE_VOLUME, { name: volume });
     await submit(driver, { type: 'deleteVolume', owner, name, child });
   }
   return { effect: 'deleted', name: `${owner}/${name}` };

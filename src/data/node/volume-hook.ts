@@ -10,13 +10,15 @@ import {
   sharesSockets,
 } from '../../core/model/spec/volume.ts';
 import type { InstanceHook } from '../../drivers/agent/instance-hooks.ts';
+import type { DataAssignment } from '../../ports/volume-folders.ts';
 import type { NodeVolumes } from './node-volumes.ts';
 
 export function createVolumeHook(volumes: NodeVolumes): InstanceHook {
   return {
     stage: async (request, declared) => {
       if (needsCheck(declared)) await volumes.check(declared);
-      const checkImageVolumes = () => volumes.check(addImageVolumes(declared));
+      const checkImageVolumes = (paths: readonly string[]) =>
+        volumes.check(addImageVolumes(declared, paths));
       return keepsImageVolumes(declared.spec) ? { ...request, checkImageVolumes } : request;
     },
     prepare: async (request, afterStart) => {
@@ -27,9 +29,9 @@ export function createVolumeHook(volumes: NodeVolumes): InstanceHook {
       const placed = needsCheck(declared) ? await volumes.place(declared, seeds) : undefined;
       // The runtime may extend this through `placeImageVolumes`, because only it knows whether the
       // image has a `VOLUME`.
-      let used = declared;
-      const placeImageVolumes = async () => {
-        used = addImageVolumes(declared);
+      let used: DataAssignment = declared;
+      const placeImageVolumes = async (paths: readonly string[]) => {
+        used = addImageVolumes(declared, paths);
         return must((await volumes.place(used)).at(-1), 'a volume').source;
       };
       afterStart(async () => {
@@ -42,7 +44,6 @@ export function createVolumeHook(volumes: NodeVolumes): InstanceHook {
         placeImageVolumes: keepsImageVolumes(declared.spec) ? placeImageVolumes : undefined,
       };
     },
-    restore: () => volumes.refresh(), // agent/exclusive-volumes needs the list before a start
   };
 }
 
@@ -51,8 +52,8 @@ function needsCheck({ spec }: Assignment): boolean {
   return hasState(spec) || creatableFoldersOf(spec).length > 0 || sharesSockets(spec);
 }
 
-function addImageVolumes(assignment: Assignment): Assignment {
+function addImageVolumes(assignment: Assignment, imagePaths: readonly string[]): DataAssignment {
   const { spec } = assignment;
   const volumes = [...spec.volumes, { name: IMAGE_VOLUMES, path: '/' }];
-  return { ...assignment, spec: { ...spec, volumes } };
+  return { ...assignment, imagePaths, spec: { ...spec, volumes } };
 }

@@ -23,6 +23,9 @@ import { unreachable } from '../../core/base/assert.ts';
 import type { ConditionFindings } from '../../core/model/conditions.ts';
 import type { LabelChanges } from '../../core/model/labels.ts';
 import type { RuntimeName } from '../../core/model/spec/service.ts';
+import { NodeVolumes } from '../../data/node/node-volumes.ts';
+import { VolumeHolds } from '../../data/node/volume-holds.ts';
+import { createVolumeHook } from '../../data/node/volume-hook.ts';
 import type { FeatureStatus } from '../../features/messages.ts';
 import type { Runtime, RuntimeExit } from '../../ports/runtime.ts';
 import { sampleLoads } from '../../services/autoscaling/node/sample-loads.ts';
@@ -32,9 +35,6 @@ import { createNetworkHook } from '../../services/connections/node/network-hook.
 import { NeedLog } from '../../services/self-organising/node/need-log.ts';
 import { UsageMeter } from '../../services/self-organising/node/usage-meter.ts';
 import type { LockRequest } from '../../services/update-locks/core/node-locks.ts';
-import { NodeVolumes } from '../../data/node/node-volumes.ts';
-import { VolumeHolds } from '../../data/node/volume-holds.ts';
-import { createVolumeHook } from '../../data/node/volume-hook.ts';
 import { closeAll } from '../close-all.ts';
 import { ParentLink } from '../parent-link.ts';
 import { Retries } from '../retries.ts';
@@ -202,6 +202,8 @@ export class AgentDriver {
     const found = await this.#runtimes.open(this.#init.runtimes);
     const running = new Set(found.flatMap((instance) => (instance.running ? instance.id : [])));
     const assigned = (saved?.assignments ?? []).map(({ id }) => id);
+    // agent/exclusive-volumes needs the list of volumes before a start.
+    await this.volumes.resume((saved?.assignments ?? []).filter(({ id }) => running.has(id)));
     await this.#hooks.restore({
       assigned: saved?.assignments ?? [],
       found: found.map(({ id }) => id),
@@ -431,6 +433,9 @@ export class AgentDriver {
     if (isFailure(input))
       this.#conditions.investigate('id' in input ? this.core.runtimeOf(input.id) : undefined);
     if (ENGINE_INPUTS.has(input.type)) this.networks.checkEngineRules();
+    const { type } = input;
+    if (type === 'instanceExited' || type === 'instanceStopped' || type === 'instanceRemoved')
+      void this.volumes.programEnded(input.id);
     if (!this.#inputs.take(input)) return;
     this.networks.followInstances();
     this.#sleep();

@@ -11,10 +11,10 @@ import type { DesiredMessage } from '../../core/model/messages/messages.ts';
 import type { ResourceVector } from '../../core/model/messages/summary.ts';
 import type { ServiceSpec } from '../../core/model/spec/service.ts';
 import type { PlaceValues } from '../../core/model/spec/templates.ts';
-import type { LogQuery, Runtime } from '../../ports/runtime.ts';
-import type { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import type { DataAccess, VolumeHold } from '../../data/core/holds.ts';
 import type { NodeVolumes } from '../../data/node/node-volumes.ts';
+import type { LogQuery, Runtime } from '../../ports/runtime.ts';
+import type { InstanceNetworks } from '../../services/connections/node/instance-networks.ts';
 import type { NodeDevices } from './node-devices.ts';
 
 /** What the agent offers to a `WorkloadDriver`. */
@@ -26,7 +26,7 @@ export interface WorkloadHost {
     InstanceNetworks,
     'exited' | 'open' | 'remove' | 'restoreTasks' | 'variablesOf'
   >;
-  readonly volumes: Pick<NodeVolumes, 'lend'>;
+  readonly volumes: Pick<NodeVolumes, 'lend' | 'programEnded'>;
   readonly holds: () => readonly VolumeHold[];
   readonly isRebooting: () => boolean;
   /** The capacity that instances leave free. */

@@ -39,16 +39,13 @@ import type {
 } from '../../core/model/views/views.ts';
 import { listedNames } from '../../core/orchestrator/views/listed-names.ts';
 import { childView, instanceView } from '../../core/orchestrator/views/views.ts';
+import { volumeViews } from '../../data/core/volume-requests.ts';
+import { deleteVolume, type VolumeDeletionComponents } from '../../data/node/volume-deletion.ts';
 import type { PolicyModule } from '../../ports/policy-module.ts';
 import { locateUser, type UserPositions } from '../../ports/user-positions.ts';
 import { findApplicationKeys } from '../../services/applications/core/records.ts';
 import { serviceView, versionViews } from '../../services/reconcile/core/service-views.ts';
 import { chooseDestination } from '../../services/self-organising/core/choose-destination.ts';
-import { volumeViews } from '../../data/core/volume-requests.ts';
-import {
-  deleteVolume,
-  type VolumeDeletionComponents,
-} from '../../data/node/volume-deletion.ts';
 import { Authenticator, type AuthenticatorComponents } from './authenticator.ts';
 import {
   InstanceOutputs,

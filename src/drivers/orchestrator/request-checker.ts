@@ -185,9 +185,11 @@ export class RequestChecker {
         details: [],
       });
     if (acceptsLoss) return null;
-    // A member also leaves its formed cluster, where it may hold any of the volumes.
-    const cluster = claimOn(state, child)?.cluster;
-    const loss = refuseDataLoss(state, child) ?? (cluster ? refuseDataLoss(state, cluster) : null);
+    // The data of a removed node is still waited for (data/removal-loses-nothing). A site takes
+    // its records along, and a member of a formed cluster may hold any of that cluster's data.
+    const isSite = state.children.get(child)?.record.kind === 'cluster';
+    const cluster = isSite ? child : claimOn(state, child)?.cluster;
+    const loss = cluster ? refuseDataLoss(state, cluster) : null;
     return loss && refused(loss);
   }
 

@@ -1,10 +1,10 @@
 /** The handlers for the calls of a node's parent. A node loads them with the first call. */
 import { READ_LOGS } from '../../core/model/messages/logs-call.ts';
+import { DELETE_VOLUME } from '../../data/core/node-calls.ts';
 import type { AgentDriver } from '../../drivers/agent/agent-driver.ts';
 import { handle, type NodeCallHandler } from '../../io/node-server.ts';
 import { LIST_CONNECTIONS } from '../../services/connections/core/node-calls.ts';
 import type { AgentConnections } from '../../services/connections/node/agent-connections.ts';
-import { DELETE_VOLUME } from '../../data/core/node-calls.ts';
 import type { NodeLogs } from './node-logs.ts';
 
 interface CallHandlerComponents {

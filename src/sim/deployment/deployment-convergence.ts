@@ -17,13 +17,13 @@ import type {
 } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { instanceView, type ViewContext } from '../../core/orchestrator/views/views.ts';
+import { hasVolumes, volumePlaces } from '../../data/core/volumes.ts';
 import { isOutdatedInstance } from '../../services/applications/core/members.ts';
 import { groupCountOf } from '../../services/autoscaling/core/scaling-groups.ts';
 import { activeAssignments } from '../../services/reconcile/core/assignments.ts';
 import { isUpdatingCopies } from '../../services/rollouts/core/site-progress.ts';
 import { currentVersion, lastWorking, versionOf } from '../../services/rollouts/core/versions.ts';
 import { SiteStore } from '../../services/sites/core/site-store.ts';
-import { hasVolumes, volumePlaces } from '../../data/core/volumes.ts';
 import type { NodeMachine, OrchestratorMachine } from '../node-machine.ts';
 import type { DeploymentWorld } from './deployment-world.ts';
 

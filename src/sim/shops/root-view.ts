@@ -8,10 +8,10 @@
 import { must } from '../../core/base/assert.ts';
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../core/orchestrator/views/views.ts';
+import { volumeViews } from '../../data/core/volume-requests.ts';
 import { TaskQueue } from '../../features/tasks/core/task-queue.ts';
 import { serviceView } from '../../services/reconcile/core/service-views.ts';
 import { siteView } from '../../services/sites/core/site-views.ts';
-import { volumeViews } from '../../data/core/volume-requests.ts';
 import { memberOf } from './shop-application.ts';
 import { SERVICES } from './shop-services.ts';
 import type { ShopWorld } from './shop-world.ts';

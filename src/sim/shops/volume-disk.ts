@@ -7,9 +7,9 @@ import { CodedError } from '../../core/model/errors.ts';
 import type { Assignment } from '../../core/model/messages/messages.ts';
 import type { VolumeReport } from '../../core/model/messages/volume-ids.ts';
 import { fullVolumeName, volumeOwner } from '../../core/model/spec/volume.ts';
+import { checkVolume } from '../../data/core/volume-check.ts';
 import type { PlacedVolume, VolumeFolders } from '../../ports/volume-folders.ts';
 import type { MoveDrafts } from '../../services/volume-moves/node/node-transfer.ts';
-import { checkVolume } from '../../data/core/volume-check.ts';
 
 interface SalesFolder {
   readonly id: string;
@@ -92,7 +92,7 @@ export class VolumeDisk implements VolumeFolders {
       const verdict = checkVolume(
         { id, folder: id === null ? 'absent' : 'present' },
         this.#usedIds.get(source) ?? null,
-        assignment.knownVolumes?.filter((known) => known.name === name) ?? [],
+        assignment.knownVolumes?.filter((known) => known.name === name && !known.paths) ?? [],
       );
       if (verdict.action === 'wait')
         throw new CodedError('volume_missing', `${source} ${verdict.problem}`);

@@ -13,9 +13,9 @@ import { containerName } from '../../../src/adapters/shared/containers/container
 import { systemClock } from '../../../src/adapters/system-clock/clock.ts';
 import { type InstanceBlob, writeFolder } from '../../../src/core/model/spec/artifact.ts';
 import { serviceSpecSchema } from '../../../src/core/model/spec/service.ts';
-import { ArtifactFiles } from '../../../src/features/artifacts/node/artifact-files.ts';
 import { NodeVolumes } from '../../../src/data/node/node-volumes.ts';
 import { createVolumeHook } from '../../../src/data/node/volume-hook.ts';
+import { ArtifactFiles } from '../../../src/features/artifacts/node/artifact-files.ts';
 import { containerFixture } from '../../conformance/container-fixture.ts';
 import { useOciRig } from '../../conformance/oci-fixture.ts';
 import { RuntimeNode } from '../../conformance/runtime-node.ts';

@@ -102,12 +102,12 @@ export function missingSource(source: string): CodedError {
 /** A lookup on a hanging network file system blocks an I/O thread, so only one runs at a time. */
 const lookups = new SerialQueue();
 
-export function hasUncoveredVolume(paths: readonly string[], spec: ContainerSpec): boolean {
+export function listUncoveredVolumes(paths: readonly string[], spec: ContainerSpec): string[] {
   const covered = [
     ...spec.mounts.map(({ target }) => target),
     ...[...spec.volumes, ...(spec.tmpfs ?? [])].map(({ path }) => path),
   ].map(toAbsolutePath);
-  return paths.some((path) => !covered.includes(toAbsolutePath(path)));
+  return paths.map(toAbsolutePath).filter((path) => !covered.includes(path));
 }
 
 /** Runs a lookup in a host folder. Resolves to null if the file system does not respond in time. */

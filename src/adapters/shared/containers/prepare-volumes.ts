@@ -37,7 +37,7 @@ export async function prepareVolumes(
   const { declared, onWarning, placeImageVolumes } = request;
   try {
     if (placeImageVolumes) checkPaths(paths);
-    const placed = paths.length > 0 ? await placeImageVolumes?.() : undefined;
+    const placed = paths.length > 0 ? await placeImageVolumes?.(paths) : undefined;
     const anyVolume = placeImageVolumes && (placed ?? declared[0]?.source);
     const directory = anyVolume && (declared[0]?.serviceFolder ?? dirname(anyVolume));
     const claimed = directory

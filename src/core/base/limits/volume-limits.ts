@@ -1,4 +1,5 @@
 /** The limits of volumes. They are part of `limits`. */
+
 export const volumeLimits = {
   /** Volumes of one service. Protects the log and the messages to nodes. */
   volumes: 32,
@@ -36,6 +37,14 @@ export const volumeLimits = {
   hostFolderTimeoutMs: 10_000,
   /** How long a node may measure one folder. Protects the sizes of its other volumes. */
   volumeMeasureMs: 1_800_000,
+  /** Unmounted data that one assignment names. Protects the messages to nodes. */
+  unmountedData: 32,
+  /** Paths at which a node reports that data was last mounted. Protects its messages. */
+  dataPaths: 8,
+  /** Length of such a path. A longer one is not compared with new storage. Protects the log. */
+  dataPathLength: 256,
+  /** Other names that data is remembered under. Protects the size of snapshots. */
+  dataAliases: 4,
   /** Volume ids in one assignment. Protects the messages to a cluster with many nodes. */
   assignedVolumeIds: 256,
   /**

@@ -92,9 +92,12 @@ function membersOf(state: OrchestratorState, namespace: string): string[] {
       .filter(({ name }) => isInside(scopeOfName(name)))
       .map(({ kind, name }) => `${kind.toLowerCase()} ${shortName(name)}`),
     ...state.queries.flatMap((feature) => feature.workIn?.(state, namespace) ?? []),
-    ...[...state.volumes.all()]
-      .filter(({ owner }) => isInside(scopeOfVolume(owner)))
-      .flatMap(({ names, owner }) => names.map((name) => `volume ${shortName(owner)}/${name}`)),
+    ...new Set(
+      state.volumes
+        .all()
+        .filter(({ owner }) => isInside(scopeOfVolume(owner)))
+        .map(({ name, owner }) => `volume ${shortName(owner)}${name.slice(owner.length)}`),
+    ),
     ...storedObjects(state)
       .filter(({ key }) => isInside(scopeOfObject(key)))
       .map(({ key }) => `object ${shortKey(key)}`),

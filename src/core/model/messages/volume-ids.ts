@@ -7,12 +7,7 @@ import * as z from 'zod/mini';
 import { boundedString, maxItems } from '../../base/length-checks.ts';
 import { limits } from '../../base/limits/limits.ts';
 import { fullNameSchema } from '../names.ts';
-import {
-  fullVolumeName,
-  HOST_FOLDERS,
-  VOLUME_PATTERN,
-  type VolumeReference,
-} from '../spec/volume.ts';
+import { HOST_FOLDERS, isHostFolders, VOLUME_PATTERN } from '../spec/volume.ts';
 
 export const VOLUME_ID_PATTERN = /^[0-9a-f]{16}$/;
 const id = boundedString(16).check(z.regex(VOLUME_ID_PATTERN));
@@ -44,6 +39,9 @@ export const backupStatusSchema = z.strictObject({
 });
 export type BackupStatus = z.output<typeof backupStatusSchema>;
 
+/** The paths in its instances at which data was last mounted. */
+const pathsSchema = z.array(boundedString(limits.dataPathLength)).check(maxItems(limits.dataPaths));
+
 const volumeReportSchema = z.strictObject({
   /** The volume's name at the receiver, such as `db/data`. */
   name: boundedString(200).check(z.regex(VOLUME_PATTERN)),
@@ -53,7 +51,12 @@ const volumeReportSchema = z.strictObject({
    * data is on a disk, but the child has no record of its use.
    */
   state: z.enum(['present', 'missing', 'found']),
-  /** For `host-folders`: the paths that its instances could write to, newest first. */
+  paths: z.optional(pathsSchema),
+  /** Nothing waits for this data: it is a cache, or a host folder without files to lose. */
+  isDisposable: z.optional(z.literal(true)),
+  /** In the last day, an instance has started with this host folder empty, after it had files. */
+  wasEmptied: z.optional(z.literal(true)),
+  /** For `host-folders`: the folder. Protocol 1 reports all folders of a service together. */
   folders: z.optional(
     z.array(boundedString(limits.reportedFoldersLength)).check(maxItems(limits.mounts)),
   ),
@@ -91,11 +94,21 @@ export function limitFolders(reports: readonly VolumeReport[]): VolumeReport[] {
   });
 }
 
-const knownVolumeSchema = z.strictObject({
-  /** The volume's name and owner, as in `spec.volumes`. */
+/** A volume's name and owner, as in `spec.volumes`. */
+const referenceSchema = z.strictObject({
   name: boundedString(63),
   owner: z.optional(boundedString(63)),
+});
+
+const knownVolumeSchema = z.strictObject({
+  ...referenceSchema.shape,
   id,
+  /** For `host-folders`: the folder. */
+  folder: z.optional(boundedString(limits.reportedFoldersLength)),
+  /** The data still has this other name, which the node changes. */
+  from: z.optional(referenceSchema),
+  /** Set for data that is no longer mounted at these paths, so new storage there has to wait. */
+  paths: z.optional(pathsSchema),
   /** An operator has accepted the loss of this volume. */
   isLost: z.optional(z.literal(true)),
 });
@@ -105,20 +118,19 @@ export const knownVolumesSchema = z
   .array(knownVolumeSchema)
   .check(maxItems(limits.assignedVolumeIds));
 
-/** Whether the service had host folders with a backup at this place, perhaps on another machine. */
+/** Whether the service had host folders at this place, perhaps on another machine. */
 export function expectsHostFolders(assignment: {
   readonly knownVolumes?: readonly KnownVolume[] | undefined;
 }): boolean {
   return (assignment.knownVolumes ?? []).some(
-    ({ isLost, name }) => name === HOST_FOLDERS && !isLost,
+    ({ isLost, name, paths }) => name === HOST_FOLDERS && !isLost && !paths,
   );
 }
 
-/**
- * Tells a user what to do about a missing volume. `service` is the service's name at the
- * orchestrator where it was declared.
- */
-export function describeRemedy(service: string, volume: VolumeReference): string {
-  const name = fullVolumeName(service, volume);
-  return `run tendril volume restore, or accept the loss: tendril volume accept-loss ${name}`;
+/** Tells a user what to do about missing data. `volume` is its name where it was declared. */
+export function describeRemedy(volume: string): string {
+  const adopt = isHostFolders(volume)
+    ? ''
+    : ` use other data (tendril volume adopt OTHER ${volume}),`;
+  return `restore it (tendril volume restore),${adopt} or start without it (tendril volume accept-loss ${volume})`;
 }

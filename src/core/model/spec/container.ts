@@ -29,6 +29,8 @@ const mountSchema = z.strictObject({
   readOnly,
   /** Creates `source` as a folder on its first use on a node. */
   create: z.optional(z.boolean()),
+  /** The program can do without the folder's files, as with `volumes[].cache`. */
+  cache: z.optional(z.boolean()),
   /** Whether later mounts below the path are passed on, as in mount_namespaces(7). */
   propagation: z.optional(z.enum(['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave'])),
 });

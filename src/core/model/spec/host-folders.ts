@@ -6,10 +6,15 @@ export interface HostFolder {
   /** The absolute path, without empty segments or a trailing slash. */
   readonly path: string;
   readonly isWritable: boolean;
+  /** Where the container sees the folder. */
+  readonly target: string;
+  readonly isCache: boolean;
 }
 
 interface Mount {
   readonly source: string;
+  readonly target: string;
+  readonly cache?: boolean | undefined;
   readonly readOnly?: boolean | undefined;
   readonly create?: boolean | undefined;
 }
@@ -77,7 +82,12 @@ export function hostFoldersOf(spec: SpecWithMounts): readonly HostFolder[] {
   const mounts =
     spec.mounts ?? spec.variants?.flatMap(({ mounts = [] }) => mounts as readonly Mount[]) ?? [];
   const folders = mounts
-    .map(({ readOnly, source }) => ({ path: toAbsolutePath(source), isWritable: !readOnly }))
+    .map(({ cache = false, readOnly, source, target }) => ({
+      path: toAbsolutePath(source),
+      isWritable: !readOnly,
+      target: toAbsolutePath(target),
+      isCache: cache,
+    }))
     .filter(({ path }) => !isSystemPath(path));
   known.set(spec, folders);
   return folders;

@@ -101,7 +101,8 @@ export function programOf({
     ...program,
     // A running program cannot be given the socket of its update lock.
     ...(update.maxLock !== undefined && { hasUpdateLock: true }),
-    volumes: program.volumes.map(({ backup: _, ...volume }) => volume),
+    volumes: program.volumes.map(({ backup: _, cache: __, ...volume }) => volume),
+    ...('mounts' in program && { mounts: program.mounts.map(({ cache: _, ...mount }) => mount) }),
     // Any change of the table makes a new version. `changeAtChild` decides which sites restart.
     siteTable: comparableTable(siteTable),
     files: files.filter(({ onChange }) => onChange === 'restart'),

@@ -73,6 +73,8 @@ const volumeSchema = z.strictObject({
    * being writable for all users.
    */
   accessFromImage: z.optional(z.boolean()),
+  /** The program can do without this data, so no instance waits for it, and it has no backup. */
+  cache: z.optional(z.boolean()),
   /** A folder artifact whose files a new volume starts with. */
   seed: z.optional(fullNameSchema),
   /** The same as `backup` in the service, because all of its volumes are snapshotted together. */
@@ -104,6 +106,10 @@ export function isHostFolders(volume: string): boolean {
 
 /** The volume in which a node keeps the data in the `VOLUME`s of a service's image. */
 export const IMAGE_VOLUMES = 'image-volumes';
+
+export function isImageVolumes(volume: string): boolean {
+  return volume.endsWith(`/${IMAGE_VOLUMES}`);
+}
 
 /**
  * Whether a node preserves the `VOLUME`s of the image, if it has any. It does not for a

@@ -1,5 +1,7 @@
 /** Applies the requests that concern nodes and clusters. */
 
+import { detachData } from '../../../data/core/removed-children.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { spendSerial } from '../../../services/enrolment/core/state.ts';
 import {
   declaredChildNames,
@@ -9,8 +11,6 @@ import {
 } from '../../../services/values/core/reserved-names.ts';
 import { returnToSources } from '../../../services/volume-moves/core/last-copy.ts';
 import { queueDrainMoves } from '../../../services/volume-moves/core/queue.ts';
-import { isBoundToData } from '../../../data/core/shared-folders.ts';
-import { forgetVolumesOf } from '../../../data/core/volume-requests.ts';
 import { formatDuration } from '../../base/duration.ts';
 import { isEqual } from '../../base/equal.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -157,7 +157,8 @@ export const labelNode: RequestHandler<'labelNode'> = (state, { node, labels }, 
   return ok({ effect: 'changed', name: node });
 };
 
-export const removeChild: RequestHandler<'removeChild'> = (state, { child }, changes) => {
+export const removeChild: RequestHandler<'removeChild'> = (state, request, changes) => {
+  const { child } = request;
   const member = state.children.get(child);
   const replica = removeReplica(state, child, changes);
   if (replica !== null && !replica.ok) return replica;
@@ -166,7 +167,7 @@ export const removeChild: RequestHandler<'removeChild'> = (state, { child }, cha
     return replica ?? refuseRequest('not_found', `node or site ${child}`);
   if (member) endMembership(state, member, changes);
   returnToSources(state, child, changes);
-  forgetVolumesOf(state, child, changes);
+  detachData(state, request, changes);
   if (member) revokeMemberKey(state, member.record);
   spendSerial(state, child);
   return ok({ effect: 'deleted', name: child });

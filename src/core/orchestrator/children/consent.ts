@@ -7,7 +7,6 @@ import type { ErrorDetail } from '../../model/errors.ts';
 import type { RequestRefusal } from '../../model/requests.ts';
 import { isForEachPlace } from '../../model/spec/replica-count.ts';
 import type { ServiceSpec } from '../../model/spec/service.ts';
-import { HOST_FOLDERS } from '../../model/spec/volume.ts';
 import type { OrchestratorState } from '../state/state.ts';
 
 /**
@@ -16,14 +15,13 @@ import type { OrchestratorState } from '../state/state.ts';
  */
 export function refuseDataLoss(state: OrchestratorState, child: string): RequestRefusal | null {
   const details = new Map<string, ErrorDetail>();
-  for (const { folders = [], names, owner } of state.volumes
-    .all()
-    .filter((set) => set.child === child))
-    for (const name of names) {
-      const field = `volume/${owner}/${name}`;
-      const paths = name === HOST_FOLDERS && folders.length > 0 ? ` (${folders.join(', ')})` : '';
-      details.set(field, { field, message: `its service would start without this data${paths}` });
-    }
+  const records = state.volumes.allAt(child);
+  for (const { name } of records) {
+    const field = `volume/${name}`;
+    const folders = records.flatMap((one) => (one.name === name && one.folders) || []);
+    const paths = folders.length > 0 ? ` (${folders.join(', ')})` : '';
+    details.set(field, { field, message: `its service would start without this data${paths}` });
+  }
   if (details.size === 0) return null;
   const what = `${child} has ${details.size} ${details.size === 1 ? 'volume' : 'volumes'}`;
   return {

@@ -4,6 +4,7 @@
  * (state/unique-versions), so a long list can be split at any version.
  */
 
+import { knownVolumesOf } from '../../../data/core/known-data.ts';
 import { isReturning } from '../../../services/conditions/core/excuses.ts';
 import { withPortsOfChild } from '../../../services/connections/core/serving-ports.ts';
 import { isHeldInstance } from '../../../services/maintenance/core/switches.ts';
@@ -22,7 +23,6 @@ import {
 import { sizeOfSpec } from '../../../services/scheduling/core/assignment-sizes.ts';
 import { closeLockOf } from '../../../services/update-locks/core/closings.ts';
 import { specForChild } from '../../../services/values/core/child-specs.ts';
-import { knownVolumesOf } from '../../../data/core/volume-ids.ts';
 import { activationIn } from '../../../services/waves/core/orders.ts';
 import { must } from '../../base/assert.ts';
 import { limits } from '../../base/limits/limits.ts';
@@ -33,12 +33,13 @@ import type { ServiceSpec } from '../../model/spec/service.ts';
 import { isSameProgram } from '../../model/spec/spec-change.ts';
 import { type PlaceValues, withClusterValues } from '../../model/spec/templates.ts';
 import { hasLimitedCopies } from '../../quotas/allowed-copies.ts';
-import type { ServiceRecord, VersionRecord } from '../state/records.ts';
 import {
   assignedVersion,
   type ChildState,
   type InstanceRecord,
+  type ServiceRecord,
   sentGenerationOf,
+  type VersionRecord,
 } from '../state/records.ts';
 import type { OrchestratorState } from '../state/state.ts';
 import { isKnownVersion, stampedEpoch } from '../state/version-stamps.ts';

@@ -91,7 +91,7 @@ it('knows that what was given away is free when a decision holds no more', () =>
 it('takes a volume for missing only on a report of the current term', () => {
   const replica = new OnDemandReplica();
   const reports = [{ name: 'db/data', id: '1'.repeat(16), state: 'present' } as const];
-  const findState = () => replica.core.state.volumes.ids.of('n')[0]?.state;
+  const findState = () => replica.core.state.volumes.recordsAt('n')[0]?.state;
   replica.take({ type: 'leadershipChanged', leadership: NOBODY });
   replica.given(...FOUNDED, JOINED);
   replica.hears('n');

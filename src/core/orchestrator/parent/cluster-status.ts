@@ -4,6 +4,7 @@
  * changed stays the same object, which lets the session find changes quickly.
  */
 
+import { WAITS_FOR_VOLUMES } from '../../../data/core/volumes.ts';
 import type { FeatureStatus } from '../../../features/messages.ts';
 import { reportTrial } from '../../../services/applications/core/site-releases.ts';
 import { reportScaling } from '../../../services/autoscaling/core/scaling-views.ts';
@@ -20,7 +21,6 @@ import { reportStop } from '../../../services/rollouts/core/stops.ts';
 import { isOnTrial } from '../../../services/rollouts/core/versions.ts';
 import { clusterUsage } from '../../../services/self-organising/core/cluster-usage.ts';
 import type { UserContext } from '../../../services/self-organising/core/user-context.ts';
-import { WAITS_FOR_VOLUMES } from '../../../data/core/volumes.ts';
 import { reportWaiting } from '../../../services/waves/core/held-sites.ts';
 import { reportOutcomes } from '../../../services/waves/core/site-states.ts';
 import { isEqual } from '../../base/equal.ts';
@@ -192,7 +192,7 @@ export class ClusterStatus {
       contents: this.#refreshContents(context),
       published: context.published.closedForParent,
       publishedAt: context.published.addresses.forParent,
-      volumes: context.state.volumes.ids.forParent,
+      volumes: context.state.volumes.forParent,
       features: this.#featureStatus,
       readings: context.readings.forParent,
     };

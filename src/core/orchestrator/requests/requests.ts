@@ -1,10 +1,10 @@
 /** Looks up the definition of a request, and applies requests by their definitions. */
 
+import { VOLUME_REQUESTS } from '../../../data/core/requests.ts';
 import { FEATURE_REQUESTS } from '../../../features/requests.ts';
 import { refuseMemberRequest } from '../../../services/applications/core/ownership.ts';
 import { APPLICATION_REQUESTS } from '../../../services/applications/core/requests.ts';
 import { SERVICE_REQUESTS } from '../../../services/reconcile/core/requests.ts';
-import { VOLUME_REQUESTS } from '../../../data/core/requests.ts';
 import { must } from '../../base/assert.ts';
 import { splitLevel } from '../../base/ids.ts';
 import { refused } from '../../base/result.ts';

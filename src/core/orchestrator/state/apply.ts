@@ -4,6 +4,7 @@
  * holds is skipped.
  */
 
+import { recordVolumes } from '../../../data/core/reports.ts';
 import { type FeatureCommand, ORCHESTRATOR_FEATURES } from '../../../features/orchestrator.ts';
 import { shareManualRollback } from '../../../services/applications/core/trials.ts';
 import { applyVersionDecision } from '../../../services/applications/core/verdicts.ts';
@@ -12,7 +13,6 @@ import { applyParentDesired } from '../../../services/reconcile/core/parent-desi
 import { noteNodeSecret } from '../../../services/sites/core/sent-secrets.ts';
 import { closeNewLocks } from '../../../services/update-locks/core/closings.ts';
 import { abandonMoves } from '../../../services/volume-moves/core/advance.ts';
-import { recordVolumes } from '../../../data/core/volume-ids.ts';
 import { followRollouts } from '../../../services/waves/core/follow-versions.ts';
 import { keepBehind } from '../../../services/waves/core/site-assignments.ts';
 import { assert } from '../../base/assert.ts';

@@ -501,45 +501,6 @@ export interface ChildState {
   stamps?: readonly { readonly version: number; readonly atMs: number }[] | undefined;
 }
 
-/**
- * The volumes of one instance, or one shared volume. They remain on their child after the instances
- * are gone.
- */
-export interface VolumeSet {
-  /** The owner of the volumes, such as `db` or `db.1` (see `ownerOfVolume`). */
-  readonly owner: string;
-  readonly child: string;
-  names: readonly string[];
-  /**
-   * The host folders that the owner's instances could write to. If set, `names` contains
-   * `HOST_FOLDERS`.
-   */
-  folders?: readonly string[] | undefined;
-  /** The volumes in `names` that a deleted service of an application has left behind. */
-  leftBy?: readonly { readonly name: string; readonly application: string }[] | undefined;
-  /** The stop of a service that the parent has since removed (stops/local-stop-holds). */
-  stop?: ServiceStop | undefined;
-  /**
-   * Only for a shared volume, which has a set to itself: the services that have used it at this
-   * child, newest first, each with the equivalent of `stop`.
-   */
-  users?: readonly { readonly service: string; stop?: ServiceStop | undefined }[] | undefined;
-  /** The volumes in `names` whose deletion has begun. Part of their data may be gone. */
-  deleting?: readonly string[] | undefined;
-  readonly createdAtMs: number;
-  /** Whether an instance has run with these volumes. Until then, they hold no data to wait for. */
-  isUsed: boolean;
-  /**
-   * The child has reported these volumes, and no instance of this orchestrator has used them since.
-   */
-  isUnknown?: boolean | undefined;
-  /**
-   * With `isUnknown`: the child is unlikely to really hold these volumes, so placement ignores them
-   * (volumes/adopt-only-on-join).
-   */
-  isUnconfirmed?: boolean | undefined;
-}
-
 /** The epoch and version of the last desired state from the parent. */
 export interface ParentVersion {
   readonly epoch: string;

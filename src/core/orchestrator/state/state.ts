@@ -17,14 +17,13 @@
  *    most one instance of a service with volumes.
  */
 
+import { DataTable, type StoredData } from '../../../data/core/data-table.ts';
+import { assertVolumes } from '../../../data/core/volumes.ts';
 import { FEATURE_QUERIES, FEATURE_STATE } from '../../../features/state.ts';
 import {
   DecisionChain,
   type StoredChain,
 } from '../../../services/scheduling/core/decision-chain.ts';
-import type { StoredVolumeIds } from '../../../data/core/volume-id-table.ts';
-import { VolumeTable } from '../../../data/core/volume-table.ts';
-import { assertVolumes } from '../../../data/core/volumes.ts';
 import { AccessTable } from '../../access/access-table.ts';
 import { assert, must } from '../../base/assert.ts';
 import { addTo, removeFrom } from '../../base/collections/set-index.ts';
@@ -44,8 +43,8 @@ import type { Hash } from './hash-chain.ts';
 import type { OpenTrace } from './open-traces.ts';
 import type { StateQueries } from './queries.ts';
 import { QueryCache } from './query-cache.ts';
-import type { AssignmentRecord } from './records.ts';
 import {
+  type AssignmentRecord,
   assignedVersion,
   type ChildState,
   type InstanceRecord,
@@ -109,8 +108,7 @@ interface StoredState {
   replicas: ReplicaRecord[];
   remembered: [string, RememberedRequest['answer']][];
   traces?: [string, OpenTrace][];
-  volumes: ReturnType<VolumeTable['toJSON']>;
-  volumeIds: StoredVolumeIds;
+  data: StoredData;
   decisions: StoredChain;
   audit: StoredAudit;
 }
@@ -162,7 +160,7 @@ export class OrchestratorState {
   readonly remembered = new Map<string, RememberedRequest['answer']>();
   /** The last traced request of each subject, oldest first. */
   readonly traces = new Map<string, OpenTrace>();
-  readonly volumes = new VolumeTable();
+  readonly volumes = new DataTable();
   readonly access = new AccessTable();
   readonly cache = new QueryCache();
   decisions: DecisionChain;
@@ -469,8 +467,7 @@ export class OrchestratorState {
       replicas: [...this.replicas.values()],
       remembered: [...this.remembered],
       traces: [...this.traces],
-      volumes: this.volumes,
-      volumeIds: this.volumes.ids,
+      data: this.volumes,
       decisions: this.decisions,
       audit: this.audit,
     };
@@ -529,8 +526,7 @@ export class OrchestratorState {
     for (const [key, answer] of stored.remembered) this.remembered.set(key, answer);
     for (const [subject, trace] of stored.traces ?? []) this.traces.set(subject, trace);
     for (const instance of stored.instances) this.addInstance(instance);
-    this.volumes.restore(stored.volumes);
-    this.volumes.ids.restore(stored.volumeIds);
+    this.volumes.restore(stored.data);
     this.audit.restore(stored.audit);
     this.access.restore(stored.parentAccess);
     this.decisions.restore(stored.decisions);

@@ -1,5 +1,7 @@
 /** What the API shows of the state and the observations. Nothing here changes anything. */
 
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
+import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../data/core/volumes.ts';
 import { explainFault } from '../../../services/conditions/core/steering.ts';
 import type { PublishedPorts } from '../../../services/connections/core/published-ports.ts';
 import { linkSettingsOf } from '../../../services/links/core/declared-links.ts';
@@ -9,8 +11,6 @@ import {
   explainDisplaced,
 } from '../../../services/preemption/core/displaced.ts';
 import { describeRollback } from '../../../services/rollouts/core/describe-rollback.ts';
-import { isBoundToData } from '../../../data/core/shared-folders.ts';
-import { describeVolumes, WAITS_FOR_VOLUMES } from '../../../data/core/volumes.ts';
 import { nameOfUser } from '../../access/access-index.ts';
 import { must } from '../../base/assert.ts';
 import { assignmentIdOf } from '../../base/ids.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { BackupStatus } from '../../../core/model/messages/volume-ids.ts';
 import { type TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
-import { TestTree } from '../../../services/sites/core/testing/tree.ts';
 import { volumeViews } from '../../../data/core/volume-requests.ts';
+import { TestTree } from '../../../services/sites/core/testing/tree.ts';
 import { AlertTable } from './alerts.ts';
 import { activeAlertOf } from './problems.ts';
 

@@ -20,7 +20,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import { applicationOfUser } from '../../../data/core/application-data.ts';
 import { backupSettingsOf } from '../../../data/core/backup-settings.ts';
 import { correctedBackupOf } from '../../../data/core/backup-status.ts';
-import { pathOfNode } from '../../../data/core/volume-id-table.ts';
+import { pathOfNode } from '../../../data/core/data-table.ts';
 import { ownerOfService } from '../../../data/core/volumes.ts';
 import type { Symptom } from './symptoms.ts';
 
@@ -35,34 +35,33 @@ export function findBackupSymptoms(state: OrchestratorState, referenceMs: number
   const symptoms: Symptom[] = [];
   let applications: ReadonlyMap<string, string> | undefined;
   let declared: ReadonlyMap<string, readonly BackupSettings[]> | undefined;
-  for (const child of state.volumes.ids.children())
-    for (const record of state.volumes.ids.of(child)) {
-      const backup = correctedBackupOf(record);
-      if (!backup || record.state === 'deleted' || record.state === 'lost') continue;
-      const isOverdue = referenceMs > (backup.overdueAtMs ?? Infinity);
-      const isUnscheduled = hasLostSchedule(backup);
-      if (!isOverdue && !isUnscheduled && !backup.verifyProblem) continue;
-      applications ??= indexApplications(state);
-      const application = applications.get(record.name);
-      if (application === undefined) continue;
-      const path = pathOfNode(child, record).split('/');
-      const node = path.pop();
-      const subject = { ...splitLevel(application), source: path.join('/') };
-      // The alert already names the site, and the only node of a site usually has the same name.
-      const prefix = node === path.at(-1) ? '' : `${node}: `;
-      const add = (type: Symptom['type'], cause: string, delayMs: number) =>
-        symptoms.push({ ...subject, type, reason: `${prefix}${cause}`, delayMs });
-      if (isOverdue)
-        add('BackupOverdue', backup.problem ?? 'no new backup has been reported', OVERDUE_MS);
-      if (isUnscheduled) {
-        declared ??= indexSettings(state);
-        const settings = declared.get(application) ?? [];
-        const isCovered = !isHostFolders(record.name) || settings.some((one) => one.hostFolders);
-        if (isCovered && settings.some((one) => one.schedule))
-          add('BackupOverdue', UNSCHEDULED, UNSCHEDULED_MS);
-      }
-      if (backup.verifyProblem) add('BackupVerifyFailed', backup.verifyProblem, 0);
+  for (const record of state.volumes.reported()) {
+    const backup = correctedBackupOf(record);
+    if (!backup || record.state === 'lost') continue;
+    const isOverdue = referenceMs > (backup.overdueAtMs ?? Infinity);
+    const isUnscheduled = hasLostSchedule(backup);
+    if (!isOverdue && !isUnscheduled && !backup.verifyProblem) continue;
+    applications ??= indexApplications(state);
+    const application = applications.get(record.name);
+    if (application === undefined) continue;
+    const path = pathOfNode(record).split('/');
+    const node = path.pop();
+    const subject = { ...splitLevel(application), source: path.join('/') };
+    // The alert already names the site, and the only node of a site usually has the same name.
+    const prefix = node === path.at(-1) ? '' : `${node}: `;
+    const add = (type: Symptom['type'], cause: string, delayMs: number) =>
+      symptoms.push({ ...subject, type, reason: `${prefix}${cause}`, delayMs });
+    if (isOverdue)
+      add('BackupOverdue', backup.problem ?? 'no new backup has been reported', OVERDUE_MS);
+    if (isUnscheduled) {
+      declared ??= indexSettings(state);
+      const settings = declared.get(application) ?? [];
+      const isCovered = !isHostFolders(record.name) || settings.some((one) => one.hostFolders);
+      if (isCovered && settings.some((one) => one.schedule))
+        add('BackupOverdue', UNSCHEDULED, UNSCHEDULED_MS);
     }
+    if (backup.verifyProblem) add('BackupVerifyFailed', backup.verifyProblem, 0);
+  }
   return symptoms;
 }
 

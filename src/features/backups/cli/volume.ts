@@ -1,7 +1,7 @@
 /** `tendril volume` */
 import type { Command } from 'commander';
 import type { Shell } from '../../../cli/shell.ts';
-import { addAcceptLoss } from '../../../data/cli/accept-loss.ts';
+import { addDecisionCommands } from '../../../data/cli/decisions.ts';
 import { addCopyCommands } from './copies/commands.ts';
 import { addFileCommands } from './file-commands.ts';
 import { addSnapshotCommands } from './snapshot-commands.ts';
@@ -15,5 +15,5 @@ export function register(program: Command, shell: Shell): void {
   addSnapshotCommands(group, shell);
   addCopyCommands(group, shell);
   addFileCommands(group, shell);
-  addAcceptLoss(group, shell);
+  addDecisionCommands(group, shell);
 }

@@ -10,9 +10,10 @@ import { CLOCK_SKEW_MAX_MS, isClockSet } from '../../../core/base/clock-history.
 import { formatDuration } from '../../../core/base/duration.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { isFinished, movesOf } from '../../../services/volume-moves/core/records.ts';
 import { applicationOfUser } from '../../../data/core/application-data.ts';
-import { findAbsent } from '../../../data/core/volume-ids.ts';
+import { hasId } from '../../../data/core/data-table.ts';
+import { findAbsent } from '../../../data/core/known-data.ts';
+import { isFinished, movesOf } from '../../../services/volume-moves/core/records.ts';
 import { hasSingleCopy, listMembers, locateData } from './locate.ts';
 import type { DataLayout, JobOrder, SnapshotList } from './node-calls.ts';
 import { findNewerThanLatest, isBackup, policyOf, sortNewestFirst } from './policy.ts';
@@ -49,7 +50,9 @@ export function listMissingData(state: OrchestratorState): MissingData[] {
     const isOnlyChild = state.children.size === 1;
     return (isOnlyChild ? [...state.children.keys()] : holders).flatMap((node) => {
       if (state.children.get(node)?.record.kind !== 'node') return [];
-      const records = state.volumes.ids.of(node).filter(({ name }) => names.includes(name));
+      const records = state.volumes
+        .recordsAt(node)
+        .filter((one) => hasId(one) && names.includes(one.name));
       const isNewSite = records.length === 0;
       const isMissing = isNewSite
         ? isOnlyChild && members.some(({ service }) => findAbsent(state, service).size > 0)

@@ -53,7 +53,7 @@ export function locateData(state: OrchestratorState, name: string): LocatedData 
     name === owner ? own.includes(volume) || volume.startsWith(`${owner}/`) : volume === name;
   const withVolumes = state.volumes
     .all()
-    .filter((set) => set.names.some((one) => isMeant(`${set.owner}/${one}`)));
+    .filter((record) => isMeant(record.name) && state.children.has(record.child));
   const instances = members.flatMap(({ service }) => state.instancesOf(service.key));
   const holders = (withVolumes.length > 0 ? withVolumes : instances).flatMap(
     ({ child }) => child ?? [],

@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from '../../../core/base/assert.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
+import { backupSettingsOf } from '../../../data/core/backup-settings.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
 import type { NodeFeature } from '../../../server/worker/node-feature.ts';
-import { backupSettingsOf } from '../../../data/core/backup-settings.ts';
 import { copiesOnNode } from './copies/agent.ts';
 import type { NodeBackups } from './node-backups.ts';
 

@@ -11,15 +11,15 @@ import { expectsHostFolders, type VolumeReport } from '../../../core/model/messa
 import { isOnInnerMount, overlaps } from '../../../core/model/spec/host-folders.ts';
 import { programOf } from '../../../core/model/spec/spec-change.ts';
 import { HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
-import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Logger } from '../../../ports/logger.ts';
 import {
   applicationOfUser,
   type DataFolders,
   dataUserOf,
   foldersOfApplication,
 } from '../../../data/core/application-data.ts';
+import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Logger } from '../../../ports/logger.ts';
 import { backupLimits } from '../core/limits.ts';
 import { type BackupPolicy, isBackup, policyOf } from '../core/policy.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';

@@ -26,9 +26,6 @@ import {
 } from '../../../core/model/spec/host-folders.ts';
 import { partsOf } from '../../../core/model/spec/paths.ts';
 import { IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
-import { hasFiles } from '../../../io/has-files.ts';
-import { emptyFolder } from '../../../io/remove-folder.ts';
-import { draftPathOf, type VolumeReplacement } from '../../../ports/volume-folders.ts';
 import {
   applicationOfUser,
   type DataFolders,
@@ -36,6 +33,9 @@ import {
 } from '../../../data/core/application-data.ts';
 import { createReplacementHold } from '../../../data/core/holds.ts';
 import { requireSpace, whileSpaceLasts } from '../../../data/node/disk-space.ts';
+import { hasFiles } from '../../../io/has-files.ts';
+import { emptyFolder } from '../../../io/remove-folder.ts';
+import { draftPathOf, type VolumeReplacement } from '../../../ports/volume-folders.ts';
 import { findBrokenTerm } from '../core/automatic-restore.ts';
 import type { DataLayout, JobAction, JobOrder } from '../core/node-calls.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';

@@ -144,14 +144,18 @@ export class SiteOutcomes {
   #ownOutcome(): RehearsedSite {
     const { context, isLost, lostNodes } = this.#rehearsal;
     const nodes = [...this.#rehearsal.nodes.values()];
-    const problems = context.state.volumes
+    const lost = context.state.volumes
       .all()
-      .filter(({ child, isUsed }) => isUsed && lostNodes.has(child))
-      .map(({ child, names, owner }) => {
-        const { level, name: service } = splitLevel(owner);
-        const reason = reportedReason(`has volumes on ${child}: ${names.join(', ')}`);
-        return { service, level, kind: 'data', reason } as const;
-      });
+      .filter(({ child, state }) => state !== 'planned' && lostNodes.has(child));
+    const problems = [
+      ...new Map(lost.map((one) => [`${one.owner} ${one.child}`, one])).values(),
+    ].map(({ child, owner }) => {
+      const { level, name: service } = splitLevel(owner);
+      const own = context.state.volumes.at(owner, child);
+      const names = [...new Set(own.map(({ name }) => name.slice(owner.length + 1)))];
+      const reason = reportedReason(`has volumes on ${child}: ${names.join(', ')}`);
+      return { service, level, kind: 'data', reason } as const;
+    });
     const own = { path: '', changes: listChanges(nodes), problems, contents: listContents(nodes) };
     return isLost ? { ...own, isLost } : { ...own, windowClosesAtMs: this.#windowClosesAtMs };
   }

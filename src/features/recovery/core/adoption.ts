@@ -11,12 +11,12 @@ import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ChildState, InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { claimVolumes } from '../../../data/core/claims.ts';
+import { findVolumeConflict } from '../../../data/core/volume-conflict.ts';
 import { applyDecision } from '../../../services/reconcile/core/apply-decision.ts';
 import { wantedCopies, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
 import { placeOfInstance } from '../../../services/reconcile/core/instance-place.ts';
 import { reviseAssignment } from '../../../services/reconcile/core/services.ts';
-import { findVolumeConflict } from '../../../data/core/volume-conflict.ts';
-import { claimVolumes } from '../../../data/core/volumes.ts';
 
 /** An instance that a child runs, with the generation that it is recorded under. */
 export type KeptInstance = Pick<InstanceRecord, 'id' | 'service' | 'generation'>;

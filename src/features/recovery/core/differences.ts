@@ -21,11 +21,12 @@ import type { OrchestratorContext } from '../../../core/orchestrator/context.ts'
 import { featureProgramsOn } from '../../../core/orchestrator/state/queries.ts';
 import type { ChildState, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { type DataRecord, hasId } from '../../../data/core/data-table.ts';
+import { compareReports } from '../../../data/core/reports.ts';
 import { wantedGeneration, wantedSpec } from '../../../services/reconcile/core/assignments.ts';
 import { PlaceFinder } from '../../../services/reconcile/core/places.ts';
 import { DemandCache } from '../../../services/scheduling/core/demands.ts';
 import { pathOfChild, problemAtChild } from '../../../services/values/core/child-specs.ts';
-import { mergeReports, type VolumeRecord } from '../../../data/core/volume-id-table.ts';
 import { type KeptInstance, newRecord } from './adoption.ts';
 import type { Inventory } from './held-children.ts';
 import { recoveryLimits } from './limits.ts';
@@ -65,7 +66,7 @@ export function compareChild(child: ComparedChild): ChildComparison {
       result.differences.push(`service ${service.service} starts`);
   }
   const { kind, name } = member.record;
-  const volumes = compareVolumes(context.state.volumes.ids.of(name), inventory.hello.volumes);
+  const volumes = compareVolumes(context.state.volumes.recordsAt(name), inventory.hello.volumes);
   const others = [...compareContents(child), ...compareTasks(child), ...volumes];
   const access = digestOfEntries(context.state, accessIndexOf(context.state).entriesFor(name));
   if (kind === 'cluster' && access !== inventory.hello.access)
@@ -232,16 +233,19 @@ function compareTasks({ context, inventory, member }: ComparedChild): string[] {
 }
 
 export function compareVolumes(
-  records: readonly VolumeRecord[],
+  records: readonly DataRecord[],
   reports: readonly VolumeReport[] = [],
 ): string[] {
   const present = new Set(reports.map(({ id }) => id));
-  const kept = new Set(mergeReports(records, reports).map(({ id }) => id));
+  const { vacated } = compareReports(records, reports);
   return records
-    .filter(({ id, state }) => state === 'present' && !present.has(id))
-    .map(({ id, name }) =>
-      !kept.has(id) && reports.some((one) => one.name === name)
-        ? `volume ${name} was replaced after the backup, and keeps its data`
-        : `volume ${name} of the backup is not there, and counts as missing`,
+    .filter(hasId)
+    .filter(
+      ({ id, isDisposable, state }) => state === 'present' && !isDisposable && !present.has(id),
+    )
+    .map((record) =>
+      vacated.includes(record)
+        ? `volume ${record.name} was replaced after the backup, and keeps its data`
+        : `volume ${record.name} of the backup is not there, and counts as missing`,
     );
 }

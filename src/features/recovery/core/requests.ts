@@ -129,7 +129,8 @@ function admitMember(
   const former = state.children.get(name);
   if ((former && !former.record.isHeld) || replicaNamed(state, name))
     return refuseRequest('name_taken', name);
-  if (former) removeChild(state, { type: 'removeChild', child: name }, changes, atMs);
+  if (former)
+    removeChild(state, { type: 'removeChild', child: name, acceptsLoss: true }, changes, atMs);
   else if (state.children.size >= limits.children)
     return refuseRequest(
       'limit_reached',

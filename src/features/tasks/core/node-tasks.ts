@@ -20,11 +20,7 @@ import type { ResourceVector } from '../../../core/model/messages/summary.ts';
 import type { FileBlob } from '../../../core/model/spec/artifact.ts';
 import type { PlainSpec, RuntimeName } from '../../../core/model/spec/service.ts';
 import { hasState } from '../../../core/model/spec/volume.ts';
-import {
-  type DataAccess,
-  isAccessHeldBy,
-  type VolumeHold,
-} from '../../../data/core/holds.ts';
+import { type DataAccess, isAccessHeldBy, type VolumeHold } from '../../../data/core/holds.ts';
 import type { TaskOrders, TaskReport, TaskRules } from './task-messages.ts';
 import { accessOfTask } from './task-volumes.ts';
 

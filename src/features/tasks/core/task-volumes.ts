@@ -7,9 +7,10 @@ import type { Scope } from '../../../core/access/principal.ts';
 import { fullName } from '../../../core/base/namespaces.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { isNode } from '../../../services/connections/core/site-scope.ts';
+import { isConfirmed } from '../../../data/core/data-table.ts';
 import { accessOf, type DataAccess } from '../../../data/core/holds.ts';
 import { ownerOf } from '../../../data/core/volumes.ts';
+import { isNode } from '../../../services/connections/core/site-scope.ts';
 
 /** The folders that a task mounts. Unlike a service, it keeps no `VOLUME`s of its image. */
 export function accessOfTask({ level, namespace }: Scope, spec: ServiceSpec): DataAccess {
@@ -24,13 +25,9 @@ export function accessOfTask({ level, namespace }: Scope, spec: ServiceSpec): Da
  * not count, nor does one that was left on a node while the service uses another node's.
  */
 export function hasVolumeAt(state: OrchestratorState, child: string, volume: string): boolean {
-  const [owner = '', name = ''] = volume.split('/');
   const holders = state.volumes
-    .of(owner)
-    .filter(
-      (set) => set.names.includes(name) && !set.isUnconfirmed && !set.deleting?.includes(name),
-    )
-    .map((set) => set.child);
+    .named(volume)
+    .flatMap((record) => (isConfirmed(record) && !record.isDeleting ? record.child : []));
   if (!holders.includes(child)) return false;
   const isInUseAt = (holder: string) =>
     state

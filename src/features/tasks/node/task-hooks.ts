@@ -19,6 +19,7 @@ export function createTaskVolumeHook({ volumes }: WorkloadHost): InstanceHook {
         volumes: await volumes.lend(assignment, scopeOfAttempt(id).level),
       };
     },
+    release: (id) => volumes.programEnded(id),
   };
 }
 

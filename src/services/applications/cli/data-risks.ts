@@ -11,7 +11,8 @@ import type { VolumeView } from '../../../core/model/views/views.ts';
 import { findLostBackupSetting } from './ended-backups.ts';
 import { type ListedMember, type NamedSpec, servicesOf } from './listed-members.ts';
 
-const RENAME_REMEDY = 'To keep the data, restore the old name.';
+const RENAME_REMEDY =
+  'To keep the data, restore the old name, or add --yes and run tendril volume adopt.';
 const MOUNT_REMEDY = 'To keep storing data there, restore the mount.';
 const HIDDEN_REMEDY = 'If the image has a VOLUME there, remove the new mount.';
 /** Sockets, devices and scratch files are mounted here, and no image keeps its data here. */

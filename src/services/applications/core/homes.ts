@@ -21,6 +21,9 @@ import {
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
+import { compareCopies, isConfirmed } from '../../../data/core/data-table.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
+import { isStateful, ownerOfService } from '../../../data/core/volumes.ts';
 import { type FaultContext, findFaultOn } from '../../conditions/core/steering.ts';
 import { findGroupPlaces, type StartingService } from '../../connections/core/near-groups.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
@@ -28,8 +31,6 @@ import { stopOf } from '../../rollouts/core/stops.ts';
 import type { DemandCache } from '../../scheduling/core/demands.ts';
 import type { PlacementRequest } from '../../scheduling/core/placer.ts';
 import { excludeLackingChildren } from '../../values/core/child-specs.ts';
-import { isBoundToData } from '../../../data/core/shared-folders.ts';
-import { isStateful, ownerOfService } from '../../../data/core/volumes.ts';
 import { currentSpecOf, isColocated, isRemoved, sharesSite, siblingsOf } from './members.ts';
 
 type Exclusions = ReadonlyMap<string, string>;
@@ -99,10 +100,12 @@ function findRetainedData(state: OrchestratorState, service: ServiceRecord): str
   if (!isStateful(state, service.key, spec)) return undefined;
   const own = ownerOfService(service);
   const owners = [own, ...spec.volumes.map((volume) => ownerOfVolume(own, volume))];
-  const sets = owners.flatMap((owner) => state.volumes.of(owner));
-  return sets.findLast(
-    (set) => set.isUsed && !set.isUnconfirmed && canBeHome(state, spec, set.child),
-  )?.child;
+  // The shared volumes come first, because they tie the other members too.
+  return owners
+    .reverse()
+    .flatMap((owner) => state.volumes.of(owner).toSorted(compareCopies))
+    .find((one) => one.state !== 'planned' && isConfirmed(one) && canBeHome(state, spec, one.child))
+    ?.child;
 }
 
 /**

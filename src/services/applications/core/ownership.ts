@@ -13,9 +13,9 @@ import type { ClientRequest, RequestRefusal } from '../../../core/model/requests
 import { APPLICATION_LABEL, applicationIn } from '../../../core/model/spec/membership.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import {
-  HOST_FOLDERS,
+  fullVolumeName,
+  isHostFolders,
   keepsImageVolumes,
-  ownerOfVolume,
   possibleVolumesOf,
 } from '../../../core/model/spec/volume.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
@@ -90,18 +90,15 @@ function describeForeignVolume(
   spec: ServiceSpec,
   application: string,
 ): string | null {
-  const leftOf = (owner: string) =>
-    state.volumes.of(owner).flatMap(({ leftBy = [] }) => leftBy.map((one) => ({ ...one, owner })));
-  const named = spec.volumes.flatMap((volume) =>
-    leftOf(ownerOfVolume(service, volume)).filter(({ name }) => name === volume.name),
-  );
   // A container also takes over a volume of another name, if its image has a `VOLUME` at that path.
-  const unnamed = keepsImageVolumes(spec) ? leftOf(service) : [];
+  const unnamed = keepsImageVolumes(spec) ? state.volumes.of(service) : [];
+  const named = spec.volumes.flatMap((one) => state.volumes.named(fullVolumeName(service, one)));
   const foreign = [...unnamed, ...named].find(
-    (one) => one.application !== application && one.name !== HOST_FOLDERS,
+    ({ binding, leftBy = application, name }) =>
+      leftBy !== application && binding !== 'none' && !isHostFolders(name),
   );
   return foreign
-    ? `volume ${foreign.owner}/${foreign.name} has data of application ${foreign.application}, not of application ${application}`
+    ? `volume ${foreign.name} has data of application ${foreign.leftBy}, not of application ${application}`
     : null;
 }
 
@@ -109,16 +106,12 @@ function describeForeignVolume(
 export function retainVolumes(state: OrchestratorState, { key, labels }: ServiceRecord): void {
   const application = applicationIn(labels);
   if (application === undefined) return;
-  for (const set of state.volumes.privateOf(key)) {
-    const { leftBy = [], names } = set;
-    const own = names.filter((name) => !leftBy.some((one) => one.name === name));
-    set.leftBy = [...leftBy, ...own.map((name) => ({ name, application }))];
-  }
+  for (const record of state.volumes.of(key)) if (!record.users) record.leftBy ??= application;
 }
 
 /** Transfers ownership of the retained volumes named in an accepted spec to its service. */
 export function takeVolumes(state: OrchestratorState, service: string, spec: ServiceSpec): void {
   for (const volume of possibleVolumesOf(spec))
-    for (const set of state.volumes.of(ownerOfVolume(service, volume)))
-      set.leftBy &&= set.leftBy.filter(({ name }) => name !== volume.name);
+    for (const record of state.volumes.named(fullVolumeName(service, volume)))
+      record.leftBy = undefined;
 }

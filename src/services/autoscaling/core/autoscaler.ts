@@ -5,9 +5,9 @@
 import { LOAD_METRICS, type ScalingState } from '../../../core/model/autoscale.ts';
 import type { OrchestratorContext } from '../../../core/orchestrator/context.ts';
 import type { AssignmentRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
+import { hasData } from '../../../data/core/reported-data.ts';
 import { activeAssignments, wantedGeneration } from '../../reconcile/core/assignments.ts';
 import { stopOf } from '../../rollouts/core/stops.ts';
-import { hasData } from '../../../data/core/reported-data.ts';
 import {
   downWindowMs,
   type Recommendation,

@@ -23,6 +23,8 @@ import type { Decision } from '../../../core/orchestrator/state/commands.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { isLackOfCapacity } from '../../../core/placement/explain.ts';
+import { hasData } from '../../../data/core/reported-data.ts';
+import { isStateful } from '../../../data/core/volumes.ts';
 import { siblingsOf } from '../../applications/core/members.ts';
 import { needOnNode } from '../../applications/core/switch-capacity.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
@@ -34,8 +36,6 @@ import { isAvailable } from '../../rollouts/core/availability.ts';
 import { findHeldCapacity } from '../../rollouts/core/rollback-capacity.ts';
 import { isRecreating } from '../../rollouts/core/update-progress.ts';
 import { specOf } from '../../rollouts/core/versions.ts';
-import { hasData } from '../../../data/core/reported-data.ts';
-import { isStateful } from '../../../data/core/volumes.ts';
 import { countReversals, type Recommendation } from './recommendation.ts';
 import { findGroup, groupCountOf, type ScalingGroup } from './scaling-groups.ts';
 

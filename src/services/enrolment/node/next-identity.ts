@@ -9,6 +9,7 @@ import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { makePrivateDirectory } from '../../../adapters/file-store/files.ts';
 import { FileStore } from '../../../adapters/file-store/store.ts';
+import { setVolumesAside } from '../../../adapters/native/used-volumes.ts';
 import { syncFolder } from '../../../io/replace-file.ts';
 import { readEvenIfDamaged } from '../../../ports/store.ts';
 import { type Profile, readProfile } from '../../../server/up/profile.ts';
@@ -90,6 +91,7 @@ export async function adoptNextIdentity(directory: string): Promise<void> {
     const content = await readEvenIfDamaged(current, name);
     if (content !== null) await next.write(name, content);
   }
+  await setVolumesAside(directory, { id, nextStore: next, store: current });
   const former = pathOf(`former-${id}`);
   await makePrivateDirectory(former);
   for (const name of [...FILES_OF_NAME, 'documents'])

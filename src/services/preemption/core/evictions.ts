@@ -11,6 +11,7 @@
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { hasData } from '../../../data/core/reported-data.ts';
 import {
   isColocated,
   isOutdatedInstance,
@@ -20,7 +21,6 @@ import { explainFault } from '../../conditions/core/steering.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { reviseAssignment } from '../../reconcile/core/services.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
-import { hasData } from '../../../data/core/reported-data.ts';
 import { isStaying, mayPreempt, occupantsOf } from './occupants.ts';
 
 /** Evicts the victims of staged instances, and ends preemptions whose victims have places again. */

@@ -22,9 +22,9 @@ import type { ServiceSpec } from '../../../core/model/spec/service.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { hostPortsOf } from '../../../core/placement/requirement.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { isColocated } from '../../applications/core/members.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
-import { isBoundToData } from '../../../data/core/shared-folders.ts';
 
 /** Instances on one node that can only be preempted together. */
 export interface Occupant {

@@ -19,9 +19,9 @@ import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { evaluate } from '../../../core/placement/filter.ts';
 import type { Candidate, Demand } from '../../../core/placement/requirement.ts';
+import { hasData } from '../../../data/core/reported-data.ts';
 import { findImpaired } from '../../conditions/core/steering.ts';
 import type { Candidates } from '../../scheduling/core/candidates.ts';
-import { hasData } from '../../../data/core/reported-data.ts';
 import { isStaying, mayPreempt, occupantsOf, reservedBy, withReclaimable } from './occupants.ts';
 import { chooseVictims, compareCosts, costOf, type PreemptionCost } from './victims.ts';
 

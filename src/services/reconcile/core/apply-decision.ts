@@ -23,6 +23,8 @@ import {
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { admits, ownNamespaceOf } from '../../../core/placement/dedication.ts';
 import { exceedsQuota, releasePlace, reservePlace } from '../../../core/quotas/allowed-copies.ts';
+import { claimVolumes, keepVolumes, leaveVolumes } from '../../../data/core/claims.ts';
+import { findVolumeConflict } from '../../../data/core/volume-conflict.ts';
 import { isRemoved } from '../../applications/core/members.ts';
 import { isLocalPlace } from '../../applications/core/switchover.ts';
 import { applyScale } from '../../autoscaling/core/scale-group.ts';
@@ -50,8 +52,6 @@ import {
 } from '../../self-organising/core/apply-users.ts';
 import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { setLock } from '../../update-locks/core/closings.ts';
-import { findVolumeConflict } from '../../../data/core/volume-conflict.ts';
-import { claimVolumes, keepVolumes, leaveVolumes } from '../../../data/core/volumes.ts';
 import { setDeselected } from '../../waves/core/deselected-sites.ts';
 import { adoptInstance, finishAssignment, finishService, reviseAssignment } from './services.ts';
 

@@ -17,8 +17,8 @@ import type { RefusalView } from '../../../core/model/views/views.ts';
 import type { Observations } from '../../../core/orchestrator/children/observations.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
-import type { PlacementRequest, PlacementResult, Placer } from '../../scheduling/core/placer.ts';
 import { isStateful } from '../../../data/core/volumes.ts';
+import type { PlacementRequest, PlacementResult, Placer } from '../../scheduling/core/placer.ts';
 
 interface FailedSearchesComponents {
   readonly state: OrchestratorState;

@@ -9,6 +9,7 @@ import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Command } from '../../../core/orchestrator/state/commands.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { takeKnownVolumes } from '../../../data/core/data-decisions.ts';
 import {
   type AssignedMember,
   followParentApplication,
@@ -28,7 +29,6 @@ import {
 import { findRejectedFallback, followParentVersions } from '../../rollouts/core/site-versions.ts';
 import { followParentStop } from '../../rollouts/core/stop-requests.ts';
 import { isOnTrial, isRollbackManual } from '../../rollouts/core/versions.ts';
-import { takeKnownVolumes } from '../../../data/core/volume-ids.ts';
 import { activeAssignments, recountReplicas } from './assignments.ts';
 import {
   addService,

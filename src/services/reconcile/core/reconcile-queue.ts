@@ -19,6 +19,7 @@ import type { StepBudget } from '../../../core/orchestrator/step-budget.ts';
 import { stateOf } from '../../../core/orchestrator/views/views.ts';
 import { waitingPlacesKey } from '../../../core/quotas/allowed-copies.ts';
 import { explainNoRoom } from '../../../core/quotas/instance-limit.ts';
+import { describeVolumes, refusalsOfKeepers } from '../../../data/core/volumes.ts';
 import type { Autoscaler } from '../../autoscaling/core/autoscaler.ts';
 import { keepInGroup } from '../../autoscaling/core/scaling-groups.ts';
 import { findHold } from '../../maintenance/core/holds.ts';
@@ -30,7 +31,6 @@ import type { ModuleScores } from '../../scheduling/core/module-scores.ts';
 import type { PlacementRequest, PlacementResult, Placer } from '../../scheduling/core/placer.ts';
 import type { UserContext } from '../../self-organising/core/user-context.ts';
 import { hasClosedLocks } from '../../update-locks/core/handshake.ts';
-import { describeVolumes, refusalsOfKeepers } from '../../../data/core/volumes.ts';
 import { isSoaking } from '../../waves/core/soak-failures.ts';
 import { FailedSearches } from './failed-searches.ts';
 import { LoopBackOff } from './loop-back-off.ts';
@@ -479,7 +479,7 @@ export class ReconcileQueue {
       this.#wait(
         successor.service,
         successor.id,
-        refusalsOfKeepers([old.child], found.error, what),
+        refusalsOfKeepers(this.#state, [old.child], found.error, what),
       );
     return { fits: false };
   }

@@ -26,7 +26,7 @@
  *    not replaced, whatever version it was started for, unless the user has asked for a restart.
  *  - reconcile/deleted-stays-deleted: A service that is applied while a deleted one of the same
  *    name is still stopping inherits neither its instances nor its versions.
- *  - volumes/reuse-latest: While there are volumes that no instance has, a new instance gets those
+ *  - volumes/follow-own-data: While there are volumes that no instance has, a new instance gets those
  *    that were in use last. If necessary, it waits for their node.
  */
 
@@ -46,6 +46,8 @@ import {
   type RequestedMove,
   type ServiceRecord,
 } from '../../../core/orchestrator/state/records.ts';
+import { replicaOf, unusedVolumes } from '../../../data/core/claims.ts';
+import { hasVolumes, isStateful } from '../../../data/core/volumes.ts';
 import { testAwayFromHome } from '../../applications/core/homes.ts';
 import { awaitsRelease } from '../../applications/core/site-releases.ts';
 import { isRegainingSiblings, stopRemovedMember } from '../../applications/core/switchover.ts';
@@ -81,7 +83,6 @@ import {
 } from '../../rollouts/core/update-progress.ts';
 import { organiseForUsers } from '../../self-organising/core/self-organisation.ts';
 import { settleLocks } from '../../update-locks/core/handshake.ts';
-import { hasVolumes, isStateful, unusedVolumes } from '../../../data/core/volumes.ts';
 import { markDeselected } from '../../waves/core/deselected-sites.ts';
 import {
   needsPreviousVersion,
@@ -275,7 +276,7 @@ function keepUsedVolumes(plan: ServicePlan): void {
 /**
  * A successor may have started alongside the old instance before any node reported the image's
  * `VOLUME`s. Its volumes are empty, so it is stopped. The old instance is only replaced afterwards,
- * because the next instance gets the data that was released last.
+ * because the copy of the only instance becomes the first (data/copies-keep-their-order).
  */
 function dropSuccessorsWithoutData(plan: ServicePlan): void {
   if (hasState(plan.spec) || !plan.isStateful) return;
@@ -362,11 +363,11 @@ function matchCount(plan: ServicePlan): void {
     plan.createMissing(plan.lostWithoutSuccessor(), { addition: plan.service.awaited });
   if (have <= wanted) return;
   const countedSet = new Set(counted);
-  const surplus = plan
-    .byUsefulness()
-    .filter((one) => countedSet.has(one))
-    .slice(wanted);
-  for (const instance of surplus) {
+  const ranked = plan.byUsefulness().filter((one) => countedSet.has(one));
+  // data/copies-keep-their-order. The difference of two instances without data is not a number.
+  const numbers = new Map(ranked.map((one) => [one, replicaOf(plan.context.state, one)]));
+  ranked.sort((a, b) => (numbers.get(a) ?? 0) - (numbers.get(b) ?? 0) || 0);
+  for (const instance of ranked.slice(wanted).reverse()) {
     if (plan.isFull) return;
     plan.withdraw(instance, 'scaling');
     const successor = plan.successors.get(instance.id);

@@ -24,6 +24,8 @@ import type {
   ServiceRecord,
   StopReason,
 } from '../../../core/orchestrator/state/records.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
+import { isStateful } from '../../../data/core/volumes.ts';
 import { siblingsOf, someSibling } from '../../applications/core/members.ts';
 import { isAwaitedRun, isJointUpdate, isLocalPlace } from '../../applications/core/switchover.ts';
 import { awaitsSwitch, servingGenerationOf } from '../../maintenance/core/switches.ts';
@@ -36,8 +38,6 @@ import type { PlacementRequest, PlacementResult } from '../../scheduling/core/pl
 import { positionOfInstance } from '../../self-organising/core/destinations.ts';
 import { holdersOf } from '../../update-locks/core/handshake.ts';
 import { isUnaffected } from '../../values/core/rollouts.ts';
-import { isBoundToData } from '../../../data/core/shared-folders.ts';
-import { isStateful } from '../../../data/core/volumes.ts';
 import { isFailureAccepted } from '../../waves/core/held-sites.ts';
 import { keptOwnGeneration } from '../../waves/core/orders.ts';
 import {

@@ -37,6 +37,9 @@ import {
   storedSizeOfResource,
   storedSizeOfVersion,
 } from '../../../core/quotas/storage-budget.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
+import { describeUnsharedVolume } from '../../../data/core/shared-volumes.ts';
+import { explainTooManyVolumes } from '../../../data/core/volume-counts.ts';
 import { currentSpecOf, isColocated, siblingsOf } from '../../applications/core/members.ts';
 import { retainVolumes, takeVolumes } from '../../applications/core/ownership.ts';
 import { explainExcessPorts } from '../../connections/core/port-admission.ts';
@@ -48,9 +51,6 @@ import {
 import { noteVersion } from '../../rollouts/core/versions.ts';
 import { refuseGrowth, sizeOfSpec } from '../../scheduling/core/assignment-sizes.ts';
 import { migrateWithData } from '../../volume-moves/core/queue.ts';
-import { isBoundToData } from '../../../data/core/shared-folders.ts';
-import { describeUnsharedVolume } from '../../../data/core/shared-volumes.ts';
-import { explainTooManyVolumes } from '../../../data/core/volume-counts.ts';
 import { stopDeletedInstances } from './apply-decision.ts';
 import {
   explainMissing,

@@ -19,6 +19,8 @@ import {
   sentGenerationOf,
 } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { stopKeepersOf } from '../../../data/core/claims.ts';
+import { ownerOfService } from '../../../data/core/volumes.ts';
 import { siblingInstancesOn } from '../../applications/core/members.ts';
 import {
   addVersion,
@@ -29,8 +31,6 @@ import {
 import { noteSentSecrets } from '../../sites/core/sent-secrets.ts';
 import { changeAtChild, isChangedElsewhere, pathOfChild } from '../../values/core/child-specs.ts';
 import { withSharedTable } from '../../values/core/site-table.ts';
-import { stopKeepersOf } from '../../../data/core/shared-sets.ts';
-import { ownerOfService } from '../../../data/core/volumes.ts';
 import { withContents } from './contents.ts';
 
 /**

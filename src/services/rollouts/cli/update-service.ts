@@ -13,12 +13,12 @@ import type { NowFlag, UpdateWaitFlags } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { ServiceView } from '../../../core/model/views/views.ts';
+import { printUndoOffers, readUndoOffers } from '../../../data/cli/undo-offers.ts';
 import { readApplication } from '../../applications/cli/application-client.ts';
 import { findLostBackupSetting } from '../../applications/cli/ended-backups.ts';
 import { findTarget } from '../../applications/cli/find-target.ts';
 import { servicesOf } from '../../applications/cli/listed-members.ts';
 import type { ApplicationView } from '../../applications/core/schema.ts';
-import { printUndoOffers, readUndoOffers } from '../../../data/cli/undo-offers.ts';
 import { steerRollout } from '../../waves/cli/rollout-client.ts';
 
 /**

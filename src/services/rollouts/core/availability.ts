@@ -8,13 +8,13 @@ import { isForEachPlace, OWN_NODES } from '../../../core/model/spec/replica-coun
 import { mayHaveWork } from '../../../core/orchestrator/children/children.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { isColocated, isOutdatedInstance } from '../../applications/core/members.ts';
 import { awaitsRecovery, isDeferred } from '../../conditions/core/excuses.ts';
 import { isDisplaced } from '../../preemption/core/displaced.ts';
 import { wantedSpec } from '../../reconcile/core/assignments.ts';
 import { placeOfInstance } from '../../reconcile/core/instance-place.ts';
 import { explainSkippedSite } from '../../values/core/rollouts.ts';
-import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { stopOf, stoppedBy } from './stops.ts';
 import { awaitsSuitableNode } from './unsuitable-nodes.ts';
 

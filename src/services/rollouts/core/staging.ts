@@ -9,6 +9,9 @@
  */
 
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
+import { isRestoredWithoutData } from '../../../data/core/shared-folders.ts';
+import { findVolumeConflict } from '../../../data/core/volume-conflict.ts';
+import { isStateful } from '../../../data/core/volumes.ts';
 import { releaseSiblings } from '../../applications/core/site-releases.ts';
 import { canOverlap } from '../../applications/core/switch-capacity.ts';
 import {
@@ -24,9 +27,6 @@ import { placementHintsOf } from '../../reconcile/core/assignments.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import type { PlacementResult } from '../../scheduling/core/placer.ts';
 import { awaitsLocks } from '../../update-locks/core/handshake.ts';
-import { isRestoredWithoutData } from '../../../data/core/shared-folders.ts';
-import { findVolumeConflict } from '../../../data/core/volume-conflict.ts';
-import { isStateful } from '../../../data/core/volumes.ts';
 import { mayStayAtCluster } from './site-updates.ts';
 import { stopOf } from './stops.ts';
 import { awaitsSuitableNode } from './unsuitable-nodes.ts';

@@ -15,6 +15,7 @@ import type { OrchestratorState } from '../../../core/orchestrator/state/state.t
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
 import { NO } from '../../../core/placement/constraints.ts';
 import { demandOf } from '../../../core/placement/requirement.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import {
   currentSpecOf,
   isOutdatedInstance,
@@ -25,7 +26,6 @@ import {
 } from '../../applications/core/members.ts';
 import { isNode } from '../../connections/core/site-scope.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
-import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { ordersOf } from '../../waves/core/orders.ts';
 import { parentVersionOf } from './site-versions.ts';
 import { currentVersion, isFallback } from './versions.ts';

@@ -14,6 +14,7 @@ import type {
 } from '../../../core/orchestrator/state/records.ts';
 import { isInVolumeMove } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { hasData } from '../../../data/core/reported-data.ts';
 import { isColocated } from '../../applications/core/members.ts';
 import { releaseSiblings } from '../../applications/core/site-releases.ts';
 import { hasSwitched } from '../../applications/core/switchover.ts';
@@ -25,7 +26,6 @@ import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
 import { awaitsLocks } from '../../update-locks/core/handshake.ts';
 import { specForPlacement } from '../../values/core/child-specs.ts';
 import { isUnaffected, keepsProgramAtSite } from '../../values/core/rollouts.ts';
-import { hasData } from '../../../data/core/reported-data.ts';
 import {
   awaitsOwnMoment,
   isFailureAccepted,

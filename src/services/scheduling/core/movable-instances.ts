@@ -10,9 +10,9 @@ import type { OrchestratorContext } from '../../../core/orchestrator/context.ts'
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { MovableInstances, RebalanceInput } from '../../../core/placement/rebalance.ts';
+import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { isColocated, siblingsOf } from '../../applications/core/members.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
-import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { describeService } from './module-placer.ts';
 import type { Placer } from './placer.ts';
 

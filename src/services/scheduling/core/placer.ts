@@ -30,6 +30,9 @@ import { type RankedChoice, Ranking } from '../../../core/placement/ranking.ts';
 import type { Candidate } from '../../../core/placement/requirement.ts';
 import { checkSatisfiable } from '../../../core/placement/satisfiable.ts';
 import { reserveDemand } from '../../../core/placement/scoring.ts';
+import { excludeClosedChildren } from '../../../data/core/closed-children.ts';
+import { findVolumeConflict } from '../../../data/core/volume-conflict.ts';
+import { VolumePlacer } from '../../../data/core/volume-placer.ts';
 import { ApplicationHomes } from '../../applications/core/homes.ts';
 import { findReplacedChildren } from '../../applications/core/members.ts';
 import { vacate } from '../../applications/core/switch-capacity.ts';
@@ -51,9 +54,6 @@ import {
   pathOfChild,
   specForPlacement,
 } from '../../values/core/child-specs.ts';
-import { excludeClosedChildren } from '../../../data/core/closed-children.ts';
-import { findVolumeConflict } from '../../../data/core/volume-conflict.ts';
-import { VolumePlacer } from '../../../data/core/volume-placer.ts';
 import { excludeOmittingChildren } from '../../waves/core/orders.ts';
 import { AssignmentSizes } from './assignment-sizes.ts';
 import { Candidates } from './candidates.ts';

@@ -19,10 +19,11 @@ import { refuseRequest } from '../../../core/orchestrator/requests/request-handl
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { applyDecision } from '../../reconcile/core/apply-decision.ts';
+import { moveBinding } from '../../../data/core/claims.ts';
 import { dropVolume } from '../../../data/core/volume-requests.ts';
 import { hasVolumes } from '../../../data/core/volumes.ts';
-import { findGroupObstacle, findMoveGroup, type MoveGroup, volumesOfSet } from './group.ts';
+import { applyDecision } from '../../reconcile/core/apply-decision.ts';
+import { findGroupObstacle, findMoveGroup, type MoveGroup } from './group.ts';
 import { hasVolumesAt } from './last-copy.ts';
 import { type MoveSide, movesOf, type VolumeMove } from './records.ts';
 import type { MovedData } from './schema.ts';
@@ -142,15 +143,13 @@ export function findRemainingGroup(
 /** Describes a volume at `child` that the move would overwrite, or returns null. */
 export function findOtherCopy(
   state: OrchestratorState,
-  { sets }: MoveGroup,
+  { records }: MoveGroup,
   child: string,
 ): string | null {
-  const names = sets.flatMap(volumesOfSet);
-  const there = sets.flatMap(({ owner }) => state.volumes.of(owner));
-  const volume = there
-    .flatMap((set) => (set.child === child ? volumesOfSet(set) : []))
-    .find((name) => names.includes(name));
-  return volume === undefined ? null : `already has a volume ${volume}`;
+  const other = state.volumes
+    .allAt(child)
+    .find(({ name }) => records.some((one) => one.name === name));
+  return other ? `already has a volume ${other.name}` : null;
 }
 
 function prepare(change: MoveChange, { data, members }: MoveGroup, to: string): void {
@@ -174,14 +173,11 @@ function prepare(change: MoveChange, { data, members }: MoveGroup, to: string): 
   [move.phase, move.to] = ['preparing', to];
 }
 
-function commit(change: MoveChange, { sets }: MoveGroup): void {
+function commit(change: MoveChange, { records }: MoveGroup): void {
   const { changes, move, state } = change;
   const child = must(move.to, 'a target');
   move.phase = 'starting';
-  for (const set of sets) {
-    state.volumes.remove(set);
-    state.volumes.put({ ...set, child });
-  }
+  for (const record of records) moveBinding(state, record, child);
   for (const instance of move.instances)
     decide(change, { do: 'stop', instance, leaving: 'migrating' });
   for (const successor of listInstances(state, move.successors)) {

@@ -2,11 +2,11 @@
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { excludeClosedChildren } from '../../../data/core/closed-children.ts';
 import { findImpaired } from '../../conditions/core/steering.ts';
 import { findGroupPlaces, type StartingService } from '../../connections/core/near-groups.ts';
 import type { Placer } from '../../scheduling/core/placer.ts';
 import { excludeLackingChildren } from '../../values/core/child-specs.ts';
-import { excludeClosedChildren } from '../../../data/core/closed-children.ts';
 import { findOtherCopy, findRemainingGroup } from './advance.ts';
 import type { VolumeMove } from './records.ts';
 

@@ -5,16 +5,17 @@ import { isEqual } from '../../../core/base/equal.ts';
 import { hostFoldersOf, overlaps } from '../../../core/model/spec/host-folders.ts';
 import { isForEachPlace } from '../../../core/model/spec/replica-count.ts';
 import { fullVolumeName, isHostFolders } from '../../../core/model/spec/volume.ts';
-import type { InstanceRecord, VolumeSet } from '../../../core/orchestrator/state/records.ts';
+import type { InstanceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { isColocated, isOutdatedInstance } from '../../applications/core/members.ts';
-import { isOnTrial } from '../../rollouts/core/versions.ts';
 import {
   applicationOfUser,
   type DataUser,
   foldersWrittenBy,
 } from '../../../data/core/application-data.ts';
+import { type DataRecord, hasId } from '../../../data/core/data-table.ts';
 import { ownerOf } from '../../../data/core/volumes.ts';
+import { isColocated, isOutdatedInstance } from '../../applications/core/members.ts';
+import { isOnTrial } from '../../rollouts/core/versions.ts';
 import { moveLimits } from './limits.ts';
 import type { MovedData } from './schema.ts';
 
@@ -25,7 +26,7 @@ interface MovingInstance extends DataUser {
 export interface MoveGroup {
   readonly child: string;
   readonly members: readonly MovingInstance[];
-  readonly sets: readonly VolumeSet[];
+  readonly records: readonly DataRecord[];
   readonly data: Omit<MovedData, 'id'>;
 }
 
@@ -37,22 +38,22 @@ export function findMoveGroup(state: OrchestratorState, first: InstanceRecord): 
     owner: ownerOf(state, instance),
     spec: state.specOf(instance),
   });
-  const setsHere = state.volumes.allAt(child);
+  const here = state.volumes.allAt(child);
   const isStaying = (one: InstanceRecord) => one !== first && one.leaving === null;
   const others = new Set(state.instancesOn(child).filter(isStaying).map(toMember));
   const members = [toMember(first)];
   for (const member of members)
     for (const other of others) {
-      const sharesSet = setsHere.some((set) => usesSet(member, set) && usesSet(other, set));
-      if (!sharesSet && !areTied(member, other)) continue;
+      const sharesData = here.some((one) => usesData(member, one) && usesData(other, one));
+      if (!sharesData && !areTied(member, other)) continue;
       others.delete(other);
       members.push(other);
     }
-  const sets = setsHere.filter((set) => members.some((member) => usesSet(member, set)));
-  const names = sets.flatMap(volumesOfSet);
-  const volumes = state.volumes.ids
-    .of(child)
-    .filter(({ name, state }) => names.includes(name) && state !== 'deleted')
+  const records = here.filter((one) => members.some((member) => usesData(member, one)));
+  const names = records.map(({ name }) => name);
+  const volumes = state.volumes
+    .recordsAt(child)
+    .filter((one) => names.includes(one.name) && hasId(one) && one.state !== 'deleted')
     .flatMap(({ name }) => (isHostFolders(name) ? [] : name));
   const { hostFolders } = foldersWrittenBy(members);
   const data = {
@@ -60,7 +61,7 @@ export function findMoveGroup(state: OrchestratorState, first: InstanceRecord): 
     volumes: volumes.sort(),
     hostFolders: withoutNested(hostFolders),
   };
-  return { child, members, sets, data };
+  return { child, members, records, data };
 }
 
 /** `paths` must be sorted, so that each folder comes before its subfolders. */
@@ -68,16 +69,12 @@ export function withoutNested(paths: readonly string[]): string[] {
   return paths.filter((path, at) => !paths.slice(0, at).some((outer) => overlaps(outer, path)));
 }
 
-export function volumesOfSet({ names, owner }: VolumeSet): string[] {
-  return names.map((name) => `${owner}/${name}`);
-}
-
 /** Includes the volumes that are no longer declared, because a rollback may need them. */
-function usesSet(user: DataUser, set: VolumeSet): boolean {
+function usesData(user: DataUser, record: DataRecord): boolean {
   const { owner, spec } = user;
-  if (set.owner === owner || (isColocated(spec) && set.owner === applicationOfUser(user)))
+  if (record.owner === owner || (isColocated(spec) && record.owner === applicationOfUser(user)))
     return true;
-  return spec.volumes.some((one) => volumesOfSet(set).includes(fullVolumeName(owner, one)));
+  return spec.volumes.some((one) => record.name === fullVolumeName(owner, one));
 }
 
 function areTied(one: DataUser, other: DataUser): boolean {
@@ -96,7 +93,7 @@ function followsFolderOf({ spec }: DataUser, writer: DataUser): boolean {
 
 /** Why the group cannot leave its child, or null if it can. */
 export function findGroupObstacle(state: OrchestratorState, group: MoveGroup): string | null {
-  const { child, data, members, sets } = group;
+  const { child, data, members, records } = group;
   const scopes = members.map(({ instance }) => scopeOfInstance(instance.id));
   // This comes first, because the other reasons name instances that the user may not see.
   if (!scopes.every((scope) => isEqual(scope, scopes[0])))
@@ -105,12 +102,9 @@ export function findGroupObstacle(state: OrchestratorState, group: MoveGroup): s
     const obstacle = findMemberObstacle(state, member);
     if (obstacle !== null) return `${member.instance.id} ${obstacle}`;
   }
-  const names = sets.flatMap(volumesOfSet);
-  const missing = state.volumes.ids
-    .of(child)
-    .find(({ name, state }) => names.includes(name) && (state === 'missing' || state === 'lost'));
+  const missing = records.find((one) => one.state === 'missing' || one.state === 'lost');
   if (missing) return `the volume ${missing.name} is missing on ${child}; restore it first`;
-  if (sets.some(({ deleting }) => deleting?.length)) return 'one of its volumes is being deleted';
+  if (records.some(({ isDeleting }) => isDeleting)) return 'one of its volumes is being deleted';
   if (new Set(data.volumes).size < data.volumes.length)
     return `${child} has several copies of its volumes, and only a single copy can leave a site`;
   const settings = members.flatMap(({ spec }) => [spec, ...spec.volumes]);

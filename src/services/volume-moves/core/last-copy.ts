@@ -6,15 +6,14 @@
  */
 import { HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
 import type { Changes } from '../../../core/orchestrator/state/changes.ts';
-import type { VolumeSet } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { volumesOfSet } from './group.ts';
+import { moveBinding } from '../../../data/core/claims.ts';
+import { type DataRecord, hasId } from '../../../data/core/data-table.ts';
 import { movesOf, type VolumeMove } from './records.ts';
 
-function findMovedSets(state: OrchestratorState, { data }: VolumeMove, at: string): VolumeSet[] {
+function findMoved(state: OrchestratorState, { data }: VolumeMove, at: string): DataRecord[] {
   const names = [...data.volumes, ...data.owners.map((owner) => `${owner}/${HOST_FOLDERS}`)];
-  const isMoved = (set: VolumeSet) => volumesOfSet(set).some((name) => names.includes(name));
-  return state.volumes.all().filter((set) => set.child === at && isMoved(set));
+  return state.volumes.allAt(at).filter(({ name }) => names.includes(name));
 }
 
 /** Whether the log shows all volumes of the move at the child. Host folders have no ids. */
@@ -24,7 +23,9 @@ export function hasVolumesAt(
   child: string | null,
 ): boolean {
   if (child === null || !state.children.has(child)) return false;
-  const present = state.volumes.ids.of(child).filter((record) => record.state === 'present');
+  const present = state.volumes
+    .recordsAt(child)
+    .filter((one) => hasId(one) && one.state === 'present');
   return data.volumes.every((volume) => present.some(({ name }) => name === volume));
 }
 
@@ -39,19 +40,17 @@ export function findCurrentHolder(state: OrchestratorState, move: VolumeMove): s
   return hasVolumesAt(state, move, holder) ? holder : null;
 }
 
-/** Call this before the volumes of a removed child are forgotten. */
+/** Call this before the data of a removed child is detached. */
 export function returnToSources(state: OrchestratorState, removed: string, changes: Changes): void {
   for (const move of movesOf(state)) {
     const { cleanup, from, phase, to } = move;
     const isKept = phase === 'starting' || (phase === 'moved' && cleanup.source !== undefined);
     if (to !== removed || !isKept || !hasVolumesAt(state, move, from)) continue;
-    for (const set of findMovedSets(state, move, removed)) {
-      state.volumes.remove(set);
-      state.volumes.put({ ...set, child: from });
+    for (const record of findMoved(state, move, removed)) {
+      moveBinding(state, record, from);
       [move.phase, move.cleanup] = ['failed', { source: 'keep' }];
       move.problem = `${removed} was removed, so the copy on ${from} from before the move is used`;
-      for (const name of volumesOfSet(set))
-        changes.event(`volume/${name}`, move.problem, 'warning');
+      changes.event(`volume/${record.name}`, move.problem, 'warning');
     }
   }
 }

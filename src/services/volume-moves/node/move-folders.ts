@@ -4,8 +4,8 @@ import { isEqual } from '../../../core/base/equal.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { overlaps } from '../../../core/model/spec/host-folders.ts';
 import { fullVolumeName, possibleVolumesOf } from '../../../core/model/spec/volume.ts';
-import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import { dataUserOf, foldersWrittenBy } from '../../../data/core/application-data.ts';
+import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import { withoutNested } from '../core/group.ts';
 import type { MovedData } from '../core/schema.ts';
 

@@ -1,9 +1,9 @@
 /** A node's side of one move, up to its mark. None of this outlives the process. */
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { VolumeHold } from '../../../data/core/holds.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { VolumeHold } from '../../../data/core/holds.ts';
 import { moveLimits } from '../core/limits.ts';
 import type { MovedData, MoveOrder } from '../core/schema.ts';
 

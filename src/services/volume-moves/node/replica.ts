@@ -1,9 +1,9 @@
 /** Moves on a replica: their coordinator, the relay for the parent's moves, and the routes. */
 import { must } from '../../../core/base/assert.ts';
 import { instanceView } from '../../../core/orchestrator/views/views.ts';
+import { ownerOf } from '../../../data/core/volumes.ts';
 import { claimLead } from '../../../server/orchestrator/claim-lead.ts';
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
-import { ownerOf } from '../../../data/core/volumes.ts';
 import { createMoveApi } from '../api/routes.ts';
 import { MOVE_HEADER } from '../core/names.ts';
 import { moveView } from '../core/progress.ts';

@@ -7,6 +7,7 @@ import { isSamePlace } from '../../../core/model/spec/spec-change.ts';
 import type { InstanceRecord, ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import type { ViewContext } from '../../../core/orchestrator/views/views.ts';
+import { hasVolumes } from '../../../data/core/volumes.ts';
 import { currentSpecOf } from '../../applications/core/members.ts';
 import { hasWorked } from '../../applications/core/trials.ts';
 import type { ServicePlan } from '../../reconcile/core/service-plan.ts';
@@ -14,7 +15,6 @@ import { canProgress } from '../../rollouts/core/availability.ts';
 import { isUpdatingCopies } from '../../rollouts/core/site-progress.ts';
 import { pathOfChild, problemAtChild } from '../../values/core/child-specs.ts';
 import { withCurrentValues } from '../../values/core/earlier-specs.ts';
-import { hasVolumes } from '../../../data/core/volumes.ts';
 import {
   clusterOfInstance,
   heldGenerationOf,

@@ -9,9 +9,9 @@ import { limits } from '../../../../core/base/limits/limits.ts';
 import { CodedError } from '../../../../core/model/errors.ts';
 import type { ChildPeer } from '../../../../core/model/messages/membership.ts';
 import type { OrchestratorState } from '../../../../core/orchestrator/state/state.ts';
-import { declaredSite } from '../../../../services/sites/core/declared-sites.ts';
 import { applicationOfUser } from '../../../../data/core/application-data.ts';
 import { ownerOf, ownerOfService } from '../../../../data/core/volumes.ts';
+import { declaredSite } from '../../../../services/sites/core/declared-sites.ts';
 import { translateApplication } from './layout.ts';
 import { copyLimits } from './limits.ts';
 import type { CopyCall } from './messages.ts';
@@ -90,9 +90,7 @@ export function nodeHasApplication(
     );
   // A volume that is known only from the node's own report proves nothing.
   const hasVolume = (owner: string) =>
-    state.volumes
-      .of(owner)
-      .some((set) => set.child === node && !set.isUnknown && !set.isUnconfirmed);
+    state.volumes.at(owner, node).some(({ binding }) => binding === 'used');
   if (isAssigned || hasVolume(application)) return true;
   return [...state.services.values()].some((service) => {
     const owner = ownerOfService(service);

@@ -6,6 +6,7 @@ import type { SentAssignment } from '../../../../core/model/messages/messages.ts
 import { serviceSpecSchema } from '../../../../core/model/spec/service.ts';
 import { addRevocation } from '../../../../core/orchestrator/access/revocations.ts';
 import { TestOrchestrator, web } from '../../../../core/orchestrator/testing/site.ts';
+import { dataRecord } from '../../../../data/core/testing.ts';
 import type { Formation } from '../formation.ts';
 import { formationOf, keyOf } from '../testing.ts';
 
@@ -96,7 +97,7 @@ describe('a member of a formed cluster (admission/members-need-no-token)', () =>
   test.each([true, false])('stays out once its home has removed it (joined: %s)', (hasJoined) => {
     const site = startCluster(hasJoined);
     const { children, volumes } = site.core.state;
-    volumes.put({ owner: 'db', child: 'b', names: ['data'], createdAtMs: 0, isUsed: true });
+    volumes.add(dataRecord('db/data', 'b'));
     receive(site, withWorker(1), [], [keyIdOf(key)]);
     site.pass(2_000, 'a');
     expect([children.has('b'), volumes.hasAnyAt('b')]).toEqual([false, true]);

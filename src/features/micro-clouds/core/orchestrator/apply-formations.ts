@@ -374,7 +374,7 @@ function undoOperation(context: ChangeContext, operation: OperationRecord, reaso
 /** Removes the child that an earlier founder registered, or whose cluster was dissolved. */
 function removeFormerChild({ atMs, changes, state }: ChangeContext, name: string): void {
   if (state.children.has(name))
-    removeChild(state, { type: 'removeChild', child: name }, changes, atMs);
+    removeChild(state, { type: 'removeChild', child: name, acceptsLoss: true }, changes, atMs);
 }
 
 /** Marks the cluster and its current and former members to be sent the new formation. */

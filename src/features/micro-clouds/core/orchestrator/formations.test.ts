@@ -6,6 +6,7 @@ import { namespaceOf } from '../../../../core/base/namespaces.ts';
 import { withFullNames } from '../../../../core/kinds/references.ts';
 import { refuseEscalation } from '../../../../core/orchestrator/access/escalation.ts';
 import { summary, TestOrchestrator, web } from '../../../../core/orchestrator/testing/site.ts';
+import { dataRecord } from '../../../../data/core/testing.ts';
 import { queueSchema } from '../../../tasks/core/kinds/queue/schema.ts';
 import type { Formation, FormationReport } from '../formation.ts';
 import { topologySpecSchema } from '../topology.ts';
@@ -356,7 +357,7 @@ test.each([
     .putGoal('milan', { ...goal, beforeCanary, clusters: [ended, kept].map(named) });
   const grants = [{ permissions: BUILT_IN_ROLES.operator, namespaces: ['default'], level: 0 }];
   const codes = [kept, ended].map((child) => {
-    state.volumes.put({ owner: 'db.blog', child, names: ['data'], createdAtMs: 0, isUsed: true });
+    state.volumes.add(dataRecord('db.blog/data', child));
     return refuseEscalation(state, { name: 'ada', grants }, { type, name: 'milan' })?.code;
   });
   expect(codes).toEqual([undefined, 'forbidden']);
@@ -406,10 +407,9 @@ test('an operator cannot end a cluster that has a volume of another namespace', 
     const grants = [{ permissions: BUILT_IN_ROLES.operator, namespaces, level: 0 }];
     return requests.flatMap((one) => refuseEscalation(state, { name: 'ada', grants }, one) ?? []);
   };
-  const volume = { child: 'shop-milan-north-m1', names: ['data'], createdAtMs: 0, isUsed: true };
-  state.volumes.put({ ...volume, owner: 'db.shop' });
+  state.volumes.add(dataRecord('db.shop/data', 'shop-milan-north-m1'));
   expect(refusalsFor('shop')).toEqual([]);
-  state.volumes.put({ ...volume, owner: 'db.blog' });
+  state.volumes.add(dataRecord('db.blog/data', 'shop-milan-north-m1'));
   const what = 'shop-milan-north-m1 has a volume that ada may not delete';
   expect(refusalsFor('shop')).toMatchObject(requests.map(() => ({ code: 'forbidden', what })));
   expect(refusalsFor('shop', 'blog')).toEqual([]);

@@ -1,4 +1,4 @@
-/** `tendril volume accept-loss VOLUME` */
+/** `tendril volume accept-loss` and `adopt` */
 import type { Command } from 'commander';
 import { withClient } from '../../cli/connect.ts';
 import { canAsk, confirmFacts } from '../../cli/manifest/questions.ts';
@@ -6,11 +6,33 @@ import { fullNameIn } from '../../cli/namespaces.ts';
 import { addExamples } from '../../cli/options.ts';
 import type { Shell } from '../../cli/shell.ts';
 
-export function addAcceptLoss(group: Command, shell: Shell): void {
+export function addDecisionCommands(group: Command, shell: Shell): void {
+  addAcceptLoss(group, shell);
+  const adopt = group
+    .command('adopt')
+    .description(
+      'Gives the data of a volume that is no longer mounted to another volume, for example after you have renamed the volume or its service. A rollback takes the data back.\n\n' +
+        'An offline node or site applies this when it reconnects.',
+    )
+    .argument('<old>', 'the volume that has the data')
+    .argument('<new>', 'the volume that gets it')
+    .option('--on <name>', 'only at this node or site');
+  addExamples(adopt, 'tendril volume adopt db/data postgres/data').action(
+    (old: string, volume: string, { on }: { readonly on?: string }, called: Command) =>
+      withClient(shell, called, async (client) => {
+        const from = fullNameIn(client, 'volume', old);
+        const to = fullNameIn(client, 'volume', volume);
+        await client.adoptVolume(to, { from, child: on });
+        shell.stdout.write(`volume/${to} gets the data of ${from}\n`);
+      }),
+  );
+}
+
+function addAcceptLoss(group: Command, shell: Shell): void {
   const command = group
     .command('accept-loss')
     .description(
-      "Accepts the loss of a missing volume. Its service then starts with whatever is in the volume's folder, or with an empty volume. No files are deleted.\n\n" +
+      "Lets services start without a volume that is missing, or that is no longer mounted. They get whatever is in their volume's folder, or an empty volume. No files are deleted.\n\n" +
         'An offline node or site applies this when it reconnects.',
     )
     .argument('<volume>', 'name of the volume, as `tendril get volumes` shows it')

@@ -358,9 +358,9 @@ describe('containers without a declared volume', () => {
   test('a site passes host folders on to its parent, and forgets them with their node', () => {
     const site = twoNodes();
     report(site, 'n1', { ...folders, name: 'db.1/host-folders' });
-    expect(site.core.state.volumes.ids.forParent).toEqual([folders]);
+    expect(site.core.state.volumes.forParent).toEqual([folders]);
     report(site, 'n1');
-    expect(site.core.state.volumes.ids.forParent).toBeUndefined();
+    expect(site.core.state.volumes.forParent).toBeUndefined();
   });
 
   test('the paths in a report are limited, and the volumes beyond the limit still count', () => {
