@@ -11,6 +11,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { FileStore } from '../file-store/store.ts';
 import { requireResponsive } from './host-folder-probe.ts';
+import { setVolumesAside } from './used-volumes.ts';
 import { FileVolumeFolders } from './volume-folders.ts';
 
 /** A link stands for the mount point. test/faults/missing-host-folders.test.ts mounts a disk. */
@@ -51,7 +52,6 @@ test.each([
 
 test.each([
   ['was emptied', 'rm -r mnt/db/base'],
-  ['was created again', 'rm -r mnt/db; mkdir mnt/db'],
   ['was restored in place', 'cp -r ssd/db copy; rm -r ssd/db; mv copy ssd/db'],
   ['is on a disk that moved', 'mv ssd usb; ln -sfn usb mnt'],
 ])('a host folder that %s is not missing', async (_, change) => {
@@ -125,7 +125,54 @@ test('an update to another path does not need the old folder', async () => {
   };
   await reboot().place(moved);
   await reboot().markUsed(moved);
-  expect(await reboot().list()).toMatchObject([{ state: 'present' }]);
+  expect(await reboot().list()).toMatchObject([
+    { state: 'present', folders: [mounts[0]?.source] },
+    { state: 'present', isDisposable: true },
+  ]);
+});
+
+test('a host folder that was created again is missing, unless it is a cache', async () => {
+  const { db, reboot, sh } = await usedFolder();
+  sh('mv ssd/db old; mkdir ssd/db');
+  await expect(reboot().place(db)).rejects.toThrow('was replaced by an empty folder');
+  const mounts = [{ source: `${sh('pwd').trim()}/mnt/db`, target: '/db', cache: true }];
+  const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', mounts });
+  await reboot().place({ ...db, spec });
+});
+
+test('a start with a folder that was emptied in place is reported', async () => {
+  const { db, reboot, sh } = await usedFolder();
+  sh('rm -r mnt/db/base');
+  expect((await reboot().list())[0]?.wasEmptied).toBeUndefined();
+  await reboot().place(db);
+  expect(await reboot().list()).toMatchObject([{ state: 'present', wasEmptied: true }]);
+});
+
+test('a mistyped host path waits while the earlier folder has files', async () => {
+  const { db, id, reboot, sh } = await usedFolder();
+  const cwd = sh('pwd').trim();
+  const earlier = { name: 'host-folders', owner: 'db', id, folder: `${cwd}/mnt/db`, paths: ['/db'] };
+  const mounts = [{ source: `${cwd}/mnt/bd`, target: '/db', create: true }];
+  const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', mounts });
+  const mistyped = { ...db, spec, knownVolumes: [earlier] };
+  await expect(reboot().check(mistyped)).rejects.toThrow('mnt/bd would start empty at /db');
+  await reboot().check({ ...mistyped, knownVolumes: [{ ...earlier, isLost: true }] });
+  sh('rm -r mnt/db/base');
+  await reboot().check(mistyped);
+});
+
+test('a machine with another name waits for a person before it uses its host folders', async () => {
+  const { db, reboot, sh } = await usedFolder();
+  sh('mkdir -p node/volumes/web/data; touch node/volumes/web/data/rows');
+  const node = `${sh('pwd').trim()}/node`;
+  const [store, nextStore] = [new FileStore(`${node}/documents`), new FileStore(`${node}/next`)];
+  await setVolumesAside(node, { id: 'x', nextStore, store });
+  sh('rm -r node/documents; mv node/next node/documents');
+  expect(sh('find node/volumes -name rows')).toBe('node/volumes/.former-x/web/data/rows\n');
+  await expect(reboot().place(db)).rejects.toThrow('had another name');
+  const [{ id } = expect.fail(), ...others] = await reboot().list();
+  expect(others).toEqual([]);
+  await reboot().place({ ...db, knownVolumes: [{ name: 'host-folders', id, isLost: true }] });
 });
 
 function creatorOf(service: string, source: string, readOnly = false) {

@@ -60,7 +60,7 @@ export class HostFolders {
       const { folder, problem } = await this.#inspect(own, path);
       if (folder && isLossAccepted(folder, assignment)) continue;
       if (problem !== null) throw missing(`${path} ${problem}`);
-      if (folder || (await this.hasFiles(path))) continue;
+      if (folder || (await this.#hasFiles(path))) continue;
       const isExpected = (one: KnownVolume) =>
         one.name === HOST_FOLDERS && !one.paths && !one.isLost && (one.folder ?? path) === path;
       if (knownVolumes.some(isExpected)) throw missing(`${path} has no files on this machine`);
@@ -80,8 +80,14 @@ export class HostFolders {
     return unused;
   }
 
+  /** False only if the folder is known to be without files, and is not missing. */
+  async mayHaveData(volume: string, path: string): Promise<boolean> {
+    const { folder, problem } = await this.#inspect(volume, path);
+    return !folder || problem !== null || this.#hasFiles(path);
+  }
+
   /** A folder that cannot be inspected is assumed to have files. */
-  async hasFiles(path: string): Promise<boolean> {
+  async #hasFiles(path: string): Promise<boolean> {
     return !['absent', 'empty'].includes((await this.probe.inspect(path)).content);
   }
 

@@ -20,6 +20,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { assignment } from '../../core/agent/testing.ts';
 import { serviceSpecSchema } from '../../core/model/spec/service.ts';
 import { FileStore } from '../file-store/store.ts';
+import { folderNameOf } from '../shared/containers/image-volumes.ts';
 import { FileVolumeFolders } from './volume-folders.ts';
 
 const db = { ...assignment('db-1', { volumes: [{ name: 'data', path: 'data' }] }), service: 'db' };
@@ -51,6 +52,7 @@ const LOSSES: Readonly<Record<string, (volumes: string) => void>> = {
     renameSync(join(volumes, 'db/data'), `${volumes}.disk`);
     mkdirSync(join(volumes, 'db/data'));
   },
+  'its files are gone': (volumes) => remove(join(volumes, 'db/data/rows')),
   'its id is gone': (volumes) => remove(join(volumes, 'db/data.id')),
   'it is another disk': (volumes) => writeFileSync(join(volumes, 'db/data.id'), 'f'.repeat(16)),
 };
@@ -61,9 +63,9 @@ test.each(Object.entries(LOSSES))('a volume is missing until it is back if %s', 
   lose(volumes);
   const folders = reboot();
   await expect(folders.place(db)).rejects.toMatchObject({ code: 'volume_missing' });
-  expect(await folders.list()).toEqual([{ name: 'db/data', id, state: 'missing' }]);
+  expect(await folders.list()).toMatchObject([{ name: 'db/data', id, state: 'missing' }]);
   cpSync(`${volumes}.backup`, volumes, { recursive: true });
-  expect(await folders.list()).toEqual([{ name: 'db/data', id, state: 'present' }]);
+  expect(await folders.list()).toEqual([{ name: 'db/data', id, state: 'present', paths: ['data'] }]);
   await folders.place(db);
 });
 
@@ -75,7 +77,7 @@ test.each(Object.entries(LOSSES))('an accepted loss gives it a new id if %s', as
   await folders.place({ ...db, knownVolumes: [{ name: 'data', id, isLost: true }] });
   await folders.markUsed(db);
   expect(existsSync(join(volumes, 'db/data/rows'))).toBe(hadRows);
-  expect(await folders.list()).toEqual([
+  expect(await folders.list()).toMatchObject([
     { name: 'db/data', id: expect.not.stringContaining(id), state: 'present' },
   ]);
 });
@@ -106,7 +108,15 @@ test.each(['db/data', 'db'])('an old copy below the disk at %s is not the volume
 
 test('a program may empty its volume, and a deleted volume starts anew', async () => {
   const { reboot, volumes } = await usedNode();
+  const folders = reboot();
+  await folders.resume(db);
   remove(join(volumes, 'db/data/rows'));
+  await folders.markUnused(db.id);
+  await reboot().place(db);
+  // It may now be found empty at any time.
+  writeFileSync(join(volumes, 'db/data/job'), '1');
+  await reboot().list();
+  remove(join(volumes, 'db/data/job'));
   await reboot().place(db);
   await reboot().remove('db', 'data');
   expect(await reboot().list()).toEqual([]);
@@ -141,10 +151,52 @@ test('a node reports the host folders that a service has written, until they are
     await reboot().markUsed({ ...db, spec });
   }
   expect(await reboot().list()).toMatchObject([
-    { name: 'db/host-folders', state: 'present', folders: ['/srv/new', '/srv/old'] },
+    { name: 'db/host-folders', state: 'present', folders: ['/srv/new'], paths: ['/db'] },
+    { name: 'db/host-folders', state: 'present', folders: ['/srv/old'] },
   ]);
   await reboot().remove('db', 'host-folders');
   expect(await reboot().list()).toEqual([]);
+});
+
+test.each(Object.entries(LOSSES))('a cache starts if %s', async (_, lose) => {
+  const { reboot, volumes } = await usedNode();
+  lose(volumes);
+  const { spec } = assignment('db-1', { volumes: [{ name: 'data', path: 'data', cache: true }] });
+  expect(await reboot().place({ ...db, spec })).toHaveLength(1);
+});
+
+test('an adoption that a power cut has interrupted is finished', async () => {
+  const { id, reboot, volumes } = await usedNode();
+  const knownVolumes = [{ name: 'data', id, from: { name: 'data', owner: 'db' } }];
+  const renamed = { ...db, service: 'pg', knownVolumes };
+  mkdirSync(join(volumes, 'pg'));
+  writeFileSync(join(volumes, 'pg/data.id'), id);
+  renameSync(join(volumes, 'db/data'), join(volumes, 'pg/data'));
+  await reboot().place(renamed);
+  expect(await reboot().list()).toEqual([{ name: 'pg/data', id, state: 'present' }]);
+});
+
+test("a shared volume does not hide the data in an image's VOLUME, and a private one gets it", async () => {
+  const { reboot, volumes } = emptyNode();
+  const container = (more: object) => {
+    const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', ...more });
+    return { id: 'db-1', service: 'db', spec };
+  };
+  const plain = container({});
+  const declared = [{ name: 'image-volumes', path: '/' }];
+  const first = { ...plain, spec: { ...plain.spec, volumes: declared }, imagePaths: ['/pg'] };
+  await reboot().place(first);
+  mkdirSync(join(volumes, 'db/image-volumes/db-1', folderNameOf('/pg'), 'base'), { recursive: true });
+  await reboot().markUsed(first);
+  const [{ id, paths } = expect.fail()] = await reboot().list();
+  const knownVolumes = [{ name: 'image-volumes', owner: 'db', id, paths }];
+  const check = (volume: object) =>
+    reboot().check({ ...container({ volumes: [volume] }), knownVolumes });
+  await expect(check({ name: 'pg', owner: 'shop', path: '/pg' })).rejects.toThrow('shop/pg would');
+  await check({ name: 'pg', path: '/pg' });
+  await expect(reboot().check({ ...first, service: 'sql', knownVolumes })).rejects.toThrow(
+    'adopt db/image-volumes sql/image-volumes',
+  );
 });
 
 function userOf(service: string, more: object = { owner: 'shop' }) {

@@ -166,7 +166,7 @@ export class FileVolumeFolders implements VolumeFolders {
     const owner = volumeOwner(id, service);
     const volume = fullVolumeName(owner, meant);
     const used = (await this.#used.read()).get(volume);
-    if (meant.folder !== undefined) return !used || this.#hostFolders.hasFiles(meant.folder);
+    if (meant.folder !== undefined) return this.#hostFolders.mayHaveData(volume, meant.folder);
     if (used?.id !== meant.id) return true; // it is on another machine
     // The runtime moves files between a service's own volumes and its image's `VOLUME`s
     // (docker/move-before-start).
@@ -180,7 +180,9 @@ export class FileVolumeFolders implements VolumeFolders {
     const folder = join(this.#directory, volume);
     const isMovable = !declared(volume) && !existsSync(folder + SHARED_MARK);
     const isMoved = isOwn && isImageVolumes(mount.name) && isMovable;
-    return !isMoved && (!existsSync(folder) || hasFiles(folder));
+    if (isMoved) return false;
+    const disk = await this.#run(volume, () => this.#inspect(volume));
+    return disk.folder !== 'present' || hasFiles(folder);
   }
 
   /** Whether a volume such as `db/image-volumes` has files for the `VOLUME` at `path`. */

@@ -81,7 +81,7 @@ test('only a missing volume can be given up, and data that returns in time is ke
   expect(problems(site)).toEqual(['n1 ok']);
 });
 
-test('the loss of host folders can be accepted, and no other node expects them', () => {
+test('the loss of host folders can be accepted', () => {
   const site = new TestOrchestrator();
   site.runtimes = ['container'];
   site.node('n1');
@@ -91,16 +91,16 @@ test('the loss of host folders can be accepted, and no other node expects them',
   site.converge('n1');
   report(site, 'n1', data(X, 'missing', 'db/host-folders'));
   expect(problems(site)).toEqual(['n1 missing']);
-  expect(knownAt(site, 'n1')).toEqual([undefined]);
+  expect(knownAt(site, 'n1')).toEqual([[{ name: 'host-folders', id: X }]]);
   site.request({ ...accept, name: 'host-folders' });
   report(site, 'n1', data(X, 'missing', 'db/host-folders'));
   expect(knownAt(site, 'n1')).toEqual([[{ name: 'host-folders', id: X, isLost: true }]]);
   report(site, 'n1', data(Y, 'present', 'db/host-folders'));
   expect(problems(site)).toEqual(['n1 ok']);
-  expect(knownAt(site, 'n1')).toEqual([undefined]);
+  expect(knownAt(site, 'n1')).toEqual([[{ name: 'host-folders', id: Y }]]);
 });
 
-test('a replacement is expected to have the host folders that were backed up', () => {
+test('a replacement is expected to have the host folders', () => {
   const site = new TestOrchestrator();
   site.runtimes = ['container'];
   site.node('n1');
@@ -108,7 +108,7 @@ test('a replacement is expected to have the host folders that were backed up', (
   const spec = serviceSpecSchema.parse({ runtime: 'container', image: 'db', mounts });
   site.request({ type: 'applyService', name: 'db', labels: {}, spec });
   site.converge('n1');
-  report(site, 'n1', { ...data(X, 'present', 'db/host-folders'), backup: {} });
+  report(site, 'n1', data(X, 'present', 'db/host-folders'));
   site.request({ type: 'removeChild', child: 'n1' });
   site.versions.clear();
   site.node('n1');
@@ -355,10 +355,13 @@ describe('containers without a declared volume', () => {
     expect(settle(site, 'n1')).toContain('2 on n1');
   });
 
-  test('a site passes host folders on to its parent, and forgets them with their node', () => {
+  test('a site passes host folders on to its parent, and misses those that have had files', () => {
     const site = twoNodes();
     report(site, 'n1', { ...folders, name: 'db.1/host-folders' });
     expect(site.core.state.volumes.forParent).toEqual([folders]);
+    report(site, 'n1');
+    expect(site.core.state.volumes.forParent).toEqual([{ ...folders, state: 'missing' }]);
+    report(site, 'n1', { ...folders, name: 'db.1/host-folders', isDisposable: true });
     report(site, 'n1');
     expect(site.core.state.volumes.forParent).toBeUndefined();
   });
@@ -417,7 +420,7 @@ test.each(['reinstalled', 'reported missing'])(
     const { site } = reinstalledSite();
     if (how === 'reported missing') {
       report(site, 'n1', data(X, 'present', 'db.1/data'));
-      expect(site.request(accept)).toMatchObject({ error: { what: 'missing volume db/data' } });
+      expect(site.request(accept)).toMatchObject({ error: { what: 'missing or unmounted volume db/data' } });
       report(site, 'n1', data(X, 'missing', 'db.1/data'));
     }
     expect(site.request(accept)).toMatchObject({
