@@ -67,7 +67,7 @@ test('drain --wait returns when the node is empty, or names what cannot leave', 
   expect(stuck.stderr).toContain(`cannot leave: its service has placement.node: ${node}`);
 });
 
-test('stopping a per-site database and giving up its data both need consent', async () => {
+test('stopping a per-site database and removing its site both need consent', async () => {
   await site.addNode('till', 'garching');
   const volumes = [{ name: 'data', path: 'data' }];
   await site.apply('root', 'db', { replicas: 'per-site', volumes, placement: { node: 'till' } });
@@ -76,17 +76,12 @@ test('stopping a per-site database and giving up its data both need consent', as
   const hidden = await atDesk('--token', provider, 'cluster', 'remove', 'garching');
   expect(hidden.stderr).toContain('garching has 1 volume');
   expect(hidden.stderr).not.toContain('db/data');
-  for (const [verb, named, flag] of [
-    ['drain', 'db would stop', '--force'],
-    ['remove', 'volume/db.1/data', '--accept-loss'],
-  ] as const) {
-    const refused = await atDesk('node', verb, 'garching/till');
-    expect(refused.exitCode).toBe(4);
-    expect(refused.stderr).toContain(named);
-    expect(refused.stderr).toContain(flag);
-    const done = await atDesk('node', verb, 'garching/till', flag);
-    expect(done.exitCode, done.stderr).toBe(0);
-  }
+  const refused = await atDesk('node', 'drain', 'garching/till');
+  expect(refused.exitCode).toBe(4);
+  expect(refused.stderr).toMatch(/db would stop.*--force/s);
+  expect(await atDesk('node', 'drain', 'garching/till', '--force')).toMatchObject({ exitCode: 0 });
+  expect(await atDesk('node', 'remove', 'garching/till')).toMatchObject({ exitCode: 0 });
+  expect((await atDesk('--site', 'garching', 'get', 'volumes')).stdout).toMatch(/db.1\/data.*missing/);
 });
 
 test('a site without a link is named, and the list does not fail', async () => {

@@ -202,7 +202,7 @@ const table = {
   would_lose_data: {
     status: 409,
     message: 'This would give up data',
-    hint: 'Back up the data first, or wait for an offline node; for a site with a dead box, use tendril site replace. To give the data up, add --accept-loss. No file is deleted.',
+    hint: 'Back up the data first. For a site with a dead box, use tendril site replace. To give the data up, add --accept-loss. No file is deleted.',
   },
   would_stop_services: {
     status: 409,

@@ -124,7 +124,7 @@ test('the dashboard approves a box', async ({ onTestFinished }) => {
   await untilShown('get sites', /aalen +healthy/);
 });
 
-test('enrolment/refusal-changes-nothing: a removed box returns to the list with its data', async () => {
+test('enrolment/refusal-changes-nothing: a removed box returns to the list, and keeps its files', async () => {
   const { uid } = JSON.parse(
     readFileSync(join(edge.directory, 'fourth/documents/node.json'), 'utf8'),
   );
@@ -154,16 +154,23 @@ test('enrolment/refusal-changes-nothing: a removed box returns to the list with 
   await untilShown('get nodes', /spare +ready/);
   await edge.until('the former till stops', () => !first.some(isRunning), WAIT_MS);
 
-  for (const [removed, name, sales] of [
-    ['node remove spare --accept-loss', 'celle', 'xx'],
-    ['site remove celle --accept-loss', 'dachau', 'xxx'],
-    ['site revoke dachau', 'essen', 'xxxx'],
+  const volumes = join(edge.directory, 'fourth/volumes');
+  const readFormerSales = () =>
+    readdirSync(volumes, { recursive: true, encoding: 'utf8' })
+      .filter((path) => /^\.former-.*\/sales$/.test(path))
+      .map((path) => readFileSync(join(volumes, path), 'utf8'));
+  for (const [removed, name, former] of [
+    ['node remove spare', 'celle', 1],
+    ['site remove celle --accept-loss', 'dachau', 2],
+    ['site revoke dachau', 'essen', 3],
   ] as const) {
     const before = listTills();
     await tendril(removed);
     await untilShown('get enrolments', /sn-4 .*was /);
     await tendril(`node approve sn-4 --name ${name}`);
-    await edge.until(`${name} has the data`, () => readSales('fourth') === sales, WAIT_MS);
+    const hasOwnData = () => readFormerSales().length === former && readSales('fourth') === 'x';
+    await edge.until(`${name} has its own data`, hasOwnData, WAIT_MS);
+    expect(readFormerSales()).toEqual(Array(former).fill('x'));
     expect(before.some(isRunning)).toBe(false);
   }
 });

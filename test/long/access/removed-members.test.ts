@@ -91,9 +91,8 @@ test('a removed voter leaves too, and the others keep working', async () => {
 test('the data of a removed member can be given up', async () => {
   await removeAtHome('pi4');
   await site.apply('root', 'db', { replicas: 1, volumes });
-  const command = 'node remove milan-north-m1/pi4';
-  expect((await tendril(command)).stderr).toContain('--accept-loss');
-  expect(await tendril(`${command} --accept-loss`)).toMatchObject({ exitCode: 0 });
+  const removal = await tendril('node remove milan-north-m1/pi4 --accept-loss');
+  expect(removal).toMatchObject({ exitCode: 0 });
   const hasMoved = () => ['pi2', 'pi3'].some((name) => existsSync(pathOf(`${name}/volumes/db.1`)));
   await site.until('db has a new volume', hasMoved, TIMEOUT_MS);
 });

@@ -163,7 +163,7 @@ test('another node of the site takes over the data of a dead one', async () => {
   await edge.node('jena-1').powerCut();
   const output = await edge.until('the site notices the loss', restore, WAIT_MS);
   expect(output).toContain('does not run on jena-2');
-  await tendril('--site jena node remove jena-1 --accept-loss');
+  await tendril('--site jena node remove jena-1');
   const isRunning = async () =>
     (await edge.api('jena').instances()).some(
       ({ id, node, state }) => id.startsWith('stock') && node === 'jena-2' && state === 'RUNNING',

@@ -50,7 +50,7 @@ function driverOf(
         restoreTasks: () => [],
         variablesOf: () => ({}),
       },
-      volumes: { lend: async () => [] },
+      volumes: { lend: async () => [], programEnded: () => {} },
       holds: () => [],
       isRebooting: () => false,
       instanceTenants: () => null,
