@@ -148,8 +148,14 @@ const rules: Readonly<Record<string, Rule>> = {
       'api',
       'cli',
       'node',
+      'migrations',
     ],
     packages: ['zod/mini', 'commander', 'prom-client', 'ws'],
+    node: true,
+  },
+  migrations: {
+    modules: ['core', 'ports', 'io', 'adapters', 'drivers', 'server'],
+    packages: [],
     node: true,
   },
   // The demo is a user of the program: it starts it, and calls it as the command line does.
@@ -233,6 +239,20 @@ test('only the feature lists import features', () => {
         .map((feature) => `${feature} ${path}`);
     });
   expect(found).toEqual([]);
+});
+
+test('only the start and the restore import the migrations, and only when they need them', () => {
+  const found = shipped
+    .filter(({ path }) => moduleOf(path) !== 'migrations')
+    .flatMap(({ imports, path }) =>
+      imports
+        .filter(({ target }) => target.startsWith('src/migrations/'))
+        .map(({ isLazy }) => ({ path, isLazy })),
+    );
+  expect(found.sort((a, b) => (a.path < b.path ? -1 : 1))).toEqual([
+    { path: 'src/server/replica/restore-state.ts', isLazy: true },
+    { path: 'src/server/up/up.ts', isLazy: true },
+  ]);
 });
 
 test('the simulation reaches no real adapter, even indirectly', () => {

@@ -137,10 +137,11 @@ test('length limits come from boundedString and maxItems, which end the validati
 });
 
 /** The files that remove only trees in which no instance can create or rename an entry. */
-const PRIVATE_REMOVERS = `blob-store cluster-directory container-folders delete-buffers
-  instance-artifacts local-snapshots memory-folders network-records next-identity node-copies
-  node-files node-networks oci-networks replica resolvers restic restore restore-backup source-sync
-  stored-decisions version-folders`.split(/\s+/);
+const PRIVATE_REMOVERS =
+  `blob-store cluster-directory container-folders delete-buffers
+  instance-artifacts local-snapshots memory-folders migrate-directory network-records next-identity
+  node-copies node-files node-networks oci-networks replica resolvers restic restore restore-backup
+  source-sync stored-decisions version-folders`.split(/\s+/);
 
 test("nodes use removeFolder, because Node's recursive rm follows a swapped link", () => {
   const ofNodes = shipped.filter(({ path }) => /^src\/(?!demo\/|(.*\/)?cli\/)/.test(path));

@@ -28,6 +28,7 @@ const MOVERS: Readonly<Record<string, string>> = {
   'layer-store.ts': 'folders',
   'lease-file.ts': 'synchronously on a tmpfs, before the program gets its response',
   'local-snapshots.ts': 'repositories',
+  'migrate-directory.ts': 'swaps folders',
   'next-identity.ts': 'swaps folders',
   'open-database.ts': 'damaged files',
   'restore-backup.ts': 'the entries of a data directory, which may be a mount point',

@@ -141,12 +141,12 @@ describe('opening', () => {
     await mkdir(join(root, 'lost+found'));
     await writeFile(join(root, '.format.json.new'), '{"for');
     await (await openDataDirectory(root)).release();
-    expect(JSON.parse(await readFile(join(root, 'format.json'), 'utf8'))).toEqual({ format: 4 });
+    expect(JSON.parse(await readFile(join(root, 'format.json'), 'utf8'))).toEqual({ format: 5 });
   });
 
   it('refuses an older, a newer and an unreadable format, and releases the lock', async () => {
     const file = join(root, 'format.json');
-    for (const format of [3, 5]) {
+    for (const format of [3, 6]) {
       const text = JSON.stringify({ format, since: 'tomorrow' });
       await writeFile(file, text);
       await expect(openDataDirectory(root)).rejects.toMatchObject({
@@ -160,7 +160,9 @@ describe('opening', () => {
       await expect(openDataDirectory(root)).rejects.toMatchObject({ code: 'data_dir_corrupt' });
     }
     await writeFile(file, '{"format":4}');
-    await (await openDataDirectory(root)).release();
+    const earlier = await openDataDirectory(root);
+    await earlier.release();
+    expect([earlier.migration, await readFile(file, 'utf8')]).toEqual(['due', '{"format":4}']);
   });
 });
 

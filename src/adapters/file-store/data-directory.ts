@@ -17,11 +17,16 @@ import { codedFileError, makePrivateDirectory, readWhole, writeWhole } from './f
 import { FileStore } from './store.ts';
 
 /** Increase this for each change to stored files that an older version would misread. */
-export const FORMAT_VERSION = 4;
+export const FORMAT_VERSION = 5;
+/** The earliest format that `src/migrations/` converts. */
+const OLDEST_FORMAT = 4;
 const FORMAT_FILE = 'format.json';
 const FORMAT_FILE_BYTES = 4096;
 /** Later versions may add fields. */
-const formatSchema = z.looseObject({ format: z.int().check(z.minimum(1)) });
+const formatSchema = z.looseObject({
+  format: z.int().check(z.minimum(1)),
+  isMigrating: z.optional(z.boolean()),
+});
 /**
  * The files that an unused directory may contain, left by an interrupted first start or created by
  * the file system.
@@ -33,6 +38,8 @@ export interface DataDirectory {
   readonly path: string;
   /** The files that were damaged and have been restored. */
   readonly restored: readonly string[];
+  /** `due`: the directory has an earlier format. `unfinished`: its migration was interrupted. */
+  readonly migration: 'due' | 'unfinished' | null;
   /** Releases the lock, which also happens when the process exits. */
   release(): Promise<void>;
 }
@@ -60,9 +67,9 @@ export async function openDataDirectory(directory: string): Promise<DataDirector
     const store = new FileStore(path);
     const check = (text: string) => formatSchema.parse(JSON.parse(text));
     const isRestored = await restoreFromSpare(store, FORMAT_FILE, check);
-    await checkFormat(path);
+    const migration = await checkFormat(path);
     await updateSpare(store, FORMAT_FILE);
-    return { path, release, restored: isRestored ? [FORMAT_FILE] : [] };
+    return { path, migration, release, restored: isRestored ? [FORMAT_FILE] : [] };
   } catch (error) {
     await release();
     throw error;
@@ -99,7 +106,7 @@ async function checkOwner(path: string): Promise<void> {
     );
 }
 
-async function checkFormat(path: string): Promise<void> {
+async function checkFormat(path: string): Promise<DataDirectory['migration']> {
   const content = await readWhole(join(path, FORMAT_FILE), FORMAT_FILE_BYTES);
   if (content === null) {
     const others = (await readdir(path)).filter(
@@ -111,23 +118,26 @@ async function checkFormat(path: string): Promise<void> {
         `${path} contains ${others[0]} but no ${FORMAT_FILE}`,
       );
     await writeFormat(path);
-    return;
+    return null;
   }
   const parsed = formatSchema.safeParse(parseJson(Buffer.from(content).toString()));
   if (!parsed.success)
     throw new CodedError('data_dir_corrupt', `${join(path, FORMAT_FILE)} cannot be read`);
-  const { format } = parsed.data;
-  if (format !== FORMAT_VERSION)
+  const { format, isMigrating } = parsed.data;
+  if (!isReadableFormat(format))
     throw new CodedError(
       'data_dir_format',
-      `${path} has format ${format}, but this version of tendril reads only format ${FORMAT_VERSION}`,
+      `${path} has format ${format}, but this version of tendril reads only formats ${OLDEST_FORMAT} to ${FORMAT_VERSION}`,
     );
+  return format < FORMAT_VERSION ? 'due' : isMigrating ? 'unfinished' : null;
 }
 
-async function writeFormat(path: string): Promise<void> {
-  await writeWhole(
-    path,
-    FORMAT_FILE,
-    Buffer.from(`${JSON.stringify({ format: FORMAT_VERSION })}\n`),
-  );
+export function isReadableFormat(format: number): boolean {
+  return format >= OLDEST_FORMAT && format <= FORMAT_VERSION;
+}
+
+export async function writeFormat(path: string, more: { isMigrating?: true } = {}): Promise<void> {
+  const text = `${JSON.stringify({ format: FORMAT_VERSION, ...more })}\n`;
+  await writeWhole(path, FORMAT_FILE, Buffer.from(text));
+  await updateSpare(new FileStore(path), FORMAT_FILE);
 }

@@ -22,6 +22,7 @@ import {
   replicaJoinResponseSchema,
 } from '../../core/model/messages/join.ts';
 import type { ChildKind } from '../../core/model/messages/membership.ts';
+import { PROTOCOL_VERSION } from '../../core/model/protocol-version.ts';
 import { isTokenOfLearner, parseToken } from '../../core/model/token.ts';
 import { childOf, replicaOf } from '../../formats/identity-name.ts';
 import { lineageOf } from '../../formats/pinned-ca.ts';
@@ -128,6 +129,7 @@ export async function joinGroup({
     );
   const body: Omit<ReplicaJoinRequest, 'nowMs'> = {
     ...request,
+    protocol: PROTOCOL_VERSION,
     token: request.token.trim(),
     csrPem: makeCertificateRequest(keyPem, request.name),
   };

@@ -15,6 +15,14 @@ export const PROTOCOL_VERSION = 2;
 /** Every program supports this version, so it is assumed until a program announces its own. */
 export const FIRST_PROTOCOL_VERSION = 1;
 
+/** A replica of an earlier version has another data format, so it cannot share a log. */
+const FIRST_GROUP_VERSION = 2;
+
+/** Whether replicas that announce these versions can form a group. */
+export function canShareLog(...versions: readonly (number | undefined)[]): boolean {
+  return versions.every((version = FIRST_PROTOCOL_VERSION) => version >= FIRST_GROUP_VERSION);
+}
+
 export const protocolVersionSchema = z.int().check(z.minimum(FIRST_PROTOCOL_VERSION));
 
 type KeysOf<Union> = Union extends unknown ? keyof Union : never;
@@ -67,7 +75,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     kernel: 1,
     macAddress: 1,
     module: 1,
-    mounts: 1,
+    mounts: sinceOfStorage,
     namespace: 1,
     networkOf: 1,
     networks: 1,
@@ -112,9 +120,16 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     uts: 1,
     variant: 1,
     variants: 1,
-    volumes: 1,
+    volumes: sinceOfStorage,
     workingDir: 1,
   };
+
+function sinceOfStorage(spec: ServiceSpec): number {
+  const programs: readonly object[] = 'variants' in spec ? spec.variants : [spec];
+  const mounts = programs.flatMap((one) => ('mounts' in one ? one.mounts : []));
+  const isCache = (one: unknown) => one instanceof Object && 'cache' in one && one.cache === true;
+  return [...spec.volumes, ...mounts].some(isCache) ? 2 : 1;
+}
 
 const LATER_FIELDS = Object.entries(FIELD_SINCE).filter(
   ([, since]) => since !== FIRST_PROTOCOL_VERSION,

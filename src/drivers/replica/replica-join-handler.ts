@@ -22,6 +22,7 @@ import {
   type PresentedKey,
   type TokenRecord,
 } from '../../core/model/messages/membership.ts';
+import { canShareLog } from '../../core/model/protocol-version.ts';
 import type { ClientRequest, RequestRefusal } from '../../core/model/requests.ts';
 import type { ReplicaPeer, ReplicaRecord } from '../../core/model/views/replicas.ts';
 import {
@@ -75,6 +76,7 @@ export interface ReplicaJoinHandlerComponents<Sealed> {
 export interface ReplicaJoinHandlerInit {
   readonly orchestratorName: string;
   readonly leadership: 'standing' | 'on-demand';
+  readonly protocol: number;
   readonly broker?: string;
   readonly log?: string;
 }
@@ -101,6 +103,11 @@ export class ReplicaJoinHandler<Sealed> {
     const { secretHash, tokenId } = readCredentials(request.token, hashSecret);
     const token = records.token({ name, tokenId });
     unwrap(checkToken(token, secretHash, nowMs));
+    if (!canShareLog(request.protocol, this.#init.protocol))
+      throw new CodedError(
+        'upgrade_needed',
+        `${name} or ${this.#init.orchestratorName} still has data format 4, so they cannot share a log`,
+      );
     const { publicKeyFingerprint } = await signer.readRequest(csrPem);
     const replicaRequest = {
       id,

@@ -34,6 +34,7 @@ export interface JoinServicesComponents {
 
 export interface JoinServicesInit {
   readonly profile: Profile;
+  readonly protocol: number;
   readonly certificateLifetimeMs: number | undefined;
 }
 
@@ -95,7 +96,7 @@ export function createSigner(
 
 export function createReplicaJoinService(
   { clock, identity, core, driver, group, rejections }: JoinServicesComponents,
-  { profile, certificateLifetimeMs: lifetimeMs }: JoinServicesInit,
+  { profile, protocol, certificateLifetimeMs: lifetimeMs }: JoinServicesInit,
 ): ReplicaGroup {
   const handler = new ReplicaJoinHandler(
     {
@@ -119,6 +120,7 @@ export function createReplicaJoinService(
     {
       orchestratorName: orchestratorName(profile),
       leadership: profile.leadership ?? 'standing',
+      protocol,
       ...brokerOf(profile),
       ...sharedLog(profile),
     },

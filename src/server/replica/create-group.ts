@@ -9,7 +9,7 @@ import type { Store } from '../../ports/store.ts';
 import type { ReplicaEvents } from '../orchestrator/replica-events.ts';
 import { groupOf } from '../up/listen.ts';
 import type { NodeSettings } from '../up/run-node.ts';
-import { logName, readAccess } from './log.ts';
+import { hasConvertedLog, logName, readAccess } from './log.ts';
 import { RaftGroup } from './raft-group.ts';
 import type { ReplicaIdentity } from './replica-identity.ts';
 import type { ReplicatedGroup } from './replicated-group.ts';
@@ -37,7 +37,7 @@ export async function createGroup(
   const { uid: id, name, log, leadership = 'standing' } = profile;
   const membership = groupOf(profile);
   const givenUrl = givenUrls.replica;
-  if (log === undefined)
+  if (log === undefined || hasConvertedLog(directory))
     return new RaftGroup(components, { id, directory, leadership, membership, givenUrl });
   const { EtcdGroup } = await import('./etcd-group.ts'); // few orchestrators need the client
   const access = await readAccess(log);

@@ -28,6 +28,28 @@ export interface EtcdGroupInit {
   readonly logName: string;
 }
 
+export type EtcdComponents = Pick<GroupComponents, 'clock' | 'logger' | 'store'>;
+
+export function createEtcdLog(
+  { clock, logger, store }: EtcdComponents,
+  { access, id, logName, name }: Omit<EtcdGroupInit, 'membership'>,
+  mayLead: () => boolean,
+): EtcdLog {
+  return new EtcdLog(
+    {
+      clock,
+      newId: randomUUID,
+      warn: (message, details) => logger.warn(details, message),
+      memory: {
+        read: async () => (await readText(store, LOG_ID))?.trim() ?? null,
+        write: (text) => writeText(store, LOG_ID, `${text}\n`),
+      },
+      mayLead,
+    },
+    { access, name: logName, replica: { id, name } },
+  );
+}
+
 export class EtcdGroup implements ReplicatedGroup {
   readonly log: ReplicatedLog;
   readonly #etcd: EtcdLog;
@@ -38,22 +60,10 @@ export class EtcdGroup implements ReplicatedGroup {
   #members = '';
 
   constructor(components: GroupComponents, init: EtcdGroupInit) {
-    const { clock, logger, store, identity } = components;
     this.#components = components;
     this.#init = init;
-    this.#etcd = new EtcdLog(
-      {
-        clock,
-        newId: randomUUID,
-        warn: (message, details) => logger.warn(details, message),
-        memory: {
-          read: async () => (await readText(store, LOG_ID))?.trim() ?? null,
-          write: (text) => writeText(store, LOG_ID, `${text}\n`),
-        },
-        mayLead: () => this.isVoter && identity.authority !== null,
-      },
-      { access: init.access, name: init.logName, replica: { id: init.id, name: init.name } },
-    );
+    const mayLead = () => this.isVoter && components.identity.authority !== null;
+    this.#etcd = createEtcdLog(components, init, mayLead);
     this.log = this.#createLog();
   }
 

@@ -1,11 +1,25 @@
-/** Validates the settings for an etcd-backed log, and reads the files that they refer to. */
+/** Where a replica's log is: its folder, or the settings of etcd and the files that they name. */
+import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { parseEtcdAddress } from '../../adapters/etcd/address.ts';
 import type { EtcdAccess } from '../../adapters/etcd/gateway.ts';
 import { CodedError } from '../../core/model/errors.ts';
 import type { LeadershipMode } from '../../core/model/views/replicas.ts';
 import type { LogSettings } from '../up/log-settings.ts';
 import type { Profile } from '../up/profile.ts';
+
+/** Has the converted copy of the log, on which a version runs during its trial. */
+export const MIGRATION_FOLDER = 'migration';
+
+export function hasConvertedLog(directory: string): boolean {
+  return existsSync(join(directory, MIGRATION_FOLDER));
+}
+
+/** The folder of the built-in log of a replica that is starting. */
+export function logFolderOf(directory: string): string {
+  return join(directory, hasConvertedLog(directory) ? MIGRATION_FOLDER : '', 'log');
+}
 
 /** Throws `invalid_request` if the log settings conflict with the other options. */
 export function checkLog(

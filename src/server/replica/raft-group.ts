@@ -3,7 +3,6 @@
  * replicas, and the reconciler that converges the membership on the desired one.
  */
 import type { IncomingMessage } from 'node:http';
-import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { LevelRaftStorage } from '../../adapters/level/raft-storage.ts';
 import { decodeFrame, encodeFrame } from '../../adapters/peer/frames.ts';
@@ -34,6 +33,7 @@ import { findReplicas } from '../discovery/find-replicas.ts';
 import { systemRandom } from '../random.ts';
 import { isLoopbackUrl } from '../up/listen.ts';
 import type { GroupComponents } from './create-group.ts';
+import { logFolderOf } from './log.ts';
 import { RelayedPorts } from './relayed-ports.ts';
 import type { ReplicatedGroup } from './replicated-group.ts';
 
@@ -228,7 +228,7 @@ export class RaftGroup extends RaftMembers implements ReplicatedGroup {
       {
         clock,
         random: systemRandom,
-        storage: new LevelRaftStorage(join(directory, 'log'), (bytes) =>
+        storage: new LevelRaftStorage(logFolderOf(directory), (bytes) =>
           reserve.freeUpSpace(bytes),
         ),
         link: this.#link,

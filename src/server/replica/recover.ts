@@ -20,6 +20,7 @@ import type { RestoredReplica } from '../../core/raft/contract.ts';
 import { decodeMembership, encodeMembership, type Membership } from '../../core/raft/membership.ts';
 import { groupOf } from '../up/listen.ts';
 import { type Profile, readProfile, writeProfile } from '../up/profile.ts';
+import { logFolderOf } from './log.ts';
 import { readCaKey, readReplicaKey } from './replica-identity.ts';
 
 export interface RecoveryPlan {
@@ -98,7 +99,7 @@ export async function recoverIfCopied(
 ): Promise<void> {
   if (profile.log) return; // the log is in etcd
   await onceForEachCopy(join(directory, 'documents'), async () => {
-    const storage = new LevelRaftStorage(join(directory, 'log'));
+    const storage = new LevelRaftStorage(logFolderOf(directory));
     try {
       const restored = await storage.load();
       const membership = membershipIn(restored, profile);
@@ -111,7 +112,7 @@ export async function recoverIfCopied(
   });
 }
 
-function lastIndexIn({ entries, snapshot }: RestoredReplica): number {
+export function lastIndexIn({ entries, snapshot }: RestoredReplica): number {
   return entries.at(-1)?.index ?? snapshot?.index ?? 0;
 }
 
@@ -119,7 +120,7 @@ function isOnlyMember(membership: Membership, { uid }: Profile): boolean {
   return membership.length === 1 && membership[0]?.id === uid;
 }
 
-function membershipIn({ snapshot, entries }: RestoredReplica, profile: Profile): Membership {
+export function membershipIn({ snapshot, entries }: RestoredReplica, profile: Profile): Membership {
   const entry = entries.findLast(({ kind }) => kind === 'membership');
   if (entry) return decodeMembership(entry.data);
   return snapshot?.membership ?? groupOf(profile);

@@ -6,6 +6,7 @@
  */
 import { serverNames } from '../../adapters/tls/server-names.ts';
 import { CodedError } from '../../core/model/errors.ts';
+import { canShareLog } from '../../core/model/protocol-version.ts';
 import { parseToken } from '../../core/model/token.ts';
 import type { ReplicaRole } from '../../core/model/views/replicas.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -101,6 +102,11 @@ export async function joinAsReplica(
     serverNames: [...serverNames(profile.advertise)],
     clock,
   });
+  if (!canShareLog(answer.protocol))
+    throw new CodedError(
+      'upgrade_needed',
+      `${answer.orchestratorName} has data format 4; remove ${name} there, upgrade it, and join again`,
+    );
   checkShared(answer.log, profile.log);
   await storeJoined(store, answer);
   return {

@@ -79,6 +79,7 @@ async function runUp(flags: UpFlags, token: string | undefined, shell: Shell): P
         PROTOCOL_VERSION,
         Number(previous ?? PROTOCOL_VERSION) || FIRST_PROTOCOL_VERSION,
       ),
+      isOnTrial: previous !== undefined,
       signal: stopped.signal,
       control: { launch, recentLines, restart, untilStarted: () => starting },
       onFailure: (error) => {

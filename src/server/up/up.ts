@@ -33,6 +33,8 @@ export interface UpContext {
    * (upgrade/trial-writes-compatible).
    */
   readonly protocol: number;
+  /** Whether the launcher may still return to the previous program. */
+  readonly isOnTrial: boolean;
   /** Ends the wait for an approval. `up` then rejects with the signal's reason. */
   readonly signal: AbortSignal;
   readonly control: ProcessControl;
@@ -68,6 +70,10 @@ export async function up(options: UpOptions, context: UpContext): Promise<Runnin
     const profile = await settleContainerBackend({ store, clock, logger }, own, updated);
     for (const document of restored) warnOfRestored(logger, document);
     await updateOwnSpares(store);
+    if (directory.migration !== null) {
+      const { migrateDirectory } = await import('../../migrations/migrate-directory.ts');
+      await migrateDirectory({ clock, logger }, { ...context, directory, profile });
+    }
     const problem = tokenProblem(options);
     if (problem !== null) logger.warn({ problem }, 'ignoring the token');
     const { stop, ...parts } = await runNode(

@@ -97,6 +97,7 @@ export const replicaJoinRequestSchema = z.object({
   role: z.enum(REPLICA_ROLES),
   /** Whether the replica's process also runs instances. */
   works: z.boolean(),
+  protocol: z.optional(protocolVersionSchema),
   serverNames,
   csrPem: pem,
   nowMs: timeMs,
@@ -112,6 +113,7 @@ export const replicaJoinResponseSchema = z.object({
   orchestratorName: boundedString(63),
   broker: z.optional(boundedString(512)),
   leadership: z.enum(LEADERSHIP_MODES),
+  protocol: z.optional(protocolVersionSchema),
   /** The name of the log in etcd. If absent, the replicas keep the log themselves. */
   log: z.optional(nameSchema),
   /** All replicas, including the new one. */

@@ -3,8 +3,9 @@
  * version 1. test/compatibility runs two real versions.
  */
 import { expect, test } from 'vitest';
-import { PROTOCOL_VERSION } from '../../model/protocol-version.ts';
+import { PROTOCOL_VERSION, sinceOfSpec } from '../../model/protocol-version.ts';
 import type { ClientRequest } from '../../model/requests.ts';
+import { readSpec } from '../../model/spec/stored-spec.ts';
 import { sinceOfRequest } from '../requests/requests.ts';
 import { apply } from '../state/apply.ts';
 import { TestOrchestrator, web } from '../testing/site.ts';
@@ -71,6 +72,20 @@ test.each<ClientRequest>([CONFIG, web(), { type: 'deleteObjects', pattern: '*' }
     expect(site.entries.length).toBeGreaterThan(length);
   },
 );
+
+test.each([
+  [undefined, 1],
+  [true, 2],
+])('storage with cache: %s needs version %i', (cache, since) => {
+  const container = { runtime: 'container', image: 'db' };
+  const mounts = [{ source: '/srv/db', target: '/db', cache }];
+  for (const spec of [
+    { ...container, volumes: [{ name: 'data', path: '/data', cache }] },
+    { ...container, mounts },
+    { variants: [{ ...container, mounts }] },
+  ])
+    expect(sinceOfSpec(readSpec(spec))).toBe(since);
+});
 
 test('a kind or a request without a version does not pass the gate', () => {
   expect(() => sinceOfRequest({ ...CONFIG, kind: 'NewKind' })).toThrow('NewKind');

@@ -11,7 +11,10 @@ import { createPrivateKey, randomBytes, sign, verify, X509Certificate } from 'no
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { FORMAT_VERSION, openDataDirectory } from '../../../adapters/file-store/data-directory.ts';
+import {
+  isReadableFormat,
+  openDataDirectory,
+} from '../../../adapters/file-store/data-directory.ts';
 import { codedFileError } from '../../../adapters/file-store/files.ts';
 import { FileStore } from '../../../adapters/file-store/store.ts';
 import { LevelRaftStorage } from '../../../adapters/level/raft-storage.ts';
@@ -24,8 +27,7 @@ import { parseJson } from '../../../core/base/parse-json.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import { PROTOCOL_VERSION } from '../../../core/model/protocol-version.ts';
 import { apply } from '../../../core/orchestrator/state/apply.ts';
-import { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
-import { sha256 } from '../../../drivers/sha256.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { syncFolder } from '../../../io/replace-file.ts';
 import type { Store } from '../../../ports/store.ts';
 import { writeText } from '../../../server/documents.ts';
@@ -37,6 +39,7 @@ import {
   readCaKey,
   readReplicaKey,
 } from '../../../server/replica/replica-identity.ts';
+import { restoreState } from '../../../server/replica/restore-state.ts';
 import { groupOf } from '../../../server/up/listen.ts';
 import { type Profile, readProfile, writeProfile } from '../../../server/up/profile.ts';
 import { FileBlobStore } from '../../artifacts/node/blob-store/blob-store.ts';
@@ -118,7 +121,7 @@ async function unpack(
     ...profile
   } = withoutOthers(must(await readProfile(store), 'a profile'));
   await writeProfile(store, profile);
-  const state = OrchestratorState.fromJSON(JSON.parse(snapshot.toString()), sha256);
+  const state = await restoreState({ snapshot: snapshot.toString(), entries: [] });
   const epoch = randomBytes(12).toString('hex');
   const { name, uid: id } = profile;
   apply(state, { atMs: nowMs, command: { type: 'recovered', epoch, id, name, former: [] } });
@@ -144,7 +147,7 @@ async function readEntry(entries: AsyncGenerator<BackupEntry>, path: string): Pr
 function parseManifest(content: Buffer): BackupManifest {
   const manifest = backupManifestSchema.safeParse(parseJson(content.toString())).data;
   if (!manifest) throw new CodedError('backup_damaged', `${MANIFEST_FILE} is invalid`);
-  if (manifest.format !== FORMAT_VERSION || manifest.protocol > PROTOCOL_VERSION)
+  if (!isReadableFormat(manifest.format) || manifest.protocol > PROTOCOL_VERSION)
     throw new CodedError(
       'conflict',
       `this version cannot read the backup; restore it with tendril ${manifest.software}`,

@@ -29,6 +29,7 @@ const FILES_OF_NAME = [
   'cluster',
   'events.jsonl',
   'known-packages',
+  'migration',
   'parent-objects',
   'recent-uploads',
   'telemetry',

@@ -1,0 +1,66 @@
+/**
+ * Converts a snapshot of data format 4 and the entries after it to today's state, without any I/O.
+ * Today's `apply` replays the entries, and this file corrects what it does differently.
+ */
+import { apply } from '../core/orchestrator/state/apply.ts';
+import { Changes } from '../core/orchestrator/state/changes.ts';
+import { decodeCommand } from '../core/orchestrator/state/commands.ts';
+import type { Hash } from '../core/orchestrator/state/hash-chain.ts';
+import { OrchestratorState } from '../core/orchestrator/state/state.ts';
+import { stampVersions } from '../core/orchestrator/state/version-stamps.ts';
+import { hasId } from '../data/core/data-table.ts';
+import { releaseRecord } from '../data/core/removed-children.ts';
+import { CopyOrder } from './copy-order.ts';
+import { convertData, type Format4Data } from './format-4-data.ts';
+
+/**
+ * A replay revises other assignments than the original run did, so it may end below the version of
+ * the desired state that a child has. A group of replicas would refuse that child
+ * (orchestrator/never-send-older).
+ */
+const SKIPPED_VERSIONS = 1_000_000;
+
+export function convertState(
+  snapshot: Format4Data | null,
+  entries: readonly string[],
+  hash: Hash,
+): OrchestratorState {
+  const state = new OrchestratorState(hash);
+  if (snapshot) state.restore({ ...snapshot, data: convertData(snapshot) });
+  const order = new CopyOrder(state, snapshot?.volumes ?? []);
+  let lastMs: number | null = null;
+  for (const entry of entries) {
+    const logged = decodeCommand(entry);
+    order.entryApplied(apply(state, logged));
+    // Every removal of a child gave its data up, with or without `acceptsLoss`.
+    for (const record of state.volumes.detached())
+      releaseRecord(state, record, new Changes(undefined, undefined));
+    lastMs = logged.atMs;
+  }
+  splitHostFolders(state);
+  order.renumber();
+  if (lastMs !== null)
+    for (const member of state.children.values()) {
+      member.version += SKIPPED_VERSIONS;
+      stampVersions(member, lastMs + 1);
+    }
+  return state;
+}
+
+/**
+ * A record stands for the first of its `folders`, and a node of protocol 1 reports the newest one
+ * first. So a new mount has turned the reported record of one folder into that of another.
+ */
+function splitHostFolders({ volumes }: OrchestratorState): void {
+  for (const record of volumes.all().filter(hasId)) {
+    const { binding, child, createdAtMs, leftBy, name, owner, replica, stop } = record;
+    const role = { binding, child, createdAtMs, leftBy, name, owner, replica, stop };
+    for (const [at, path] of (record.folders ?? []).entries()) {
+      const other = volumes
+        .at(owner, child)
+        .find((one) => one !== record && one.replica === replica && one.folders?.[0] === path);
+      if (at === 0 && other && !hasId(other)) volumes.remove(other);
+      if (at > 0 && !other) volumes.add({ ...role, folders: [path], state: 'present' });
+    }
+  }
+}

@@ -1,0 +1,239 @@
+/**
+ * Converts a data directory of format 4. Only the log of an orchestrator differs from format 5.
+ *
+ *  1. The log is converted into `migration/`. A version on trial stops here, and runs on this copy.
+ *  2. `format.json` gets the new format, so that the old version no longer starts.
+ *  3. The copy replaces the log.
+ *
+ * Invariants:
+ *  - conversion/trial-keeps-original: Until step 2, nothing writes to the old log. The copy is used
+ *    only while the old version has added nothing to that log.
+ *  - conversion/survives-power-cut: Each step is durable before the next one begins, and a start
+ *    repeats the step that was interrupted.
+ *  - conversion/one-replica: The log of a group is refused. Its replicas have their snapshots at
+ *    different entries, so each would arrive at another state.
+ */
+import { existsSync } from 'node:fs';
+import { cp, rename, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type DataDirectory, writeFormat } from '../adapters/file-store/data-directory.ts';
+import {
+  codedFileError,
+  makePrivateDirectory,
+  readWhole,
+  writeWhole,
+} from '../adapters/file-store/files.ts';
+import { FileStore } from '../adapters/file-store/store.ts';
+import { LevelRaftStorage } from '../adapters/level/raft-storage.ts';
+import { jsonTexts } from '../core/base/json-texts.ts';
+import { limits } from '../core/base/limits/limits.ts';
+import { CodedError } from '../core/model/errors.ts';
+import type { OrchestratorState } from '../core/orchestrator/state/state.ts';
+import { piecesOf, type SnapshotMetadata } from '../core/raft/messages.ts';
+import { sha256 } from '../drivers/sha256.ts';
+import { syncFolder } from '../io/replace-file.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Logger } from '../ports/logger.ts';
+import { MIGRATION_FOLDER } from '../server/replica/log.ts';
+import { lastIndexIn, membershipIn, withoutOthers } from '../server/replica/recover.ts';
+import { type LogContent, readLog, restoreState } from '../server/replica/restore-state.ts';
+import { groupOf } from '../server/up/listen.ts';
+import { type Profile, readProfile } from '../server/up/profile.ts';
+import type { EtcdSource } from './etcd-log.ts';
+import { convertState } from './format-4-state.ts';
+
+/** Holds a copy that is incomplete or is being deleted. */
+const DRAFT_FOLDER = `${MIGRATION_FOLDER}.new`;
+/** Names the replica and the last entry of the log from which the copy was made. */
+const SOURCE_FILE = 'source';
+const SOURCE_BYTES = 256;
+
+interface MigrationComponents {
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+interface MigrationInit {
+  readonly directory: Pick<DataDirectory, 'migration' | 'path'>;
+  readonly profile: Profile;
+  readonly isOnTrial: boolean;
+}
+
+/** Call this with the data directory locked, before a log is opened. Throws a CodedError. */
+export async function migrateDirectory(
+  components: MigrationComponents,
+  { directory: { migration, path }, isOnTrial, profile }: MigrationInit,
+): Promise<void> {
+  // A free node keeps the log of its formed cluster in a folder with a profile of its own.
+  const cluster = join(path, 'cluster');
+  const inCluster = await readProfile(new FileStore(join(cluster, 'documents')));
+  const log = inCluster
+    ? new LogMigration(components, cluster, inCluster)
+    : new LogMigration(components, path, profile);
+  try {
+    if (migration === 'due') {
+      await log.prepare({ mayReuse: !isOnTrial });
+      if (isOnTrial) return;
+      await writeFormat(path, { isMigrating: true });
+      components.logger.debug({}, 'migration: the previous version no longer starts');
+    }
+    await log.install();
+    await writeFormat(path);
+    components.logger.info({}, 'converted the data directory from format 4');
+  } catch (error) {
+    await log.removeDraft().catch(() => undefined); // the previous version may need the space
+    throw codedFileError(error);
+  }
+}
+
+type OldLog = LogContent & Omit<SnapshotMetadata, 'bytes'>;
+
+class LogMigration {
+  readonly #components: MigrationComponents;
+  readonly #home: string;
+  readonly #profile: Profile;
+  readonly #copy: string;
+  readonly #draft: string;
+
+  constructor(components: MigrationComponents, home: string, profile: Profile) {
+    this.#components = components;
+    this.#home = home;
+    this.#profile = profile;
+    this.#copy = join(home, MIGRATION_FOLDER);
+    this.#draft = join(home, DRAFT_FOLDER);
+  }
+
+  /** Leaves a current copy, or none if there is no log. `mayReuse` keeps the work of a trial. */
+  async prepare({ mayReuse }: { readonly mayReuse: boolean }): Promise<void> {
+    const old = await this.#readOld();
+    const source = `${this.#profile.uid} ${old?.index}\n`;
+    const copied = await readWhole(join(this.#copy, SOURCE_FILE), SOURCE_BYTES);
+    if (mayReuse && copied && Buffer.from(copied).toString() === source) return;
+    await this.#discardCopy();
+    if (!old) return;
+    const state = convertState(JSON.parse(old.snapshot ?? 'null'), old.entries, sha256);
+    this.#refuseGroup([...old.membership, ...state.replicas.values()]);
+    await makePrivateDirectory(this.#draft);
+    await writeLog(join(this.#draft, 'log'), old, state);
+    this.#done('wrote the converted log');
+    await writeWhole(this.#draft, SOURCE_FILE, Buffer.from(source));
+    await this.#move(this.#draft, this.#copy);
+  }
+
+  async install(): Promise<void> {
+    const [converted, log] = [join(this.#copy, 'log'), join(this.#home, 'log')];
+    const etcd = this.#etcd;
+    if (existsSync(converted) && etcd) {
+      const { replaceEtcdLog } = await import('./etcd-log.ts');
+      await replaceEtcdLog(etcd, serialise(await restoreState(await readLog(converted))));
+      this.#done('replaced the log in etcd');
+    } else if (existsSync(converted)) {
+      await this.#remove(log);
+      await this.#move(converted, log);
+    }
+    await this.#discardCopy();
+  }
+
+  removeDraft(): Promise<void> {
+    return this.#remove(this.#draft);
+  }
+
+  get #etcd(): EtcdSource | undefined {
+    const { log: settings, name, uid: id } = this.#profile;
+    const store = new FileStore(join(this.#home, 'documents'));
+    return settings && { ...this.#components, store, id, name, settings };
+  }
+
+  async #readOld(): Promise<OldLog | null> {
+    const [etcd, log] = [this.#etcd, join(this.#home, 'log')];
+    let old: OldLog | null = null;
+    if (etcd) {
+      const { readEtcdLog } = await import('./etcd-log.ts');
+      const own = groupOf(withoutOthers(this.#profile));
+      const membership = own.map((replica) => ({ ...replica, role: 'voter' as const }));
+      old = { ...(await readEtcdLog(etcd)), term: 1, membership };
+    } else if (existsSync(log)) {
+      await this.removeDraft();
+      await cp(log, this.#draft, { recursive: true });
+      this.#done('copied the log');
+      const { raft, ...content } = await readLog(this.#draft);
+      await this.removeDraft();
+      const membership = membershipIn(raft, this.#profile);
+      old = { ...content, index: lastIndexIn(raft), term: raft.hard.term, membership };
+    }
+    if (old?.index) return old;
+    // A replica that has only just joined would receive the log of its group.
+    if (this.#profile.orchestrates) this.#refuseGroup(groupOf(this.#profile));
+    return null;
+  }
+
+  #refuseGroup(replicas: readonly { readonly id: string; readonly name: string }[]): void {
+    const others = new Set(
+      replicas.flatMap(({ id, name }) => (id === this.#profile.uid ? [] : name)),
+    );
+    if (others.size === 0) return;
+    throw new CodedError(
+      'data_dir_format',
+      `${this.#home} has format 4, which only a single replica can convert, but its group also has ${[...others].join(', ')}`,
+      [
+        {
+          field: '',
+          message:
+            'with the previous version, remove all replicas but one; upgrade it; then let the others join again',
+        },
+      ],
+    );
+  }
+
+  /** The rename comes first, so that no start finds a part of the copy. */
+  async #discardCopy(): Promise<void> {
+    await this.removeDraft();
+    if (!existsSync(this.#copy)) return;
+    await this.#move(this.#copy, this.#draft);
+    await this.removeDraft();
+  }
+
+  async #move(from: string, to: string): Promise<void> {
+    await rename(from, to);
+    await syncFolder(this.#home);
+    this.#done(`renamed ${from} to ${to}`);
+  }
+
+  async #remove(folder: string): Promise<void> {
+    if (!existsSync(folder)) return;
+    await rm(folder, { recursive: true });
+    this.#done(`deleted ${folder}`);
+  }
+
+  #done(step: string): void {
+    this.#components.logger.debug({}, `migration: ${step}`);
+  }
+}
+
+/** Writes a log that consists of a snapshot, the way a follower receives one. */
+async function writeLog(folder: string, old: OldLog, state: OrchestratorState): Promise<void> {
+  const { index, membership, term } = old;
+  const content = Buffer.from(serialise(state));
+  const head = { index, term, membership, bytes: content.length };
+  const storage = new LevelRaftStorage(folder);
+  try {
+    await storage.load();
+    await storage.persist({ term, votedFor: null, commit: index }, []);
+    for (let piece = 0; piece < piecesOf(head); piece += 1) {
+      const start = piece * limits.snapshotPieceBytes;
+      await storage.keepPiece(
+        head,
+        piece,
+        content.subarray(start, start + limits.snapshotPieceBytes),
+      );
+    }
+    await storage.adoptSnapshot(head);
+  } finally {
+    await storage.close();
+  }
+  await syncFolder(folder);
+}
+
+function serialise(state: OrchestratorState): string {
+  return [...jsonTexts(state)].join('');
+}
