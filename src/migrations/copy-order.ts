@@ -22,7 +22,7 @@ interface OrderedCopy {
  * A series is the copies that are ordered together: the private ones of an owner, such as `db`, or
  * those of one shared volume, such as `shop/media`. A place is a series and a child.
  */
-export class CopyOrder {
+export class ReplicaOrder {
   readonly #state: OrchestratorState;
   /** The releases of the copies at each place, oldest first. */
   readonly #releases = new Map<string, number[]>();

@@ -10,7 +10,7 @@ import { OrchestratorState } from '../core/orchestrator/state/state.ts';
 import { stampVersions } from '../core/orchestrator/state/version-stamps.ts';
 import { hasId } from '../data/core/data-table.ts';
 import { releaseRecord } from '../data/core/removed-children.ts';
-import { CopyOrder } from './copy-order.ts';
+import { ReplicaOrder } from './copy-order.ts';
 import { convertData, type Format4Data } from './format-4-data.ts';
 
 /**
@@ -27,7 +27,7 @@ export function convertState(
 ): OrchestratorState {
   const state = new OrchestratorState(hash);
   if (snapshot) state.restore({ ...snapshot, data: convertData(snapshot) });
-  const order = new CopyOrder(state, snapshot?.volumes ?? []);
+  const order = new ReplicaOrder(state, snapshot?.volumes ?? []);
   let lastMs: number | null = null;
   for (const entry of entries) {
     const logged = decodeCommand(entry);

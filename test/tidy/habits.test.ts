@@ -137,8 +137,7 @@ test('length limits come from boundedString and maxItems, which end the validati
 });
 
 /** The files that remove only trees in which no instance can create or rename an entry. */
-const PRIVATE_REMOVERS =
-  `blob-store cluster-directory container-folders delete-buffers
+const PRIVATE_REMOVERS = `blob-store cluster-directory container-folders delete-buffers
   instance-artifacts local-snapshots memory-folders migrate-directory network-records next-identity
   node-copies node-files node-networks oci-networks replica resolvers restic restore restore-backup
   source-sync stored-decisions version-folders`.split(/\s+/);

@@ -8,6 +8,7 @@ import type { Duplex } from 'node:stream';
 import { makeCertificateRequest } from '../../../src/adapters/tls/certificate-request.ts';
 import { certificateFingerprint } from '../../../src/adapters/tls/fingerprint.ts';
 import { hashSecret } from '../../../src/adapters/tls/token-secret.ts';
+import { PROTOCOL_VERSION } from '../../../src/core/model/protocol-version.ts';
 import { shortenMachineId } from '../../../src/services/enrolment/core/schema.ts';
 import type { SystemdBox } from '../../rig/systemd-box.ts';
 import { SITES } from './layout.ts';
@@ -114,7 +115,7 @@ export class Thief {
       return [
         ['/v1/join', { ...common, kind: 'cluster' }],
         ['/v1/join', { ...common, kind: 'node' }],
-        ['/v1/replicas/join', { ...common, ...replica, role: 'voter' }],
+        ['/v1/replicas/join', { ...common, ...replica, role: 'voter', protocol: PROTOCOL_VERSION }],
       ] as const;
     });
     const facts = { hostname: 'box', serial: this.#serial, macAddresses: [] };

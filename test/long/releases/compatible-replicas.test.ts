@@ -1,5 +1,5 @@
 /**
- * Orchestrators of the released program and of this checkout: their snapshots, replicas of both in
+ * Orchestrators of this checkout and of the next protocol: their snapshots, replicas of both in
  * one group, and a deployment that changes from one to the other and back while clients write.
  */
 import { randomUUID } from 'node:crypto';
@@ -35,13 +35,13 @@ async function writeSnapshot(site: Deployment): Promise<number> {
   return (await api.service('large')).generation;
 }
 
-test('each release reads the snapshots of the other', async () => {
+test('snapshots are read by every later release, and by earlier ones of the same format', async () => {
   const site = await startDeployment({ nodes: 1, program: () => earlier.program });
   try {
     await site.apply('root', 'lasting', { disconnect: { lostAfter: '1h' } });
     const [instance] = await site.running('root', 'lasting', 1);
     const processes = site.instanceProcesses();
-    for (const program of [PROGRAM, next.program, PROGRAM, earlier.program]) {
+    for (const program of [PROGRAM, next.program, PROGRAM]) {
       const generation = await writeSnapshot(site);
       await site.root.stop();
       site.root.program = program;
@@ -59,7 +59,7 @@ test('each release reads the snapshots of the other', async () => {
 describe('three replicas and two workers', () => {
   let group: Group;
   beforeAll(async () => {
-    group = await startGroup({ voters: 3, nodes: 2, program: () => earlier.program });
+    group = await startGroup({ voters: 3, nodes: 2 });
     const replicas = 5;
     await group.site.apply('root', 'lasting', {
       replicas,
@@ -83,7 +83,7 @@ describe('three replicas and two workers', () => {
       for (const name of order) {
         const node = site.node(name);
         await node.stop();
-        node.program = change === 'upgrade' ? PROGRAM : earlier.program;
+        node.program = change === 'upgrade' ? next.program : PROGRAM;
         await node.start();
         await group.settled();
         await writers.progress(`after the ${change} of ${name}`);

@@ -1,21 +1,15 @@
 /** Leaders of neighbouring releases take over from each other. */
 import { expect, test } from 'vitest';
-import { useEarlierRelease } from '../../rig/earlier-release.ts';
 import { startGroup } from '../../rig/group.ts';
 import { useNextRelease } from '../../rig/next-release.ts';
 import { PROGRAM } from '../../rig/tendril-process.ts';
 
-const earlier = useEarlierRelease();
 const next = useNextRelease();
-const current = { program: PROGRAM };
 
-test.each([
-  ['this checkout and the released program', current, earlier],
-  ['the next protocol and this checkout', next, current],
-])('leaders take over from each other: %s', async (_, newer, older) => {
+test('leaders take over from each other: the next protocol and this checkout', async () => {
   const group = await startGroup({
     voters: 3,
-    program: (name) => (name === 'root' ? newer : older).program,
+    program: (name) => (name === 'root' ? next.program : PROGRAM),
   });
   try {
     const { site } = group;

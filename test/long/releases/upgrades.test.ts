@@ -229,13 +229,11 @@ describe('a site of two nodes', () => {
   );
 });
 
-test.each([
-  ['standing', 'the released program'],
-  ['on-demand', 'this checkout'],
-])(
-  'replicas are upgraded one at a time, and the package crosses the link once: %s, from %s',
-  async (leadership, from) => {
-    const program = () => (from === 'this checkout' ? undefined : earlier.program);
+test.each(['standing', 'on-demand'])(
+  'replicas are upgraded one at a time, and the package crosses the link once: %s',
+  async (leadership) => {
+    // A group cannot convert format 4 (conversion/one-replica), so only the root starts from it.
+    const program = (name: string) => (name === 'root' ? earlier.program : undefined);
     const flags = (name: string) => (name === 'garching' ? ['--leadership', leadership] : []);
     const site = await startDeployment({ wires: true, flags, program });
     onTestFinished(() => site.abandon());
@@ -257,12 +255,7 @@ test.each([
 test(
   'the replicas of a root are upgraded, and a learner gives no orders',
   async () => {
-    const group = await startGroup({
-      voters: 3,
-      learners: 1,
-      // The first replica refuses the learner's order, which is a check of this checkout.
-      program: (name) => (name === 'root' ? undefined : earlier.program),
-    });
+    const group = await startGroup({ voters: 3, learners: 1 });
     const { site } = group;
     onTestFinished(() => site.abandon());
     const expectUntouched = await runInstances(site, 4);
