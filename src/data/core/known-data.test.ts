@@ -436,3 +436,12 @@ test.each(['parent', 'site'])('the loss of that volume can be accepted at the %s
   site.pass(1_000, 'n1', 'n2');
   expect(placed()).toHaveLength(1);
 });
+
+test('data that a node brought with it still attracts its service after it gets a new id', () => {
+  const site = new TestOrchestrator();
+  site.node('n1');
+  report(site, 'n1', data(X, 'present'));
+  site.pass(2 * 3_600_000, 'n1');
+  report(site, 'n1', data(Y, 'present'));
+  expect(site.core.state.volumes.all()).toMatchObject([{ id: Y, binding: 'unknown' }]);
+});
