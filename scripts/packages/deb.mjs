@@ -32,8 +32,8 @@ export function buildDeb(target, work, out) {
     Maintainer: 'The Tendril authors',
     Section: 'admin',
     Priority: 'optional',
-    Depends: `libc6 (>= ${target.node.glibc}), libgcc-s1, libstdc++6, mount, ${runtime}, dnsmasq-base (>= 2.90), nftables${needsAtomic ? ', libatomic1' : ''}`,
-    Recommends: `ca-certificates, git, iproute2, openssh-client, ${atLeast('restic')}, rsync, tini`,
+    Depends: `libc6 (>= ${target.node.glibc}), libgcc-s1, libstdc++6, mount, ${runtime}, dnsmasq-base (>= 2.90), nftables, ${atLeast('restic')}${needsAtomic ? ', libatomic1' : ''}`,
+    Recommends: 'ca-certificates, git, iproute2, openssh-client, rsync, tini',
     Suggests: 'docker.io, python3',
     Description: `orchestrator for the edge\n ${manifest.description}`,
   };

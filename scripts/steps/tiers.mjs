@@ -78,6 +78,7 @@ const HEAVY = {
   podman: { minutes: 6 },
   'shop-network': { minutes: 6 },
   'backup-faults': { minutes: 5 },
+  'default-backups': { minutes: 5 },
   'backup-recovery': { minutes: 5 },
   'hostile-series': { minutes: 5, slots: 2 },
   release: { minutes: 5 },

@@ -1,7 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { formatProgress } from '../core/model/download-progress.ts';
-import { partsOf } from '../services/applications/core/member-requests.ts';
 import { LogLines } from './output/progress.ts';
 import { CliRig } from './testing/cli-rig.ts';
 import { instanceView, serviceView } from './testing/views.ts';
@@ -129,39 +128,6 @@ spec: {runtime: process, command: [serve]}
   rig.backend.stageInstance(instanceView({ id: 'web-2', reason, ...place }));
   const { code, stderr } = await rig.run('apply -f - --wait', { stdin });
   expect([code, stderr]).toEqual([0, `warning: web-2 on ${name}: ${reason}\n`]);
-});
-
-const NIGHTLY = { schedule: '0 3 * * *' };
-const PHOTOS = { source: '/srv/photos', target: '/photos' };
-
-test.each([
-  ['a schedule', { backup: NIGHTLY }, {}, true],
-  ['a schedule on a volume', { volumes: [{ name: 'a', path: '/a', backup: NIGHTLY }] }, {}, true],
-  ['a schedule on another service', {}, { backup: NIGHTLY }, true],
-  ['no schedule', {}, {}, false],
-  ['hostFolders', { backup: { ...NIGHTLY, hostFolders: true } }, {}, false],
-  ['hostFolders on another service', { backup: NIGHTLY }, { backup: { hostFolders: true } }, false],
-  ['a read-only folder', { backup: NIGHTLY, mounts: [{ ...PHOTOS, readOnly: true }] }, {}, false],
-])('apply --wait warns only if backups omit a host folder: %s', async (_, web, db, warns) => {
-  const member = (name: string, fields: object) => ({
-    apiVersion: 'tendril/v1',
-    kind: 'Service',
-    metadata: { name },
-    spec: { runtime: 'container', image: 'app:1', ...fields },
-  });
-  const resources = [member('web', { mounts: [PHOTOS], ...web }), member('db', db)];
-  const stdin = JSON.stringify({ ...member('home', {}), kind: 'Application', spec: { resources } });
-  rig.backend.applied = () => {
-    for (const part of rig.backend.submitted.flatMap(partsOf)) {
-      if (part.type !== 'applyService') continue;
-      const { name, spec } = part;
-      rig.backend.putService(serviceView({ name, spec, wanted: 1, running: 1 }));
-      rig.backend.stageInstance(instanceView({ id: `${name}-1`, service: name }));
-    }
-  };
-  const { code, stderr } = await rig.run('apply -f - --wait', { stdin });
-  const warning = 'warning: the backups of home-web omit /srv/photos; set backup.hostFolders: true';
-  expect([code, stderr.match(/^warning.*/gm)], stderr).toEqual([0, warns ? [warning] : null]);
 });
 
 test('a log shows the summary only when it has changed', async () => {

@@ -7,11 +7,9 @@ import { fullName, namespaceOf } from '../core/base/namespaces.ts';
 import { downloadedShare, showsProgress } from '../core/model/download-progress.ts';
 import { CodedError, type ErrorDetail } from '../core/model/errors.ts';
 import type { RolloutView } from '../core/model/rollouts/view-schema.ts';
-import { writableFoldersOf } from '../core/model/spec/host-folders.ts';
 import { isSameProgram } from '../core/model/spec/spec-change.ts';
 import type { InstanceView, ServiceView } from '../core/model/views/views.ts';
 import { printUndoOffers } from '../data/cli/undo-offers.ts';
-import { backupSettingsOf } from '../data/core/backup-settings.ts';
 import { describeSiteProgress, sitesToUpdate } from '../services/waves/cli/rollout-progress.ts';
 import { ROLLOUT_POLL_MS, RolloutWatch } from '../services/waves/cli/rollout-watch.ts';
 import type { ApiClient } from './api/api-client.ts';
@@ -51,22 +49,10 @@ export async function runningMessage(client: ApiClient, name: string): Promise<s
     : `service/${name} is running`;
 }
 
-/** Returns the warnings to print for one service, or for services that are backed up together. */
-export async function warningsAbout(client: ApiClient, names: readonly string[]): Promise<string> {
-  const services: ServiceView[] = [];
-  for (const name of names) services.push(await client.service(name));
-  const lines = describeOmittedFolders(services);
-  for (const service of services) lines.push(...(await listWarnings(client, service)));
+/** Returns the warnings to print for a service. */
+export async function warningsAbout(client: ApiClient, name: string): Promise<string> {
+  const lines = await listWarnings(client, await client.service(name));
   return lines.map((line) => `warning: ${printable(line)}\n`).join('');
-}
-
-function describeOmittedFolders(services: readonly ServiceView[]): string[] {
-  const settings = services.flatMap(({ spec }) => backupSettingsOf(spec));
-  if (!settings.some((one) => one.schedule) || settings.some((one) => one.hostFolders)) return [];
-  return services.flatMap(({ name, spec }) => {
-    const folders = writableFoldersOf(spec).join(', ');
-    return folders ? `the backups of ${name} omit ${folders}; set backup.hostFolders: true` : [];
-  });
 }
 
 /**

@@ -182,7 +182,7 @@ function writtenAutoscale(autoscale: NonNullable<ServiceSpec['autoscale']>): obj
 
 function withWrittenBackup(owner: Pick<ServiceSpec, 'backup'>): object {
   const { backup } = owner;
-  if (!backup?.restoreIfMissing) return owner;
+  if (typeof backup !== 'object' || !backup.restoreIfMissing) return owner;
   const restoreIfMissing = { maxAge: writtenDuration(backup.restoreIfMissing.maxAge) };
   return { ...owner, backup: { ...backup, restoreIfMissing } };
 }

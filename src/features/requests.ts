@@ -10,7 +10,7 @@ import type { RolloutRequest } from '../services/waves/core/requests.ts';
 import { ROLLOUT_REQUESTS } from '../services/waves/core/requests.ts';
 import type { ObjectRequest } from './artifacts/core/requests.ts';
 import { OBJECT_REQUESTS } from './artifacts/core/requests.ts';
-import { type AccessVolumes, BACKUP_REQUESTS } from './backups/core/requests.ts';
+import { BACKUP_REQUESTS, type BackupRequest } from './backups/core/requests.ts';
 import { type AcmeRequest, CERTIFICATE_REQUESTS } from './certificates/core/requests.ts';
 import { GIT_REQUESTS, type RecordGitSync } from './git/core/requests.ts';
 import { IMAGE_REQUESTS, type ImageTableRequest } from './images/core/requests.ts';
@@ -22,7 +22,7 @@ import type { TaskRequest } from './tasks/core/orchestrator/requests.ts';
 import { TASK_REQUESTS } from './tasks/core/orchestrator/requests.ts';
 
 export type FeatureRequest =
-  | AccessVolumes
+  | BackupRequest
   | AuthorityRequest
   | AcmeRequest
   | EnrolmentRequest

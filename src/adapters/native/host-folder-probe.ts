@@ -118,8 +118,12 @@ async function readMountTable(): Promise<string> {
   }
 }
 
+export async function listMounts(): Promise<Mount[]> {
+  return parseMountTable(await readMountTable());
+}
+
 export async function listMountPoints(): Promise<string[]> {
-  return parseMountTable(await readMountTable()).map(({ point }) => point);
+  return (await listMounts()).map(({ point }) => point);
 }
 
 /**

@@ -458,6 +458,7 @@ export class MemoryBackend implements Backend {
       case 'advanceVolumeMove':
       case 'forgetMovedCopy':
       case 'accessVolumes':
+      case 'noteCopy':
       case 'rotateAuthority':
       case 'approveMembers':
       case 'confirmKey':

@@ -100,9 +100,29 @@ export async function applyAndWait(
   report(shell, results, flags);
   refuse(results, manifests);
   if (flags.now && !flags.dryRun) await expedite(context, results, before);
-  if (!flags.wait || flags.dryRun) return;
+  if (flags.dryRun) return;
   const namesOf = (wanted: string) =>
     results.filter(({ kind }) => kind === wanted).map(({ name }) => name);
+  if (flags.wait) await waitUntilApplied(context, { before, hooked, namesOf }, flags);
+  const programs = [...namesOf('Application'), ...namesOf('Service')];
+  if (programs.length === 0) return;
+  const { warnOfUnprotected } = await import('../../data/cli/unprotected.ts');
+  // The change has been made, so a failed read must not fail the command.
+  shell.stderr.write(await warnOfUnprotected(client, programs).catch(() => ''));
+}
+
+interface AppliedResources {
+  readonly before: ReadonlyMap<string, ServiceView> | null;
+  readonly hooked: Awaited<ReturnType<typeof withHooks>>;
+  readonly namesOf: (kind: string) => string[];
+}
+
+async function waitUntilApplied(
+  context: HookContext,
+  { before, hooked, namesOf }: AppliedResources,
+  flags: ApplyFlags,
+): Promise<void> {
+  const { client, shell } = context;
   for (const { hooks, kind } of hooked) {
     const lines = (await hooks.waitUntilApplied?.(context, namesOf(kind), flags.timeout)) ?? [];
     if (flags.output === 'text') for (const line of lines) shell.stdout.write(`${line}\n`);
@@ -112,7 +132,7 @@ export async function applyAndWait(
   const names = [...new Set([...namesOf('Service'), ...updated])];
   if (names.length === 0) return;
   await waitForServices(client, shell, names, flags.timeout);
-  for (const name of names) shell.stderr.write(await warningsAbout(client, [name]));
+  for (const name of names) shell.stderr.write(await warningsAbout(client, name));
   if (flags.output === 'text')
     for (const name of names) shell.stdout.write(`${await runningMessage(client, name)}\n`);
 }

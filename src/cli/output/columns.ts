@@ -25,7 +25,6 @@ import type {
 } from '../../core/model/views/views.ts';
 import { printable } from '../shell.ts';
 import { formatEndpoint, locateInstance, versionState } from '../texts/services.ts';
-import { describeBackupFault } from '../texts/volumes.ts';
 import { formatAge } from './age.ts';
 import { readableBytes, readableCpu, readablePercent } from './amounts.ts';
 import { type Painter, type Tone, toneOf } from './painter.ts';
@@ -318,11 +317,11 @@ export const volumeColumns: readonly Column<VolumeView>[] = [
   },
   {
     head: 'LAST COPY',
-    cell: (view, context) => {
-      const atMs = view.backup?.copiedAtMs;
-      const text = atMs === undefined ? 'none' : age(atMs, context);
-      const fault = describeBackupFault(view, context.nowMs);
-      return fault === '' ? text : { text: `${text}, ${fault}`, tone: 'bad' };
+    cell: ({ backup, protection }, context) => {
+      const { reason, state = 'none' } = protection ?? {};
+      const last = backup?.copiedAtMs === undefined ? 'none' : age(backup.copiedAtMs, context);
+      if (state === 'unprotected') return { text: `${last}, unprotected: ${reason}`, tone: 'bad' };
+      return state === 'backed-up' ? last : state;
     },
   },
   { head: 'AGE', wide: true, cell: (view, context) => age(view.createdAtMs, context) },

@@ -3,6 +3,7 @@
 import * as z from 'zod/mini';
 import { extensible } from '../model/compatibility.ts';
 import { CodedError } from '../model/errors.ts';
+import { backupOrdersSchema } from '../model/messages/backup-orders.ts';
 import { migrationOrderSchema } from '../model/messages/live-migration.ts';
 import { type Assignment, serviceStopSchema } from '../model/messages/messages.ts';
 import { closeLockSchema } from '../model/messages/update-locks.ts';
@@ -57,6 +58,7 @@ const storedAssignmentsList = z.array(
     isRollback: z.optional(z.literal(true)),
     isFallback: z.optional(z.literal(true)),
     knownVolumes: z.optional(knownVolumesSchema),
+    backup: z.optional(backupOrdersSchema),
     closeLock: z.optional(closeLockSchema),
     stop: z.optional(serviceStopSchema),
   }),
@@ -82,6 +84,7 @@ const storedAssignmentsSchema = z.object({
 
 export function writeStoredAssignments(stored: StoredAssignments): string {
   const write = ({
+    backup,
     closeLock,
     displaces,
     id,
@@ -108,6 +111,7 @@ export function writeStoredAssignments(stored: StoredAssignments): string {
     isFallback,
     closeLock,
     knownVolumes,
+    backup,
     stop,
   });
   const { assignments, leaving } = stored;

@@ -29,7 +29,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     args: 1,
     artifacts: 1,
     autoscale: 1,
-    backup: 1,
+    backup: ({ backup }) => (backup === 'none' ? 2 : 1),
     blobs: 1,
     capabilities: 1,
     cgroupns: 1,
@@ -112,7 +112,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     uts: 1,
     variant: 1,
     variants: 1,
-    volumes: 1,
+    volumes: ({ volumes }) => (volumes.some(({ backup }) => backup === 'none') ? 2 : 1),
     workingDir: 1,
   };
 

@@ -235,6 +235,11 @@ export class Orchestrator {
     return this.#context.viewContext(nowMs, this.#queue.refusals);
   }
 
+  /** The root's time at the latest input. */
+  get referenceMs(): number {
+    return this.#context.referenceClock.nowMs;
+  }
+
   /**
    * Returns the view of a service's users, or null if the service does not exist or is not
    * self-organising.

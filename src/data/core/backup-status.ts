@@ -5,7 +5,7 @@
  *    that is ahead can neither keep a copy young nor postpone a deadline.
  */
 import { CLOCK_SKEW_MAX_MS, isClockSet } from '../../core/base/clock-history.ts';
-import type { BackupStatus } from '../../core/model/messages/volume-ids.ts';
+import type { BackupStatus, ReportedBackup } from '../../core/model/messages/volume-ids.ts';
 import type { DataRecord } from './data-table.ts';
 
 const PAST_TIMES = ['snapshotAtMs', 'copiedAtMs', 'verifiedAtMs', 'deadlineFromMs'] as const;
@@ -22,21 +22,32 @@ export function noteFutureTimes(record: DataRecord, nowMs: number): DataRecord['
   return futureTimes.length > 0 ? futureTimes : undefined;
 }
 
-export function correctedBackupOf({ backup, futureTimes }: DataRecord): BackupStatus | undefined {
-  if (!backup || !futureTimes) return backup;
+/** The report, corrected by what this orchestrator knows about clocks and about the store. */
+export function correctedBackupOf(record: DataRecord): ReportedBackup | undefined {
+  const { backup, futureTimes = [] } = record;
+  if (!backup || (futureTimes.length === 0 && !isCopyLost(record))) return backup;
   const corrected = { ...backup };
   for (const { claimedMs, seenMs } of futureTimes) {
     for (const field of PAST_TIMES) if (backup[field] === claimedMs) corrected[field] = seenMs;
     if (backup.deadlineFromMs === claimedMs && corrected.overdueAtMs !== undefined)
       corrected.overdueAtMs -= claimedMs - seenMs;
   }
-  return corrected;
+  if (!isCopyLost(record)) return corrected;
+  return { ...corrected, copiedAtMs: undefined, obstacle: backup.obstacle ?? COPY_LOST };
+}
+
+export const COPY_LOST = 'the backup store no longer has its copy';
+
+export function isCopyLost({ backup, lostCopyAtMs }: DataRecord): boolean {
+  return lostCopyAtMs !== undefined && lostCopyAtMs === backup?.stored?.atMs;
 }
 
 /** Merges the records of a volume on several nodes, so that a good backup hides no bad one. */
 export function worstBackupOf(records: readonly DataRecord[]): BackupStatus | undefined {
-  const all = records.map(correctedBackupOf);
-  if (all.length < 2 || !all.some(Boolean)) return all[0];
+  const reported = records.map(correctedBackupOf);
+  if (!reported.some(Boolean)) return undefined;
+  const wanted = reported.filter((one) => one?.exemption !== 'none' && one?.exemption !== 'cache');
+  const all = wanted.length > 0 ? wanted : reported;
   const deadlines = all.flatMap((one) => one?.overdueAtMs ?? []);
   const worst: BackupStatus = {
     overdueAtMs: deadlines.length > 0 ? Math.min(...deadlines) : undefined,

@@ -44,6 +44,8 @@ export interface DataRecord extends Omit<VolumeReport, 'id' | 'state'> {
   readonly isAbandoned?: true | undefined;
   /** The other names that have had the data, or that a person has given it to. */
   readonly aliases?: readonly string[] | undefined;
+  /** The `atMs` of the copy in `backup.stored`, if its store no longer has it. */
+  readonly lostCopyAtMs?: number | undefined;
   /** The times in `backup` that were in the future, and when each was first reported. */
   readonly futureTimes?:
     | readonly { readonly claimedMs: number; readonly seenMs: number }[]

@@ -30,7 +30,7 @@ test('small changes are not reported until they add up', () => {
 test('missing volumes and host folders without a backup are not scanned', () => {
   const host = { ...data, name: 'db/host-folders' };
   expect(new SizeTracker().findDue([host, { ...data, state: 'missing' }], 0)).toBeUndefined();
-  expect(new SizeTracker().findDue([{ ...host, backup: {} }], 0)).toBeDefined();
+  expect(new SizeTracker().findDue([{ ...host, backup: { overdueAtMs: 1 } }], 0)).toBeDefined();
 });
 
 test('a restart of the node does not erase the recorded size', () => {

@@ -27,7 +27,8 @@ export class SizeTracker {
   /** A host folder may be a whole file server, so it is scanned only if backups read it anyway. */
   findDue(reports: readonly VolumeReport[], nowMs: number): VolumeReport | undefined {
     const wanted = reports.filter(
-      ({ backup, name, state }) => state !== 'missing' && (backup || !isHostFolders(name)),
+      ({ backup, name, state }) =>
+        state !== 'missing' && (backup?.overdueAtMs !== undefined || !isHostFolders(name)),
     );
     const ids = new Set(wanted.map(({ id }) => id));
     for (const id of this.#sizes.keys()) if (!ids.has(id)) this.#sizes.delete(id);

@@ -15,6 +15,7 @@ import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { worstBackupOf } from './backup-status.ts';
 import { type DataRecord, hasId, pathOfNode } from './data-table.ts';
 import { changeKnownData, childrenToldOf } from './known-data.ts';
+import { DataUsers, protectionOf, worstProtectionOf } from './protection.ts';
 import {
   hasVolumes,
   instancesUsing,
@@ -116,7 +117,8 @@ export function servicesOf(state: OrchestratorState, owner: string): readonly Se
 }
 
 /** One row for each copy of a volume. The host folders of a copy share a row. */
-export function volumeViews(state: OrchestratorState): VolumeView[] {
+export function volumeViews(state: OrchestratorState, referenceMs = 0): VolumeView[] {
+  const users = new DataUsers(state);
   const rows = new Map(
     state.volumes.all().map((one) => [`${one.name} ${one.child} ${one.replica}`, one]),
   );
@@ -125,12 +127,19 @@ export function volumeViews(state: OrchestratorState): VolumeView[] {
   return [...rows.values()].map((record) => {
     const { child, createdAtMs, name } = record;
     const [instance = null, ...otherInstances] = takeUsers(state, record, listed);
+    const application = users.applicationOf(record);
+    const protections = state.volumes
+      .at(record.owner, child)
+      .filter((one) => one.name === name)
+      .map((one) => protectionOf(one, referenceMs, users.ordersFor(one)));
     return {
       name,
       child,
       instance,
       ...(otherInstances.length > 0 && { otherInstances }),
       createdAtMs,
+      ...(application !== undefined && { application }),
+      protection: worstProtectionOf(protections),
       ...describeData(state, record),
     };
   });

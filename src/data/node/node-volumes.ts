@@ -41,7 +41,7 @@ export class NodeVolumes {
   #isMeasuring = false;
   #isListing = false;
   #isListDue = false;
-  findBackupStatus: (volume: string) => BackupReport | undefined = () => undefined;
+  findBackupStatus: (report: VolumeReport) => BackupReport | undefined = () => undefined;
 
   constructor(components: NodeVolumesComponents) {
     this.#components = components;
@@ -50,6 +50,11 @@ export class NodeVolumes {
   /** Call `refresh` after `files.replace`. */
   get files(): VolumeFiles {
     return must(this.#components.folders.files, 'volumes with files');
+  }
+
+  /** The volumes as they were last reported. */
+  get reported(): readonly VolumeReport[] {
+    return this.#reports;
   }
 
   /** The volumes as they are on the disk now. */
@@ -65,7 +70,7 @@ export class NodeVolumes {
     while (this.#isListDue) {
       this.#isListDue = false;
       const reports = (await this.list()).map((report) => {
-        const backup = this.findBackupStatus(report.name);
+        const backup = this.findBackupStatus(report);
         const sizeBytes = this.#sizes.sizeOf(report);
         return {
           ...report,

@@ -235,7 +235,7 @@ export class OrchestratorBackend {
   }
 
   volumes(): readonly VolumeView[] {
-    return volumeViews(this.#state);
+    return volumeViews(this.#state, this.#components.driver.core.referenceMs);
   }
 
   deleteVolume(owner: string, name: string, sender?: Sender): Promise<RequestOutcome> {

@@ -95,7 +95,6 @@ async function expectData(text: string): Promise<void> {
 
 async function takeSnapshot(): Promise<string> {
   const output = await tendril('volume snapshot till');
-  expect(output).not.toContain('not copied');
   return /snapshot (\w{8}) of/.exec(output)?.[1] ?? '';
 }
 
@@ -220,7 +219,7 @@ cp -a /run/backup-store .; head -c 1M /dev/urandom >${PLAIN}/large
 cat /dev/zero >backup-store/.filler || true`);
   const countCopies = async () => (await tendril('volume snapshots till')).split('store').length;
   const copies = await countCopies();
-  expect(await tendril('volume snapshot till')).toMatch(/not copied.*store is full/);
+  await expect(tendril('volume snapshot till')).rejects.toThrow(/store is full.*will\s+retry/s);
   expect(await countCopies()).toBe(copies);
   await sh('rm backup-store/.filler');
   await waitFor('the node retries', async () => (await countCopies()) > copies);
@@ -297,7 +296,7 @@ test.each([HOST, PLAIN])(
     cleanUp(`umount '${path}/usb disk'`);
     await sh(`mount --mkdir -t tmpfs nested '${path}/usb disk'`);
     await write('saved');
-    expect.soft(await tendril('volume snapshot till')).toContain('usb disk is another file system');
+    await expect(tendril('volume snapshot till')).rejects.toThrow(/lacks\s+files.*usb\s+disk/s);
     await write('current');
     await expect(tendril('volume restore till --yes')).rejects.toThrow(/unmount\s+\S+usb\s+disk/);
     await expectData('current');

@@ -4,7 +4,6 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { BackupStatus } from '../../../src/core/model/messages/volume-ids.ts';
 import type { ListedSnapshot } from '../../../src/features/backups/core/snapshot.ts';
 import { startDeployment } from '../../rig/deployment.ts';
 import { boot, setClock } from '../../rig/fake-clocks.ts';
@@ -154,10 +153,7 @@ test('so does a member that keeps its data in a host folder', OPTIONS, async () 
       }),
       manifestOf('Service', 'till', { runtime: 'process', command: ['sleep', '1d'], volumes }),
     ];
-    const manifest = manifestOf('Application', 'shop', {
-      backup: { hostFolders: true },
-      resources,
-    });
+    const manifest = manifestOf('Application', 'shop', { resources });
     const words = '--context root apply -f - --wait'.split(' ');
     await succeeds(fleet.cliWithInput(JSON.stringify(manifest), ...words));
   };
@@ -171,8 +167,6 @@ test('so does a member that keeps its data in a host folder', OPTIONS, async () 
   const hasStopped = async () => (await fleet.api('ulm').instances()).length === 1;
   await fleet.until('the database has stopped', hasStopped, BOUND_MS);
   expect(await snapshotHostFolders()).toEqual([source]);
-  await apply({ mounts: [] });
-  expect(await snapshotHostFolders()).toEqual([]);
 });
 
 test('a restore names a missing volume that is newer than its snapshot', OPTIONS, async () => {
@@ -195,49 +189,25 @@ test('a restore names a missing volume that is newer than its snapshot', OPTIONS
   expect(stderr).toContain('cache is not in the snapshot; if it is missing, run tendril volume');
 });
 
-test('a node reports the schedule that it has lost with a member', OPTIONS, async () => {
-  const { fleet, tendril } = await openShop();
-  const apply = (replicas: number) => {
-    const sleeper = { runtime: 'process', command: ['sleep', '1d'] };
-    const resources = [
-      manifestOf('Service', 'db', { ...sleeper, volumes }),
-      manifestOf('Service', 'till', { ...sleeper, replicas, backup: { schedule: '0 3 1 1 *' } }),
-    ];
-    const manifest = JSON.stringify(manifestOf('Application', 'shop', { resources }));
-    return succeeds(fleet.cliWithInput(manifest, ...'--context root apply -f - --wait'.split(' ')));
-  };
-  const untilBackup = (what: string, isMet: (backup: BackupStatus) => boolean) =>
-    fleet.until(
-      what,
-      async () => (await fleet.api('root').volumes()).some(({ backup }) => backup && isMet(backup)),
-      BOUND_MS,
-    );
-  await apply(1);
-  await untilBackup('the schedule is known', ({ overdueAtMs }) => overdueAtMs !== undefined);
-  await apply(0);
-  const isShown = async () => (await tendril('get volumes')).includes('unscheduled');
-  await fleet.until('the schedule is reported as lost', isShown, BOUND_MS);
-});
-
-test('an abort warns that it ends the backups, and the volume shows it', OPTIONS, async () => {
-  const { attempt, fleet, tendril } = await openShop();
-  const spec = { replicas: 'per-site' as const, volumes };
-  await fleet.apply('root', 'till', spec);
-  await tendril('restart till --wait');
-  await fleet.apply('root', 'till', {
-    ...spec,
-    command: ['sleep', '1d'],
-    update: { provenAfter: '10m' },
-    backup: { schedule: '0 3 1 1 *' },
-  });
-  const isScheduled = async () =>
-    (await fleet.api('root').volumes()).some(({ backup }) => backup?.overdueAtMs);
-  await fleet.until('the schedule is known', isScheduled, BOUND_MS);
-  expect(await tendril('get volumes')).not.toContain('unscheduled');
-  expect((await attempt('rollout abort till')).stderr).toContain('till is no longer backed up');
-  const isShown = async () => (await tendril('get volumes')).includes('unscheduled');
-  await fleet.until('the schedule is reported as lost', isShown, BOUND_MS);
-});
+test(
+  'backups/policy-outlives-versions: a release that crashes adds a schedule',
+  OPTIONS,
+  async () => {
+    const { fleet, list, tendril } = await openShop();
+    const update = { provenAfter: '2s', maxFailures: 1 };
+    const spec = { replicas: 'per-site' as const, update, volumes };
+    await fleet.apply('root', 'till', spec);
+    const hasVersion = (outcome: string) => async () =>
+      (await tendril('history till -o json')).includes(`"${outcome}"`);
+    await fleet.until('the first version has worked', hasVersion('worked'), BOUND_MS);
+    const backup = { schedule: '* * * * *' };
+    await fleet.apply('root', 'till', { ...spec, command: ['sh', '-c', 'exit 1'], backup });
+    await fleet.until('the release is rolled back', hasVersion('failed'), BOUND_MS);
+    const before = (await list('till')).length;
+    const hasMore = async () => (await list('till')).length > before + 1;
+    await fleet.until('the snapshots continue', hasMore, 2 * BOUND_MS);
+  },
+);
 
 test("apply asks about mounts and images that depend on a site's values", OPTIONS, async () => {
   const { fleet } = await openShopWithPostgresImage();
@@ -245,9 +215,9 @@ test("apply asks about mounts and images that depend on a site's values", OPTION
     fleet.cliWithInput(JSON.stringify(manifest), '--context', 'root', 'apply', '-f', '-', ...flags);
   const values = { DIR: join(fleet.directory, 'pgdata'), IMAGE: 'postgres:16' };
   await succeeds(apply(manifestOf('Site', 'ulm', { values })));
-  const projectWith = (name: string, mounts: string[], hostFolders = true) => ({
+  const projectWith = (name: string, mounts: string[]) => ({
     name: 'shop',
-    'x-tendril': { perSite: true, backup: { schedule: '0 3 1 1 *', hostFolders } },
+    'x-tendril': { perSite: true, backup: { schedule: '0 3 1 1 *' } },
     services: {
       [name]: {
         image: '$IMAGE',
@@ -266,7 +236,6 @@ test("apply asks about mounts and images that depend on a site's values", OPTION
   for (const [project, fact] of [
     [projectWith('db', [`$DIR:${POSTGRES_DATA}`]), 'would no longer see any data'],
     [projectWith('postgres', []), 'shop-postgres/image-volumes would start empty'],
-    [projectWith('db', [], false), 'The host folders of shop would no longer be backed up'],
   ] as const) {
     const { exitCode, stderr } = await apply(project);
     expect(stderr).toContain(fact);

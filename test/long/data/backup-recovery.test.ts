@@ -84,7 +84,7 @@ async function readLog(project: string): Promise<string> {
 test('each kind of folder has a size and a last copy, also in the dashboard', async () => {
   await mkdir(join(edge.directory, 'srv'));
   for (const project of PROJECTS) await apply(project, '1');
-  await untilShown('get volumes', /(.* \d+Ki +none\n){4}/);
+  await untilShown('get volumes', /(.* \d+Ki +pending\n){4}/);
   for (const project of PROJECTS) await tendril(`volume snapshot ${project}`);
   await untilShown('get volumes', /(.* \d+Ki +\d\w+\n){4}/);
   expect(await tendril('get volumes')).not.toMatch(/.{81}/);
@@ -168,6 +168,6 @@ test('a snapshot that fails its verification raises an alert, and is no good cop
       edge.node(node).directory,
     );
   await tendril('volume verify image', false);
-  await untilShown('get volumes', /image-db.* none, failing/);
+  await untilShown('get volumes', /image-db.* none, unprotected/);
   await untilShown('status', /application image failed a backup verification at ulm/);
 }, 600_000);

@@ -66,7 +66,7 @@ test('an offline site follows its schedule, and snapshots undo an update and out
   const copied = await findSnapshot('local,store');
 
   await query('insert into sales values (2) returning id');
-  await apply('2', { beforeUpdate: true }, '--yes'); // this ends the schedule
+  await apply('2', { beforeUpdate: true }); // the schedule returns to the default
   await query('drop table sales; select 1');
   await tendril(`volume restore shop ${await findSnapshot('before-update')} --yes`);
   expect(await query('select count(*) from sales')).toBe('2');

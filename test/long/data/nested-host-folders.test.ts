@@ -79,6 +79,12 @@ async function openShop(tillFolder: 'plain' | 'disk' | 'link') {
       expect(exitCode, stderr).toBe(0);
       return stderr;
     },
+    /** Takes a snapshot that lacks a folder, and returns the error. */
+    async snapshotInPart(name: string) {
+      const { exitCode, stderr } = await attempt(`volume snapshot ${name}`);
+      expect([exitCode, stderr]).toEqual([1, expect.stringContaining('lacks files of')]);
+      return stderr;
+    },
     apply(name: string, services: object, backup = {}) {
       const settings = { perSite: true, backup: { hostFolders: true, ...backup } };
       const project = JSON.stringify({ name, 'x-tendril': settings, services });
@@ -118,7 +124,9 @@ async function removeOuterMember(tillFolder: 'plain' | 'disk') {
   const till = serviceOn(shop.inner, shop.side);
   const backup = { schedule: '0 3 1 1 *', restoreIfMissing: { maxAge: '3d' } };
   await shop.apply('shop', { till, files: serviceOn(shop.outer) }, backup);
-  await shop.tendril('volume snapshot shop');
+  await (tillFolder === 'disk'
+    ? shop.snapshotInPart('shop')
+    : shop.tendril('volume snapshot shop'));
   await shop.apply('shop', { till }, backup);
   await shop.untilRunning(1);
   return shop;
@@ -139,13 +147,13 @@ test('a host folder is restored after the member around it is removed', async ()
 });
 
 test('a folder on its own disk is not emptied, and gets its own backups', async () => {
-  const { inner, sales, tendril, warningsOf } = await removeOuterMember('disk');
+  const { inner, sales, snapshotInPart, tendril, warningsOf } = await removeOuterMember('disk');
   expect(await warningsOf(RESTORE)).toContain(
     `${inner} is not in the snapshot, and keeps its data`,
   );
   expect(await readFile(sales, 'utf8')).toBe('saved');
 
-  await tendril('volume snapshot shop');
+  await snapshotInPart('shop');
   await writeFile(sales, 'damaged');
   await tendril(RESTORE);
   expect(await readFile(sales, 'utf8')).toBe('saved');
@@ -168,7 +176,7 @@ test('an automatic restore of one folder does not start a service without its ot
 test('a restore does not make a bare mount point count as the data', async () => {
   const shop = await openShop('disk');
   await shop.apply('shop', { till: serviceOn(shop.inner), files: serviceOn(shop.outer) });
-  expect(await shop.warningsOf('volume snapshot shop')).toContain('is another file system');
+  expect(await shop.snapshotInPart('shop')).toContain('another file system');
   await shop.tendril('stop shop');
   await shop.untilRunning(0);
   shop.unmount();
@@ -182,7 +190,7 @@ test('a restore does not make a bare mount point count as the data', async () =>
 test('on a replacement box, a member whose disk was left out waits for accept-loss', async () => {
   const shop = await openShop('disk');
   await shop.apply('shop', { till: serviceOn(shop.inner), files: serviceOn(shop.outer) });
-  await shop.tendril('volume snapshot shop');
+  await shop.snapshotInPart('shop');
   await shop.replaceBox();
   await shop.untilMissing('shop-till/host-folders');
   await shop.fleet.until('the restore runs', () => shop.warningsOf(RESTORE), BOUND_MS);
@@ -209,9 +217,9 @@ test('a replacement box gets back plain nested folders, even an empty one', asyn
 });
 
 test('a snapshot and a restore name an inner folder that is a link', async () => {
-  const { apply, inner, outer, warningsOf } = await openShop('link');
+  const { apply, inner, outer, snapshotInPart, warningsOf } = await openShop('link');
   await apply('shop', { till: serviceOn(inner), files: serviceOn(outer) });
-  expect(await warningsOf('volume snapshot shop')).toContain(`${inner} is behind a symbolic link`);
+  expect(await snapshotInPart('shop')).toContain(`${inner} is behind a symbolic link`);
   expect(await warningsOf(RESTORE)).toContain(`${inner} is not in the snapshot`);
 });
 
@@ -255,7 +263,7 @@ test('another application still sees an inner folder that it only reads', async 
 test('a restore does not empty a folder that has left its own disk since', async () => {
   const shop = await openShop('disk');
   await shop.apply('shop', { till: serviceOn(shop.inner), files: serviceOn(shop.outer) });
-  await shop.tendril('volume snapshot shop');
+  await shop.snapshotInPart('shop');
   await shop.tendril('stop shop');
   await shop.untilRunning(0);
   shop.unmount();
@@ -283,7 +291,7 @@ test("a restore does not make another application's bare mount point count as it
   const shop = await openShop('disk');
   await shop.apply('shop', { till: serviceOn(shop.inner) });
   await shop.apply('files', { files: serviceOn(shop.outer) });
-  await shop.tendril('volume snapshot files');
+  await shop.snapshotInPart('files');
   await shop.tendril('stop shop');
   await shop.untilRunning(1);
   shop.unmount();

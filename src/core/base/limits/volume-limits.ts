@@ -53,6 +53,8 @@ export const volumeLimits = {
   formerVolumeHolders: 1_024,
   /** Length of the reason for a failed backup. Protects the log, which has one for each volume. */
   backupProblemLength: 256,
+  /** Schedules, or exempt data, in the backup policy of an application. Protects its messages. */
+  backupOrderItems: 1_024,
   /** The largest `backup.keep`. Protects the disk of a node, and the size of listings. */
   keptSnapshots: 500,
   /**

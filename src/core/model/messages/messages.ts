@@ -39,6 +39,7 @@ import { storedSpecSchema, writeSpec } from '../spec/stored-spec.ts';
 import { variantNameSchema } from '../spec/variant-schema.ts';
 import { traceContextSchema } from '../trace.ts';
 import { identifierCheck } from '../views/identifier.ts';
+import { backupOrdersSchema } from './backup-orders.ts';
 import { diskQuotasSchema } from './disk-quotas.ts';
 import { handoverOrderSchema } from './handover.ts';
 import { inventoryPartSchema } from './inventory.ts';
@@ -301,6 +302,8 @@ export const assignmentSchema = z.strictObject({
   migration: z.optional(migrationOrderSchema),
   /** The volumes of this service that the child has reported before. Absent if there are none. */
   knownVolumes: z.optional(knownVolumesSchema),
+  /** The backup policy of the service's application. It takes precedence over `spec`. */
+  backup: z.optional(backupOrdersSchema),
 });
 /** An assignment as the parent sends it, whose spec may still have variants. */
 export type SentAssignment = z.output<typeof assignmentSchema>;

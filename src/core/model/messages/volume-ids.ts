@@ -23,14 +23,9 @@ export const backupStatusSchema = z.strictObject({
   snapshotAtMs: z.optional(z.number()),
   copiedAtMs: z.optional(z.number()),
   verifiedAtMs: z.optional(z.number()),
-  /**
-   * The backup is overdue unless the node reports a newer one by then. Absent without a schedule.
-   */
+  /** The backup is overdue unless the node reports a newer one by then. */
   overdueAtMs: z.optional(z.number()),
-  /**
-   * When the last complete backup was taken, or else when the schedule began. Without
-   * `overdueAtMs`, the volume is still in use but has lost its schedule.
-   */
+  /** When the data was last known to have a complete backup, or else when its schedule began. */
   deadlineFromMs: z.optional(z.number()),
   /** Why the latest verification has failed. */
   verifyProblem: z.optional(boundedString(limits.backupProblemLength)),
@@ -38,6 +33,30 @@ export const backupStatusSchema = z.strictObject({
   problem: z.optional(boundedString(limits.backupProblemLength)),
 });
 export type BackupStatus = z.output<typeof backupStatusSchema>;
+
+/** The newest copy in a store, whose orchestrator checks that it is still there. */
+const storedCopySchema = z.strictObject({
+  /** The node's name for the application. */
+  application: boundedString(200).check(z.regex(/^[a-z0-9._-]+$/)),
+  id: z.string().check(z.regex(/^[0-9a-f]{64}$/)),
+  /** How many orchestrators have passed the copy on. */
+  depth: z.int().check(z.minimum(0)),
+  /** When it was sent, which tells a copy from the one that has replaced it. */
+  atMs: z.int().check(z.minimum(1)),
+});
+
+/** What a node adds to the status, for `protectionOf`. */
+const reportedBackupSchema = z.strictObject({
+  ...backupStatusSchema.shape,
+  /** Why the data needs no copy. With `local`, a person has chosen snapshots without copies. */
+  exemption: z.optional(z.enum(['none', 'cache', 'local'])),
+  /** What keeps the data from being backed up, and will not pass by itself. */
+  obstacle: z.optional(boundedString(limits.backupProblemLength)),
+  /** The limits of the default policy apply. */
+  isDefault: z.optional(z.literal(true)),
+  stored: z.optional(storedCopySchema),
+});
+export type ReportedBackup = z.output<typeof reportedBackupSchema>;
 
 /** The paths in its instances at which data was last mounted. */
 const pathsSchema = z.array(boundedString(limits.dataPathLength)).check(maxItems(limits.dataPaths));
@@ -62,7 +81,7 @@ const volumeReportSchema = z.strictObject({
   ),
   /** The disk space that the files took when they were last measured. */
   sizeBytes: z.optional(z.int().check(z.minimum(0))),
-  backup: z.optional(backupStatusSchema),
+  backup: z.optional(reportedBackupSchema),
   /** Present if the node has a snapshot from before an update. */
   beforeUpdate: z.optional(
     z.strictObject({

@@ -22,12 +22,12 @@ export type CopyDestination = (typeof COPY_DESTINATIONS)[number];
 const cron = boundedString(128).check(z.minLength(1));
 
 /** The backup settings that apply to a whole application (docs/how-to/backups.md). */
-export const sharedBackupSchema = z.strictObject({
-  /** When the node takes a snapshot, as in crontab(5). */
+const sharedSettingsSchema = z.strictObject({
+  /** When the node takes a snapshot, as in crontab(5). Defaults to every night. */
   schedule: z.optional(cron),
   /** When the node restores the latest snapshot into a scratch folder, to check it. */
   verify: z.optional(cron),
-  /** The time zone of both schedules. Defaults to UTC. */
+  /** The time zone of both schedules. Defaults to that of the Site, or else UTC. */
   timeZone: z.optional(boundedString(64).check(z.minLength(1))),
   /** How many snapshots of each trigger are kept. Defaults to 7. */
   keep: z.optional(z.int().check(z.minimum(1), z.maximum(limits.keptSnapshots))),
@@ -35,20 +35,34 @@ export const sharedBackupSchema = z.strictObject({
   copyTo: z.optional(z.array(z.enum(COPY_DESTINATIONS)).check(maxItems(COPY_DESTINATIONS.length))),
   /** Takes a local snapshot before a new version starts. */
   beforeUpdate: z.optional(z.boolean()),
-  /** Includes the host folders that the services write to. */
+  /** With false, host folders are left out. With true, those on a file server are included. */
   hostFolders: z.optional(z.boolean()),
   /** Restores the latest backup if all data is missing, unless it is older than `maxAge`. */
   restoreIfMissing: z.optional(z.strictObject({ maxAge: durationSchema })),
 });
 
-export const backupSchema = z.strictObject({
-  ...sharedBackupSchema.shape,
+const settingsSchema = z.strictObject({
+  ...sharedSettingsSchema.shape,
   /** Runs in the instance before a snapshot, for example to write a dump into a volume. */
   command: z.optional(words.check(z.minLength(1, 'specify the program to run'))),
   /** With false, the service keeps running during the last pass of a snapshot. */
   freeze: z.optional(z.boolean()),
 });
-export type BackupSettings = z.output<typeof backupSchema>;
+export type BackupSettings = z.output<typeof settingsSchema>;
+
+/** Ends the backups of an application, a service or a volume. */
+export const NO_BACKUP = 'none';
+
+/** For a mapping, the errors are those of its fields. */
+function orNone<Settings extends z.ZodMiniType>(settings: Settings) {
+  return z.union([settings, z.literal(NO_BACKUP)], {
+    error: ({ input }) =>
+      typeof input === 'object' ? undefined : `expected backup settings, or ${NO_BACKUP}`,
+  });
+}
+
+export const sharedBackupSchema = orNone(sharedSettingsSchema);
+export const backupSchema = orNone(settingsSchema);
 
 const volumeSchema = z.strictObject({
   name: shortName,
@@ -77,7 +91,7 @@ const volumeSchema = z.strictObject({
   cache: z.optional(z.boolean()),
   /** A folder artifact whose files a new volume starts with. */
   seed: z.optional(fullNameSchema),
-  /** The same as `backup` in the service, because all of its volumes are snapshotted together. */
+  /** Settings count as those of the service. `none` applies only to this volume. */
   backup: z.optional(backupSchema),
 });
 export type DeclaredVolume = z.output<typeof volumeSchema>;

@@ -11,6 +11,8 @@ export const ALERT_TYPES = [
   'NodeWarning',
   'SiteTraffic', // the link has used most of its monthly budget
   'NodeTraffic',
+  'DataUnprotected', // for a cause that does not pass by itself
+  'DataEmptied',
   'BackupOverdue',
   'BackupVerifyFailed',
   'OrchestratorBackupFailed',

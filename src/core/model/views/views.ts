@@ -273,6 +273,18 @@ export const tokenViewSchema = z.strictObject({
 });
 export type TokenView = z.output<typeof tokenViewSchema>;
 
+const protectionSchema = z.strictObject({
+  /**
+   * - `backed-up`: the data can be restored from another machine.
+   * - `pending`: its first backup is not due yet.
+   * - `unprotected`: it has no current copy on another machine, for the `reason`.
+   * - `none` and `cache`: a person has declared that it needs no copy.
+   */
+  state: z.enum(['unprotected', 'pending', 'backed-up', 'none', 'cache']),
+  reason: z.optional(z.string()),
+});
+export type Protection = z.output<typeof protectionSchema>;
+
 export const volumeViewSchema = z.strictObject({
   /**
    * The volume's name, such as `db/data`. In a cluster, a volume of the parent's service `db` is
@@ -299,7 +311,11 @@ export const volumeViewSchema = z.strictObject({
   problem: z.optional(z.enum(['missing', 'loss-accepted', 'unknown'])),
   /** Absent until it has been measured. If several nodes of a cluster have one, the largest. */
   sizeBytes: z.optional(z.number()),
-  /** Absent if the volume is not backed up. If several nodes of a cluster have one, the worst. */
+  /** The application, or else the service, that mounts the volume. Absent if there is none. */
+  application: z.optional(identifierSchema),
+  /** If several nodes of a cluster have the volume, the worst. */
+  protection: z.optional(protectionSchema),
+  /** Absent until the node has reported it. If several nodes of a cluster have one, the worst. */
   backup: z.optional(backupStatusSchema),
   /** Present if a node has a snapshot from before an update of this application or service. */
   beforeUpdate: z.optional(

@@ -4,6 +4,7 @@
  * (state/unique-versions), so a long list can be split at any version.
  */
 
+import { backupOrdersFor } from '../../../data/core/backup-orders.ts';
 import { knownVolumesOf } from '../../../data/core/known-data.ts';
 import { isReturning } from '../../../services/conditions/core/excuses.ts';
 import { withPortsOfChild } from '../../../services/connections/core/serving-ports.ts';
@@ -64,6 +65,7 @@ export function assignmentFor(
   const old = replacedInstances(state, instance).find(({ child }) => child === instance.child);
   const isNear = isCluster && instance.avoid === null && old?.id === instance.replaces;
   const knownVolumes = knownVolumesOf(state, instance);
+  const backup = backupOrdersFor(state, instance);
   const stop = stopOf(service);
   return {
     id: instance.id,
@@ -78,6 +80,7 @@ export function assignmentFor(
     ...(!isCluster && isRestoring(state, service, instance) && { isRollback: true as const }),
     ...(!isCluster && mayFindNewerData(state, service, instance) && { isFallback: true as const }),
     ...(knownVolumes && { knownVolumes }),
+    ...(backup && { backup }),
     ...(stop && { stop }),
     ...(instance.lockClosings && { closeLock: closeLockOf(instance) }),
     ...(instance.migration && { migration: instance.migration }),

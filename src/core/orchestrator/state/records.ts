@@ -8,6 +8,7 @@ import type { LockClosing } from '../../../services/update-locks/core/closings.t
 import type { ClockHistory } from '../../base/clock-history.ts';
 import type { CountChange } from '../../model/autoscale.ts';
 import type { LabelChanges } from '../../model/labels.ts';
+import type { BackupOrders } from '../../model/messages/backup-orders.ts';
 import type { LinkSettings } from '../../model/messages/link-settings.ts';
 import type { MigrationOrder, MigrationReport } from '../../model/messages/live-migration.ts';
 import type { ChildRecord } from '../../model/messages/membership.ts';
@@ -165,6 +166,8 @@ export interface ServiceRecord {
    * `SentAssignment.knownVolumes`).
    */
   knownVolumes?: readonly KnownVolume[] | undefined;
+  /** The backup policy of its application, as last declared here or sent by the parent. */
+  backup?: BackupOrders | undefined;
   /**
    * The oldest generation that had a placed instance in the backup that was restored. The log knows
    * where the data of that program is, but a later one may have created data anywhere.

@@ -181,8 +181,9 @@ export class OrchestratorState {
   readonly #successors = new Map<string, Set<string>>();
   readonly #byChild = new Map<string, Set<InstanceRecord>>();
   readonly #countByNamespace = new Map<string, number>();
-  /** Dropped whenever a secret changes, so that its order cannot depend on the history. */
+  /** Dropped whenever a secret or a Site changes, so that no order depends on the history. */
   #secretsByProvided: Map<string, Set<ResourceRecord>> | undefined;
+  #sitesByChild: Map<string, Set<ResourceRecord>> | undefined;
 
   constructor(hash: Hash) {
     this.hash = hash;
@@ -208,6 +209,16 @@ export class OrchestratorState {
     return [...(this.#resources.get(kind)?.values() ?? [])];
   }
 
+  /** The Sites of a child and of the sites below it. */
+  sitesAt(child: string): ResourceRecord[] {
+    if (!this.#sitesByChild) {
+      this.#sitesByChild = new Map();
+      for (const site of this.resourcesOf('Site'))
+        addTo(this.#sitesByChild, site.name.split('/', 1).join(), site);
+    }
+    return [...(this.#sitesByChild.get(child) ?? [])];
+  }
+
   /** The secrets that services get under this name, in the order of `resourcesOf`. */
   secretsProviding(name: string): ResourceRecord[] {
     if (!this.#secretsByProvided) {
@@ -228,11 +239,13 @@ export class OrchestratorState {
     const ofKind = this.#resources.get(record.kind) ?? new Map<string, ResourceRecord>();
     this.#resources.set(record.kind, ofKind.set(record.name, record));
     if (record.kind === 'Secret') this.#secretsByProvided = undefined;
+    if (record.kind === 'Site') this.#sitesByChild = undefined;
   }
 
   removeResource(kind: string, name: string): void {
     this.#resources.get(kind)?.delete(name);
     if (kind === 'Secret') this.#secretsByProvided = undefined;
+    if (kind === 'Site') this.#sitesByChild = undefined;
   }
 
   /** Instances of a service, oldest first. */
@@ -539,7 +552,7 @@ export class OrchestratorState {
     for (const map of [...maps, ...indexes, this.remembered, this.#resources]) map.clear();
     this.#byAssignment.clear();
     this.#countByNamespace.clear();
-    this.#secretsByProvided = undefined;
+    this.#secretsByProvided = this.#sitesByChild = undefined;
     this.#byApplication.clear();
     this.#serviceOfAssignment.clear();
     this.#moving.clear();

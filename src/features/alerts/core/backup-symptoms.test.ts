@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { BackupStatus } from '../../../core/model/messages/volume-ids.ts';
+import type { ReportedBackup } from '../../../core/model/messages/volume-ids.ts';
 import { type TestOrchestrator, web } from '../../../core/orchestrator/testing/site.ts';
 import { volumeViews } from '../../../data/core/volume-requests.ts';
 import { TestTree } from '../../../services/sites/core/testing/tree.ts';
@@ -23,13 +23,14 @@ function shop(path = 'ulm') {
   const volumes = ['a', 'b'].map((name) => ({ name, path: name }));
   root.request(web({ replicas: 'per-site', volumes }, 'db'));
   tree.pass(10_000);
-  const report = (backup: BackupStatus) => {
+  const report = (backup: ReportedBackup, more = {}) => {
     const owner = `db.${path.split('/').length}`;
     const reports = volumes.map(({ name }) => ({
       name: `${owner}/${name}`,
       id: name.repeat(16),
       state: 'present' as const,
       backup,
+      ...more,
     }));
     site.report('box', [], [], { volumes: reports });
     tree.pass(20_000);
@@ -79,21 +80,52 @@ test('a failed verification raises an alert until one succeeds', () => {
   expect(alertsOf(root)).toEqual([]);
 });
 
-test.each(['ulm', 'south/ulm'])('alerts/schedule-in-effect: %s has lost the schedule', (path) => {
-  const { backUp, report, root, tree } = shop(path);
+const protectionAt = ({ core }: TestOrchestrator) =>
+  volumeViews(core.state, core.referenceMs)[0]?.protection;
+
+test('unprotected data has one alert, until a person chooses a policy or none', () => {
+  const { report, root, tree } = shop();
   const volumes = ['a', 'b'].map((name) => ({ name, path: name }));
-  const alertsAfter = (status: BackupStatus) => {
-    report(status);
-    tree.pass(12 * MINUTE_MS);
-    return alertsOf(root);
+  const declare = (backup?: unknown) => {
+    root.request(web({ replicas: 'per-site', volumes, backup }, 'db'));
+    tree.pass(2 * MINUTE_MS);
+    return [protectionAt(root)?.state, ...alertsOf(root)];
   };
-  const unscheduled = { snapshotAtMs: root.nowMs, deadlineFromMs: root.nowMs };
-  expect(alertsAfter(unscheduled)).toEqual([]);
-  root.request(web({ replicas: 'per-site', volumes, backup: { schedule: '0 3 * * *' } }, 'db'));
-  // The service no longer uses this volume on its node.
-  expect(alertsAfter({ snapshotAtMs: root.nowMs })).toEqual([]);
-  expect(alertsAfter(unscheduled)).toEqual([`application db has an overdue backup at ${path}`]);
-  backUp(root.nowMs);
+  expect(protectionAt(root)).toEqual({ state: 'pending' });
+  report({ obstacle: 'too large', isDefault: true, overdueAtMs: root.nowMs + 60 * MINUTE_MS });
+  expect(protectionAt(root)).toEqual({ state: 'unprotected', reason: 'too large' });
+  tree.cut('ulm');
+  const unprotected = ['unprotected', 'application db has unprotected data at ulm'];
+  expect(declare({ keep: 3 })).toEqual(unprotected);
+  expect(declare('none')).toEqual(['none']);
+  expect(declare()).toEqual(unprotected);
+  expect(declare({ schedule: '0 1 * * *' })).toEqual(['pending']);
+});
+
+test.each(['ulm', 'south/ulm'])(
+  'backups/copy-is-elsewhere: the store loses a copy of %s',
+  (path) => {
+    const { report, root, site, tree } = shop(path);
+    const stored = { application: 'db.1', id: 'c'.repeat(64), depth: 1, atMs: 5 };
+    report({ copiedAtMs: root.nowMs, stored });
+    expect(protectionAt(root)).toEqual({ state: 'backed-up' });
+    const [child = ''] = path.split('/');
+    root.request({ type: 'noteCopy', child, id: stored.id, atMs: 5, isLost: true });
+    expect(protectionAt(root)?.reason).toBe('the backup store no longer has its copy');
+    expect(volumeViews(root.core.state)[0]?.backup?.copiedAtMs).toBeUndefined();
+    tree.pass(5_000);
+    const [assignment] = site.told.get('box')?.values() ?? [];
+    expect(assignment?.backup?.[0]?.order.lostCopies).toBeGreaterThan(0);
+    report({ copiedAtMs: root.nowMs, stored: { ...stored, atMs: 6 } });
+    expect(protectionAt(root)).toEqual({ state: 'backed-up' });
+  },
+);
+
+test('a host folder that was found empty raises an alert until its node clears the flag', () => {
+  const { report, root, tree } = shop();
+  report({}, { wasEmptied: true });
+  expect(alertsOf(root)).toEqual(['application db has started with an emptied host folder at ulm']);
+  report({});
   tree.pass(2 * MINUTE_MS);
   expect(alertsOf(root)).toEqual([]);
 });

@@ -58,6 +58,8 @@ export const PROBLEM_TYPES: Readonly<Record<AlertType, ProblemType>> = {
   NodeWarning: { ...machine, kind: 'node', severity: 'warning', predicate: 'needs attention' },
   SiteTraffic: { ...traffic, kind: 'site' },
   NodeTraffic: { ...traffic, kind: 'node' },
+  DataUnprotected: { ...backup, predicate: 'has unprotected data' },
+  DataEmptied: { ...backup, predicate: 'has started with an emptied host folder' },
   BackupOverdue: { ...backup, predicate: 'has an overdue backup' },
   BackupVerifyFailed: { ...backup, predicate: 'failed a backup verification' },
   GitSyncFailed: {
@@ -99,7 +101,7 @@ export function isMachine(type: AlertType): boolean {
 
 /** Whether this orchestrator finds the problem in its own volume records, wherever the data is. */
 export function isInVolumeRecords({ level, type }: Omit<ProblemSubject, 'name'>): boolean {
-  return level >= 0 && (type === 'BackupOverdue' || type === 'BackupVerifyFailed');
+  return level >= 0 && /^(?:Backup|Data)/.test(type);
 }
 
 /**

@@ -9,4 +9,6 @@ export const backupCli: CliFeature = {
       load: () => import('./volume.ts'),
     },
   ],
+  statusPart: async (client, context) =>
+    (await import('../../../data/cli/unprotected.ts')).readUnprotected(client, context),
 };

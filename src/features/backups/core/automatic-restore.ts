@@ -11,6 +11,8 @@ import { formatDuration } from '../../../core/base/duration.ts';
 import { ok, type Result, refused } from '../../../core/base/result.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { applicationOfUser } from '../../../data/core/application-data.ts';
+import { backupOrderAt } from '../../../data/core/backup-orders.ts';
+import { findExemption } from '../../../data/core/backup-settings.ts';
 import { hasId } from '../../../data/core/data-table.ts';
 import { findAbsent } from '../../../data/core/known-data.ts';
 import { isFinished, movesOf } from '../../../services/volume-moves/core/records.ts';
@@ -36,23 +38,23 @@ export interface MissingData {
 /** The own nodes that lack all data of an application that allows automatic restores. */
 export function listMissingData(state: OrchestratorState): MissingData[] {
   const allowing = listMembers(state).filter(
-    (one) => !one.service.deleting && policyOf([one]).restoreMaxAgeMs,
+    (one) => !one.service.deleting && backupOrderAt(one.service, '').restoreMaxAgeMs,
   );
   return [...new Set(allowing.map(applicationOfUser))].flatMap((application) => {
     const { holders, layout, members } = locateData(state, application);
     // Until a move has finished, its other node may have newer data than any backup.
     const moving = movesOf(state).flatMap((move) => (isFinished(move) ? [] : move.data.owners));
     if (members.some(({ owner }) => moving.includes(owner))) return [];
-    const { hostFolders, restoreMaxAgeMs: maxAgeMs = 0 } = policyOf(members);
-    const hostVolumes = (hostFolders && layout.hostVolumes) || [];
-    const names = [...layout.volumes, ...hostVolumes.map(({ name }) => name)];
+    const policy = policyOf(members.map(({ service }) => backupOrderAt(service, '')));
+    const { restoreMaxAgeMs: maxAgeMs = 0 } = policy;
+    const names = [...layout.volumes, ...(layout.hostVolumes ?? []).map(({ name }) => name)];
     const isSingleCopy = hasSingleCopy({ members });
     const isOnlyChild = state.children.size === 1;
     return (isOnlyChild ? [...state.children.keys()] : holders).flatMap((node) => {
       if (state.children.get(node)?.record.kind !== 'node') return [];
       const records = state.volumes
         .recordsAt(node)
-        .filter((one) => hasId(one) && names.includes(one.name));
+        .filter((one) => hasId(one) && names.includes(one.name) && !findExemption(policy, one));
       const isNewSite = records.length === 0;
       const isMissing = isNewSite
         ? isOnlyChild && members.some(({ service }) => findAbsent(state, service).size > 0)

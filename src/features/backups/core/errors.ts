@@ -11,6 +11,11 @@ export const BACKUP_ERRORS = {
     message: 'The backup store is full',
     hint: 'Free up space, change siteQuota or retain in the BackupStore, or delete copies: tendril volume forget NAME ID.',
   },
+  backup_allowance_used: {
+    status: 429,
+    message: 'The copy is too large for a default backup',
+    hint: 'Set backup.schedule to copy it anyway, or raise monthlyBudget in the Site.',
+  },
   backup_store_refused: {
     status: 502,
     message: 'The storage for backups refused the request',

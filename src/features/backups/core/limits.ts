@@ -7,6 +7,10 @@ export const backupLimits = {
   listedSnapshots: 5_000,
   /** How long a snapshot may freeze an application. Protects the application's users. */
   freezeMs: 120_000,
+  /** The same for a snapshot that nobody has asked for. */
+  defaultFreezeMs: 10_000,
+  /** What default copies may send in a month over a link without a budget. Protects LTE plans. */
+  monthlyAllowanceBytes: 200_000_000,
   /** How long `backup.command` may run. Protects the next snapshots from a command that hangs. */
   backupCommandMs: 3_600_000,
   /** Snapshots, restores and verifications that a node remembers. Protects its memory. */

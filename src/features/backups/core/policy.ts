@@ -1,11 +1,14 @@
 /** The backup policy of an application, and what it means for its snapshots. */
 import { CLOCK_SKEW_MAX_MS, isClockSet } from '../../../core/base/clock-history.ts';
-import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import type { BackupSettings, CopyDestination } from '../../../core/model/spec/volume.ts';
-import { backupSettingsOf } from '../../../data/core/backup-settings.ts';
+import type { BackupOrder } from '../../../core/model/messages/backup-orders.ts';
+import type { Assignment } from '../../../core/model/messages/messages.ts';
+import type { CopyDestination } from '../../../core/model/spec/volume.ts';
+import { dataUserOf } from '../../../data/core/application-data.ts';
+import { isChosen, readBackupOrder } from '../../../data/core/backup-settings.ts';
 import type { ListedSnapshot, VolumeSnapshot } from './snapshot.ts';
 
 const DEFAULT_KEEP = 7;
+const NIGHTLY = '0 3 * * *';
 /** No clock reaches this. A forged `order` above it would leave no room for later snapshots. */
 const ORDER_MAX = 2 ** 52;
 
@@ -14,44 +17,51 @@ export interface BackupSchedule {
   readonly timeZone: string;
 }
 
-export interface BackupPolicy {
+/** The defaults, with the fields that an order sets. */
+export interface BackupPolicy extends BackupOrder {
   readonly schedules: Readonly<Record<'snapshot' | 'verify', readonly BackupSchedule[]>>;
   readonly keep: number;
-  readonly copyTo: readonly CopyDestination[];
-  readonly beforeUpdate: boolean;
-  readonly hostFolders: boolean;
-  /** The strictest `restoreIfMissing.maxAge`. Undefined if only an operator may restore. */
-  readonly restoreMaxAgeMs: number | undefined;
+  readonly copyTo: CopyDestination[];
+  /** Nobody has asked for these backups, so they must do no harm (backups/default-is-harmless). */
+  readonly isDefault: boolean;
+}
+
+export function orderOf(assignment: Assignment): BackupOrder {
+  const { backup } = assignment;
+  return backup ? (backup[0]?.order ?? {}) : readBackupOrder([dataUserOf(assignment)]);
 }
 
 /**
- * Merges the settings of an application's services, so that each gets at least what it asks for.
+ * The members of an application all have the same order. A standalone service with the name of the
+ * application has its own, and then each gets at least what it asks for.
  */
-export function policyOf(members: readonly { readonly spec: ServiceSpec }[]): BackupPolicy {
-  const all = members.flatMap(({ spec }) => backupSettingsOf(spec));
-  const schedulesIn = (field: 'schedule' | 'verify') =>
-    all.flatMap(({ [field]: cron, timeZone = 'UTC' }) => (cron ? { cron, timeZone } : []));
-  // An application can have the name of a standalone service, whose defaults it must not lower.
-  const standalone = members.flatMap(({ spec }) =>
-    spec.application ? [] : backupSettingsOf(spec),
-  );
-  const retentions = (standalone.length > 0 ? [all, standalone] : [all]).map(retentionOf);
-  const maxAges = all.flatMap(({ restoreIfMissing }) => restoreIfMissing?.maxAge ?? []);
+export function policyOf(orders: readonly BackupOrder[]): BackupPolicy {
+  const all = orders.length > 0 ? orders : [{}];
+  const distinct = <Item>(items: readonly Item[]) => [
+    ...new Map(items.map((item) => [JSON.stringify(item), item])).values(),
+  ];
+  const schedulesIn = (field: 'schedule' | 'verify', defaults: BackupOrder['schedule'] = []) =>
+    distinct(
+      all.flatMap(({ [field]: schedules = defaults, timeZone: zone = 'UTC' }) =>
+        schedules.map(({ cron, timeZone = zone }) => ({ cron, timeZone })),
+      ),
+    );
+  const maxAges = all.flatMap(({ restoreMaxAgeMs }) => restoreMaxAgeMs ?? []);
   return {
-    schedules: { snapshot: schedulesIn('schedule'), verify: schedulesIn('verify') },
-    keep: Math.max(...retentions.map(({ keep }) => keep)),
-    copyTo: [...new Set(retentions.flatMap(({ copyTo }) => copyTo))],
+    schedules: {
+      snapshot: schedulesIn('schedule', [{ cron: NIGHTLY }]),
+      verify: schedulesIn('verify'),
+    },
+    keep: Math.max(...all.map(({ keep = DEFAULT_KEEP }) => keep)),
+    copyTo: distinct(all.flatMap(({ copyTo }) => copyTo ?? 'store')),
+    isDefault: !all.some(isChosen),
     beforeUpdate: all.some(({ beforeUpdate }) => beforeUpdate),
-    hostFolders: all.some(({ hostFolders }) => hostFolders),
+    hostFolders: all.find(({ hostFolders }) => hostFolders)?.hostFolders,
     restoreMaxAgeMs: maxAges.length > 0 ? Math.min(...maxAges) : undefined,
-  };
-}
-
-function retentionOf(settings: readonly BackupSettings[]): Pick<BackupPolicy, 'copyTo' | 'keep'> {
-  const copyTo = settings.flatMap((one) => (one.copyTo ? [one.copyTo] : []));
-  return {
-    keep: Math.max(0, ...settings.flatMap(({ keep }) => keep ?? [])) || DEFAULT_KEEP,
-    copyTo: copyTo.length > 0 ? copyTo.flat() : ['store'],
+    none: distinct(all.flatMap(({ none = [] }) => none)),
+    cache: distinct(all.flatMap(({ cache = [] }) => cache)),
+    monthlyBudget: all.find(({ monthlyBudget }) => monthlyBudget)?.monthlyBudget,
+    ...(all.every(({ hostFolders }) => hostFolders === false) && { hostFolders: false }),
   };
 }
 
@@ -109,8 +119,6 @@ export function continueOrder(
 interface Retention {
   readonly isReady: boolean;
   readonly keep: number;
-  /** The volumes and host folders of the members on the node, whose settings `keep` reflects. */
-  readonly folders: readonly string[];
 }
 
 /**
@@ -119,17 +127,12 @@ interface Retention {
  */
 export function findExpired<T extends VolumeSnapshot>(
   snapshots: readonly T[],
-  { folders, isReady, keep }: Retention,
+  { isReady, keep }: Retention,
 ): T[] {
   const counts = new Map<string, number>();
   return sortNewestFirst(snapshots).filter((one) => {
     const count = (counts.get(one.trigger) ?? 0) + 1;
     counts.set(one.trigger, count);
-    // A member that has no instance at the moment may have asked for more.
-    const isMemberAbsent = [...one.volumes, ...one.hostFolders].some(
-      (name) => !folders.includes(name),
-    );
-    const kept = isMemberAbsent ? Math.max(keep, one.keep) : keep;
-    return count > kept && (isReady || one.trigger !== 'before-restore');
+    return count > keep && (isReady || one.trigger !== 'before-restore');
   });
 }

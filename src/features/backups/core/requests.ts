@@ -1,13 +1,28 @@
-/** The request that authorises and audits each access to an application's data. */
+/** The requests that authorise each access to an application's data, and record lost copies. */
 
 import { hostAccessOf } from '../../../core/access/host-access.ts';
 import type { Permission } from '../../../core/access/permissions.ts';
 import { scopeOfVolume } from '../../../core/access/scopes.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { ok } from '../../../core/base/result.ts';
-import type { RequestDefinitions } from '../../../core/orchestrator/requests/definition.ts';
+import {
+  notAudited,
+  type RequestDefinitions,
+} from '../../../core/orchestrator/requests/definition.ts';
+import { changeBackupOrders } from '../../../data/core/backup-orders.ts';
 import { locateData } from './locate.ts';
 import type { JobAction } from './node-calls.ts';
+
+export type BackupRequest = AccessVolumes | NoteCopy;
+
+/** The store lacks the copy that a child has reported, or has it again. */
+interface NoteCopy {
+  readonly type: 'noteCopy';
+  readonly child: string;
+  readonly id: string;
+  readonly atMs: number;
+  readonly isLost: boolean;
+}
 
 export interface AccessVolumes {
   readonly type: 'accessVolumes';
@@ -30,7 +45,25 @@ function listPermissions(action: AccessVolumes['action']): Permission[] {
   return permissions;
 }
 
-export const BACKUP_REQUESTS: RequestDefinitions<AccessVolumes> = {
+export const BACKUP_REQUESTS: RequestDefinitions<BackupRequest> = {
+  noteCopy: {
+    since: 2,
+    needs: () => [['system.write']],
+    audit: notAudited,
+    quota: null,
+    createsIn: null,
+    apply(state, { atMs, child, id, isLost }, changes) {
+      changeBackupOrders(state, state.instancesOn(child), changes, () => {
+        for (const record of state.volumes.recordsAt(child)) {
+          if (record.backup?.stored?.id !== id) continue;
+          state.volumes.update(record, { lostCopyAtMs: isLost ? atMs : undefined });
+          const message = `the backup store has lost its copy from ${child}`;
+          if (isLost) changes.event(`volume/${record.name}`, message, 'warning');
+        }
+      });
+      return ok({ effect: 'changed', name: child });
+    },
+  },
   accessVolumes: {
     since: 1,
     needs: ({ action, name }) =>

@@ -45,7 +45,7 @@ test('a volume without a backup has a size, and a scan writes no access time', a
   const list = async () => (await edge.cli('--context', 'root', 'get', 'volumes')).stdout;
   await edge.until(
     'the size arrives',
-    async () => /till.a .* \d+Ki +none/.test(await list()),
+    async () => /till.a .* \d+Ki +pending/.test(await list()),
     60_000,
   );
   shell(

@@ -1,45 +1,62 @@
-/** Backups on a node. Their code loads when an assignment has a backup policy, or for a call. */
+/** Backups on a node. Their code loads when the node has data, or for a call. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from '../../../core/base/assert.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
-import { backupSettingsOf } from '../../../data/core/backup-settings.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
 import type { NodeFeature } from '../../../server/worker/node-feature.ts';
+import { isStoreOnLeader } from '../core/copies/store-place.ts';
+import { orderOf } from '../core/policy.ts';
 import { copiesOnNode } from './copies/agent.ts';
 import type { NodeBackups } from './node-backups.ts';
 
 const CHECK_MS = 20_000;
+const NEW_DATA_MS = 50;
 
 export const backupsOnNode: NodeFeature = {
-  create({ clock, features, logger }, { machine, profile }) {
+  create({ clock, features, logger, role }, { machine, profile }) {
     const { openCopies } = features.get(copiesOnNode);
     const directory = join(machine.directory, 'backups');
     let agent: AgentDriver | undefined;
     let backups: Promise<NodeBackups> | undefined;
+    let loaded: NodeBackups | undefined;
     let cancelTimer = () => {};
+    /** The ids of the data that has been reported. */
+    const seen = new Set<string>();
+    const isStoreLocal = () =>
+      role.type === 'replica' &&
+      (role.driver.core.leads || role.driver.core.state.replicas.size < 2) &&
+      isStoreOnLeader(role.driver.core.state, Boolean(profile.parent));
     const load = () => {
-      const components = { agent: must(agent, 'the agent'), clock, logger, openCopies };
-      backups ??= import('./node-backups.ts').then(
-        ({ NodeBackups }) => new NodeBackups(components, { directory, node: profile.name }),
-      );
+      const components = {
+        agent: must(agent, 'the agent'),
+        clock,
+        isStoreLocal,
+        logger,
+        openCopies,
+      };
+      backups ??= import('./node-backups.ts').then(({ NodeBackups }) => {
+        loaded = new NodeBackups(components, { directory, node: profile.name });
+        return loaded;
+      });
       return backups;
     };
-    const settings = () =>
-      agent?.core.assignments.flatMap(({ spec }) => backupSettingsOf(spec)) ?? [];
+    const checkIn = (ms: number) => {
+      cancelTimer();
+      cancelTimer = clock.startTimer(ms, check);
+    };
     const check = () => {
-      cancelTimer = clock.startTimer(CHECK_MS, check);
-      if (!backups && settings().length === 0 && !existsSync(directory)) return;
+      checkIn(CHECK_MS);
+      if (!backups && seen.size === 0) return;
       load()
-        .then((loaded) => loaded.check())
+        .then((one) => one.check())
         .catch((error: unknown) => logDefect(logger, error, 'checking backups'));
     };
     const loadForUpdate = async (assignment: Assignment) =>
-      settings().some(({ beforeUpdate }) => beforeUpdate)
-        ? (await load()).findUpdateSnapshots(assignment)
-        : null;
+      orderOf(assignment).beforeUpdate ? (await load()).findUpdateSnapshots(assignment) : null;
+    let isRunning = false;
     const hook: InstanceHook = {
       async stage(request, declared) {
         await (await loadForUpdate(declared))?.stage(declared.id);
@@ -51,16 +68,25 @@ export const backupsOnNode: NodeFeature = {
       },
       async restore() {
         if (existsSync(directory)) await (await load()).open();
-        cancelTimer = clock.startTimer(CHECK_MS, check);
+        isRunning = true;
+        checkIn(CHECK_MS);
       },
     };
     return {
       agentCreated(created) {
         agent = created;
+        created.volumes.findBackupStatus = (data) => {
+          const status = loaded?.findStatus(data);
+          // `apply --wait` should learn whether new data is protected.
+          if (!status && !seen.has(data.id) && isRunning) checkIn(NEW_DATA_MS);
+          seen.add(data.id);
+          return status;
+        };
       },
       createInstanceHooks: ({ home }) => (home.uid === machine.uid ? [hook] : []),
       loadCallHandlers: async () => (await import('./call-handlers.ts')).createBackupHandlers(load),
       async stop() {
+        isRunning = false;
         cancelTimer();
         (await backups)?.stop();
       },

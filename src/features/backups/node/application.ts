@@ -3,12 +3,14 @@
 import { createHash } from 'node:crypto';
 import { realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { listMountPoints, requireResponsive } from '../../../adapters/native/host-folder-probe.ts';
+import { requireResponsive } from '../../../adapters/native/host-folder-probe.ts';
 import { SerialQueue } from '../../../async/serial-queue.ts';
+import { levelOf } from '../../../core/base/ids.ts';
 import { CodedError } from '../../../core/model/errors.ts';
+import type { BackupOrder } from '../../../core/model/messages/backup-orders.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import { expectsHostFolders, type VolumeReport } from '../../../core/model/messages/volume-ids.ts';
-import { isOnInnerMount, overlaps } from '../../../core/model/spec/host-folders.ts';
+import { overlaps } from '../../../core/model/spec/host-folders.ts';
 import { programOf } from '../../../core/model/spec/spec-change.ts';
 import { HOST_FOLDERS } from '../../../core/model/spec/volume.ts';
 import {
@@ -17,21 +19,27 @@ import {
   dataUserOf,
   foldersOfApplication,
 } from '../../../data/core/application-data.ts';
+import { findExemption } from '../../../data/core/backup-settings.ts';
 import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Logger } from '../../../ports/logger.ts';
 import { backupLimits } from '../core/limits.ts';
-import { type BackupPolicy, isBackup, policyOf } from '../core/policy.ts';
+import { type BackupPolicy, orderOf, policyOf } from '../core/policy.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
 import { findUndoPoint } from '../core/undo-points.ts';
 import type { SnapshotCopies } from '../ports/snapshot-copies.ts';
 import type { LocalSnapshots } from './local-snapshots.ts';
+import { type DataSurvey, folderOf, surveyData } from './survey.ts';
+
+const MAX_FOLDERS = backupLimits.snapshotFolders;
 
 export interface BackupComponents {
   readonly agent: AgentDriver;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly openCopies: () => Promise<SnapshotCopies>;
+  /** Whether the copies for the store would stay on this machine. */
+  readonly isStoreLocal: () => boolean;
   /** Aborts when tendril stops. */
   readonly signal: AbortSignal;
 }
@@ -43,6 +51,7 @@ export class LocalApplication {
   readonly node: string;
   readonly #queue = new SerialQueue();
   #queued = 0;
+  #dataNames: ReadonlySet<string>;
 
   constructor(
     components: BackupComponents,
@@ -52,6 +61,7 @@ export class LocalApplication {
     this.snapshots = init.snapshots;
     this.name = init.name;
     this.node = init.node;
+    this.#dataNames = new Set(init.snapshots.index.data);
   }
 
   get members(): readonly Assignment[] {
@@ -69,8 +79,40 @@ export class LocalApplication {
     return [...ids].flatMap((id) => core.assignmentsOf(id).slice(0, 1));
   }
 
+  /** The orders of the members or, while there are none, those that the last ones had. */
+  get orders(): readonly BackupOrder[] {
+    const { members, snapshots } = this;
+    if (members.length === 0) return snapshots.index.orders ?? [];
+    // The site's own applications get no orders from above, but share its clock and its link.
+    const { monthlyBudget, timeZone } = this.#findSiteOrder();
+    const site = { ...(monthlyBudget && { monthlyBudget }), ...(timeZone && { timeZone }) };
+    const orders = members.map((one) => {
+      const { lostCopies: _, ...order } = orderOf(one);
+      return JSON.stringify(levelOf(one.id) === 0 ? { ...site, ...order } : order);
+    });
+    return [...new Set(orders)].sort().map((text) => JSON.parse(text));
+  }
+
+  #findSiteOrder(): BackupOrder {
+    const inherited = this.neighbours.filter(({ id }) => levelOf(id) > 0).map(orderOf);
+    return inherited.find(({ monthlyBudget, timeZone }) => monthlyBudget ?? timeZone) ?? {};
+  }
+
   get policy(): BackupPolicy {
-    return policyOf(this.members);
+    return policyOf(this.orders);
+  }
+
+  /** Whether the data is the application's, as of the last call of `claimData`. */
+  owns({ name }: Pick<VolumeReport, 'name'>): boolean {
+    return this.#dataNames.has(name);
+  }
+
+  /** Data stays the application's while its member has no instance, until another mounts it. */
+  claimData(): void {
+    const own = listDataNames(this.members);
+    const left = this.snapshots.index.data.filter((name) => !own.includes(name));
+    const taken = left.length > 0 ? listDataNames(this.neighbours) : [];
+    this.#dataNames = new Set([...own, ...left.filter((name) => !taken.includes(name))]);
   }
 
   get folders(): DataFolders {
@@ -118,59 +160,28 @@ export class LocalApplication {
   }
 
   /**
-   * The folders that belong in a snapshot, or null if there are none yet. Rejects with
+   * The folders that belong in a snapshot, or null if there are none. Rejects with
    * `volume_missing`, because snapshots of a part of the data would displace the complete ones.
    */
-  async findData(): Promise<DataFolders | null> {
+  async findData(includesExempt = false): Promise<DataSurvey | null> {
     const { folders, members, policy } = this;
-    const names = [...folders.volumes, ...(policy.hostFolders ? members.map(hostVolumeOf) : [])];
-    const all = await this.components.agent.volumes.list();
-    const reports = all.filter(({ name }) => names.includes(name));
-    const missing = reports.find(({ state }) => state === 'missing');
+    const reports = await this.components.agent.volumes.list();
+    this.claimData();
+    const used = [...folders.volumes, ...folders.hostFolders];
+    const missing = reports.find(
+      (one) =>
+        one.state === 'missing' && used.includes(folderOf(one)) && !findExemption(policy, one),
+    );
     if (missing) throw new CodedError('volume_missing', missing.name);
     // On a replacement box, an empty host folder may exist before its data has been restored.
-    for (const expected of policy.hostFolders
-      ? members.filter(expectsHostFolders).map(hostVolumeOf)
-      : [])
-      if (!reports.some(({ name }) => name === expected))
-        throw new CodedError('volume_missing', expected);
-    const unattended = this.#findUnattended(all, await listMountPoints());
-    const merge = (own: readonly string[], others: readonly string[]) =>
-      [...own, ...others].slice(0, Math.max(own.length, backupLimits.snapshotFolders));
-    return this.keepExisting({
-      volumes: merge(
-        reports.map(({ name }) => name),
-        unattended.volumes,
-      ),
-      hostFolders: merge(policy.hostFolders ? folders.hostFolders : [], unattended.hostFolders),
-    });
-  }
-
-  /**
-   * The folders of the previous backup that belong to a member without an instance, such as one
-   * scaled to 0. They must not drop out of the backups.
-   */
-  #findUnattended(reports: readonly VolumeReport[], mountPoints: readonly string[]): DataFolders {
-    const { folders, members, policy } = this;
-    const saved = policy.hostFolders ? folders.hostFolders : [];
-    const previous = members.length > 0 ? this.snapshots.all.find(isBackup) : undefined;
-    // A host folder that a running service has stopped mounting is left out on purpose.
-    const attended = this.components.agent.core.assignments.map(hostVolumeOf);
-    const kept = reports.filter(
-      ({ name, state }) => state !== 'missing' && !attended.includes(name),
-    );
-    return {
-      volumes: (previous?.volumes ?? []).filter(
-        (name) => !folders.volumes.includes(name) && kept.some((one) => one.name === name),
-      ),
-      hostFolders: (previous?.hostFolders ?? []).filter(
-        (path) =>
-          !folders.hostFolders.includes(path) &&
-          // An outer folder would stand for a folder in use, without containing its files.
-          !saved.some((own) => isOnInnerMount(own, path, mountPoints)) &&
-          kept.some((one) => one.folders?.includes(path)),
-      ),
-    };
+    for (const name of members.filter(expectsHostFolders).map(hostVolumeOf))
+      if (!reports.some((one) => one.name === name) && !findExemption(policy, { name }))
+        throw new CodedError('volume_missing', name);
+    const survey = await surveyData(this, reports, includesExempt);
+    const existing = await this.keepExisting(survey);
+    if (existing && Object.values(existing).some(({ length }) => length > MAX_FOLDERS))
+      throw new CodedError('limit_reached', `a snapshot has at most ${MAX_FOLDERS} folders`);
+    return existing && { ...survey, ...existing };
   }
 
   /** The folders and host files that exist, without nested ones. Null if there are none. */
@@ -192,17 +203,26 @@ export class LocalApplication {
     return volumes.length + hostFolders.length > 0 ? { volumes, hostFolders } : null;
   }
 
+  findOwnDirectory(): Promise<string> {
+    return realpath(dirname(dirname(this.snapshots.directory)));
+  }
+
   /** A snapshot must neither contain nor replace the node's keys and other volumes. */
   async refuseOwnFolders(hostFolders: readonly string[]): Promise<void> {
-    const own = await realpath(dirname(dirname(this.snapshots.directory)));
+    const own = await this.findOwnDirectory();
     const path = hostFolders.find((one) => overlaps(one, own));
     if (path) throw new CodedError('conflict', `${path} overlaps the data directory of the node`);
   }
 }
 
 /** The name under which the node records the host folders of an instance. */
-export function hostVolumeOf(assignment: Assignment): string {
+function hostVolumeOf(assignment: Assignment): string {
   return `${dataUserOf(assignment).owner}/${HOST_FOLDERS}`;
+}
+
+/** The names under which the node may report the data of these members of an application. */
+export function listDataNames(members: readonly Assignment[]): string[] {
+  return [...foldersOfApplication(members.map(dataUserOf)).volumes, ...members.map(hostVolumeOf)];
 }
 
 /** Leaves out the secrets, which may have been rotated before a rollback. */

@@ -1,20 +1,27 @@
 /** Follows the backup policy of one application: takes, copies, verifies and expires snapshots. */
 import { nextStart } from '../../../adapters/cron/next-start.ts';
 import { scheduleProblem } from '../../../adapters/cron/schedule-problem.ts';
+import { detectRestic } from '../../../adapters/native/linux/restic-version.ts';
 import { KeyedQueue } from '../../../async/keyed-queue.ts';
+import { sleep } from '../../../async/sleep.ts';
 import { backOffMs } from '../../../core/base/back-off.ts';
 import { isEqual } from '../../../core/base/equal.ts';
 import { limits } from '../../../core/base/limits/limits.ts';
 import { roundBytes } from '../../../core/base/quantity.ts';
-import { CodedError } from '../../../core/model/errors.ts';
-import type { BackupStatus } from '../../../core/model/messages/volume-ids.ts';
+import { CodedError, type ErrorCode, withoutTitle } from '../../../core/model/errors.ts';
+import type { ReportedBackup, VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { COPY_DESTINATIONS, type CopyDestination } from '../../../core/model/spec/volume.ts';
+import { COPY_LOST } from '../../../data/core/backup-status.ts';
+import { backupLimits } from '../core/limits.ts';
 import { type BackupSchedule, continueOrder, findExpired, isBackup } from '../core/policy.ts';
 import type { VolumeSnapshot } from '../core/snapshot.ts';
 import { Timetable } from '../core/timetable.ts';
-import { hostVolumeOf, type LocalApplication } from './application.ts';
+import type { LocalApplication } from './application.ts';
+import { reportBackup, STORE_IS_LOCAL } from './backup-report.ts';
 import { type JobProgress, toCodedError, UNWATCHED } from './job.ts';
+import type { SnapshotIndex } from './local-snapshots.ts';
 import { verifySnapshot } from './restore.ts';
+import { type DataSurvey, surveyData } from './survey.ts';
 import { takeSnapshot } from './take-snapshot.ts';
 
 /**
@@ -24,36 +31,65 @@ const BACK_OFF_MS = {
   snapshot: [60_000, 6 * 3_600_000],
   verify: [3_600_000, 24 * 3_600_000],
   cleanup: [600_000, 6 * 3_600_000],
+  survey: [60_000, 3_600_000],
+  recheck: [60_000, 900_000],
   store: [15_000, 900_000],
   peer: [15_000, 900_000],
 } as const;
-/** Each check costs a connection, which may be metered. */
-const STORE_CHECK_MS = 6 * 3_600_000;
 type Activity = keyof typeof BACK_OFF_MS;
+
+/** These failures end by themselves, so they count only once the backup is overdue. */
+const PASSING: readonly ErrorCode[] = [
+  ...(['unreachable', 'unavailable', 'too_slow', 'not_leading', 'no_quorum'] as const),
+  ...(['conflict', 'volume_missing'] as const),
+];
+/** Each attempt at a default copy that has been refused costs a connection, which may be metered. */
+const REFUSED_COPY_MS = 6 * 3_600_000;
+/** How often the node looks at mounts and at restic, normally and while it has found a fault. */
+const SURVEY_MS = { usual: 3_600_000, faulty: 60_000 };
+const CHANGE_CHECK_MS = 100;
+const DAY_MS = 86_400_000;
 
 export class BackupRunner {
   readonly #application: LocalApplication;
   readonly #timetables = { snapshot: new Timetable(nextStart), verify: new Timetable(nextStart) };
   readonly #running = new Set<Activity>();
   readonly #failures = new Map<Activity, { count: number; retryAtMs: number; problem: string }>();
+  /** A full disk cannot store them in the index. */
+  readonly #unsavedObstacles = new Map<Activity, string>();
   readonly #uploads = new KeyedQueue();
   /** While this is above 0, no file of a repository may be deleted. */
   #uploading = 0;
   /** Gives a node that cannot write its index a deadline, too. */
-  #scheduleSeenMs: number | undefined;
-  /** What the latest scheduled snapshot lacks, which only the status can show. */
-  #warning: string | undefined;
+  readonly #startMs: number;
   #checked: { schedules: readonly BackupSchedule[]; problem: string | undefined } | undefined;
-  #storeCheckAtMs = 0;
+  #reports: readonly VolumeReport[] = [];
+  #survey: DataSurvey | undefined;
+  #surveyed = { subject: '', dueMs: 0 };
+  /** Undefined until restic has been looked for, and null once it has been found. */
+  #resticProblem: string | null | undefined;
+  /** The value of `lostCopies` at the last check of the store. */
+  #checkedLosses: number | undefined;
+  #isCopyLost = false;
+  #defaultSnapshot: AbortController | undefined;
 
   constructor(application: LocalApplication) {
     this.#application = application;
+    this.#startMs = application.referenceMs;
   }
 
-  /** Starts whatever is due. */
-  check(): void {
-    const { folders, members, policy, snapshots } = this.#application;
-    if (members.length === 0) return;
+  /** Starts whatever is due. `reports` has all data of the node. */
+  check(reports: readonly VolumeReport[]): void {
+    const { components, orders, policy, snapshots } = this.#application;
+    this.#application.claimData();
+    const own = reports.filter((one) => this.#application.owns(one));
+    this.#reports = reports;
+    if (own.length === 0 && !snapshots.index.orders) return;
+    const subject = JSON.stringify([orders, own.map(({ id, state }) => [id, state])]);
+    const isNew = subject !== this.#surveyed.subject;
+    if (isNew || components.clock.elapsedMs() > this.#surveyed.dueMs)
+      this.#attempt('survey', () => this.#look(subject, reports));
+    if (this.#resticProblem !== null) return;
     this.#followSchedule('snapshot', () => this.#takeScheduled());
     this.#followSchedule('verify', async () => {
       const latest = snapshots.all.find(isBackup);
@@ -62,74 +98,95 @@ export class BackupRunner {
     const isReady = this.#application.findUnready() === null;
     // A manual rollback takes a snapshot too, which must not displace the one that it will offer.
     const needed = snapshots.index.undoPoints.slice(-2).map(({ snapshot }) => snapshot);
-    const expired = findExpired(snapshots.all, {
-      isReady,
-      keep: policy.keep,
-      folders: [...folders.volumes, ...folders.hostFolders],
-    }).filter((one) => !needed.includes(one.id) && one !== this.#application.findUndoSnapshot());
+    const expired = findExpired(snapshots.all, { isReady, keep: policy.keep }).filter(
+      (one) => !needed.includes(one.id) && one !== this.#application.findUndoSnapshot(),
+    );
     if ((expired.length > 0 || snapshots.index.isPruneDue) && this.#uploading === 0)
       this.#attempt('cleanup', () => this.remove(expired));
     for (const to of COPY_DESTINATIONS) {
-      const next = snapshots.all.find((one) => this.#needsCopy(one, to) && !expired.includes(one));
-      if (next && policy.copyTo.includes(to))
-        this.#attempt(to, () => this.#upload(next, to, UNWATCHED));
+      const candidates = policy.copyTo.includes(to) ? snapshots.all : [];
+      const next = candidates.find((one) => this.#needsCopy(one, to) && !expired.includes(one));
+      if (next) this.#attempt(to, () => this.#upload(next, to, UNWATCHED));
       else this.#failures.delete(to);
     }
-    if (policy.copyTo.includes('store')) void this.#checkStore();
+    const { assignments } = components.agent.core;
+    const losses = Math.max(0, ...assignments.map((one) => one.backup?.[0]?.order.lostCopies ?? 0));
+    if (losses !== this.#checkedLosses && policy.copyTo.includes('store'))
+      this.#attempt('recheck', () => this.#checkStore(losses));
   }
 
-  /** A store can be lost or replaced, for example with the root's disk, and nodes are not told. */
-  async #checkStore(): Promise<void> {
-    const { components, name, snapshots } = this.#application;
-    const nowMs = components.clock.elapsedMs();
-    if (nowMs < this.#storeCheckAtMs) return;
-    this.#storeCheckAtMs = nowMs + STORE_CHECK_MS;
-    try {
-      for (const { id } of snapshots.all) {
-        if (!snapshots.index.copies[id]?.includes('store')) continue;
-        if (await (await components.openCopies()).isStored(name, id, components.signal)) return;
-        await this.#recordCopy(id, 'store', false);
-      }
-    } catch {
-      this.#storeCheckAtMs = nowMs + BACK_OFF_MS.store[1]; // the site may be offline
+  /** Stores the policy with the data, and finds out in advance what cannot be backed up. */
+  async #look(subject: string, reports: readonly VolumeReport[]): Promise<void> {
+    const { components, orders, referenceMs, snapshots } = this.#application;
+    if (this.#resticProblem !== null) {
+      const { available, detail } = await detectRestic(components.signal).catch((error) => ({
+        available: false,
+        detail: toCodedError(error).message,
+      }));
+      this.#resticProblem = available ? null : detail;
     }
+    const { data: before, orders: earlier } = snapshots.index;
+    const own = reports.filter((one) => this.#application.owns(one));
+    const data = [...new Set(own.map(({ name }) => name))];
+    const hasNewOrders = !isEqual(orders, earlier);
+    const hasNewData = data.some((name) => !before.includes(name));
+    if (hasNewOrders || hasNewData)
+      await snapshots.change((index) => {
+        index.orders = [...orders];
+        index.data = [...new Set([...before, ...data])].slice(-limits.reportedVolumes);
+        if (earlier) index.scheduledSinceMs = referenceMs;
+        // The new policy may be the remedy, so a night that has failed is repeated at once.
+        if (hasNewOrders && index.obstacles.snapshot && index.lastRunMs.snapshot)
+          index.lastRunMs.snapshot -= DAY_MS;
+        if (hasNewOrders) index.obstacles = {};
+      });
+    if (hasNewOrders) for (const one of [this.#failures, this.#unsavedObstacles]) one.clear();
+    this.#survey = await surveyData(this.#application, reports);
+    const isFaulty = this.#resticProblem !== null || this.#survey.gaps.size > 0;
+    const dueMs = components.clock.elapsedMs() + SURVEY_MS[isFaulty ? 'faulty' : 'usual'];
+    this.#surveyed = { subject, dueMs };
   }
 
-  /** Undefined without a snapshot or any schedule so far, except for requested host folders. */
-  statusOf(volume: string): BackupStatus | undefined {
-    const { folders, members, policy, snapshots } = this.#application;
-    const { copies, damaged, scheduledSinceMs, verifiedAtMs, verifyProblem } = snapshots.index;
-    const isHost = members.some((one) => hostVolumeOf(one) === volume);
-    const own = snapshots.all.filter((one) =>
-      isHost ? one.hostFolders.length > 0 : one.volumes.includes(volume),
-    );
-    const isCovered = isHost ? policy.hostFolders : folders.volumes.includes(volume);
-    const schedules = isCovered ? policy.schedules.snapshot : [];
-    const hadSchedule = scheduledSinceMs !== undefined && (isCovered || (isHost && own.length > 0));
-    if (own.length + schedules.length === 0 && !hadSchedule)
-      return isHost && isCovered ? {} : undefined;
-    const backups = own.filter((one) => isBackup(one) && !damaged.includes(one.id));
-    const complete = backups.find(({ id }) =>
-      policy.copyTo.every((to) => copies[id]?.includes(to)),
-    );
-    if (schedules.length > 0) this.#scheduleSeenMs ??= this.#application.referenceMs;
-    const sinceMs = Math.max(
-      complete?.createdAtMs ?? 0,
-      scheduledSinceMs ?? this.#scheduleSeenMs ?? 0,
-    );
+  /** Runs at each start, and when an orchestrator has found that its store lacks a copy. */
+  async #checkStore(losses: number): Promise<void> {
+    const { components, name, snapshots } = this.#application;
+    const { copies, stored } = snapshots.index;
+    const copied = snapshots.all.filter(({ id }) => copies[id]?.includes('store'));
+    const isExpired = stored && !copied.some(({ id }) => id === stored.snapshot.id);
+    for (const snapshot of isExpired ? [...copied, stored.snapshot] : copied) {
+      const store = await components.openCopies();
+      const depth = await store.findStored(name, snapshot.id, components.signal);
+      if (depth === null || snapshot.id !== stored?.snapshot.id)
+        await this.#recordCopy(snapshot, 'store', depth);
+      this.#isCopyLost ||= depth === null;
+      if (depth !== null) break;
+    }
+    this.#checkedLosses = losses;
+    if (this.#isCopyLost) this.#failures.delete('store');
+  }
+
+  statusOf(data: VolumeReport): ReportedBackup | undefined {
+    const { components, policy, snapshots } = this.#application;
+    if (!this.#application.owns(data)) return undefined;
     // The schedule follows this node's clock, but the orchestrators judge by the root's.
-    const { clockSkewMs } = this.#application.components.agent;
-    const deadlineMs = this.#timetables.snapshot.findDeadline(schedules, sinceMs + clockSkewMs);
-    return {
-      snapshotAtMs: backups[0]?.createdAtMs,
-      copiedAtMs: backups.find(({ id }) => copies[id]?.length)?.createdAtMs,
-      verifiedAtMs,
-      ...(deadlineMs !== undefined && { overdueAtMs: deadlineMs - clockSkewMs }),
-      ...((deadlineMs !== undefined || hadSchedule) && { deadlineFromMs: sinceMs }),
-      verifyProblem: isCovered ? verifyProblem : undefined,
-      problem:
-        this.#findScheduleProblem() ?? [...this.#failures.values()][0]?.problem ?? this.#warning,
-    };
+    const { clockSkewMs } = components.agent;
+    const isResending =
+      this.#isCopyLost && snapshots.all.some((one) => this.#needsCopy(one, 'store'));
+    return reportBackup(this.#application, data, {
+      survey: this.#survey,
+      obstacle:
+        this.#resticProblem ??
+        this.#findScheduleProblem() ??
+        [...this.#unsavedObstacles.values()][0] ??
+        (isResending && !snapshots.index.obstacles.store ? COPY_LOST : undefined),
+      problem: this.#findScheduleProblem() ?? [...this.#failures.values()][0]?.problem,
+      sinceMs: snapshots.index.scheduledSinceMs ?? this.#startMs,
+      findDeadline: (lastMs) => {
+        const { snapshot: timetable } = this.#timetables;
+        const deadlineMs = timetable.findDeadline(policy.schedules.snapshot, lastMs + clockSkewMs);
+        return deadlineMs === undefined ? undefined : deadlineMs - clockSkewMs;
+      },
+    });
   }
 
   /** The orchestrator checks the schedules of a manifest, but not those with a site's values. */
@@ -141,28 +198,47 @@ export class BackupRunner {
       const [first] = schedules.flatMap(
         (one) => scheduleProblem(one, components.clock.nowMs()) ?? [],
       );
-      const problem = first && `schedule: ${first.message}`.slice(0, limits.backupProblemLength);
-      this.#checked = { schedules, problem };
+      this.#checked = { schedules, problem: first && `schedule: ${first.message}` };
     }
     return this.#checked?.problem;
   }
 
   /** Takes a snapshot for an operator, and makes one attempt at each copy. */
   async snapshotNow(progress: JobProgress): Promise<void> {
-    const snapshot = await this.#take('manual', progress);
-    const { folders, node, policy } = this.#application;
-    const omitted = policy.hostFolders ? '' : folders.hostFolders.join(', ');
-    if (omitted) progress.warn(`to include ${omitted}, set backup.hostFolders: true`);
-    if (snapshot === null)
-      throw new CodedError(
-        'conflict',
-        `the application has no data on ${node} yet; on a replacement box, run tendril volume restore`,
-      );
-    this.#failures.delete('snapshot');
+    const application = this.#application;
+    const { components, node, policy } = application;
+    const { gaps, snapshot } = await application.runExclusively(async () => {
+      const folders = (await application.findData()) ?? (await application.findData(true));
+      if (folders === null) {
+        const [gap] = this.#survey?.gaps.values() ?? [];
+        const advice = 'on a replacement box, run tendril volume restore';
+        throw new CodedError(
+          'conflict',
+          gap ?? `the application has no data on ${node} yet; ${advice}`,
+        );
+      }
+      const order = { folders, progress, trigger: 'manual' } as const;
+      return { gaps: folders.gaps, snapshot: await takeSnapshot(application, order) };
+    });
+    await this.#noteOutcome('snapshot', undefined);
+    const name = `snapshot ${snapshot.id.slice(0, 8)}`;
+    const failures: CodedError[] = [];
     for (const to of policy.copyTo)
-      await this.#upload(snapshot, to, progress).catch((error: unknown) =>
-        progress.warn(`not copied to the ${to} yet; the node will retry. ${toCodedError(error)}`),
-      );
+      await this.#upload(snapshot, to, progress).catch((error: unknown) => {
+        const { code, message } = toCodedError(error);
+        const outcome = `${name} is on the node, which will retry the copy to the ${to}`;
+        failures.push(new CodedError(code, `${withoutTitle(code, message)}; ${outcome}`));
+      });
+    if (failures[0]) throw failures[0];
+    for (const [folder, gap] of gaps)
+      throw new CodedError('volume_failed', `${name} lacks files of ${folder}: ${gap}`);
+    if (isEqual(policy.copyTo, ['store']) && components.isStoreLocal())
+      progress.warn(STORE_IS_LOCAL);
+  }
+
+  /** Discards a default snapshot that is being taken (backups/default-is-harmless). */
+  giveWay(): void {
+    this.#defaultSnapshot?.abort(new CodedError('conflict', 'the snapshot gave way to a change'));
   }
 
   /** Checks a snapshot, has its copies checked where they are, and repairs damaged ones. */
@@ -202,7 +278,7 @@ export class BackupRunner {
       progress.step(`checking the copy in the ${to}`);
       if (await (await components.openCopies()).check(to, name, id, components.signal)) continue;
       progress.warn(`the copy in the ${to} was damaged or missing, so it is sent again`);
-      await this.#recordCopy(id, to, false);
+      await this.#recordCopy(snapshot, to, null);
       await this.#upload(snapshot, to, progress);
     }
   }
@@ -216,28 +292,72 @@ export class BackupRunner {
   }
 
   async #takeScheduled(): Promise<void> {
-    const warnings: string[] = [];
-    await this.#take('schedule', { ...UNWATCHED, warn: (text) => warnings.push(text) });
-    this.#warning = warnings[0]?.slice(0, limits.backupProblemLength);
+    const application = this.#application;
+    const { components, members, policy } = application;
+    const { isDefault, restoreMaxAgeMs } = policy;
+    const hasSchedule = application.orders.some(({ schedule }) => schedule);
+    const aborter = new AbortController();
+    const order = {
+      progress: UNWATCHED,
+      trigger: 'schedule',
+      signal: AbortSignal.any([aborter.signal, components.signal]),
+      freezeMs: isDefault ? backupLimits.defaultFreezeMs : backupLimits.freezeMs,
+      // An automatic restore goes by the age of the snapshot.
+      skipsUnchanged: members.length === 0 || !(hasSchedule || restoreMaxAgeMs),
+    } as const;
+    if (isDefault) void this.#giveWayToChanges(aborter);
+    try {
+      await application.runExclusively(async () => {
+        const folders = await application.findData();
+        this.#surveyed.dueMs = 0;
+        if (folders) await takeSnapshot(application, { ...order, folders });
+      });
+    } catch (error) {
+      aborter.signal.throwIfAborted();
+      // Another attempt would freeze the application again, perhaps while it has users.
+      if (isDefault && !PASSING.includes(toCodedError(error).code))
+        await application.snapshots
+          .change(({ lastRunMs }) =>
+            Object.assign(lastRunMs, { snapshot: components.clock.nowMs() }),
+          )
+          .catch(() => undefined);
+      throw error;
+    } finally {
+      aborter.abort();
+    }
   }
 
-  #take(trigger: VolumeSnapshot['trigger'], progress: JobProgress): Promise<VolumeSnapshot | null> {
-    return this.#application.runExclusively(async () => {
-      const folders = await this.#application.findData();
-      return folders && takeSnapshot(this.#application, { folders, progress, trigger });
-    });
+  /** The agent starts and stops no frozen instance, so the snapshot has to notice the wish. */
+  async #giveWayToChanges(aborter: AbortController): Promise<void> {
+    const describe = () =>
+      this.#application.members.map(({ id, isStaging, stop }) => [id, isStaging, stop?.id]).join();
+    const before = describe();
+    this.#defaultSnapshot = aborter;
+    while (!aborter.signal.aborted) {
+      if (describe() !== before) this.giveWay();
+      await sleep(this.#application.components.clock, CHANGE_CHECK_MS, aborter.signal);
+    }
   }
 
   #needsCopy(snapshot: VolumeSnapshot, to: CopyDestination): boolean {
-    const { copies, current } = this.#application.snapshots.index;
-    return (
-      isBackup(snapshot) && snapshot.repository === current && !copies[snapshot.id]?.includes(to)
-    );
+    const { components, snapshots } = this.#application;
+    const { copies, current } = snapshots.index;
+    if (!isBackup(snapshot) || snapshot.repository !== current) return false;
+    if (copies[snapshot.id]?.includes(to) || !this.#application.policy.copyTo.includes(to))
+      return false;
+    const isNothingWanted = this.#survey?.volumes.length === 0 && !this.#survey.hostFolders[0];
+    if (snapshot.trigger === 'schedule' && isNothingWanted) return false;
+    // Such a copy would only take the space of the services.
+    return !(to === 'store' && this.#isUnasked(snapshot) && components.isStoreLocal());
+  }
+
+  #isUnasked({ trigger }: VolumeSnapshot): boolean {
+    return trigger === 'schedule' && this.#application.policy.isDefault;
   }
 
   /** An upload may take hours, so only the listing of its files excludes other work. */
   #upload(snapshot: VolumeSnapshot, to: CopyDestination, progress: JobProgress): Promise<void> {
-    const { components, snapshots } = this.#application;
+    const { components, policy, snapshots } = this.#application;
     const step = `snapshot ${snapshot.id.slice(0, 8)} is on the node; copying to the ${to}`;
     const onProgress = (bytes: number, totalBytes: number) =>
       progress.step(`${step}: ${roundBytes(bytes)} of ${roundBytes(totalBytes)}`);
@@ -254,11 +374,17 @@ export class BackupRunner {
         const files = all.filter(
           ({ path }) => !path.startsWith('snapshots/') || path.endsWith(snapshot.id),
         );
+        const allowance = this.#isUnasked(snapshot) && { monthlyBudget: policy.monthlyBudget };
         const transfer = { directory, onProgress, signal: components.signal };
         const copy = { files, password, snapshot: await this.#continueOrder(snapshot, to) };
-        await (await components.openCopies()).upload(to, copy, transfer);
-        await this.#recordCopy(snapshot.id, to, true);
-        this.#failures.delete(to);
+        const store = await components.openCopies();
+        const depth = await store.upload(to, copy, {
+          ...transfer,
+          ...(allowance && { allowance }),
+        });
+        await this.#recordCopy(copy.snapshot, to, depth);
+        if (to === 'store') this.#isCopyLost = false;
+        await this.#noteOutcome(to, undefined);
       } catch (error) {
         if (toCodedError(error).code === 'snapshot_damaged')
           await snapshots.retire(snapshot.repository);
@@ -284,11 +410,31 @@ export class BackupRunner {
     return snapshots.all.find(({ id }) => id === snapshot.id) ?? snapshot;
   }
 
-  #recordCopy(id: string, to: CopyDestination, exists: boolean): Promise<void> {
-    return this.#application.snapshots.change(({ copies }) => {
+  /** `depth` is null if the destination lacks the copy. */
+  #recordCopy(snapshot: VolumeSnapshot, to: CopyDestination, depth: number | null): Promise<void> {
+    const { components, referenceMs, snapshots } = this.#application;
+    const { id, order } = snapshot;
+    return snapshots.change((index) => {
+      const { copies, stored } = index;
       const others = copies[id]?.filter((one) => one !== to) ?? [];
-      copies[id] = exists ? [...others, to] : others;
+      if (index.snapshots.some((one) => one.id === id))
+        copies[id] = depth === null ? others : [...others, to];
+      if (to !== 'store') return;
+      if (depth === null && stored?.snapshot.id === id) delete index.stored;
+      if (depth === null || order < (stored?.snapshot.order ?? 0)) return;
+      index.stored = { snapshot, depth, atMs: referenceMs + 1, isLocal: components.isStoreLocal() };
     });
+  }
+
+  /** Remembers a lasting failure across restarts, or forgets all failures of the activity. */
+  async #noteOutcome(activity: Activity, obstacle: string | undefined): Promise<void> {
+    const { snapshots } = this.#application;
+    if (obstacle === undefined) this.#failures.delete(activity);
+    this.#unsavedObstacles.delete(activity);
+    if (!isEssential(activity) || snapshots.index.obstacles[activity] === obstacle) return;
+    await snapshots
+      .change(({ obstacles }) => Object.assign(obstacles, { [activity]: obstacle }))
+      .catch(() => obstacle && this.#unsavedObstacles.set(activity, obstacle));
   }
 
   #followSchedule(activity: 'snapshot' | 'verify', run: () => Promise<unknown>): void {
@@ -320,23 +466,33 @@ export class BackupRunner {
     const { count = 0, retryAtMs = 0 } = this.#failures.get(activity) ?? {};
     if (signal.aborted || this.#running.has(activity) || clock.elapsedMs() < retryAtMs) return;
     this.#running.add(activity);
-    const failed = (error: unknown) => {
+    const failed = async (error: unknown) => {
       const { code, message } = toCodedError(error);
       // The message may contain the names of files, which only the service's users may see.
       logger.warn({ application: this.#application.name, activity, code }, 'a backup step failed');
       const [minMs, maxMs] = BACK_OFF_MS[activity];
+      const isLasting = !PASSING.includes(code) && !signal.aborted;
+      const isRefused = isLasting && activity === 'store' && this.#application.policy.isDefault;
+      const waitMs = isRefused ? REFUSED_COPY_MS : backOffMs(count, minMs, maxMs);
+      const problem = `${activity}: ${message}`;
       this.#failures.set(activity, {
         count: count + 1,
-        retryAtMs: clock.elapsedMs() + backOffMs(count, minMs, maxMs),
-        problem: `${activity}: ${message}`.slice(0, limits.backupProblemLength),
+        retryAtMs: clock.elapsedMs() + waitMs,
+        problem,
       });
+      if (isLasting) await this.#noteOutcome(activity, problem);
     };
     void work()
-      .then(() => this.#failures.delete(activity), failed)
+      .then(() => this.#noteOutcome(activity, undefined), failed)
       .then(() => {
         this.#running.delete(activity);
-        this.check();
+        this.check(this.#reports);
         return agent.volumes.refresh();
       });
   }
+}
+
+/** Whether the data has no backup while the activity fails. */
+function isEssential(activity: Activity): activity is keyof SnapshotIndex['obstacles'] {
+  return activity === 'snapshot' || activity === 'store' || activity === 'peer';
 }

@@ -10,6 +10,7 @@ import * as z from 'zod/mini';
 import { SerialQueue } from '../../../async/serial-queue.ts';
 import { parseJson } from '../../../core/base/parse-json.ts';
 import { extensible } from '../../../core/model/compatibility.ts';
+import { backupOrderSchema } from '../../../core/model/messages/backup-orders.ts';
 import { COPY_DESTINATIONS } from '../../../core/model/spec/volume.ts';
 import { replaceFile } from '../../../io/replace-file.ts';
 import { syncFileSystem } from '../../../io/sync-files.ts';
@@ -25,9 +26,28 @@ const { id: snapshotId, repository: repositoryId } = snapshotSchema.shape;
 const undoPointFields = { snapshot: snapshotId, programs: z.array(z.string()) };
 
 const indexSchema = z.object({
+  /** The latest policy, and the names of the data that it covers, which outlast the instances. */
+  orders: z.optional(z.array(backupOrderSchema)),
+  data: z._default(z.array(z.string()), () => []),
   snapshots: z._default(z.array(snapshotSchema), () => []),
   /** Where each snapshot has been copied to, by id. */
   copies: z._default(z.record(snapshotId, z.array(z.enum(COPY_DESTINATIONS))), () => ({})),
+  /** The newest copy in the store, which the node may have expired since. See `ReportedBackup`. */
+  stored: z.optional(
+    z.object({
+      snapshot: snapshotSchema,
+      depth: z.int(),
+      atMs: z.int(),
+      isLocal: z.optional(z.boolean()),
+    }),
+  ),
+  /** The digest of the files' metadata before a snapshot, and when it was last found the same. */
+  unchanged: z.optional(z.object({ snapshot: snapshotId, digest: z.string(), atMs: z.number() })),
+  /** The failures that will not pass by themselves. */
+  obstacles: z._default(
+    z.partialRecord(z.enum(['snapshot', ...COPY_DESTINATIONS]), z.string()),
+    () => ({}),
+  ),
   /** Whether the `order` of the snapshots continues that of all copies from earlier boxes. */
   continuesOrder: z.optional(z.boolean()),
   /** The repository for new snapshots. */
@@ -46,7 +66,7 @@ const indexSchema = z.object({
   /** Oldest first. */
   undoPoints: z._default(z.array(z.object(undoPointFields)), () => []),
 });
-type SnapshotIndex = z.output<typeof indexSchema>;
+export type SnapshotIndex = z.output<typeof indexSchema>;
 
 export class LocalSnapshots {
   readonly directory: string;

@@ -7,8 +7,8 @@ import { unreachable } from '../../../core/base/assert.ts';
 import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type { ByteStream } from '../../../core/model/messages/node-call.ts';
+import type { BackupReport, VolumeReport } from '../../../core/model/messages/volume-ids.ts';
 import { applicationOfUser, dataUserOf } from '../../../data/core/application-data.ts';
-import { backupSettingsOf } from '../../../data/core/backup-settings.ts';
 import { backupLimits } from '../core/limits.ts';
 import type {
   DataLayout,
@@ -18,7 +18,7 @@ import type {
   SnapshotList,
   VolumeJob,
 } from '../core/node-calls.ts';
-import { type BackupComponents, LocalApplication } from './application.ts';
+import { type BackupComponents, LocalApplication, listDataNames } from './application.ts';
 import { BackupRunner } from './backup-runner.ts';
 import { RunningJob } from './job.ts';
 import { LocalSnapshots } from './local-snapshots.ts';
@@ -52,11 +52,15 @@ export class NodeBackups {
     this.#components = { ...components, signal: this.#stopped.signal };
     this.#init = init;
     setMaxListeners(0, this.#stopped.signal);
-    components.agent.volumes.findBackupStatus = (volume) =>
-      [...this.#applications.values()].flatMap(({ runner, updates }) => {
-        const backup = runner.statusOf(volume);
-        return backup ? { backup, ...updates.report() } : [];
-      })[0];
+  }
+
+  /** Of several applications that write to a volume, one that backs it up reports. */
+  findStatus(data: VolumeReport): BackupReport | undefined {
+    const all = [...this.#applications.values()].flatMap(({ runner, updates }) => {
+      const backup = runner.statusOf(data);
+      return backup ? { backup, ...updates.report() } : [];
+    });
+    return all.find(({ backup }) => !backup.exemption) ?? all[0];
   }
 
   /** Reads what an earlier process has left. */
@@ -79,10 +83,13 @@ export class NodeBackups {
         if (isIdle()) thaw(pids);
       }
     }
-    for (const one of agent.core.assignments)
-      if (backupSettingsOf(one.spec).length > 0)
+    const { reported } = agent.volumes;
+    for (const one of agent.core.assignments) {
+      const names = listDataNames([one]);
+      if (reported.some(({ name }) => names.includes(name)))
         await this.#load(applicationOfUser(dataUserOf(one)));
-    for (const { runner } of this.#applications.values()) runner.check();
+    }
+    for (const { runner } of this.#applications.values()) runner.check(reported);
   }
 
   /** Null unless the instance's application wants a snapshot before the instance starts. */
@@ -154,6 +161,7 @@ export class NodeBackups {
     job: RunningJob,
   ): Promise<void> {
     const { application, runner } = await this.#load(layout.application);
+    runner.giveWay();
     switch (action.type) {
       case 'snapshot':
         return runner.snapshotNow(job);

@@ -3,6 +3,7 @@
 import { scheduleProblem } from '../../../adapters/cron/schedule-problem.ts';
 import { abortAfter } from '../../../async/sleep.ts';
 import type { ClientRequest, RequestRefusal } from '../../../core/model/requests.ts';
+import { readBackupOrder } from '../../../data/core/backup-settings.ts';
 import { type CallNode, callNode } from '../../../io/node-client.ts';
 import { dialChild } from '../../../server/orchestrator/dial-child.ts';
 import type { ReplicaFeature } from '../../../server/orchestrator/replica-feature.ts';
@@ -48,7 +49,9 @@ export const backupsOnReplica: ReplicaFeature = {
 
 function refuseSchedules(request: ClientRequest, nowMs: number): RequestRefusal | null {
   if (request.type !== 'applyService') return null;
-  const { snapshot: schedule, verify } = policyOf([request]).schedules;
+  const { snapshot: schedule, verify } = policyOf([
+    readBackupOrder([{ owner: request.name, spec: request.spec }]),
+  ]).schedules;
   const details = Object.entries({ schedule, verify }).flatMap(([field, schedules]) => {
     const fields = { cron: `spec.backup.${field}`, timeZone: 'spec.backup.timeZone' };
     return schedules.flatMap((one) => scheduleProblem(one, nowMs, fields) ?? []);

@@ -148,8 +148,7 @@ async function warnOfOmissions(
     else if (!name.endsWith(`/${IMAGE_VOLUMES}`))
       progress.warn(`${name} is not in the snapshot${ACCEPT_LOSS}`);
   }
-  // A replacement box has no instances yet, and therefore no policy.
-  const hasHostFolders = policy.hostFolders || snapshot.hostFolders.length > 0;
+  const hasHostFolders = policy.hostFolders !== false || snapshot.hostFolders.length > 0;
   for (const path of hasHostFolders ? [...restored.omitted, ...restored.absent] : []) {
     let effect = ACCEPT_LOSS;
     if (!isWithinAny(restored.hostFolders)(path)) {

@@ -3,8 +3,9 @@
  *
  *  - backups/one-instant: A snapshot has all folders as they were at one instant, unless a service
  *    that writes to them has opted out of being frozen.
+ *  - backups/default-is-harmless: A snapshot that nobody has asked for freezes briefly, gives way
+ *    to every change of the instances, and is skipped if the data is unchanged.
  */
-import { realpath } from 'node:fs/promises';
 import { listMountPoints } from '../../../adapters/native/host-folder-probe.ts';
 import { runInSandbox, type SandboxMount } from '../../../adapters/native/linux/data-sandbox.ts';
 import { whileFrozen } from '../../../adapters/native/linux/freeze.ts';
@@ -22,6 +23,7 @@ import type { RunningWorkload } from '../../../drivers/agent/workload-driver.ts'
 import { syncFileSystem } from '../../../io/sync-files.ts';
 import { draftPathOf } from '../../../ports/volume-folders.ts';
 import { backupLimits } from '../core/limits.ts';
+import { isBackup } from '../core/policy.ts';
 import { snapshotSchema, type VolumeSnapshot } from '../core/snapshot.ts';
 import type { LocalApplication } from './application.ts';
 import type { JobProgress } from './job.ts';
@@ -39,10 +41,18 @@ const TICK_MS = 20;
  */
 const MARK_RACY = `find /data/*/ -type f -newerct "@$1" -exec touch -cah {} + 2>/dev/null; true`;
 
+/** Every write changes the metadata of a file whose pages are clean. */
+const DIGEST = `find "$@" -printf '%p %y %i %s %T@ %C@\\0' 2>&1 | sha256sum`;
+
 export interface SnapshotOrder {
   readonly trigger: VolumeSnapshot['trigger'];
   readonly folders: DataFolders;
   readonly progress: JobProgress;
+  readonly freezeMs?: number;
+  /** Resolves with the previous backup instead, if that has the same files. */
+  readonly skipsUnchanged?: boolean;
+  /** Discards the snapshot. It must abort when tendril stops, too. */
+  readonly signal?: AbortSignal;
 }
 
 /** Runs the services' commands, and takes a snapshot. Call it within `runExclusively`. */
@@ -50,19 +60,45 @@ export async function takeSnapshot(
   application: LocalApplication,
   order: SnapshotOrder,
 ): Promise<VolumeSnapshot> {
-  const { agent, clock } = application.components;
-  const { folders, progress, trigger } = order;
+  const { agent } = application.components;
+  const { folders, progress, signal = application.components.signal, trigger } = order;
+  const { snapshots } = application;
   // An update checks while it is staged, and not again while the application is down.
   if (trigger !== 'before-update' || application.members.some(({ isStaging }) => isStaging))
-    await application.snapshots.retireIfDamaged(application.components.signal, {
-      readsData: false,
-    });
+    await snapshots.retireIfDamaged(signal, { readsData: false });
   // The update may be the fix for a command that fails.
   for (const member of trigger === 'before-update' ? [] : application.members)
-    await runCommands(application, member, progress);
+    await runCommands(agent, member, { progress, signal });
+  if (!order.skipsUnchanged) return takeInTwoPasses(application, order);
+  const mounts = await listMounts(agent, folders);
+  for (const { source } of mounts) await syncFileSystem(source);
+  const command = ['sh', '-c', DIGEST, 'sh', ...mounts.map(({ target }) => target)];
+  const digest = await runInSandbox({ command, mounts, signal });
+  const { current, damaged, unchanged } = snapshots.index;
+  const previous = snapshots.all.find(isBackup);
+  const isSame =
+    previous?.id === unchanged?.snapshot &&
+    unchanged?.digest === digest &&
+    previous?.repository === current &&
+    !damaged.includes(unchanged.snapshot);
+  const snapshot = (isSame && previous) || (await takeInTwoPasses(application, order));
+  await snapshots.change((index) => {
+    index.unchanged = { snapshot: snapshot.id, digest, atMs: application.referenceMs };
+  });
+  return snapshot;
+}
+
+function takeInTwoPasses(
+  application: LocalApplication,
+  order: SnapshotOrder,
+): Promise<VolumeSnapshot> {
+  const { agent, clock } = application.components;
+  const { folders, freezeMs: limitMs = backupLimits.freezeMs, progress } = order;
   return withSnapshotWriter(application, order, async (writer) => {
     const reason = 'a snapshot is being taken';
-    const hold = { ...folders, application: application.name, mode: 'freeze', reason } as const;
+    const { hostFolders, volumes } = folders;
+    const { name } = application;
+    const hold = { hostFolders, volumes, application: name, mode: 'freeze', reason } as const;
     progress.step('reading the last changes');
     await agent.holds.run(hold, async () => {
       const isExempt = ({ spec }: Assignment) =>
@@ -71,7 +107,7 @@ export async function takeSnapshot(
       const frozen = writers.filter((one) => !isExempt(one));
       const pids = await findMainPids(agent, frozen);
       const all = [...pids, ...(await findTaskPids(agent, agent.holds.workloadsUnder(hold)))];
-      await whileFrozen({ clock, limitMs: backupLimits.freezeMs }, all, (signal) =>
+      await whileFrozen({ clock, limitMs }, all, (signal) =>
         writer.runPass(writers.some(isExempt), signal),
       );
       // A start that was already under way ignores the hold.
@@ -92,14 +128,11 @@ export async function withSnapshotWriter<T>(
   finish: (writer: Pick<SnapshotWriter, 'commit' | 'runPass'>) => Promise<T>,
 ): Promise<T> {
   const { components, snapshots } = application;
-  const { agent, clock, signal } = components;
+  const { agent, clock } = components;
+  const { signal = components.signal } = order;
   order.progress.step('reading the volumes');
-  const mounts: SandboxMount[] = [];
-  for (const name of [...order.folders.volumes, ...order.folders.hostFolders]) {
-    const source = name.startsWith('/') ? name : await agent.volumes.files.locate(name);
-    mounts.push({ source, target: `/data/${draftPathOf(name)}` });
-  }
-  const omittedMounts = await findOmissions(application, order, mounts);
+  const mounts = await listMounts(agent, order.folders);
+  const omittedMounts = await findOmittedMounts(application, order.folders);
   const id = await snapshots.ensureCurrent(signal);
   const repository = await snapshots.openRepository(id);
   const writer = new SnapshotWriter(application, repository, {
@@ -107,6 +140,7 @@ export async function withSnapshotWriter<T>(
     id,
     mounts,
     omittedMounts,
+    signal,
   });
   const before = await repository.listFiles().catch(() => null);
   try {
@@ -115,34 +149,35 @@ export async function withSnapshotWriter<T>(
     if (clock.elapsedMs() - startMs > SLOW_PASS_MS) await writer.runPass(true);
     return await finish(writer);
   } catch (error) {
-    if (writer.isCommitted || signal.aborted) throw error;
+    if (writer.isCommitted || components.signal.aborted) throw error;
     if (before) await repository.revertTo(before);
+    signal.throwIfAborted();
     await snapshots.retireIfDamaged(signal, { readsData: true });
     throw error;
   }
 }
 
-/**
- * Warns about the data that the sandbox cannot see, and returns the mount points inside the host
- * folders. A restore could not tell those from empty folders, whereas it does recognise links.
- */
-async function findOmissions(
+async function listMounts(agent: AgentDriver, folders: DataFolders): Promise<SandboxMount[]> {
+  const mounts: SandboxMount[] = [];
+  for (const name of [...folders.volumes, ...folders.hostFolders]) {
+    const source = name.startsWith('/') ? name : await agent.volumes.files.locate(name);
+    mounts.push({ source, target: `/data/${draftPathOf(name)}` });
+  }
+  return mounts;
+}
+
+/** A restore could not tell the mount points inside the host folders from empty folders. */
+async function findOmittedMounts(
   application: LocalApplication,
-  { folders: { hostFolders }, progress }: SnapshotOrder,
-  mounts: readonly SandboxMount[],
+  { hostFolders }: DataFolders,
 ): Promise<string[]> {
   const isInside = (path: string, outers: readonly string[]) =>
     outers.some((outer) => path.startsWith(`${outer}/`));
-  const sources = mounts.map(({ source }) => source);
-  const points = [...new Set(await listMountPoints())].filter((one) => isInside(one, sources));
-  for (const point of points) progress.warn(`${point} is another file system, and is left out`);
+  const points = [...new Set(await listMountPoints())].filter((one) => isInside(one, hostFolders));
   const inUse = application.folders.hostFolders;
-  for (const path of inUse.filter((one) => isInside(one, hostFolders)))
-    if ((await realpath(path).catch(() => path)) !== path)
-      progress.warn(`${path} is behind a symbolic link, and is left out`);
   const isInUse = (point: string) => Number(inUse.some((path) => isWithin(path, point)));
   return points
-    .filter((point) => isInside(point, hostFolders) && !isInside(point, points))
+    .filter((point) => !isInside(point, points))
     .filter((point) => snapshotSchema.shape.omittedMounts.safeParse([point]).success)
     .sort((a, b) => isInUse(b) - isInUse(a))
     .slice(0, backupLimits.snapshotFolders);
@@ -153,6 +188,7 @@ interface WriterInit extends SnapshotOrder {
   readonly id: string;
   readonly mounts: readonly SandboxMount[];
   readonly omittedMounts: readonly string[];
+  readonly signal: AbortSignal;
 }
 
 class SnapshotWriter {
@@ -175,7 +211,7 @@ class SnapshotWriter {
     const { components, node: host } = this.#application;
     const { clock } = components;
     const { mounts } = this.#init;
-    const signal = limit ? AbortSignal.any([limit, components.signal]) : components.signal;
+    const signal = limit ? AbortSignal.any([limit, this.#init.signal]) : this.#init.signal;
     if (this.#passStartMs !== undefined) await this.#runOnData(MARK_RACY, signal);
     if (isLive) {
       await sleep(clock, TICK_MS);
@@ -190,19 +226,22 @@ class SnapshotWriter {
   }
 
   async commit(): Promise<VolumeSnapshot> {
-    const { components, name, node, policy, snapshots } = this.#application;
-    const { folders, id, omittedMounts, progress, trigger } = this.#init;
+    const { members, name, node, policy, snapshots } = this.#application;
+    const { folders, id, omittedMounts, progress, signal, trigger } = this.#init;
     const createdAtMs = this.#application.referenceMs;
-    const size = await this.#runOnData(`${MARK_RACY}; du -sk /data; true`, components.signal);
+    const size = await this.#runOnData(`${MARK_RACY}; du -sk /data; true`, signal);
+    const lastOrder = snapshots.all[0]?.order;
     const snapshot = snapshotSchema.parse({
       id: this.#latest,
       repository: id,
       application: name,
-      ...folders,
+      volumes: folders.volumes,
+      hostFolders: folders.hostFolders,
       ...(omittedMounts.length > 0 && { omittedMounts }),
       node,
       createdAtMs,
-      order: Math.max(createdAtMs, (snapshots.all[0]?.order ?? 0) + 1),
+      // The application may have moved on to another node, whose snapshots must stay the latest.
+      order: Math.max(members.length === 0 && lastOrder ? 0 : createdAtMs, (lastOrder ?? 0) + 1),
       trigger,
       keep: policy.keep,
       sizeBytes: 1024 * (Number.parseInt(size, 10) || 0),
@@ -252,9 +291,9 @@ export async function findTaskPids(
 }
 
 async function runCommands(
-  { components: { agent, signal: stopped } }: LocalApplication,
+  agent: AgentDriver,
   member: Assignment,
-  progress: JobProgress,
+  { progress, signal: stopped }: { readonly progress: JobProgress; readonly signal: AbortSignal },
 ): Promise<void> {
   const { id, isStaging, spec } = member;
   for (const { command } of isStaging ? [] : backupSettingsOf(spec)) {

@@ -55,6 +55,12 @@ export class UpdateSnapshots {
         });
         void this.#application.components.agent.volumes.refresh();
       } catch (error) {
+        // A restart migrates no data, and may be what frees a full disk.
+        const starting = this.#application.members.filter(
+          ({ id, isStaging }) => isStaging || id === instance,
+        );
+        if (programs.length > 0 && starting.every((one) => programs.includes(digestProgram(one))))
+          return;
         const { code, details, message } = toCodedError(error);
         const what = `${withoutTitle(code, message)} (in the snapshot for backup.beforeUpdate)`;
         throw new CodedError(code, what.trimStart(), details, error);

@@ -9,6 +9,8 @@ export interface CopyTransfer {
   /** The restic repository on this node. */
   readonly directory: string;
   readonly signal: AbortSignal;
+  /** Set for an upload that counts against the allowance of default copies. */
+  readonly allowance?: { readonly monthlyBudget?: number | undefined } | undefined;
   readonly onProgress?: (doneBytes: number, totalBytes: number) => void;
 }
 
@@ -27,10 +29,11 @@ export interface OpenedCopy extends SnapshotCopy {
 /** What a node does with copies. */
 export interface SnapshotCopies {
   /**
-   * Sends the files that the destination lacks, and resolves once the copy is durable. Continues an
-   * earlier attempt. Rejects with `snapshot_damaged` if a local file does not match its name.
+   * Sends the files that the destination lacks, and resolves once the copy is durable, with the
+   * number of orchestrators that have passed it on. Continues an earlier attempt. Rejects with
+   * `snapshot_damaged` if a local file does not match its name.
    */
-  upload(to: CopyDestination, copy: SnapshotCopy, transfer: CopyTransfer): Promise<void>;
+  upload(to: CopyDestination, copy: SnapshotCopy, transfer: CopyTransfer): Promise<number>;
   /** Finds the nearest copy. Rejects with `not_found` if this node may read none. */
   open(application: string, id: string, signal: AbortSignal): Promise<OpenedCopy>;
   /**
@@ -45,8 +48,8 @@ export interface SnapshotCopies {
   ): Promise<boolean>;
   /** Lists the copies from this node's site. */
   readonly list: CopyCatalog['list'];
-  /** Whether the store still lists the copy. Unlike `check`, it reads none of the copy's data. */
-  isStored(application: string, id: string, signal: AbortSignal): Promise<boolean>;
+  /** The same number as from `upload`, or null if the store does not list the copy. */
+  findStored(application: string, id: string, signal: AbortSignal): Promise<number | null>;
 }
 
 /** What an orchestrator knows about copies. Applications have this orchestrator's names. */

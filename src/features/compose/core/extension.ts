@@ -52,10 +52,10 @@ export function applyExtension(
   else if (isPerSite && typeof replicas === 'number' && replicas > 1)
     draft.originOf(['replicas']).refuse('a per-site application runs one instance at each site');
   const backup = extension.at('backup');
-  for (const [name, field] of backup.entries())
+  for (const [name, field] of backup.value === 'none' ? [] : backup.entries())
     if (name === 'command')
       field.refuse('runs in one service; move it to x-tendril of that service');
-  if (backup.value instanceof Map) merge(draft, ['backup'], backup);
+  if (backup.value instanceof Map || backup.value === 'none') merge(draft, ['backup'], backup);
   const rollout = extension.at('rollout');
   if (rollout.isSet && !isPerSite)
     rollout.refuse('needs --per-site, because waves consist of sites');

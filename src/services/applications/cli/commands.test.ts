@@ -2,6 +2,7 @@
  * The commands for a Compose project. test/long/releases/applications.test.ts runs them with
  * Docker.
  */
+import { partsOf } from '../core/member-requests.ts';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -317,55 +318,35 @@ test.each([
   expect(code === 0, stderr).toBe(!asks);
 });
 
-test.each([
-  ['shop/data', { volumes: ['data:/data'] }],
-  ['shop-db/image-volumes', {}],
-  ['shop-db/host-folders', { volumes: ['/srv/db:/data'] }],
-])('apply asks before a forgotten second file ends the backups of %s', async (name, db) => {
-  await write(
-    'backup.yaml',
-    JSON.stringify({ 'x-tendril': { backup: { schedule: '0 3 * * *' } } }),
+test('apply and status name the unprotected data of an application, with the reason', async () => {
+  const protection = { state: 'unprotected', reason: 'backups need restic' } as const;
+  const volume = { id: 'used', instance: null, createdAtMs: 0, protection };
+  rig.backend.keptVolumes.push(
+    { ...volume, name: 'shop/data', child: 'ulm', application: 'shop' },
+    { ...volume, name: 'shop/data', child: 'graz', application: 'shop' },
+    { ...volume, name: 'other/data', child: 'ulm', application: 'other' },
+    { ...volume, name: 'deleted/data', child: 'ulm' },
   );
-  const services = { db: { image: 'postgres:16', ...db } };
-  await apply(services);
-  const applyBoth = () => rig.run('apply -f shop/compose.yaml -f backup.yaml');
-  expect((await applyBoth()).code).toBe(0);
-  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
-  expect((await applyBoth()).code).toBe(0);
-  expect(await apply(services)).toMatchObject({
-    stdout: '',
-    stderr: expect.stringContaining('shop would no longer be backed up'),
-  });
-  expect((await apply(services, '--yes')).code).toBe(0);
-  expect((await apply(services)).code).toBe(0);
+  const { code, stderr } = await apply({ db: database('data') }, '--yes');
+  expect([code, stderr.match(/^warning: volume.*/gm)]).toEqual([
+    0,
+    [expect.stringMatching(/shop.data on ulm.* graz is unprotected: backups need restic/)],
+  ]);
+  const { stdout } = await rig.run('status');
+  expect(stdout).toMatch(/Unprotected.*shop.data.*restic.*other.data/s);
+  expect(stdout).not.toContain('deleted');
 });
 
-test('apply asks before host folders leave the backups, unless none is left', async () => {
-  const change = (hostFolders: boolean, volumes: string[]) => {
-    const backup = { schedule: '0 3 * * *', hostFolders };
-    return apply({ db: { image: 'postgres:16', volumes, 'x-tendril': { backup } } });
-  };
-  await change(true, ['/srv/db:/data']);
-  const name = 'shop-db/host-folders';
-  rig.backend.keptVolumes.push({ name, id: 'used', child: 'n1', instance: null, createdAtMs: 0 });
-  expect((await change(true, ['/srv/db:/data'])).code).toBe(0);
-  expect(await change(false, ['/srv/db:/data'])).toMatchObject({
-    stdout: '',
-    stderr: expect.stringContaining('The host folders of shop would no longer be backed up'),
-  });
-  expect((await change(false, ['/srv/db:/data:ro'])).code).toBe(0);
-});
-
-test('a rollback warns if the restored version has no backup schedule', async () => {
-  const extension = { 'x-tendril': { backup: { schedule: '0 3 * * *' } } };
-  await apply({ db: database('data') });
-  for (const image of ['postgres:17', 'postgres:18'])
-    await apply({ db: { ...database('data'), image, ...extension } });
-  expect(await rig.run('rollback shop')).toMatchObject({ code: 0, stderr: '' });
-  expect(await rig.run('rollback shop --to 1')).toMatchObject({
-    code: 0,
-    stderr: expect.stringContaining('warning: shop is no longer backed up'),
-  });
+test('x-tendril takes backup: none, and a service can still have its own settings', async () => {
+  const db = { ...database('data'), 'x-tendril': { backup: { keep: 3 } } };
+  const project = { 'x-tendril': { backup: 'none' }, volumes: { data: {} } };
+  const stdin = JSON.stringify({ name: 'shop', ...project, services: { db, web: { image: 'a' } } });
+  const { stderr, stdout } = await rig.run('apply -f -', { stdin });
+  expect(stdout, stderr).toContain('created');
+  const backups = rig.backend.submitted
+    .flatMap(partsOf)
+    .flatMap((one) => (one.type === 'applyService' ? [one.spec.backup] : []));
+  expect(backups).toEqual([{ keep: 3 }, 'none']);
 });
 
 test.each([

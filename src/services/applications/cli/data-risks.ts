@@ -1,14 +1,13 @@
 /**
- * Finds the changes after which a service would start without its data, or lose its backups. The
- * command line asks about them, and the dashboard shows them in its preview.
+ * Finds the changes after which a service would start without its data. The command line asks
+ * about them, and the dashboard shows them in its preview.
  */
 import { listNames } from '../../../core/base/list-names.ts';
 import { fullName, namespaceOf, shortName } from '../../../core/base/namespaces.ts';
 import { toAbsolutePath } from '../../../core/model/spec/paths.ts';
 import type { ServiceSpec } from '../../../core/model/spec/service.ts';
-import { HOST_FOLDERS, IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
+import { IMAGE_VOLUMES } from '../../../core/model/spec/volume.ts';
 import type { VolumeView } from '../../../core/model/views/views.ts';
-import { findLostBackupSetting } from './ended-backups.ts';
 import { type ListedMember, type NamedSpec, servicesOf } from './listed-members.ts';
 
 const RENAME_REMEDY =
@@ -95,28 +94,8 @@ export function findDataRisks(
       ...describeHiddenImageVolumes(current, resources, used),
     ];
     risks.push({ facts: hidden, remedy: HIDDEN_REMEDY });
-    if (hasData(name, resources, used)) risks.push(...findEndedBackups(current, resources));
   }
   return risks.filter(({ facts }) => facts.length > 0);
-}
-
-function findEndedBackups(current: NamedMembers, members: readonly ListedMember[]): DataRisk[] {
-  const lost = findLostBackupSetting(servicesOf(current.resources), servicesOf(members));
-  if (!lost) return [];
-  const subject = lost === 'hostFolders' ? `The host folders of ${current.name}` : current.name;
-  const facts = [`${subject} would no longer be backed up, and no alert would say so.`];
-  return [{ facts, remedy: `To keep the backups, set backup.${lost} again.` }];
-}
-
-function hasData(
-  application: string,
-  members: readonly ListedMember[],
-  used: ReadonlySet<string>,
-): boolean {
-  return (
-    usesOf(application, members).some(({ volume }) => used.has(volume)) ||
-    servicesOf(members).some(({ name }) => used.has(volumeNamer(application)(name, HOST_FOLDERS)))
-  );
 }
 
 function volumeNamer(application: string) {

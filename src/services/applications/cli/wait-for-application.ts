@@ -36,10 +36,7 @@ export async function waitForApplication(
   }
   const view = await read();
   const members = view.services.filter(({ isRemoved }) => !isRemoved);
-  const memberNames = members.map((member) => member.name);
-  // A node merges the backup settings of only those members that it runs.
-  for (const group of view.spec.spread ? memberNames.map((one) => [one]) : [memberNames])
-    shell.stderr.write(await warningsAbout(client, group));
+  for (const member of members) shell.stderr.write(await warningsAbout(client, member.name));
   const details: string[] = [];
   for (const { name, phase, skipped, wanted } of members)
     if (skipped || wanted === 0 || (phase !== 'RUNNING' && phase !== view.phase))

@@ -9,9 +9,11 @@ import {
 } from '../../../core/orchestrator/requests/request-handler.ts';
 import type { Changes, RequestResult } from '../../../core/orchestrator/state/changes.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { declareBackups, readDeclaration } from '../../../data/core/backup-orders.ts';
 import { deleteService } from '../../reconcile/core/service-requests.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { checkMembers } from './check-members.ts';
+import { isServiceMember } from './member-requests.ts';
 import { generationsOf } from './members.ts';
 import {
   APPLICATION_KIND,
@@ -34,7 +36,13 @@ export const applyApplication: RequestHandler<'applyApplication'> = (
   request,
   changes,
   atMs,
-) => storeVersion(state, request, { cause: 'apply', commit: request.commit, atMs }, changes);
+) => {
+  const { commit, members, name } = request;
+  const result = storeVersion(state, request, { cause: 'apply', commit, atMs }, changes);
+  const orders = readDeclaration(members.filter(isServiceMember));
+  declareBackups(state, state.servicesOfApplication(name), orders, changes);
+  return result;
+};
 
 export const rollbackApplication: RequestHandler<'rollbackApplication'> = (
   state,

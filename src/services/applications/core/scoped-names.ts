@@ -76,7 +76,9 @@ export function resolveMembers(
 function withSharedSettings(member: Resource, { backup, rollout }: ApplicationSpec): Resource {
   if (member.kind !== 'Service') return member;
   const spec = member.spec as ServiceSpec; // parsed with the schema of its kind
-  const shared = backup && { backup: { ...backup, ...spec.backup } };
+  const own = spec.backup;
+  const areBothSettings = typeof backup === 'object' && typeof own === 'object';
+  const shared = backup && { backup: areBothSettings ? { ...backup, ...own } : (own ?? backup) };
   return { ...member, spec: { ...(rollout && { rollout }), ...spec, ...shared } };
 }
 

@@ -31,6 +31,7 @@ import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
 import { quotaOf } from '../../../core/quotas/namespace-use.ts';
+import { declareBackups, readDeclaration } from '../../../data/core/backup-orders.ts';
 import { findOwnService } from '../../reconcile/core/services.ts';
 import { currentVersion } from '../../rollouts/core/versions.ts';
 import { type ResourceLister, SiteResolver } from '../../values/core/resolver.ts';
@@ -210,6 +211,12 @@ export const storeSitePatches: RequestHandler<'storeSitePatches'> = (
     const merged = new Map([...patchesByPath(member.spec.sitePatches), ...patches]);
     return withPatches(member, merged, converted);
   });
+  // After a rollback, the converted project may have another backup policy than the declared one.
+  const before = readDeclaration(services);
+  const following = state
+    .servicesOfApplication(name)
+    .filter(({ backup }) => current.cause === 'apply' || isEqual(backup, before));
+  declareBackups(state, following, readDeclaration(members.filter(isServiceMember)), changes);
   const project = { ...current.project, converted };
   const versions = history.with(-1, { ...current, members: members.map(writeMember), project });
   storeHistory(state, { key: name, versions, atMs }, changes);

@@ -9,6 +9,7 @@ import type { Changes } from '../../../core/orchestrator/state/changes.ts';
 import type { Command } from '../../../core/orchestrator/state/commands.ts';
 import type { ServiceRecord } from '../../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { declareBackups } from '../../../data/core/backup-orders.ts';
 import { takeKnownVolumes } from '../../../data/core/data-decisions.ts';
 import {
   type AssignedMember,
@@ -207,6 +208,7 @@ function storeAssignment(
   passOrderOn(state, assignment, sent.migration, changes);
   followParentStop(state, service, sent.stop, changes);
   takeKnownVolumes(state, service, sent.knownVolumes, changes);
+  declareBackups(state, [service], sent.backup ?? [], changes);
   changes.changedAssignments.add(id);
 }
 

@@ -37,6 +37,7 @@ import {
   storedSizeOfResource,
   storedSizeOfVersion,
 } from '../../../core/quotas/storage-budget.ts';
+import { declareBackups, readDeclaration } from '../../../data/core/backup-orders.ts';
 import { isBoundToData } from '../../../data/core/shared-folders.ts';
 import { describeUnsharedVolume } from '../../../data/core/shared-volumes.ts';
 import { explainTooManyVolumes } from '../../../data/core/volume-counts.ts';
@@ -67,8 +68,12 @@ import {
   markDeleting,
 } from './services.ts';
 
-export const applyService: RequestHandler<'applyService'> = (state, request, changes, atMs) =>
-  checkServices(state, [request]) ?? storeService(state, request, changes, atMs);
+export const applyService: RequestHandler<'applyService'> = (state, request, changes, atMs) => {
+  const result = checkServices(state, [request]) ?? storeService(state, request, changes, atMs);
+  const service = result.ok && findOwnService(state, request.name);
+  if (service) declareBackups(state, [service], readDeclaration([request]), changes);
+  return result;
+};
 
 /** Applies a service that `checkServices` has accepted. */
 export const storeService: RequestHandler<'applyService'> = (state, request, changes, atMs) => {

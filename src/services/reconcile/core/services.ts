@@ -65,12 +65,15 @@ export function addService(
   const spec = withContents(state, declared, namespaceOf(service));
   const deleted = state.services.get(key);
   const generation = (deleted?.generation ?? 0) + 1;
+  const application = applicationKeyOf(key, spec);
   const added: ServiceRecord = {
     key,
     service,
     owner,
     assignments: owner === 'parent' ? new Map() : undefined,
-    application: applicationKeyOf(key, spec),
+    application,
+    // A rollback can bring a member back (backups/policy-outlives-versions).
+    backup: state.servicesOfApplication(application ?? '')[0]?.backup,
     labels,
     generation,
     firstGeneration: deleted && generation,
@@ -250,6 +253,12 @@ export function finishService(state: OrchestratorState, key: string, changes: Ch
   if (!service.deleting) return;
   for (const keeper of stopKeepersOf(state, ownerOfService(service), service))
     keeper.stop = service.stop;
+  // The node may still have to copy the application's last snapshot.
+  if (service.owner === 'parent' && service.application !== undefined) {
+    const { level, name } = splitServiceKey(service.application);
+    for (const record of state.volumes.of(ownerOfService(service)))
+      record.leftBy = `${name}.${level}`;
+  }
   state.removeService(key);
   changes.removedServices.push(key);
   changes.changedServices.delete(key);

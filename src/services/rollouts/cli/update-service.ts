@@ -12,12 +12,9 @@ import type { Reference } from '../../../cli/kinds.ts';
 import type { NowFlag, UpdateWaitFlags } from '../../../cli/options.ts';
 import type { Shell } from '../../../cli/shell.ts';
 import { CodedError } from '../../../core/model/errors.ts';
-import type { ServiceView } from '../../../core/model/views/views.ts';
 import { printUndoOffers, readUndoOffers } from '../../../data/cli/undo-offers.ts';
 import { readApplication } from '../../applications/cli/application-client.ts';
-import { findLostBackupSetting } from '../../applications/cli/ended-backups.ts';
 import { findTarget } from '../../applications/cli/find-target.ts';
-import { servicesOf } from '../../applications/cli/listed-members.ts';
 import type { ApplicationView } from '../../applications/core/schema.ts';
 import { steerRollout } from '../../waves/cli/rollout-client.ts';
 
@@ -28,7 +25,7 @@ import { steerRollout } from '../../waves/cli/rollout-client.ts';
 export async function updateService(
   { shell, command }: { readonly shell: Shell; readonly command: Command },
   words: readonly string[],
-  flags: UpdateWaitFlags & NowFlag & { readonly isRollback?: true; readonly isAbort?: boolean },
+  flags: UpdateWaitFlags & NowFlag & { readonly isRollback?: true },
   changed: string | ((client: ApiClient, target: Reference) => Promise<string>),
   send: (client: ApiClient, target: Reference) => Promise<ApplyOutcome>,
 ): Promise<void> {
@@ -37,10 +34,9 @@ export async function updateService(
     const { kind, name } = target;
     const before = kind === 'application' ? await readApplication(client, name) : null;
     announceSite(shell, client.transport);
-    const replaced =
-      (flags.isRollback || flags.isAbort) &&
-      (before ?? (await unlessForbidden(client.service(name), null)));
-    const owner = (flags.isRollback && replaced) || null;
+    const owner = flags.isRollback
+      ? (before ?? (await unlessForbidden(client.service(name), null)))
+      : null;
     const earlier = owner && (await readUndoOffers(client, owner));
     const sent = await send(client, target);
     const hurried = (flags.now && (await expedite(client, target))) || sent;
@@ -50,8 +46,6 @@ export async function updateService(
     };
     const message = typeof changed === 'string' ? changed : await changed(client, target);
     shell.stdout.write(`${kind}/${name} ${effect === 'unchanged' ? effect : message}\n`);
-    // The rollback has succeeded, so a failed read must not fail the command.
-    if (replaced) await warnOfEndedBackups(client, shell, target, replaced).catch(() => undefined);
     try {
       if (flags.wait)
         shell.stdout.write(`${await waitForTarget(client, shell, name, before, flags)}\n`);
@@ -63,24 +57,6 @@ export async function updateService(
     }
     await offerUndo();
   });
-}
-
-/** A rollback is often urgent, so it does not ask as `apply` does. */
-async function warnOfEndedBackups(
-  client: ApiClient,
-  shell: Shell,
-  { kind, name }: Reference,
-  before: ApplicationView | ServiceView,
-): Promise<void> {
-  const servicesIn = (view: typeof before) =>
-    'services' in view ? servicesOf(view.spec.resources) : [view];
-  const after = await (kind === 'service' ? client.service(name) : readApplication(client, name));
-  const lost = findLostBackupSetting(servicesIn(before), servicesIn(after));
-  if (!lost) return;
-  const subject = lost === 'hostFolders' ? `the host folders of ${name} are` : `${name} is`;
-  shell.stderr.write(
-    `warning: ${subject} no longer backed up, because the restored version lacks backup.${lost}; apply the manifest with that setting\n`,
-  );
 }
 
 /** Null at a site, whose own restart of its parent's service has no rollout and never waits. */

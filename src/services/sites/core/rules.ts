@@ -4,6 +4,9 @@ import { KindRecords } from '../../../core/kinds/records.ts';
 import { siteLimits } from '../../../core/model/sites/limits.ts';
 import { splitSitePath } from '../../../core/model/sites/site-path.ts';
 import { refuseRequest } from '../../../core/orchestrator/requests/request-handler.ts';
+import type { Changes } from '../../../core/orchestrator/state/changes.ts';
+import type { OrchestratorState } from '../../../core/orchestrator/state/state.ts';
+import { changeBackupOrders } from '../../../data/core/backup-orders.ts';
 import { asInputSource } from '../../values/core/rules.ts';
 import { findSiteBySerial } from './declared-sites.ts';
 import { SITE_KIND, type SiteSpec } from './schema.ts';
@@ -21,8 +24,15 @@ export const siteRules = asInputSource<SiteSpec>(SITE_KIND, {
     const other = findSiteBySerial(state, site.spec.enrol?.serial);
     if (other && other.name !== site.name)
       return refuseRequest('conflict', `site ${other.name} has the same spec.enrol.serial`);
-    return records.check(state, site) ?? records.store(state, site, atMs, changes);
+    const store = () => records.store(state, site, atMs, changes);
+    return records.check(state, site) ?? changeSite(state, site.name, changes, store);
   },
 
-  delete: (state, name, _atMs, changes) => records.remove(state, name, changes),
+  delete: (state, name, _atMs, changes) =>
+    changeSite(state, name, changes, () => records.remove(state, name, changes)),
 });
+
+/** The time zone and the budget of a site are part of its backup policies. */
+function changeSite<T>(state: OrchestratorState, path: string, changes: Changes, change: () => T) {
+  return changeBackupOrders(state, state.instancesOn(splitSitePath(path)[0]), changes, change);
+}

@@ -1,4 +1,5 @@
 /** Finds the instances and volumes that can only move together. */
+
 import { scopeOfInstance } from '../../../core/access/scopes.ts';
 import { must } from '../../../core/base/assert.ts';
 import { isEqual } from '../../../core/base/equal.ts';
@@ -12,6 +13,7 @@ import {
   type DataUser,
   foldersWrittenBy,
 } from '../../../data/core/application-data.ts';
+import { backupSettingsOf } from '../../../data/core/backup-settings.ts';
 import { type DataRecord, hasId } from '../../../data/core/data-table.ts';
 import { ownerOf } from '../../../data/core/volumes.ts';
 import { isColocated, isOutdatedInstance } from '../../applications/core/members.ts';
@@ -107,8 +109,8 @@ export function findGroupObstacle(state: OrchestratorState, group: MoveGroup): s
   if (records.some(({ isDeleting }) => isDeleting)) return 'one of its volumes is being deleted';
   if (new Set(data.volumes).size < data.volumes.length)
     return `${child} has several copies of its volumes, and only a single copy can leave a site`;
-  const settings = members.flatMap(({ spec }) => [spec, ...spec.volumes]);
-  if (data.hostFolders.length > 0 && !settings.some(({ backup }) => backup?.hostFolders))
+  const settings = members.flatMap(({ spec }) => backupSettingsOf(spec));
+  if (data.hostFolders.length > 0 && !settings.some(({ hostFolders }) => hostFolders))
     return `it writes to the host folder ${data.hostFolders[0]}; to copy host folders too, set backup.hostFolders: true`;
   return Object.values(data).some(({ length }) => length > moveLimits.names)
     ? `at most ${moveLimits.names} services, volumes and host folders can move together`

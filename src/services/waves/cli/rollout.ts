@@ -47,12 +47,8 @@ export function register(program: Command, shell: Shell): void {
       addUpdateWaitOptions(addNowOption(command), 'all instances have the new version');
     addExamples(command, `tendril rollout ${action} shop`).action(
       (words: string[], flags: UpdateWaitFlags & NowFlag, called: Command) =>
-        updateService(
-          { shell, command: called },
-          words,
-          { ...flags, isAbort: action === 'abort' },
-          done,
-          (client, target) => steerRollout(client, target, action),
+        updateService({ shell, command: called }, words, flags, done, (client, target) =>
+          steerRollout(client, target, action),
         ),
     );
   }

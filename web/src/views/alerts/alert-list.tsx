@@ -27,7 +27,7 @@ export function AlertList() {
         isPaged
         empty={
           <Empty title="No alerts are firing">
-            Offline sites, failing services and overdue backups appear here without any setup.
+            Offline sites, failing services and unprotected data appear here without any setup.
           </Empty>
         }
       />

@@ -1,8 +1,7 @@
 /** Volumes with their sizes and their last good copies, and the snapshots of one volume. */
 import { readableBytes } from '../../../../src/cli/output/amounts.ts';
-import { describeBackupFault } from '../../../../src/cli/texts/volumes.ts';
 import { scopeOfVolume } from '../../../../src/core/access/scopes.ts';
-import type { VolumeView } from '../../../../src/core/model/views/views.ts';
+import type { Protection, VolumeView } from '../../../../src/core/model/views/views.ts';
 import type { SnapshotList } from '../../../../src/features/backups/core/node-calls.ts';
 import type { ListedSnapshot } from '../../../../src/features/backups/core/snapshot.ts';
 import { Command } from '../../actions/command.tsx';
@@ -13,7 +12,6 @@ import { ageColumn, linkColumn, stateColumn } from '../../components/columns.tsx
 import { Facts, Page, Section } from '../../components/page.tsx';
 import { Empty, ErrorNotice, Loading, Notice } from '../../components/states.tsx';
 import { Table, type TableColumn } from '../../components/table.tsx';
-import { nowMs } from '../../state/clock.ts';
 import { type HealthCondition, sortProblemsFirst } from '../../state/health.ts';
 import { isChosen } from '../../state/namespace.ts';
 import { href } from '../../state/router.ts';
@@ -21,6 +19,14 @@ import { Missing } from '../missing.tsx';
 
 /** A listing of snapshots crosses the site's link, which may be metered. */
 const SNAPSHOTS_MS = 600_000;
+
+const PROTECTION_CONDITIONS: Readonly<Record<Protection['state'], HealthCondition>> = {
+  unprotected: { health: 'warning', label: 'unprotected' },
+  pending: { health: 'idle', label: 'backup pending' },
+  'backed-up': { health: 'good', label: 'backed up' },
+  none: { health: 'idle', label: 'no backup' },
+  cache: { health: 'idle', label: 'cache' },
+};
 
 const SIZE_COLUMN: TableColumn<Pick<VolumeView, 'sizeBytes'>> = {
   title: 'Size',
@@ -72,11 +78,9 @@ function showAge(atMs: number | undefined) {
 }
 
 function volumeCondition(volume: VolumeView): HealthCondition {
-  const label = volume.problem ?? describeBackupFault(volume, nowMs.value);
-  if (label) return { health: label === 'missing' ? 'bad' : 'warning', label };
-  return volume.backup?.copiedAtMs === undefined
-    ? { health: 'idle', label: 'no copy' }
-    : { health: 'good', label: 'backed up' };
+  const { problem, protection } = volume;
+  if (problem) return { health: problem === 'missing' ? 'bad' : 'warning', label: problem };
+  return PROTECTION_CONDITIONS[protection?.state ?? 'none'];
 }
 
 export function VolumeList() {
@@ -107,8 +111,9 @@ export function VolumePage({ name }: { readonly name: string }) {
   const volume = value?.items.find((one) => addressOf(one) === name);
   if (!value) return error ? <ErrorNotice error={error} /> : <Loading />;
   if (!volume) return <Missing noun="volume" name={name} view="volumes" />;
-  const { backup, instance } = volume;
-  const problem = backup?.verifyProblem ?? backup?.problem;
+  const { backup, instance, protection } = volume;
+  const reason = protection?.state === 'unprotected' ? protection.reason : undefined;
+  const problem = reason ?? backup?.verifyProblem ?? backup?.problem;
   const facts = {
     Size: formatSize(volume),
     'Last copy': showAge(backup?.copiedAtMs),

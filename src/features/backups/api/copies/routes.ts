@@ -157,6 +157,7 @@ function childRoute(api: Api, context: RouteContext, copies: CopyApiComponents):
           'conflict',
           'unreachable',
           'snapshot_damaged',
+          'backup_allowance_used',
           'backup_store_full',
           'backup_store_refused',
           'wrong_backup_key',

@@ -91,7 +91,10 @@ export function nodeHasApplication(
   // A volume that is known only from the node's own report proves nothing.
   const hasVolume = (owner: string) =>
     state.volumes.at(owner, node).some(({ binding }) => binding === 'used');
-  if (isAssigned || hasVolume(application)) return true;
+  const isLeft = state.volumes
+    .allAt(node)
+    .some(({ binding, leftBy }) => binding === 'used' && leftBy === application);
+  if (isAssigned || isLeft || hasVolume(application)) return true;
   return [...state.services.values()].some((service) => {
     const owner = ownerOfService(service);
     return (

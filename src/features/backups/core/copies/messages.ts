@@ -104,7 +104,15 @@ const reader = { ...sender, scope: z.optional(treePathSchema) };
 export const copyRequestSchema = z.discriminatedUnion('type', [
   /** Records the copy if all of its files are there, and otherwise asks for the missing ones. */
   z.object({ type: z.literal('commit'), ...writer, copy: headerSchema }),
-  z.object({ type: z.literal('write'), ...writer, repository, file: fileSchema, offset: amount }),
+  z.object({
+    type: z.literal('write'),
+    ...writer,
+    repository,
+    file: fileSchema,
+    offset: amount,
+    /** For a default copy: what it still has to send, and the budget of the site's link. */
+    allowance: z.optional(z.object({ leftBytes: amount, monthlyBudget: z.optional(amount) })),
+  }),
   /** Verifies some files of a copy, starting at position `from` of its list. */
   z.object({ type: z.literal('check'), ...writer, id: hash, from: amount }),
   z.object({ type: z.literal('list'), ...reader }),
@@ -138,13 +146,17 @@ export type CopyRequest = z.output<typeof copyRequestSchema>;
 const archiveSchema = z.object({ name: repository, bytes: amount, storedAtMs: z.number() });
 export type StoredArchive = z.output<typeof archiveSchema>;
 
+/** How many orchestrators have passed the request on to their parent. */
+const depth = z.optional(amount);
+
 export const copyReplySchema = z.discriminatedUnion('type', [
   z.object({
     type: z.literal('commit'),
     missing: z.array(z.object({ path: z.string(), received: amount })),
+    depth,
   }),
   z.object({ type: z.literal('write'), isAccepted: z.boolean() }),
-  z.object({ type: z.literal('check'), isIntact: z.boolean(), next: z.nullable(amount) }),
+  z.object({ type: z.literal('check'), isIntact: z.boolean(), next: z.nullable(amount), depth }),
   z.object({
     type: z.literal('list'),
     items: z.array(listedSnapshotSchema).check(maxItems(backupLimits.listedSnapshots)),

@@ -127,8 +127,11 @@ export class CopyRouter {
     const parent = this.#components.parent();
     // An orchestrator's own backup must be readable without that orchestrator.
     const isOwnArchive = call.application === ARCHIVES && call.site === '';
-    if (call.to === 'store' && parent && (isOwnArchive || !hasDeclaredStore()))
-      return parent(call, signal);
+    if (call.to === 'store' && parent && (isOwnArchive || !hasDeclaredStore())) {
+      const reply = await parent(call, signal);
+      if (reply.type === 'commit' || reply.type === 'check') reply.depth = (reply.depth ?? 0) + 1;
+      return reply;
+    }
     const send = call.to === 'peer' ? this.#peerFor(call.application, child) : stores()[0].send;
     if (call.type !== 'commit') return send(call, signal);
     if (!isCopyOf(call.application, call.copy))

@@ -26,8 +26,10 @@ import {
   type SealedStoreSpec,
   STORE_DEFAULTS,
 } from '../../core/copies/schema.ts';
+import { findAllowance } from '../../core/copies/store-place.ts';
 import type { BackupStorage } from '../../ports/copies/backup-storage.ts';
 import type { CopyCatalog } from '../../ports/snapshot-copies.ts';
+import { AllowanceLedger } from './allowance-ledger.ts';
 import { type BackupArchives, createArchives } from './archives.ts';
 import { type CopyPlace, CopyRouter } from './copy-router.ts';
 import { CopyStore } from './copy-store.ts';
@@ -54,12 +56,14 @@ export class CopyService {
   readonly #startedWithParent: boolean;
   readonly #stopped = new AbortController();
   readonly #folder: CopyStore;
+  readonly #allowances: AllowanceLedger;
   #bucket: { readonly settings: string; readonly store: CopyStore } | null = null;
 
   constructor(components: CopyServiceComponents, { directory, profile }: NodeSettings) {
     const { clock, core, driver, parent } = components;
     this.#components = components;
     this.#directory = join(directory, 'backup-store');
+    this.#allowances = new AllowanceLedger(join(directory, 'backup-allowance.json'));
     this.#startedWithParent = Boolean(profile.parent);
     setMaxListeners(0, this.#stopped.signal); // one for each request that is under way
     this.#folder = this.#createStore(new FolderStorage(this.#directory), () => true);
@@ -93,11 +97,29 @@ export class CopyService {
     const { access, clock, pacer } = this.#components;
     const pace = (pieces: Uint8Array[]) => pacer.pace(peer.name, Readable.from(pieces));
     const call = access.admit(peer, decodeFrame(copyRequestSchema, frame), clock.elapsedMs());
+    if (call.type === 'write' && peer.kind === 'node') await this.#charge(peer.name, call, frame);
     const [reply] = await Promise.all([
       this.router.route(call, signal, peer.name),
       finished(Readable.from(pace([frame])).resume()),
     ]);
     return pace(splitFrame(reply));
+  }
+
+  async #charge(node: string, { allowance: terms, to }: CopyCall<'write'>, frame: Buffer) {
+    const { clock, core } = this.#components;
+    if (!terms || to !== 'store') return;
+    const allowance = findAllowance(core.state, node, { ...terms, hasParent: this.#hasParent });
+    const amounts = { bytes: frame.length, leftBytes: terms.leftBytes };
+    if (allowance) await this.#allowances.charge(allowance, amounts, clock.nowMs());
+  }
+
+  /** Whether the store for a site's new copies lists this one. Reads none of its data. */
+  async hasCopy(
+    copy: Pick<CopyCall<'check'>, 'application' | 'id' | 'site'>,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const call = { type: 'check', to: 'store', from: Number.MAX_SAFE_INTEGER, ...copy } as const;
+    return expectReply('check', await this.#routeOwn(call, signal)).isIntact;
   }
 
   async list(application: string, signal: AbortSignal): ReturnType<CopyCatalog['list']> {

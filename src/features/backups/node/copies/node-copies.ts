@@ -30,7 +30,7 @@ const INCOMING = '.incoming';
 
 export function createNodeCopies(components: TransferComponents): SnapshotCopies {
   return {
-    async upload(to, { files, password, snapshot }, { directory, onProgress, signal }) {
+    async upload(to, { files, password, snapshot }, { allowance, directory, onProgress, signal }) {
       const { application, id, keep, repository } = snapshot;
       const config = await hashLocal(join(directory, 'config')).catch(throwCoded);
       if (config === null) throw new CodedError('snapshot_damaged', 'config on this node');
@@ -43,9 +43,12 @@ export function createNodeCopies(components: TransferComponents): SnapshotCopies
           sha256: path === 'config' ? config : path.slice(-64),
         })),
         localPathOf: (path: string) => join(directory, path),
+        allowance,
         onProgress,
       };
-      await new ChunkTransfer(components, application, signal).upload(upload).catch(throwCoded);
+      const transfer = new ChunkTransfer(components, application, signal);
+      await transfer.upload(upload).catch(throwCoded);
+      return transfer.depth;
     },
     async open(application, id, signal) {
       const found = await new ChunkTransfer(components, application, signal).open(id, []);
@@ -66,12 +69,10 @@ export function createNodeCopies(components: TransferComponents): SnapshotCopies
     check: (to, application, id, signal) =>
       new ChunkTransfer(components, application, signal).check(to, id),
     list: (application, signal) => new ChunkTransfer(components, application, signal).list(),
-    isStored: (application, id, signal) =>
-      new ChunkTransfer(components, application, signal).check(
-        'store',
-        id,
-        Number.MAX_SAFE_INTEGER,
-      ),
+    async findStored(application, id, signal) {
+      const transfer = new ChunkTransfer(components, application, signal);
+      return (await transfer.check('store', id, Number.MAX_SAFE_INTEGER)) ? transfer.depth : null;
+    },
   };
 }
 

@@ -10,6 +10,7 @@ import { createCopyApi } from '../../api/copies/routes.ts';
 import { ChildCopyAccess, nodeHasApplication } from '../../core/copies/child-access.ts';
 import type { CopyCatalog } from '../../ports/snapshot-copies.ts';
 import type { BackupArchives } from './archives.ts';
+import { CopyAudit } from './copy-audit.ts';
 import type { CopyService } from './copy-service.ts';
 
 export const copiesOnReplica: ReplicaFeature<
@@ -29,6 +30,10 @@ export const copiesOnReplica: ReplicaFeature<
       );
       return service;
     };
+    const audit = new CopyAudit({
+      ...components,
+      hasCopy: async (...request) => (await load()).hasCopy(...request),
+    });
     return {
       catalog: {
         list: async (application, signal) => (await load()).list(application, signal),
@@ -48,7 +53,11 @@ export const copiesOnReplica: ReplicaFeature<
         keyOf: async (site) => (await load()).revealKey(site),
         forget: async (...request) => (await load()).router.forget(...request),
       }),
-      stop: async () => (await service)?.stop(),
+      start: async () => audit.start(),
+      async stop() {
+        audit.stop();
+        (await service)?.stop();
+      },
     };
   },
 };

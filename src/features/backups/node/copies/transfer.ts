@@ -16,6 +16,7 @@ import {
   listFileOf,
 } from '../../core/copies/messages.ts';
 import type { StorageRange } from '../../ports/copies/backup-storage.ts';
+import type { CopyTransfer } from '../../ports/snapshot-copies.ts';
 import { collect, hashLocal, hashOf, mapInLanes, readLocal } from './files.ts';
 import { decodeFileList, encodeFileList, type SendCopyCall } from './frames.ts';
 
@@ -37,6 +38,7 @@ interface CopyUpload {
   readonly header: Omit<CopyHeader, 'list'>;
   readonly files: readonly CopyFile[];
   readonly localPathOf: (path: string) => string;
+  readonly allowance?: CopyTransfer['allowance'];
   readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
 }
 
@@ -47,6 +49,10 @@ export class ChunkTransfer {
   readonly #sender: { readonly site: string; readonly application: string };
   readonly #signal: AbortSignal;
   #chunkBytes = MIN_CHUNK_BYTES;
+  /** The bytes of this round that have not been handed to the link yet. */
+  #unsentBytes = 0;
+  /** The `depth` of the store that has replied last. */
+  depth = 0;
 
   constructor(components: TransferComponents, application: string, signal: AbortSignal, site = '') {
     this.#components = components;
@@ -63,7 +69,8 @@ export class ChunkTransfer {
     let leastBytes = Infinity;
     let failure = new CodedError('unavailable', 'the backup store keeps asking for the same files');
     for (let futile = 0; ; futile += 1) {
-      const { missing } = await this.#ask({ type: 'commit', ...this.#sender, to, copy });
+      const { depth, missing } = await this.#ask({ type: 'commit', ...this.#sender, to, copy });
+      this.depth = depth ?? 0;
       if (missing.length === 0) return;
       const received = new Map(missing.map((one) => [one.path, one.received]));
       const wanted = [listFile, ...files].filter(({ path }) => received.has(path));
@@ -79,6 +86,8 @@ export class ChunkTransfer {
       if (leftBytes < leastBytes) [leastBytes, futile] = [leftBytes, 0];
       if (futile >= FUTILE_ROUNDS) throw failure;
       if (!isListMissing) totalBytes = Math.max(totalBytes, leftBytes);
+      // Until the store has the list, it cannot say which of the files it lacks.
+      this.#unsentBytes = isListMissing ? listFile.bytes : leftBytes;
       const sendFile = async (file: CopyFile) => {
         const read =
           file === listFile
@@ -100,7 +109,7 @@ export class ChunkTransfer {
 
   /** Yields the size of each accepted chunk. Ends early if the store has lost its place. */
   async *#write(
-    { header: { repository }, to }: CopyUpload,
+    { allowance: terms, header: { repository }, to }: CopyUpload,
     file: CopyFile,
     from: number,
     read: (range: StorageRange) => Promise<Uint8Array>,
@@ -111,8 +120,11 @@ export class ChunkTransfer {
       const data = await read({ offset, bytes });
       if (data.length !== Math.min(bytes, file.bytes - offset))
         throw new CodedError('snapshot_damaged', `${file.path} on this node has the wrong size`);
+      const allowance = terms && { ...terms, leftBytes: Math.max(0, this.#unsentBytes) };
+      this.#unsentBytes -= data.length;
       const call = { type: 'write', ...this.#sender, to, repository, file, offset, data } as const;
-      if (!(await this.#timed(data.length, this.#ask(call))).isAccepted) return;
+      const reply = await this.#timed(data.length, this.#ask({ ...call, allowance }));
+      if (!reply.isAccepted) return;
       offset += data.length;
       yield data.length;
     } while (offset < file.bytes);
@@ -134,6 +146,7 @@ export class ChunkTransfer {
         from,
       });
       isIntact &&= reply.isIntact;
+      this.depth = reply.depth ?? 0;
       if (reply.next === null) return isIntact;
       if (reply.next <= from) return false;
       from = reply.next;

@@ -1,0 +1,56 @@
+/** The data without a backup, in `tendril status` and after `tendril apply`. */
+import type { ApiClient } from '../../cli/api/api-client.ts';
+import { unlessForbidden } from '../../cli/api/unless-forbidden.ts';
+import type { StatusPart } from '../../cli/feature.ts';
+import type { CellContext } from '../../cli/output/columns.ts';
+import { formatSectionTable, section } from '../../cli/output/fields.ts';
+import { printable } from '../../cli/shell.ts';
+import { listNames } from '../../core/base/list-names.ts';
+import type { VolumeView } from '../../core/model/views/views.ts';
+
+const SHOWN_MAX = 10;
+
+/** No policy helps data that is missing, and a deleted service has no manifest to change. */
+async function listUnprotected(client: ApiClient): Promise<VolumeView[]> {
+  return (await unlessForbidden(client.volumes(), [])).filter(
+    ({ application, problem, protection }) =>
+      protection?.state === 'unprotected' && application !== undefined && !problem,
+  );
+}
+
+/** One row for each volume and reason, because twenty sites often have the same one. */
+function summarise(volumes: readonly VolumeView[]): (readonly [string, string, string])[] {
+  const groups = new Map<string, { name: string; reason: string; places: string[] }>();
+  for (const { child, name, protection } of volumes) {
+    const reason = printable(protection?.reason ?? '');
+    const key = `${name} ${reason}`;
+    if (!groups.get(key)?.places.push(child)) groups.set(key, { name, reason, places: [child] });
+  }
+  return [...groups.values()].map(({ name, places, reason }) => [name, listNames(places), reason]);
+}
+
+function countOthers({ length }: readonly unknown[]): string {
+  return length > SHOWN_MAX ? `and ${length - SHOWN_MAX} more; see tendril get volumes\n` : '';
+}
+
+export async function readUnprotected(
+  client: ApiClient,
+  { lineWidth }: Pick<CellContext, 'lineWidth'>,
+): Promise<StatusPart> {
+  const unprotected = await listUnprotected(client);
+  const rows = summarise(unprotected);
+  const grid = { head: ['VOLUME', 'NODE', 'REASON'], rows: rows.slice(0, SHOWN_MAX) };
+  const table = formatSectionTable(grid, lineWidth) + countOthers(rows);
+  return { fields: { unprotected }, text: rows.length > 0 ? section('Unprotected', table) : '' };
+}
+
+/** The warnings for the data of these applications and services. */
+export async function warnOfUnprotected(client: ApiClient, names: readonly string[]) {
+  const all = await listUnprotected(client);
+  const rows = summarise(all.filter(({ application = '' }) => names.includes(application)));
+  const lines = rows
+    .slice(0, SHOWN_MAX)
+    .map(([name, at, reason]) => `warning: volume ${name} on ${at} is unprotected: ${reason}\n`);
+  const hint = '  hint: If the data needs no backup, declare backup: none.\n';
+  return rows.length > 0 ? lines.join('') + countOthers(rows) + hint : '';
+}

@@ -1,0 +1,104 @@
+/**
+ * Decides whether data could be restored after the loss of its machine. The views and the alerts
+ * all show this one result.
+ *
+ *  - backups/copy-is-elsewhere: Data counts as backed up only while another machine has a current
+ *    copy of all of it.
+ */
+
+import type { BackupOrder } from '../../core/model/messages/backup-orders.ts';
+import { regionOfSite } from '../../core/model/sites/site-path.ts';
+import {
+  fullVolumeName,
+  listedVolumesOf,
+  possibleVolumesOf,
+} from '../../core/model/spec/volume.ts';
+import type { Protection } from '../../core/model/views/views.ts';
+import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
+import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
+import { applicationOfUser } from './application-data.ts';
+import { backupOrderAt } from './backup-orders.ts';
+import { findExemption, isChosen } from './backup-settings.ts';
+import { correctedBackupOf } from './backup-status.ts';
+import { type DataRecord, pathOfNode } from './data-table.ts';
+import { ownerOfService } from './volumes.ts';
+
+export interface JudgedProtection extends Protection {
+  /** The deadline has passed, and no lasting cause is known. */
+  readonly isOverdue?: true;
+}
+
+/** The worst comes first. */
+const STATES: readonly Protection['state'][] = [
+  'unprotected',
+  'pending',
+  'backed-up',
+  'none',
+  'cache',
+];
+
+/**
+ * `referenceMs` is the root's time. `declared` are the orders of the services that mount the data,
+ * which its node may not have received yet.
+ */
+export function protectionOf(
+  record: DataRecord,
+  referenceMs: number,
+  declared: readonly BackupOrder[] = [],
+): JudgedProtection {
+  const exemptions = declared.map((order) => findExemption(order, record));
+  if (exemptions[0] && exemptions.every(Boolean)) return { state: exemptions[0] };
+  const backup = correctedBackupOf(record);
+  if (!backup && record.binding !== 'used')
+    return { state: 'unprotected', reason: 'no service has used it on its node' };
+  const { copiedAtMs, exemption, isDefault, obstacle, overdueAtMs, problem } = backup ?? {};
+  if (exemption === 'none' || exemption === 'cache') return { state: exemption };
+  if (record.state === 'missing' || record.state === 'lost')
+    return copiedAtMs ? { state: 'backed-up' } : { state: 'unprotected', reason: 'it has no copy' };
+  const isOverdue = referenceMs > (overdueAtMs ?? Infinity);
+  // The new policy may be the remedy.
+  if (obstacle && isDefault && declared.some(isChosen) && !isOverdue) return { state: 'pending' };
+  if (obstacle) return { state: 'unprotected', reason: obstacle };
+  if (backup?.verifyProblem && copiedAtMs === undefined)
+    return { state: 'unprotected', reason: backup.verifyProblem };
+  if (isOverdue) {
+    const reason = `overdue: ${problem ?? 'no new backup has been reported'}`;
+    return { state: 'unprotected', reason, isOverdue };
+  }
+  if (exemption) return { state: 'none', reason: 'its snapshots stay on the node' };
+  return { state: copiedAtMs === undefined ? 'pending' : 'backed-up' };
+}
+
+export function worstProtectionOf(all: readonly Protection[]): Protection {
+  const [worst] = all.toSorted((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
+  const { reason, state = 'pending' }: Partial<Protection> = worst ?? {};
+  return { state, ...(reason && { reason }) };
+}
+
+/** The services that mount each volume in any of their versions. */
+export class DataUsers {
+  readonly #users = new Map<string, { application: string; services: Set<ServiceRecord> }>();
+
+  constructor(state: OrchestratorState) {
+    for (const service of state.services.values()) {
+      const owner = ownerOfService(service);
+      for (const spec of service.deleting ? [] : service.specs.values())
+        for (const volume of [...possibleVolumesOf(spec), ...listedVolumesOf(spec)]) {
+          const name = fullVolumeName(owner, volume);
+          const services = (this.#users.get(name)?.services ?? new Set()).add(service);
+          this.#users.set(name, { application: applicationOfUser({ owner, spec }), services });
+        }
+    }
+  }
+
+  /** Undefined for the data of a deleted service. */
+  applicationOf({ name }: DataRecord): string | undefined {
+    return this.#users.get(name)?.application;
+  }
+
+  ordersFor(record: DataRecord): BackupOrder[] {
+    const site = regionOfSite(pathOfNode(record));
+    const services = this.#users.get(record.name)?.services ?? [];
+    return [...services].map((service) => backupOrderAt(service, site));
+  }
+}
