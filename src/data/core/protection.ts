@@ -23,7 +23,7 @@ import { correctedBackupOf } from './backup-status.ts';
 import { type DataRecord, pathOfNode } from './data-table.ts';
 import { ownerOfService } from './volumes.ts';
 
-export interface JudgedProtection extends Protection {
+interface JudgedProtection extends Protection {
   /** The deadline has passed, and no lasting cause is known. */
   readonly isOverdue?: true;
 }

@@ -124,7 +124,9 @@ export async function checkAlerts({
   monitor,
   timeline,
 }: Journey): Promise<void> {
-  const hasCause = ({ name, sites, type }: ActiveAlert): boolean => {
+  const hasCause = ({ name, reason, sites, type }: ActiveAlert): boolean => {
+    // A restored root starts with an empty store, and a full disk takes no snapshot.
+    if (type === 'DataUnprotected') return /no longer has its copy|disk is full/.test(reason);
     const service = SERVICES.find((one) => nameOf(one, application.format) === name);
     if (type === 'NodeFault' || type === 'NodeWarning')
       return [...impaired].some((site) => name.startsWith(`${site}/`));

@@ -1,5 +1,7 @@
 /** What happens to data without any backup settings, with Debian's restic and a shared clock. */
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -37,6 +39,7 @@ async function openFleet({ env, ...options }: Parameters<typeof startDeployment>
   return {
     attempt,
     base,
+    clock,
     fleet,
     tendril,
     volumes,
@@ -164,4 +167,27 @@ test("data on the root's own machine is unprotected until a person says none", a
   expect(await solo('get', 'volumes')).toContain('none, unprotected');
   expect((await declare('none')).stderr).not.toContain('unprotected');
   expect(await solo('status')).not.toContain('Unprotected');
+});
+
+test('a restart waits neither for a default snapshot nor for space for its own', async () => {
+  const { apply, clock, fleet, tendril, volumes } = await openFleet();
+  await fleet.addOrchestrator('ulm', 'root', true);
+  const { directory } = fleet.node('ulm');
+  const backup = { beforeUpdate: true, command: ['sh', '-c', 'touch data/dump; exec sleep 1d'] };
+  await succeeds(apply(manifestOf('Service', 'till', { ...TILL, replicas: 'per-site', backup })));
+  const isScheduled = async () => (await volumes())[0]?.backup?.overdueAtMs;
+  await fleet.until('the node has a schedule', isScheduled, BOUND_MS);
+  await writeClockOffset(clock, 86_400);
+  const hasBegun = () => existsSync(join(directory, 'volumes/till.1/data/dump'));
+  await fleet.until('the snapshot has begun', hasBegun, BOUND_MS);
+
+  const folder = join(directory, 'backups/till.1');
+  execFileSync('chattr', ['+i', folder]);
+  onTestFinished(() => void execFileSync('chattr', ['-i', folder]));
+  const listRunning = async () =>
+    (await fleet.api('ulm').instances()).flatMap((one) => (one.state === 'RUNNING' ? one.id : []));
+  const [before] = await listRunning();
+  await tendril('restart till');
+  const hasRestarted = async () => (await listRunning()).some((id) => id !== before);
+  await fleet.until('the till has restarted', hasRestarted, 60_000);
 });

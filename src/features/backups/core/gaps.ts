@@ -4,7 +4,7 @@ import { isOnInnerMount, isWithin, overlaps } from '../../../core/model/spec/hos
 const NETWORK_TYPE =
   /^(?:nfs4?|cifs|smb3|smbfs|9p|afs|ceph|davfs|lustre|autofs|fuse\.(?:sshfs|glusterfs|rclone|s3fs|gcsfuse|ceph-fuse|curlftpfs))$/;
 
-export interface MountedFileSystem {
+interface MountedFileSystem {
   readonly point: string;
   readonly type: string;
 }

@@ -7,7 +7,6 @@ import type { AgentDriver } from '../../../drivers/agent/agent-driver.ts';
 import type { InstanceHook } from '../../../drivers/agent/instance-hooks.ts';
 import { logDefect } from '../../../drivers/log-defect.ts';
 import type { NodeFeature } from '../../../server/worker/node-feature.ts';
-import { isStoreOnLeader } from '../core/copies/store-place.ts';
 import { orderOf } from '../core/policy.ts';
 import { copiesOnNode } from './copies/agent.ts';
 import type { NodeBackups } from './node-backups.ts';
@@ -25,20 +24,12 @@ export const backupsOnNode: NodeFeature = {
     let cancelTimer = () => {};
     /** The ids of the data that has been reported. */
     const seen = new Set<string>();
-    const isStoreLocal = () =>
-      role.type === 'replica' &&
-      (role.driver.core.leads || role.driver.core.state.replicas.size < 2) &&
-      isStoreOnLeader(role.driver.core.state, Boolean(profile.parent));
     const load = () => {
-      const components = {
-        agent: must(agent, 'the agent'),
-        clock,
-        isStoreLocal,
-        logger,
-        openCopies,
-      };
+      const orchestrator = role.type === 'replica' ? role.driver.core : undefined;
+      const components = { agent: must(agent, 'the agent'), clock, logger, openCopies };
+      const init = { directory, node: profile.name, startedWithParent: Boolean(profile.parent) };
       backups ??= import('./node-backups.ts').then(({ NodeBackups }) => {
-        loaded = new NodeBackups(components, { directory, node: profile.name });
+        loaded = new NodeBackups({ ...components, orchestrator }, init);
         return loaded;
       });
       return backups;

@@ -13,7 +13,7 @@ export const STORE_IS_LOCAL =
   'the backup store is on the same machine; declare a BackupStore with s3';
 
 /** What the runner of the application knows besides its index. */
-export interface RunnerFindings {
+interface RunnerFindings {
   readonly survey: DataSurvey | undefined;
   /** Why no snapshot can be taken, or why the copy is gone. */
   readonly obstacle: string | undefined;

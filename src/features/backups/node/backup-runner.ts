@@ -106,7 +106,7 @@ export class BackupRunner {
     for (const to of COPY_DESTINATIONS) {
       const candidates = policy.copyTo.includes(to) ? snapshots.all : [];
       const next = candidates.find((one) => this.#needsCopy(one, to) && !expired.includes(one));
-      if (next) this.#attempt(to, () => this.#upload(next, to, UNWATCHED));
+      if (next) this.#attempt(to, () => this.#upload(next, to, UNWATCHED), this.#isUnasked(next));
       else this.#failures.delete(to);
     }
     const { assignments } = components.agent.core;
@@ -461,7 +461,7 @@ export class BackupRunner {
     });
   }
 
-  #attempt(activity: Activity, work: () => Promise<void>): void {
+  #attempt(activity: Activity, work: () => Promise<void>, isDefaultCopy = false): void {
     const { agent, clock, logger, signal } = this.#application.components;
     const { count = 0, retryAtMs = 0 } = this.#failures.get(activity) ?? {};
     if (signal.aborted || this.#running.has(activity) || clock.elapsedMs() < retryAtMs) return;
@@ -472,8 +472,7 @@ export class BackupRunner {
       logger.warn({ application: this.#application.name, activity, code }, 'a backup step failed');
       const [minMs, maxMs] = BACK_OFF_MS[activity];
       const isLasting = !PASSING.includes(code) && !signal.aborted;
-      const isRefused = isLasting && activity === 'store' && this.#application.policy.isDefault;
-      const waitMs = isRefused ? REFUSED_COPY_MS : backOffMs(count, minMs, maxMs);
+      const waitMs = isLasting && isDefaultCopy ? REFUSED_COPY_MS : backOffMs(count, minMs, maxMs);
       const problem = `${activity}: ${message}`;
       this.#failures.set(activity, {
         count: count + 1,

@@ -1,4 +1,5 @@
 /** The backups of all applications on a node, and the jobs that operators start there. */
+
 import { setMaxListeners } from 'node:events';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,7 +9,9 @@ import { CodedError } from '../../../core/model/errors.ts';
 import type { Assignment } from '../../../core/model/messages/messages.ts';
 import type { ByteStream } from '../../../core/model/messages/node-call.ts';
 import type { BackupReport, VolumeReport } from '../../../core/model/messages/volume-ids.ts';
+import type { Orchestrator } from '../../../core/orchestrator/orchestrator.ts';
 import { applicationOfUser, dataUserOf } from '../../../data/core/application-data.ts';
+import { isStoreOnLeader } from '../core/copies/store-place.ts';
 import { backupLimits } from '../core/limits.ts';
 import type {
   DataLayout,
@@ -31,6 +34,12 @@ interface NodeBackupsInit {
   /** Has a folder for each application. */
   readonly directory: string;
   readonly node: string;
+  readonly startedWithParent: boolean;
+}
+
+interface NodeBackupsComponents extends Omit<BackupComponents, 'isStoreLocal' | 'signal'> {
+  /** The replica that runs in the same process, if there is one. */
+  readonly orchestrator: Pick<Orchestrator, 'leads' | 'state'> | undefined;
 }
 
 interface ApplicationBackups {
@@ -48,8 +57,12 @@ export class NodeBackups {
   readonly #jobs = new Map<string, RunningJob>();
   #isThawDue = false;
 
-  constructor(components: Omit<BackupComponents, 'signal'>, init: NodeBackupsInit) {
-    this.#components = { ...components, signal: this.#stopped.signal };
+  constructor({ orchestrator, ...components }: NodeBackupsComponents, init: NodeBackupsInit) {
+    const isStoreLocal = () =>
+      orchestrator !== undefined &&
+      (orchestrator.leads || orchestrator.state.replicas.size < 2) &&
+      isStoreOnLeader(orchestrator.state, init.startedWithParent);
+    this.#components = { ...components, isStoreLocal, signal: this.#stopped.signal };
     this.#init = init;
     setMaxListeners(0, this.#stopped.signal);
   }

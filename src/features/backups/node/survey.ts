@@ -16,7 +16,7 @@ import type { LocalApplication } from './application.ts';
 export interface DataSurvey extends DataFolders {
   /** The volumes and host folders that a snapshot lacks in whole or in part, with the reason. */
   readonly gaps: ReadonlyMap<string, string>;
-  /** The host paths that are sockets, pipes or devices. */
+  /** The host paths that have no files to save: sockets, pipes, devices, or nothing at all. */
   readonly special: readonly string[];
 }
 
@@ -55,10 +55,12 @@ export async function surveyData(
     }
     await requireResponsive([path]);
     const found = await stat(path).catch(() => null);
-    if (!found) continue;
+    if (!found?.isDirectory() && !found?.isFile()) {
+      special.push(path);
+      continue;
+    }
     const gap = explainUnreadable(path, await realpath(path), await application.findOwnDirectory());
-    if (!found.isDirectory() && !found.isFile()) special.push(path);
-    else if (gap) gaps.set(path, gap);
+    if (gap) gaps.set(path, gap);
     else hostFolders.push(path);
   }
   // An outer folder that no instance mounts must not hide one that is in use.

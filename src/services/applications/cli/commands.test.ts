@@ -2,7 +2,7 @@
  * The commands for a Compose project. test/long/releases/applications.test.ts runs them with
  * Docker.
  */
-import { partsOf } from '../core/member-requests.ts';
+
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -11,6 +11,7 @@ import { CliRig } from '../../../cli/testing/cli-rig.ts';
 import { childView, eventView, instanceView, serviceView } from '../../../cli/testing/views.ts';
 import { must } from '../../../core/base/assert.ts';
 import { serviceSpecSchema } from '../../../core/model/spec/service.ts';
+import { partsOf } from '../core/member-requests.ts';
 
 let rig: CliRig;
 beforeEach(async () => {
