@@ -99,7 +99,7 @@ interface IndexedOrders {
 /** Each assignment looks its site up, and a per-site project may list thousands. */
 const indexes = new WeakMap<BackupOrders, IndexedOrders>();
 
-/** A service that was stored before its policy was kept apart has that of its current version. */
+/** A record without `backup` has the policy of its current version. */
 function ordersOf(service: ServiceRecord): IndexedOrders {
   const spec = service.specs.get(service.generation);
   const orders =

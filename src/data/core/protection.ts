@@ -13,7 +13,7 @@ import {
   listedVolumesOf,
   possibleVolumesOf,
 } from '../../core/model/spec/volume.ts';
-import type { Protection } from '../../core/model/views/views.ts';
+import type { DataProtection } from '../../core/model/views/views.ts';
 import type { ServiceRecord } from '../../core/orchestrator/state/records.ts';
 import type { OrchestratorState } from '../../core/orchestrator/state/state.ts';
 import { applicationOfUser } from './application-data.ts';
@@ -23,13 +23,13 @@ import { correctedBackupOf } from './backup-status.ts';
 import { type DataRecord, pathOfNode } from './data-table.ts';
 import { ownerOfService } from './volumes.ts';
 
-interface JudgedProtection extends Protection {
+interface JudgedProtection extends DataProtection {
   /** The deadline has passed, and no lasting cause is known. */
   readonly isOverdue?: true;
 }
 
 /** The worst comes first. */
-const STATES: readonly Protection['state'][] = [
+const STATES: readonly DataProtection['state'][] = [
   'unprotected',
   'pending',
   'backed-up',
@@ -69,9 +69,9 @@ export function protectionOf(
   return { state: copiedAtMs === undefined ? 'pending' : 'backed-up' };
 }
 
-export function worstProtectionOf(all: readonly Protection[]): Protection {
+export function worstProtectionOf(all: readonly DataProtection[]): DataProtection {
   const [worst] = all.toSorted((a, b) => STATES.indexOf(a.state) - STATES.indexOf(b.state));
-  const { reason, state = 'pending' }: Partial<Protection> = worst ?? {};
+  const { reason, state = 'pending' }: Partial<DataProtection> = worst ?? {};
   return { state, ...(reason && { reason }) };
 }
 

@@ -283,7 +283,7 @@ const protectionSchema = z.strictObject({
   state: z.enum(['unprotected', 'pending', 'backed-up', 'none', 'cache']),
   reason: z.optional(z.string()),
 });
-export type Protection = z.output<typeof protectionSchema>;
+export type DataProtection = z.output<typeof protectionSchema>;
 
 export const volumeViewSchema = z.strictObject({
   /**

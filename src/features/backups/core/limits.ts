@@ -7,7 +7,7 @@ export const backupLimits = {
   listedSnapshots: 5_000,
   /** How long a snapshot may freeze an application. Protects the application's users. */
   freezeMs: 120_000,
-  /** The same for a snapshot that nobody has asked for. */
+  /** The same for a snapshot under the default policy. */
   defaultFreezeMs: 10_000,
   /** What default copies may send in a month over a link without a budget. Protects LTE plans. */
   monthlyAllowanceBytes: 200_000_000,

@@ -22,7 +22,7 @@ export interface BackupPolicy extends BackupOrder {
   readonly schedules: Readonly<Record<'snapshot' | 'verify', readonly BackupSchedule[]>>;
   readonly keep: number;
   readonly copyTo: CopyDestination[];
-  /** Nobody has asked for these backups, so they must do no harm (backups/default-is-harmless). */
+  /** No schedule or destination was chosen, so limits apply (backups/default-is-harmless). */
   readonly isDefault: boolean;
 }
 

@@ -43,7 +43,7 @@ const PASSING: readonly ErrorCode[] = [
   ...(['unreachable', 'unavailable', 'too_slow', 'not_leading', 'no_quorum'] as const),
   ...(['conflict', 'volume_missing'] as const),
 ];
-/** Each attempt at a default copy that has been refused costs a connection, which may be metered. */
+/** Each retry of a refused default copy costs a connection, which may be metered. */
 const REFUSED_COPY_MS = 6 * 3_600_000;
 /** How often the node looks at mounts and at restic, normally and while it has found a fault. */
 const SURVEY_MS = { usual: 3_600_000, faulty: 60_000 };
@@ -327,7 +327,7 @@ export class BackupRunner {
     }
   }
 
-  /** The agent starts and stops no frozen instance, so the snapshot has to notice the wish. */
+  /** The agent starts and stops no frozen instance, so the snapshot watches for changes. */
   async #giveWayToChanges(aborter: AbortController): Promise<void> {
     const describe = () =>
       this.#application.members.map(({ id, isStaging, stop }) => [id, isStaging, stop?.id]).join();

@@ -3,7 +3,7 @@
  *
  *  - backups/one-instant: A snapshot has all folders as they were at one instant, unless a service
  *    that writes to them has opted out of being frozen.
- *  - backups/default-is-harmless: A snapshot that nobody has asked for freezes briefly, gives way
+ *  - backups/default-is-harmless: A snapshot under the default policy freezes briefly, gives way
  *    to every change of the instances, and is skipped if the data is unchanged.
  */
 import { listMountPoints } from '../../../adapters/native/host-folder-probe.ts';

@@ -1,7 +1,7 @@
 /** Volumes with their sizes and their last good copies, and the snapshots of one volume. */
 import { readableBytes } from '../../../../src/cli/output/amounts.ts';
 import { scopeOfVolume } from '../../../../src/core/access/scopes.ts';
-import type { Protection, VolumeView } from '../../../../src/core/model/views/views.ts';
+import type { DataProtection, VolumeView } from '../../../../src/core/model/views/views.ts';
 import type { SnapshotList } from '../../../../src/features/backups/core/node-calls.ts';
 import type { ListedSnapshot } from '../../../../src/features/backups/core/snapshot.ts';
 import { Command } from '../../actions/command.tsx';
@@ -20,7 +20,7 @@ import { Missing } from '../missing.tsx';
 /** A listing of snapshots crosses the site's link, which may be metered. */
 const SNAPSHOTS_MS = 600_000;
 
-const PROTECTION_CONDITIONS: Readonly<Record<Protection['state'], HealthCondition>> = {
+const PROTECTION_CONDITIONS: Readonly<Record<DataProtection['state'], HealthCondition>> = {
   unprotected: { health: 'warning', label: 'unprotected' },
   pending: { health: 'idle', label: 'backup pending' },
   'backed-up': { health: 'good', label: 'backed up' },
