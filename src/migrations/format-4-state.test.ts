@@ -1,8 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { assertState, type OrchestratorState } from '../core/orchestrator/state/state.ts';
 import { INIT, TestOrchestrator, web } from '../core/orchestrator/testing/site.ts';
+import { backupOrdersFor } from '../data/core/backup-orders.ts';
 import { compareCopies } from '../data/core/data-table.ts';
 import { compareReports } from '../data/core/reports.ts';
+import { applicationRequest } from '../services/applications/core/testing/manifests.ts';
 import { convertData, type Format4Data, type ReportedId, type VolumeSet } from './format-4-data.ts';
 import { convertState } from './format-4-state.ts';
 
@@ -178,6 +180,20 @@ describe('the state', () => {
       '/srv/a',
       '/srv/b',
     ]);
+  });
+
+  test("one member's backup settings go on applying to its whole application", () => {
+    const site = startSite();
+    const job = { replicas: 0, backup: { keep: 30 } };
+    site.request(applicationRequest('shop', { db: { volumes }, job }));
+    site.converge(...NODES);
+    const snapshot = JSON.stringify(snapshotOf(site, []), (key, value) =>
+      key === 'backup' && Array.isArray(value) ? undefined : value,
+    );
+    const state = convert(JSON.parse(snapshot), []);
+    const [db = expect.fail()] = state.instancesOf('shop-db');
+    expect(backupOrdersFor(state, db)).toMatchObject([{ order: { keep: 30 } }]);
+    expect(db.revised).toBeGreaterThan(site.core.state.children.get(db.child ?? '')?.version ?? 0);
   });
 
   test('instances keep their places, and no child is ahead of the replayed state', () => {

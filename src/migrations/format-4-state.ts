@@ -8,8 +8,11 @@ import { decodeCommand } from '../core/orchestrator/state/commands.ts';
 import type { Hash } from '../core/orchestrator/state/hash-chain.ts';
 import { OrchestratorState } from '../core/orchestrator/state/state.ts';
 import { stampVersions } from '../core/orchestrator/state/version-stamps.ts';
+import { backupOrdersFor, readDeclaration } from '../data/core/backup-orders.ts';
 import { hasId } from '../data/core/data-table.ts';
 import { releaseRecord } from '../data/core/removed-children.ts';
+import { ownerOfService } from '../data/core/volumes.ts';
+import { reviseAssignment } from '../services/reconcile/core/services.ts';
 import { ReplicaOrder } from './copy-order.ts';
 import { convertData, type Format4Data } from './format-4-data.ts';
 
@@ -39,12 +42,30 @@ export function convertState(
   }
   splitHostFolders(state);
   order.renumber();
+  declarePolicies(state);
   if (lastMs !== null)
     for (const member of state.children.values()) {
       member.version += SKIPPED_VERSIONS;
       stampVersions(member, lastMs + 1);
     }
   return state;
+}
+
+/** The backup policy was that of the current versions, and no assignment carried it. */
+function declarePolicies(state: OrchestratorState): void {
+  for (const service of state.services.values()) {
+    const { application } = service;
+    const members = application ? state.servicesOfApplication(application) : [service];
+    service.backup = readDeclaration(
+      members.flatMap((member) => {
+        const spec = member.deleting ? undefined : member.specs.get(member.generation);
+        return spec ? { name: ownerOfService(member), spec } : [];
+      }),
+    );
+  }
+  for (const instance of state.instances.values())
+    if (backupOrdersFor(state, instance))
+      reviseAssignment(state, instance, new Changes(undefined, undefined));
 }
 
 /**

@@ -37,7 +37,7 @@ const FIELD_SINCE: Readonly<Record<KeysOf<ServiceSpec>, number | ((spec: Service
     args: 1,
     artifacts: 1,
     autoscale: 1,
-    backup: 1,
+    backup: ({ backup }) => (backup === 'none' ? 2 : 1),
     blobs: 1,
     capabilities: 1,
     cgroupns: 1,
@@ -128,7 +128,8 @@ function sinceOfStorage(spec: ServiceSpec): number {
   const programs: readonly object[] = 'variants' in spec ? spec.variants : [spec];
   const mounts = programs.flatMap((one) => ('mounts' in one ? one.mounts : []));
   const isCache = (one: unknown) => one instanceof Object && 'cache' in one && one.cache === true;
-  return [...spec.volumes, ...mounts].some(isCache) ? 2 : 1;
+  const hasNoBackup = spec.volumes.some(({ backup }) => backup === 'none');
+  return hasNoBackup || [...spec.volumes, ...mounts].some(isCache) ? 2 : 1;
 }
 
 const LATER_FIELDS = Object.entries(FIELD_SINCE).filter(
